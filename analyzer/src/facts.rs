@@ -40,7 +40,7 @@ pub use self::logs::{Digest, Entry, Log, Logs, Rewrite, Slot};
 use self::losses::Losses;
 pub use self::roles::{Claim, Role, Roles};
 pub use self::rpcs::{Rpc, Rpcs};
-pub use self::wait_graph::{Blocker, Cycle, Root, Step, Stuck, WaitGraph};
+pub use self::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
 pub(crate) use self::wait_graph::{blocked_thread, wanted};
 pub use self::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};
 use crate::model::{EventId, PeerId, PeerScope, Trace};
@@ -51,6 +51,7 @@ use crate::read::Problem;
 pub struct Facts<'t> {
     trace: &'t Trace,
     problems: &'t [Problem],
+    observed_until: Option<u64>,
     losses: OnceLock<Losses>,
     order: OnceLock<Order<'t>>,
     holds: OnceLock<Holds<'t>>,
@@ -77,6 +78,7 @@ impl<'t> Facts<'t> {
         Facts {
             trace,
             problems,
+            observed_until: None,
             losses: OnceLock::new(),
             order: OnceLock::new(),
             holds: OnceLock::new(),
@@ -92,6 +94,14 @@ impl<'t> Facts<'t> {
             advances: OnceLock::new(),
             uncounted_updates: OnceLock::new(),
         }
+    }
+
+    /// States that the program was still running at `ts` (ns, on the clock of the trace's events) and had recorded nothing more.
+    #[must_use]
+    pub fn observed_until(mut self, ts: u64) -> Self {
+        self.observed_until = Some(ts);
+        self.wait_graph = OnceLock::new();
+        self
     }
 
     /// Computes what a picture of the trace shows (all but the order), on three threads.

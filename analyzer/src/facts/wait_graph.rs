@@ -13,6 +13,7 @@
 
 mod anybody;
 mod circles;
+mod outlook;
 mod polls;
 mod underway;
 
@@ -22,6 +23,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::anybody::Anybody;
+pub use self::outlook::Outlook;
 pub(crate) use self::polls::blocked_thread;
 use super::{Facts, Hold, Mode, Policy, Wait, WaitOn};
 use crate::model::{EventId, LockId, RpcId, SourceId, TaskId};
