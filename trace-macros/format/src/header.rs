@@ -33,7 +33,72 @@ pub const MONOTONIC_START: &str = "monotonic_start";
 /// The free value that all traces of one run have in common, where somebody has given it a mark.
 pub const RUN: &str = "run";
 
+const STOPPED_AT: &str = "stopped_at";
+const STOPPED_WHY: &str = "stopped_why";
+
+/// When and why a supervisor ended a process: the `meta` keys `stopped_at` and `stopped_why`. The process was alive at that
+/// time, so a wait that is open at the end of its trace lasted at least until then.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Stopped {
+    /// In ns since the start of the trace file.
+    pub at_ns: u64,
+    /// The reason.
+    pub why: StopReason,
+}
+
+/// Why a supervisor ended a process. The numbers are part of the native format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum StopReason {
+    /// A task could never continue.
+    Hang = 1,
+    /// No task made progress for the allowed time.
+    Stall = 2,
+    /// The run exceeded its time limit.
+    TimeLimit = 3,
+    /// A signal, such as Ctrl-C, ended it.
+    Signal = 4,
+    /// It was not ended: the trace is a snapshot of a running process.
+    Observed = 5,
+}
+
+impl StopReason {
+    pub(crate) const ALL: [StopReason; 5] = [Self::Hang, Self::Stall, Self::TimeLimit, Self::Signal, Self::Observed];
+
+    /// The value of `stopped_why`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Hang => "hang",
+            Self::Stall => "stall",
+            Self::TimeLimit => "time-limit",
+            Self::Signal => "signal",
+            Self::Observed => "observed",
+        }
+    }
+}
+
+impl Stopped {
+    /// A stop `at_ns` after the start of the trace file.
+    pub fn new(at_ns: u64, why: StopReason) -> Stopped {
+        Stopped { at_ns, why }
+    }
+
+    /// The entries of [`TraceHeader::meta`] that record it.
+    pub fn meta(self) -> [(String, Value); 2] {
+        [(STOPPED_AT.into(), Value::U64(self.at_ns)), (STOPPED_WHY.into(), Value::from(self.why.name()))]
+    }
+}
+
 impl TraceHeader {
+    /// When and why a supervisor ended the process. A missing or unknown reason reads as [`StopReason::Observed`].
+    pub fn stopped(&self) -> Option<Stopped> {
+        let Value::U64(at_ns) = self.meta(STOPPED_AT)? else { return None };
+        let is_named =
+            |why: &StopReason| matches!(self.meta(STOPPED_WHY), Some(Value::Text(name)) if name == why.name());
+        Some(Stopped::new(*at_ns, StopReason::ALL.into_iter().find(is_named).unwrap_or(StopReason::Observed)))
+    }
+
     /// When the trace began, in ns by the monotonic clock of this boot of its machine, if that is known.
     pub fn monotonic_start(&self) -> Option<u64> {
         match self.meta(MONOTONIC_START) {

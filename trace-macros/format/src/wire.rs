@@ -9,12 +9,14 @@
 //! ```text
 //! file       := head chunk*                        head: 4096 bytes; every chunk: `chunk_size` bytes
 //! head       := magic:byte{8} version:u32 chunk_size:u32 body_len:u32 crc:u32
-//!               lost_events:u64 lost_bytes:u64 chunks:u32 newest:u32 overwritten:u64{3} zero{56} body:any zero*
+//!               lost_events:u64 lost_bytes:u64 chunks:u32 newest:u32 overwritten:u64{3} stop zero{40} body:any zero*
 //!               crc = CRC-32 of version, chunk_size, body_len and body; the counters behind it may change while the
 //!               program runs; chunks = 0 while the file is open, then the number of its chunks + 1; newest = the number
 //!               of the newest chunk of role 2 or 3, + 1; overwritten = events, bytes, and the ticks of the latest of them;
 //!               body = a map of `tick` ("ns" or "counter"), `start host boot pid clock one_writer`.
 //!               In version 1, body stands in the place of newest and what follows it is zero
+//! stop       := zero{16} | at_ns:u64 why:u32 crc:u32   written by a supervisor that ended the process; crc = CRC-32 of both;
+//!               read as the free values `stopped_at` and `stopped_why` ([`crate::header::Stopped`])
 //! chunk      := magic:u32 role:u32 number:u32 crc:u32 generation:u64 base_ticks:u64 base_ns:u64 previous:u32 zero{4}
 //!               committed:u32 sealed:u32 payload_crc:u32 zero{4} payload
 //!               crc = CRC-32 of all before `committed` but itself; number = place in the file, from 0;
@@ -79,6 +81,7 @@ mod put_back;
 mod reader;
 mod record;
 pub mod slot;
+mod stop;
 
 use std::fmt;
 

@@ -1,7 +1,7 @@
 //! The head of a file: writer and reader.
 
 use super::{Corrupt, Strings};
-use crate::header::TraceHeader;
+use crate::header::{Stopped, TraceHeader};
 use crate::value::{FromValue, MapRef, Value, ValueRef};
 use crate::varint::Cursor;
 
@@ -58,7 +58,7 @@ pub struct FileHead {
     pub chunk_size: u32,
     /// The unit of times.
     pub tick: Tick,
-    /// Where the trace comes from; its `meta` is written as definitions, not here.
+    /// Where the trace comes from; its `meta` is written as definitions, not here; a decoded head has the stop record there.
     pub header: TraceHeader,
     /// Events that could not be recorded.
     pub lost_events: u64,
@@ -168,7 +168,7 @@ impl FileHead {
                 pid: body.get("pid").and_then(u64::from_value),
                 clock: text("clock"),
                 one_writer: body.get("one_writer").and_then(bool::from_value).unwrap_or(false),
-                meta: Vec::new(),
+                meta: Stopped::decode(bytes).into_iter().flat_map(Stopped::meta).collect(),
             },
             lost_events: u64_at(24),
             lost_bytes: u64_at(32),

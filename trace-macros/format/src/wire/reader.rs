@@ -66,7 +66,7 @@ impl Image {
     }
 }
 
-fn read_head(file: &mut (impl Read + Seek)) -> Result<FileHead, ReadError> {
+pub(super) fn read_head(file: &mut (impl Read + Seek)) -> Result<FileHead, ReadError> {
     let mut head = Vec::new();
     file.seek(SeekFrom::Start(0))?;
     file.by_ref().take(FILE_HEAD as u64).read_to_end(&mut head)?;
@@ -406,6 +406,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
             problems.push(Problem { kind: ProblemKind::Lost, offset: super::LOST_EVENTS_OFFSET as u64, detail });
         }
         tables.clock.sort_unstable();
+        tables.meta.extend(head.header.meta);
         let header = TraceHeader { meta: tables.meta.clone(), ..head.header };
         let (tick, lost_events, lost_bytes) = (head.tick, head.lost_events, head.lost_bytes);
         (Image { header, tick, tables, chunks, lost_events, lost_bytes }, problems)
