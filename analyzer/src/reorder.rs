@@ -36,7 +36,7 @@ pub(crate) struct Reorder<'f, 't> {
 /// What is taken to decide nothing of what tasks do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ignored<'l> {
-    /// What is written within these locks.
+    /// What is written within these locks, which are sorted.
     In(&'l [LockId]),
     /// What is written within any lock.
     All,

@@ -27,21 +27,40 @@ pub(crate) struct Pattern {
     pub(crate) requests: BTreeMap<LineId, Vec<EventId>>,
 }
 
+impl Pattern {
+    /// One of its requests.
+    pub(crate) fn example(&self) -> EventId {
+        self.requests.values().flatten().next().copied().unwrap_or(EventId(0))
+    }
+}
+
 /// What tasks ask for while they have something.
 #[derive(Debug, Default)]
-pub(crate) struct LockOrders {
+pub(crate) struct LockOrders<'t> {
+    /// By source line: the locks, sorted, that are requested there while another is held, or held meanwhile.
+    pub(crate) locks_at: FxHashMap<&'t str, Vec<LockId>>,
     /// Those that may be part of a circle.
     pub(crate) patterns: Vec<Pattern>,
     /// Some of the requests are those of async tasks: which of them can run at once, is unknown.
     pub(crate) are_async: bool,
 }
 
+/// The state of the search for cycles, which tries one length after the other.
+#[derive(Default)]
+struct CycleSearch {
+    cycles: Vec<Vec<usize>>,
+    /// The steps that are left.
+    work: usize,
+    /// Whether any path came within one pattern of the current length.
+    may_be_longer: bool,
+}
+
 /// Patterns that a circle has at most.
 const LONGEST: usize = 64;
 
-impl LockOrders {
+impl<'t> LockOrders<'t> {
     /// Finds the requests that could have hung.
-    pub(crate) fn new(facts: &Facts<'_>) -> Self {
+    pub(crate) fn new(facts: &Facts<'t>) -> Self {
         let polls = 1_u128 << Kind::TaskPoll as u32;
         let seen = facts.trace().seen().filter(|(_, seen)| seen.kinds & polls != 0);
         let polled: FxHashSet<TaskId> = seen.filter_map(|(scope, _)| scope.task).collect();
@@ -69,6 +88,14 @@ impl LockOrders {
             });
             orders.patterns[place].requests.entry(line).or_default().push(at);
         }
+        for pattern in &orders.patterns {
+            let Some(src) = facts.trace().event(pattern.example()).src() else { continue };
+            orders.locks_at.entry(src).or_default().extend(pattern.has.iter().chain([&pattern.wants]).map(|it| it.0));
+        }
+        for locks in orders.locks_at.values_mut() {
+            locks.sort_unstable();
+            locks.dedup();
+        }
         orders.drop_ends();
         orders
     }
@@ -88,57 +115,71 @@ impl LockOrders {
         }
     }
 
-    /// Tells `found` of each circle, as places in [`LockOrders::patterns`], of which the least stands first. `false` if there may be more
-    /// than `work` steps find.
-    pub(crate) fn circles(&self, work: &mut usize, found: &mut impl FnMut(&[usize])) -> bool {
+    /// The cycles that `work` steps find, shortest first, and whether these are all. A cycle lists indexes into
+    /// [`LockOrders::patterns`], beginning with the least.
+    pub(crate) fn cycles(&self, work: usize) -> (Vec<Vec<usize>>, bool) {
+        let mut search = CycleSearch { work, ..CycleSearch::default() };
         let mut having: FxHashMap<LockId, Vec<usize>> = FxHashMap::default();
         for (place, pattern) in self.patterns.iter().enumerate() {
             pattern.has.iter().for_each(|(lock, _)| having.entry(*lock).or_default().push(place));
         }
-        let mut is_whole = true;
-        // Each path with the places that may follow its last one, and have not been tried.
-        for first in 0..self.patterns.len() {
-            let mut path = vec![first];
-            let to_look_at = having.get(&self.patterns[first].wants.0).map_or(0, Vec::len);
-            *work = work.saturating_sub(to_look_at + 1);
-            let mut next = vec![self.next(&having, &path)];
-            while let Some(to_try) = next.last_mut() {
-                if *work == 0 {
-                    return false;
-                }
-                match to_try.pop() {
-                    None => {
-                        next.pop();
-                        path.pop();
-                    }
-                    Some(place) if place == first => found(&path),
-                    Some(_) if path.len() == LONGEST => is_whole = false,
-                    Some(place) => {
-                        path.push(place);
-                        let wanted = self.patterns[place].wants.0;
-                        let to_look_at = having.get(&wanted).map_or(0, Vec::len) * path.len();
-                        *work = work.saturating_sub(to_look_at + 1);
-                        next.push(self.next(&having, &path));
-                    }
-                }
+        having.values_mut().for_each(|places| places.sort_by_key(|place| self.patterns[*place].wants.0));
+        // Each pattern of a cycle needs a task of its own.
+        let tasks: FxHashSet<&LineId> = self.patterns.iter().flat_map(|pattern| pattern.requests.keys()).collect();
+        for length in 2..=tasks.len().min(LONGEST) {
+            search.may_be_longer = false;
+            for first in 0..self.patterns.len() {
+                self.extend(&having, &mut vec![first], length, &mut search);
+            }
+            if search.work == 0 || !search.may_be_longer {
+                return (search.cycles, search.work > 0);
             }
         }
-        is_whole
+        (search.cycles, tasks.len() <= LONGEST)
     }
 
-    /// Who has what the last of the path wants: its first, or one that can be there at the same time as all of it.
-    fn next(&self, having: &FxHashMap<LockId, Vec<usize>>, path: &[usize]) -> Vec<usize> {
-        let Some((first, last)) = path.first().zip(path.last()) else { return Vec::new() };
-        let (lock, mode) = self.patterns[*last].wants;
-        let excludes = |place: usize| {
-            let mut has = self.patterns[place].has.iter();
-            has.any(|(other, held)| *other == lock && !held.goes_with(mode))
-        };
-        let is_new =
-            |place: usize| place > *first && path.iter().all(|other| *other != place && !self.are_apart(*other, place));
-        let all = having.get(&lock).map_or(&[][..], |places| places);
-        let fits = |place: &usize| excludes(*place) && if place == first { path.len() > 1 } else { is_new(*place) };
-        all.iter().copied().filter(fits).collect()
+    /// Finds the cycles of exactly `length` patterns that begin with `path`. `having` lists the patterns that hold each lock, sorted
+    /// by the lock that they want.
+    fn extend(
+        &self,
+        having: &FxHashMap<LockId, Vec<usize>>,
+        path: &mut Vec<usize>,
+        length: usize,
+        search: &mut CycleSearch,
+    ) {
+        let (first, last) = (path[0], path[path.len() - 1]);
+        if path.len() == length {
+            return search.cycles.extend(self.blocks(first, last).then(|| path.clone()));
+        }
+        let holders = having.get(&self.patterns[last].wants.0).map_or(&[][..], |places| places);
+        let mut candidates = vec![holders];
+        if path.len() + 1 == length {
+            // The last pattern must want a lock that the first holds: look those up.
+            search.may_be_longer = true;
+            let wanting = |(lock, _): &InMode| {
+                let rest = &holders[holders.partition_point(|place| self.patterns[*place].wants.0 < *lock)..];
+                &rest[..rest.partition_point(|place| self.patterns[*place].wants.0 == *lock)]
+            };
+            candidates = self.patterns[first].has.iter().map(wanting).collect();
+        }
+        for &next in candidates.into_iter().flatten() {
+            search.work = search.work.saturating_sub(1 + path.len() / 8);
+            if search.work == 0 {
+                return;
+            }
+            let fits = |other: &usize| *other != next && !self.are_apart(*other, next);
+            if next > first && self.blocks(next, last) && path.iter().all(fits) {
+                path.push(next);
+                self.extend(having, path, length, search);
+                path.pop();
+            }
+        }
+    }
+
+    /// Whether `holder` holds the lock that `waiter` wants, in a mode that excludes it.
+    fn blocks(&self, holder: usize, waiter: usize) -> bool {
+        let (lock, mode) = self.patterns[waiter].wants;
+        self.patterns[holder].has.iter().any(|(other, held)| *other == lock && !held.goes_with(mode))
     }
 
     /// Whether a lock that both have keeps them from being there at once.

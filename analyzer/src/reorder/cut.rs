@@ -104,7 +104,9 @@ impl<'r, 't> Cut<'r, 't> {
     fn heeds(&self, acquire: EventId) -> bool {
         match self.ignored {
             Ignored::All => false,
-            Ignored::In(locks) => self.facts.holds().began_at(acquire).is_none_or(|hold| !locks.contains(&hold.lock)),
+            Ignored::In(locks) => {
+                self.facts.holds().began_at(acquire).is_none_or(|hold| locks.binary_search(&hold.lock).is_err())
+            }
         }
     }
 

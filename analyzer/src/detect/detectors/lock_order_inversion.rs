@@ -71,16 +71,18 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     const LEAST: usize = 100_000;
     let most = thresholds.work(&WORK, &PREDICT_WORK);
     let mut work = facts.trace().len().saturating_mul(most).max(LEAST);
-    let mut circles = Vec::new();
-    let mut steps = work;
-    let mut is_whole = orders.circles(&mut steps, &mut |circle| circles.push(circle.to_vec()));
+    let (mut circles, mut is_whole) = orders.cycles(work.max(4 * LEAST));
     if circles.is_empty() && is_whole {
         return Outcome::new(Vec::new(), gaps);
     }
     let reorder = Reorder::new(facts);
-    let mut search = Search { facts, orders: &orders, firm: reorder.firm(false), reorder, found: Vec::new() };
-    // Short ones first: whoever mends those has often mended the long ones that run through them.
-    circles.sort_by_key(Vec::len);
+    let mut search =
+        Search { facts, orders: &orders, firm: reorder.firm(false), reorder, found: Vec::new(), reported: Vec::new() };
+    // Short cycles first, since their fix often covers the long ones; then those whose requests came closest to meeting.
+    circles.sort_by_cached_key(|cycle| {
+        let requests = || cycle.iter().map(|place| orders.patterns[*place].example().0);
+        (cycle.len(), requests().max().zip(requests().min()).map(|(last, first)| last - first))
+    });
     for look in [Look::Near, Look::Anywhere, Look::Doubtful] {
         if look == Look::Near && facts.trace().len() <= NEAR {
             continue;
@@ -89,7 +91,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
             is_whole &= search.judge(circle, look, &mut work);
         }
     }
-    if !is_whole {
+    if !is_whole && !orders.patterns.iter().all(|pattern| search.is_reported(pattern)) {
         let further = if most > WORK.default as usize { "" } else { "; `--predict` looks further" };
         gaps.push(Gap::everywhere(format!("there are more orders of locks than could be looked at{further}")));
     }
@@ -109,17 +111,31 @@ enum Look {
 
 struct Search<'f, 't> {
     facts: &'f Facts<'t>,
-    orders: &'f LockOrders,
+    orders: &'f LockOrders<'t>,
     firm: Firm<'t>,
     reorder: Reorder<'f, 't>,
     /// What has been found, by the locks of its circle.
     found: Vec<(Vec<LockId>, Finding)>,
+    /// The source lines of the requests in those findings.
+    reported: Vec<&'t str>,
 }
 
-impl Search<'_, '_> {
+impl<'t> Search<'_, 't> {
+    fn src(&self, pattern: &Pattern) -> Option<&'t str> {
+        self.facts.trace().event(pattern.example()).src()
+    }
+
+    fn is_reported(&self, pattern: &Pattern) -> bool {
+        self.src(pattern).is_some_and(|src| self.reported.contains(&src))
+    }
+
     /// Looks for a run in which the circle closes. `false` if it gave up.
     fn judge(&mut self, circle: &[usize], look: Look, work: &mut usize) -> bool {
         let patterns: Vec<&Pattern> = circle.iter().map(|place| &self.orders.patterns[*place]).collect();
+        // The same lines with other locks are the same bug.
+        if patterns.iter().all(|pattern| self.is_reported(pattern)) {
+            return true;
+        }
         let mut locks: Vec<LockId> = patterns.iter().map(|pattern| pattern.wants.0).collect();
         locks.sort_unstable();
         *work = work.saturating_sub(1 + self.found.len());
@@ -129,14 +145,20 @@ impl Search<'_, '_> {
         if self.found.iter().any(|(told, _)| is_part(told, &locks)) {
             return true;
         }
+        // Where one line takes locks in both orders, all its locks are of one kind, like the accounts of a bank. Their contents
+        // decide no more than those of the cycle's own.
+        let lines: Vec<Option<&str>> = patterns.iter().map(|pattern| self.src(pattern)).collect();
+        let only_line = lines[0].filter(|_| lines.iter().all(|line| *line == lines[0]));
+        let alike = only_line.and_then(|line| self.orders.locks_at.get(line)).unwrap_or(&locks);
         let (ignored, class) = match look {
-            Look::Near | Look::Anywhere => (Ignored::In(&locks), Class::Predicted),
+            Look::Near | Look::Anywhere => (Ignored::In(alike), Class::Predicted),
             Look::Doubtful => (Ignored::All, Class::Suspected),
         };
         match self.meet(&patterns, &mut Vec::new(), (look, ignored), work) {
             Meeting::Possible { next, last } => {
                 let finding = self.tell(&patterns, &next, last, class);
                 self.found.push((locks, finding));
+                self.reported.extend(lines.into_iter().flatten());
                 true
             }
             Meeting::Impossible => true,
@@ -403,6 +425,26 @@ mod tests {
         assert!(!outcome.findings.is_empty());
         let whys: Vec<_> = outcome.gaps.iter().map(|gap| &*gap.why).collect();
         assert_eq!(whys, ["there are more orders of locks than could be looked at; `--predict` looks further"]);
+    }
+
+    #[test]
+    fn transfers_between_many_accounts_are_one_warning() {
+        for (accounts, transfers) in [(10, 200), (1_000, 5_000)] {
+            let mut state = 1_u64;
+            let mut below = |limit: u64| {
+                state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+                (state >> 33) % limit
+            };
+            let transfer = |number: usize| {
+                let (task, from) = (number as u32 % 4, below(accounts));
+                let to = (from + 1 + below(accounts - 1)) % accounts;
+                takes(task, number * 4, &[&from.to_string(), &to.to_string()]).replace(&format!("{task}.rs"), "bank.rs")
+            };
+            let trace = crate::testing::trace_from_jsonl(&(0..transfers).map(transfer).collect::<String>());
+            let outcome = super::run(&crate::facts::Facts::new(&trace, &[]), &super::Thresholds::default());
+            let classes: Vec<_> = outcome.findings.iter().map(|finding| finding.class).collect();
+            assert_eq!((classes, outcome.gaps), (vec![super::Class::Predicted], vec![]), "{accounts} accounts");
+        }
     }
 
     #[test]
