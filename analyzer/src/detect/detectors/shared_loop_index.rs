@@ -2,7 +2,8 @@
 //!
 //! What proves it is the variable: the loop changes it between two starts, and the tasks read it when the loop is over, and ask the peer of
 //! that number. So does a peer that does not exist, which nobody asks on purpose. Without either, tasks may have been started to ask one peer on purpose
-//! (many clients, one leader); then it is told only if there is one task for each peer, and as a suspicion.
+//! (many clients, one leader); then it is reported as `info`, and only if there is one task per peer and the sender never calls another
+//! peer from that line.
 //!
 //! A fan-out is what a loop starts in one go. Whoever sleeps, waits or is answered between two starts does something else: he tries again.
 
@@ -81,7 +82,16 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let least = usize::try_from(thresholds.value(&TASKS)).unwrap_or(usize::MAX);
     let members = voters(facts.trace());
     let fan_outs = fan_outs(facts.trace(), least);
-    let findings = fan_outs.iter().filter_map(|fan_out| judge(facts, fan_out, &members, least)).collect();
+    let mut findings: Vec<_> = fan_outs.iter().filter_map(|fan_out| judge(facts, fan_out, &members, least)).collect();
+    if findings.iter().any(|finding| finding.class == Class::Suspected) {
+        let site = |send: EventId| (facts.trace().event(send).peer(), facts.trace().event(send).src());
+        let mut callees: FxHashMap<_, BTreeSet<PeerId>> = FxHashMap::default();
+        for (send, callee) in facts.rpcs().all().filter_map(|rpc| rpc.send.zip(rpc.callee)) {
+            callees.entry(site(send)).or_default().insert(callee);
+        }
+        let calls_others = |send: EventId| callees.get(&site(send)).is_some_and(|callees| callees.len() > 1);
+        findings.retain(|finding| finding.class != Class::Suspected || !calls_others(finding.deed));
+    }
     Outcome::new(findings, gaps)
 }
 
@@ -329,6 +339,9 @@ mod tests {
         fan_out(&[1, 2, 3], "", "", END, CLEAN);
         fan_out(&[1, 2, 2], "", "", END, CLEAN);
         fan_out(&[1; 7], "", "7", END, CLEAN);
+        // The same line reaches another peer later, so these were retries.
+        let other = r#"{"ts":4,"peer":0,"task":10,"kind":"rpc.send","rpc":9,"to":2,"src":"raft.rs:7"}"#;
+        fan_out(&[1, 1, 1], "", "", &format!("{other}\n{END}"), CLEAN);
         // It tries again after a while.
         let sleeps = r#"{"ts":2,"peer":0,"task":1,"kind":"sleep","for":1000}"#;
         fan_out(&[1, 1, 1], sleeps, "", END, CLEAN);
