@@ -12,6 +12,7 @@ pub(crate) mod conditions;
 pub mod detectors;
 pub(crate) mod elections;
 pub(crate) mod encounters;
+pub(crate) mod failures;
 pub(crate) mod filtered;
 pub mod finding;
 pub(crate) mod groups;

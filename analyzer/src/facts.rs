@@ -14,6 +14,7 @@ mod losses;
 mod packed;
 mod roles;
 mod rpcs;
+mod states;
 #[cfg(test)]
 mod tests;
 mod updates;
@@ -40,6 +41,7 @@ pub use self::logs::{Digest, Entry, Log, Logs, Rewrite, Slot};
 use self::losses::Losses;
 pub use self::roles::{Claim, Role, Roles};
 pub use self::rpcs::{Rpc, Rpcs};
+pub(crate) use self::states::{Link, PeerState, PeerStates, STATE_KINDS};
 pub use self::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
 pub(crate) use self::wait_graph::{blocked_thread, wanted};
 pub use self::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};

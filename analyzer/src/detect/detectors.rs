@@ -56,6 +56,7 @@ pub mod task_never_polled_again;
 pub mod task_outlives_kill;
 pub mod task_panicked;
 pub mod term_regression;
+pub mod test_failed;
 pub mod timer_reset_without_cause;
 pub mod two_leaders_in_term;
 pub mod unanswered_rpc;

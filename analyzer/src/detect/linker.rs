@@ -10,9 +10,12 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::finding::{Finding, Object};
+use super::finding::{Finding, Object, Severity};
 use crate::facts::Facts;
 use crate::model::{ClusterId, EventId, PeerId, TestId, Trace};
+
+/// The detector whose findings any earlier error of the same test can explain.
+pub(crate) const TEST_FAILED: &str = "test-failed";
 
 /// A finding of a detector, before numbering.
 #[derive(Clone, Debug)]
@@ -63,7 +66,7 @@ fn causes(facts: &Facts<'_>, raised: &[Raised]) -> Vec<Vec<usize>> {
             actors.entry(*object).or_default().push(place);
         }
     }
-    let mut causes: Vec<Vec<usize>> = vec![Vec::new(); raised.len()];
+    let mut causes = causes_of_failed_tests(facts.trace(), raised);
     let mut backward = Vec::new();
     for (place, suffering) in raised.iter().enumerate() {
         for &(object, at) in &suffering.finding.suffers {
@@ -86,6 +89,35 @@ fn causes(facts: &Facts<'_>, raised: &[Raised]) -> Vec<Vec<usize>> {
     for (actor, place) in backward {
         if !reaches(&causes, actor, place) {
             causes[place].push(actor);
+        }
+    }
+    causes
+}
+
+/// For each failed test, the first error of each detector before the failure; for other findings, nothing. An error that leaves a
+/// task or a lock unusable explains the failure by itself, whereas a run may survive the others.
+fn causes_of_failed_tests(trace: &Trace, raised: &[Raised]) -> Vec<Vec<usize>> {
+    let is_fatal = |place: &usize| {
+        raised[*place].finding.acts.iter().any(|object| matches!(object, Object::Task(_) | Object::Hold(_)))
+    };
+    let mut errors: HashMap<Option<TestId>, Vec<usize>> = HashMap::new();
+    let mut causes = vec![Vec::new(); raised.len()];
+    for (place, Raised { detector, finding }) in raised.iter().enumerate() {
+        let test = trace.event(finding.deed).test();
+        if *detector == TEST_FAILED {
+            causes[place] = errors.remove(&test).unwrap_or_default();
+            // Peers may name no test where only one runs.
+            if trace.tests().len() == 1 {
+                causes[place].extend(errors.remove(&None).unwrap_or_default());
+            }
+            if causes[place].iter().any(is_fatal) {
+                causes[place].retain(is_fatal);
+            }
+        } else if finding.severity() == Severity::Error {
+            let earlier = errors.entry(test).or_default();
+            if earlier.iter().all(|other| raised[*other].detector != *detector) {
+                earlier.push(place);
+            }
         }
     }
     causes

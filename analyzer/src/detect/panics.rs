@@ -98,14 +98,17 @@ fn said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
 fn last_said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
     let unended = trace.tasks().ids().filter(|task| trace.task(*task).end.is_none());
     let of_program = unended.filter(|task| trace.tasks().scope(*task) == end.source());
-    let panic = |task| {
-        let events = trace.task_events(task).before(end.id()).iter().rev().take(LONGEST_UNWINDING);
-        events.into_iter().find(|event| is_panic(trace.event(*event)))
-    };
-    of_program.filter_map(panic).max()
+    of_program.filter_map(|task| last_panic(trace, task, end.id())).max()
 }
 
-fn message(event: Event<'_>) -> &str {
+/// The last panic of `task` that may still have been unwinding at `before`.
+pub(crate) fn last_panic(trace: &Trace, task: TaskId, before: EventId) -> Option<EventId> {
+    let events = trace.task_events(task).before(before).iter().rev().take(LONGEST_UNWINDING);
+    events.into_iter().find(|event| is_panic(trace.event(*event)))
+}
+
+/// The message of a recorded panic.
+pub(crate) fn message(event: Event<'_>) -> &str {
     let Body::Log(body) = event.body() else { return "" };
     let message = body.args.and_then(|args| args.get("message")).and_then(<&str>::from_value);
     message.or(body.msg).unwrap_or_default()

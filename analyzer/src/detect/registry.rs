@@ -181,6 +181,7 @@ pub const DETECTORS: &[Detector] = &[
     detectors::task_outlives_kill::DETECTOR,
     detectors::task_panicked::DETECTOR,
     detectors::term_regression::DETECTOR,
+    detectors::test_failed::DETECTOR,
     detectors::timer_reset_without_cause::DETECTOR,
     detectors::two_leaders_in_term::DETECTOR,
     detectors::unanswered_rpc::DETECTOR,

@@ -8,6 +8,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::detect::blind::{self, missing_parts};
 use crate::detect::chains::finish;
+use crate::detect::failures::failures;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::panics::{Panic, panics, survivors};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
@@ -60,8 +61,11 @@ struct Left {
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let panics = panics(facts);
-    let findings = if panics.is_empty() { Vec::new() } else { judge(facts, &panics) };
-    Outcome::new(findings, missing_parts(facts))
+    let mut findings = if panics.is_empty() { Vec::new() } else { judge(facts, &panics) };
+    // A panic of the test's own task is reported as the test's failure.
+    let failed: FxHashSet<EventId> = failures(facts.trace()).iter().map(|failure| failure.event).collect();
+    findings.retain(|finding| !failed.contains(&finding.deed));
+    Outcome { told_elsewhere: findings.len() < panics.len(), ..Outcome::new(findings, missing_parts(facts)) }
 }
 
 fn judge(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Finding> {

@@ -1,0 +1,61 @@
+//! The tests that failed, with their messages.
+
+use std::borrow::Cow;
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
+
+use super::panics::{last_panic, message};
+use crate::model::{EventId, Trace};
+
+/// A failed test.
+pub(crate) struct Failure<'t> {
+    pub(crate) name: Cow<'t, str>,
+    pub(crate) message: &'t str,
+    /// The panic of the test's own task, which precedes any clean-up; without one, the `test.end`.
+    pub(crate) event: EventId,
+}
+
+/// All failed tests, in the trace's order.
+///
+/// A plain `#[test]` records no verdict. It counts as failed if its own thread panicked and the test program then exited with
+/// libtest's failure status.
+pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
+    let mut failures = Vec::new();
+    let (mut with_verdict, mut failed_programs) = (FxHashSet::default(), FxHashSet::default());
+    for end in trace.events_of(&[Kind::TestEnd, Kind::ProcessEnd]) {
+        match end.body() {
+            Body::TestEnd(body) => {
+                with_verdict.extend(end.task());
+                if body.verdict != Some("fail") {
+                    continue;
+                }
+                let panic = end.task().and_then(|task| last_panic(trace, task, end.id())).map(|id| trace.event(id));
+                // A dropped `Test` knows only that its thread is panicking.
+                let why = body.why.filter(|why| panic.is_none() || *why != "it panicked");
+                let panic =
+                    panic.filter(|it| it.test() == end.test() && why.is_none_or(|why| why.contains(message(*it))));
+                let name = end.test().map(|test| trace.tests().name(test)).or(body.name.map(Cow::from));
+                failures.push(Failure {
+                    name: name.unwrap_or_default(),
+                    message: panic.map(message).or(body.why).unwrap_or_default(),
+                    event: panic.unwrap_or(end).id(),
+                });
+            }
+            Body::ProcessEnd(body) if body.how == Some("exit 101") => drop(failed_programs.insert(end.source())),
+            _ => {}
+        }
+    }
+    for task in trace.tasks().ids().filter(|task| failed_programs.contains(&trace.tasks().scope(*task))) {
+        let Some(first) = trace.task_events(task).iter().next().map(|first| trace.event(first)) else { continue };
+        let name = trace.tasks().name(task);
+        if !with_verdict.contains(&task)
+            && first.test().is_some_and(|test| trace.tests().name(test) == name)
+            && let Some(event) = last_panic(trace, task, EventId(u32::MAX))
+        {
+            failures.push(Failure { name, message: message(trace.event(event)), event });
+        }
+    }
+    failures.sort_by_key(|failure| failure.event);
+    failures
+}
