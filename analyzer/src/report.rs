@@ -9,6 +9,7 @@ mod build;
 pub mod escape;
 mod excerpt;
 pub mod explain;
+mod groups;
 pub mod info;
 mod json;
 pub mod log;
@@ -23,6 +24,7 @@ mod unseen;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+pub use self::groups::Group;
 pub use self::json::write as write_json;
 pub use self::style::Style;
 use crate::detect::finding::{Class, Severity};
@@ -95,7 +97,7 @@ pub fn source_place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
 pub struct Report {
     /// The files.
     pub traces: Vec<TraceNote>,
-    /// The findings; causes stand before what they cause.
+    /// Every occurrence of every finding, causes before their consequences. [`Report::groups`] has one entry per bug.
     pub findings: Vec<FindingNote>,
     /// Where detectors were blind.
     pub gaps: Vec<GapNote>,
@@ -231,6 +233,10 @@ pub struct WitnessNote {
     pub excerpt: Option<String>,
     /// A number for the peer's colour.
     pub(crate) colour: usize,
+    /// Whether the finding came true at this event.
+    pub(crate) is_responsible: bool,
+    /// The first file of its run, in a report of several runs.
+    pub(crate) run: usize,
 }
 
 /// Where a detector was blind.
@@ -248,6 +254,16 @@ pub struct GapNote {
     pub traces: Vec<usize>,
 }
 
+/// How much of a report is written. The default is one finding per bug, and the coverage in brief.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Detail {
+    /// List every occurrence as a finding of its own.
+    pub all: bool,
+    /// Show all witnesses and gaps, and list the clean and inapplicable detectors. JSON always has them.
+    pub verbose: bool,
+}
+
 /// A form in which a report can be written; one row in [`FORMATS`], one file in this folder.
 pub struct Format {
     /// What `--format` calls it.
@@ -258,6 +274,20 @@ pub struct Format {
 
 /// All forms of a report; the first is what is written unless somebody asks for another.
 pub const FORMATS: &[Format] = &[text::FORMAT, json::FORMAT];
+
+impl Format {
+    /// Writes `report` in this format, with that much detail.
+    ///
+    /// # Errors
+    /// If writing to `out` fails.
+    pub fn write_detailed(&self, report: &Report, out: &mut dyn Write, style: Style, detail: Detail) -> io::Result<()> {
+        match self.name {
+            "text" => text::write(report, out, style, detail),
+            "json" => json::check(report, out, detail),
+            _ => (self.write)(report, out, style),
+        }
+    }
+}
 
 impl Report {
     /// The severity of the loudest finding.
@@ -331,7 +361,10 @@ impl Report {
         for finding in &mut other.findings {
             finding.id = renumbered(&finding.id);
             finding.caused_by.iter_mut().for_each(|cause| *cause = renumbered(cause));
-            finding.witnesses.iter_mut().for_each(|witness| witness.trace += first);
+            for witness in &mut finding.witnesses {
+                witness.trace += first;
+                witness.run += first;
+            }
         }
         for gap in &mut other.gaps {
             gap.traces = (0..other.traces.len()).map(|trace| first + trace).collect();
@@ -365,12 +398,12 @@ impl Report {
         self.clean = both;
     }
 
-    /// Writes it for people: first causes with what follows from them, then gaps, then what is clean.
+    /// Writes the text report: the verdict, each root cause with its consequences, then the coverage gaps.
     ///
     /// # Errors
     /// If `out` refuses.
     pub fn write_text(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
-        text::write(self, out, style)
+        text::write(self, out, style, Detail::default())
     }
 
     /// Writes it for programs, in one line.
@@ -378,6 +411,6 @@ impl Report {
     /// # Errors
     /// If `out` refuses.
     pub fn write_json(&self, out: &mut dyn Write) -> io::Result<()> {
-        json::check(self, out)
+        json::check(self, out, Detail::default())
     }
 }

@@ -98,10 +98,10 @@ fn of_a_correct_run_it_is_said_what_was_looked_at() {
             .expect("the samples' own program runs");
         assert!(run.status.success(), "{name}: {}", String::from_utf8_lossy(&run.stderr));
         let (_, said) = judge(&path, &name);
-        let headings: Vec<_> = said.lines().filter(|line| !line.is_empty() && !line.starts_with(' ')).collect();
-        let [head, clean, others @ .., verdict] = &headings[..] else { panic!("{said}") };
-        assert!(head.starts_with(&name) && clean.starts_with("clean ("), "{said}");
-        assert!(matches!(others, [] | ["nothing to look at"]), "{said}");
-        assert!(verdict.starts_with("nothing found, ") && verdict.ends_with(" clean"), "{said}");
+        let [verdict, file] = said.lines().collect::<Vec<_>>()[..] else { panic!("{said}") };
+        assert!(
+            verdict.starts_with("no findings; ") && verdict.ends_with(" clean") && file.starts_with(&name),
+            "{said}"
+        );
     }
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use lexopt::Arg;
 use peerscope_analyzer::read::{self, Reading};
-use peerscope_analyzer::report::{self, FORMATS, Format, Report};
+use peerscope_analyzer::report::{self, Detail, FORMATS, Format, Report};
 use peerscope_analyzer::settings::Settings;
 
 use super::args;
@@ -16,12 +16,14 @@ use super::{Command, Exit, Failure, input, progress};
 pub(super) const COMMAND: Command = Command {
     name: "check",
     arguments: "TRACE... [options]",
-    usage: "TRACE... [--each] [--format text|json] [--only A,B] [--skip A] [--deny warning] [--predict] [--strict] [--sim] [--source-root DIR] [--threshold NAME=N] [--settings FILE|none]",
+    usage: "TRACE... [--each] [--all] [--verbose] [--format text|json] [--only A,B] [--skip A] [--deny warning] [--predict] [--strict] [--sim] [--source-root DIR] [--threshold NAME=N] [--settings FILE|none]",
     summary: "what went wrong in a run, with the events that prove it",
     help: "
   TRACE              a .pscope file, a .jsonl file, or a folder of them; several are one run
   --each             check each file by itself, also each of a folder; one that cannot be read
                      leads to exit status 2, after the report on the others
+  --all              list every occurrence of a bug as a finding of its own
+  --verbose          show all witnesses and gaps, and list the clean and inapplicable detectors
   --format FORMAT    text (default) or json
   --only A,B         run these detectors only (their names: peerscope explain)
   --skip A,B         leave these detectors out
@@ -41,6 +43,7 @@ struct Args {
     traces: Vec<PathBuf>,
     each: bool,
     format: &'static Format,
+    detail: Detail,
     strict: bool,
     settings: Settings,
 }
@@ -53,7 +56,7 @@ fn run(args: &mut lexopt::Parser) -> Result<Exit, Failure> {
         return Ok(exit);
     }
     let mut out = Output::new();
-    let written = (args.format.write)(&report, &mut out, output::style());
+    let written = args.format.write_detailed(&report, &mut out, output::style(), args.detail);
     match written.and_then(|()| out.flush()) {
         // What was found does not depend on how much of it somebody reads.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(exit),
@@ -64,11 +67,14 @@ fn run(args: &mut lexopt::Parser) -> Result<Exit, Failure> {
 fn parse(args: &mut lexopt::Parser) -> Result<Args, Failure> {
     let mut traces = Vec::new();
     let (mut each, mut format, mut strict) = (false, &FORMATS[0], false);
+    let mut detail = Detail::default();
     let mut wishes = Wishes::default();
     while let Some(arg) = args.next()? {
         match arg {
             Arg::Value(path) => traces.push(path),
             Arg::Long("each") => each = true,
+            Arg::Long("all") => detail.all = true,
+            Arg::Long("verbose") | Arg::Short('v') => detail.verbose = true,
             Arg::Long("format") => format = by_name(&args::text(args)?)?,
             Arg::Long("strict") => strict = true,
             Arg::Long("sim") => wishes.options.simulated = true,
@@ -78,7 +84,7 @@ fn parse(args: &mut lexopt::Parser) -> Result<Args, Failure> {
     }
     let traces = args::some(traces)?;
     let settings = wishes.settings()?;
-    Ok(Args { traces, each, format, strict, settings })
+    Ok(Args { traces, each, format, detail, strict, settings })
 }
 
 fn by_name(name: &str) -> Result<&'static Format, Failure> {

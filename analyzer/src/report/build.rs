@@ -95,14 +95,14 @@ fn finding(
         phase,
         ts: deed.ts(),
         sim: deed.sim(),
-        witnesses: finding.witnesses.into_iter().map(|seen| witness(trace, excerpts, seen)).collect(),
+        witnesses: finding.witnesses.into_iter().map(|seen| witness(trace, excerpts, seen, finding.deed)).collect(),
         caused_by: caused_by.into_iter().map(|cause| names[cause].clone()).collect(),
         fix: finding.fix,
         schedule: finding.schedule.iter().map(|event| event.0).collect(),
     }
 }
 
-fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness) -> WitnessNote {
+fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness, responsible: EventId) -> WitnessNote {
     let event = trace.event(witness.event);
     WitnessNote {
         trace: event.source().index(),
@@ -116,6 +116,8 @@ fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness) -> WitnessN
         src: event.src().map(str::to_owned),
         excerpt: event.src().and_then(|src| excerpts.line(src)),
         colour: event.peer().map_or(0, Dense::index),
+        is_responsible: witness.event == responsible,
+        run: 0,
     }
 }
 

@@ -6,10 +6,10 @@ use serde::Serialize;
 use serde_json::ser::{CompactFormatter, Formatter, Serializer};
 
 use super::escape::is_unsafe;
-use super::{ClockNote, FindingNote, Format, GapNote, Report, TraceNote, WitnessNote};
+use super::{ClockNote, Detail, FindingNote, Format, GapNote, Group, Report, TraceNote, WitnessNote};
 
 /// The row of [`super::FORMATS`]; JSON has no colours.
-pub(super) const FORMAT: Format = Format { name: "json", write: |report, out, _| check(report, out) };
+pub(super) const FORMAT: Format = Format { name: "json", write: |report, out, _| report.write_json(out) };
 
 #[derive(Serialize)]
 struct Check<'r> {
@@ -67,10 +67,13 @@ struct FindingDto<'r> {
     #[serde(skip_serializing_if = "Option::is_none")]
     sim: Option<u64>,
     witnesses: Vec<WitnessDto<'r>>,
-    caused_by: &'r [String],
+    src: Option<&'r str>,
+    caused_by: Vec<&'r str>,
     fix: &'r str,
     #[serde(skip_serializing_if = "<[u32]>::is_empty")]
     schedule: &'r [u32],
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    occurrences: Vec<FindingDto<'r>>,
 }
 
 #[derive(Serialize)]
@@ -96,13 +99,16 @@ struct GapDto<'r> {
     traces: &'r [usize],
 }
 
-pub(super) fn check(report: &Report, out: &mut dyn Write) -> io::Result<()> {
+pub(super) fn check(report: &Report, out: &mut dyn Write, detail: Detail) -> io::Result<()> {
+    let mut groups = if detail.all { report.ungrouped() } else { report.groups() };
+    // In this order every cause precedes its consequences.
+    groups.sort_by_key(|group| group.occurrences[0]);
     write(
         out,
         &Check {
             version: 1,
             traces: report.traces.iter().map(TraceDto::from).collect(),
-            findings: report.findings.iter().map(FindingDto::from).collect(),
+            findings: groups.iter().map(|group| grouped(report, group)).collect(),
             gaps: report.gaps.iter().map(GapDto::from).collect(),
             clean: &report.clean,
             idle: report.idle.iter().map(|(name, _)| *name).collect(),
@@ -111,6 +117,17 @@ pub(super) fn check(report: &Report, out: &mut dyn Write) -> io::Result<()> {
             suppressed: report.suppressed,
         },
     )
+}
+
+fn grouped<'r>(report: &'r Report, group: &'r Group) -> FindingDto<'r> {
+    let occurrences = group.occurrences.iter().filter(|_| group.occurrences.len() > 1);
+    FindingDto {
+        count: group.count,
+        peers: &group.peers,
+        caused_by: group.causes.iter().map(|cause| &*report.findings[*cause].id).collect(),
+        occurrences: occurrences.map(|index| FindingDto::from(&report.findings[*index])).collect(),
+        ..FindingDto::from(&report.findings[group.shown])
+    }
 }
 
 impl<'r> From<&'r TraceNote> for TraceDto<'r> {
@@ -141,9 +158,11 @@ impl<'r> From<&'r FindingNote> for FindingDto<'r> {
             ts: note.ts,
             sim: note.sim,
             witnesses: note.witnesses.iter().map(WitnessDto::from).collect(),
-            caused_by: &note.caused_by,
+            src: note.src(),
+            caused_by: note.caused_by.iter().map(String::as_str).collect(),
             fix: &note.fix,
             schedule: &note.schedule,
+            occurrences: Vec::new(),
         }
     }
 }

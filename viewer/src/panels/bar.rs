@@ -15,7 +15,7 @@ use crate::colors::Palette;
 use crate::command::{Command, NAMED, Named, sign};
 use crate::load::Progress;
 use crate::recent::Recent;
-use crate::state::{Loaded, State, Theme};
+use crate::state::{Loaded, State, Theme, Told, told};
 
 /// How often the progress of a load is shown anew.
 const PROGRESS: Duration = Duration::from_millis(150);
@@ -234,7 +234,7 @@ fn chips(ui: &mut Ui, loaded: &Loaded, commands: &mut Vec<Command>) {
             ui.label(RichText::new(loaded.unjudged()).color(palette.text_weak()));
         }
         Some(report) => {
-            let text = RichText::new(verdict(report));
+            let text = RichText::new(summary(report, loaded.told()));
             let text = match report.worst() {
                 Some(severity) => text.color(palette.severity(severity)).strong(),
                 None => text.color(palette.text()),
@@ -287,12 +287,16 @@ fn one_problem(problem: &Problem) -> String {
 
 /// What a report says, in a few words.
 pub fn verdict(report: &Report) -> String {
+    summary(report, &told(report))
+}
+
+fn summary(report: &Report, bugs: &[Told]) -> String {
     let count = |number: usize, what: &str| match number {
         0 => None,
         1 => Some(format!("1 {what}")),
         _ => Some(format!("{number} {what}s")),
     };
-    let of = |severity: Severity| report.findings.iter().filter(|finding| finding.severity == severity).count();
+    let of = |severity: Severity| bugs.iter().filter(|bug| report.findings[bug.finding].severity == severity).count();
     let reasons = report.not_checked().len();
     let gaps = (reasons > 0).then(|| format!("{reasons} not checked"));
     let found = [

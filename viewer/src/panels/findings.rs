@@ -11,7 +11,7 @@ use eframe::egui::{
 };
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::report::escape::{clip, escape};
-use peerscope_analyzer::report::{FindingNote, GapNote, Report};
+use peerscope_analyzer::report::{FindingNote, GapNote, Group, Report};
 
 use crate::clock::Clock;
 use crate::colors::Palette;
@@ -165,12 +165,19 @@ fn row(ui: &mut Ui, state: &State, loaded: &Loaded, told: Told, is_followed: boo
         _ => Chain::Consequence,
     };
     let finding = &report.findings[place];
-    let selected = state.finding == Some(place);
+    let Some(group) = loaded.chains().group(place) else { return };
+    let selected = state.finding.is_some_and(|selected| group.occurrences.binary_search(&selected).is_ok());
     let indent = INDENT * depth.min(MAX_DEPTH) as f32;
     let row = Rect::from_min_size(ui.cursor().min + vec2(indent, 0.0), vec2(ui.available_width() - indent, 0.0));
     let layout = Layout::top_down_justified(Align::LEFT);
     ui.scope_builder(UiBuilder::new().max_rect(row).layout(layout), |ui| {
-        let text = text(ui, finding, clock, role, row.width() - 2.0 * ui.spacing().button_padding.x);
+        let text = text(
+            ui,
+            finding,
+            &facts_of(finding, group, clock),
+            role,
+            row.width() - 2.0 * ui.spacing().button_padding.x,
+        );
         if ui.add(Button::selectable(selected, text).wrap()).clicked() {
             commands.push(Command::SelectFinding(place));
         }
@@ -188,7 +195,7 @@ fn icon(severity: Severity) -> &'static str {
 }
 
 /// What stands in a row, and what a screen reader reads.
-fn text(ui: &Ui, finding: &FindingNote, clock: Clock, role: Chain, width: f32) -> LayoutJob {
+fn text(ui: &Ui, finding: &FindingNote, summary: &str, role: Chain, width: f32) -> LayoutJob {
     let palette = Palette::of(ui.visuals());
     let mut job = LayoutJob::default();
     job.wrap.max_width = width.max(60.0);
@@ -205,19 +212,19 @@ fn text(ui: &Ui, finding: &FindingNote, clock: Clock, role: Chain, width: f32) -
     put(&format!("{}\n", escape(&finding.id)), 11.0, palette.text_weak());
     prose::append(&mut job, ui, &clip(&escape(&finding.title), MAX_TITLE), 13.0, palette.text());
     let facts = TextFormat::simple(FontId::proportional(11.0), palette.text_weak());
-    job.append(&format!("\n{}", facts_of(finding, clock)), 0.0, facts);
+    job.append(&format!("\n{summary}"), 0.0, facts);
     job
 }
 
 /// When, how often, and whom it concerns.
-fn facts_of(finding: &FindingNote, clock: Clock) -> String {
+fn facts_of(finding: &FindingNote, group: &Group, clock: Clock) -> String {
     let mut facts = format!("at {}", words::on_clock(clock, finding.ts, finding.sim));
-    if finding.count > 1 {
-        facts = format!("{} times, first {facts}", finding.count);
+    if group.count > 1 {
+        facts = format!("{} times, shown {facts}", group.count);
     }
-    if !finding.peers.is_empty() {
-        let several = if finding.peers.len() > 1 { "peers" } else { "peer" };
-        facts.push_str(&format!(" · {several} {}", clip(&escape(&finding.peers.join(", ")), 80)));
+    if !group.peers.is_empty() {
+        let several = if group.peers.len() > 1 { "peers" } else { "peer" };
+        facts.push_str(&format!(" · {several} {}", clip(&escape(&group.peers.join(", ")), 80)));
     }
     if let Some(term) = finding.term {
         facts.push_str(&format!(" · term {term}"));

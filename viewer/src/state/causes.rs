@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::report::Report;
+use peerscope_analyzer::report::{Group, Report};
 
 /// A finding in its place among the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,33 +13,9 @@ pub struct Told {
     pub depth: usize,
 }
 
-/// All findings of `report`, each once, below the first of its causes. Families whose loudest member is louder stand first.
+/// One finding per bug of `report`, in the order of [`Report::groups`].
 pub fn told(report: &Report) -> Vec<Told> {
-    let findings = &report.findings;
-    let places: HashMap<&str, usize> =
-        findings.iter().enumerate().map(|(place, finding)| (finding.id.as_str(), place)).collect();
-    let mut children = vec![Vec::new(); findings.len()];
-    let mut worst: Vec<Severity> = findings.iter().map(|finding| finding.severity).collect();
-    let mut roots = Vec::new();
-    for (place, finding) in findings.iter().enumerate().rev() {
-        // Causes stand before what they cause; whatever does not is taken for a first cause, so that no circle arises.
-        match finding.caused_by.first().and_then(|id| places.get(id.as_str())).filter(|cause| **cause < place) {
-            Some(&cause) => {
-                children[cause].push(place);
-                worst[cause] = worst[cause].min(worst[place]);
-            }
-            None => roots.push(place),
-        }
-    }
-    roots.sort_by_key(|root| (worst[*root], *root));
-    let mut list = Vec::with_capacity(findings.len());
-    // A stack instead of recursion: chains may be long. Children were pushed last first, so the first is popped first.
-    let mut open: Vec<Told> = roots.iter().rev().map(|root| Told { finding: *root, depth: 0 }).collect();
-    while let Some(next) = open.pop() {
-        open.extend(children[next.finding].iter().map(|child| Told { finding: *child, depth: next.depth + 1 }));
-        list.push(next);
-    }
-    list
+    report.groups().iter().map(|group| Told { finding: group.shown, depth: group.depth }).collect()
 }
 
 /// Which finding led to which, as places in the report; looked up once for each report.
@@ -48,6 +23,8 @@ pub fn told(report: &Report) -> Vec<Told> {
 pub struct Chains {
     causes: Vec<Vec<usize>>,
     effects: Vec<Vec<usize>>,
+    groups: Vec<Group>,
+    group_of: HashMap<usize, usize>,
 }
 
 impl Chains {
@@ -56,7 +33,12 @@ impl Chains {
         let findings = &report.findings;
         let places: HashMap<&str, usize> =
             findings.iter().enumerate().map(|(place, finding)| (finding.id.as_str(), place)).collect();
-        let mut chains = Chains { causes: vec![Vec::new(); findings.len()], effects: vec![Vec::new(); findings.len()] };
+        let (groups, mut group_of) = (report.groups(), HashMap::new());
+        for (number, group) in groups.iter().enumerate() {
+            group_of.extend(group.occurrences.iter().map(|place| (*place, number)));
+        }
+        let none = vec![Vec::new(); findings.len()];
+        let mut chains = Chains { causes: none.clone(), effects: none, groups, group_of };
         for (place, finding) in findings.iter().enumerate() {
             let known = finding.caused_by.iter().filter_map(|id| places.get(id.as_str()).copied());
             for cause in known.filter(|cause| *cause != place) {
@@ -65,6 +47,11 @@ impl Chains {
             }
         }
         chains
+    }
+
+    /// The bug of which the finding at `place` is an occurrence.
+    pub fn group(&self, place: usize) -> Option<&Group> {
+        self.group_of.get(&place).map(|number| &self.groups[*number])
     }
 
     /// What led to the finding at `place`.
@@ -92,7 +79,7 @@ impl Chains {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use peerscope_analyzer::detect::finding::Class;
+    use peerscope_analyzer::detect::finding::{Class, Severity};
     use peerscope_analyzer::report::FindingNote;
 
     use super::*;

@@ -58,6 +58,11 @@ impl Proof<'_> {
         links(ui, "Led to", report, loaded.chains().effects(place), commands);
         heading(ui, "What to change");
         text(ui, &names::safe(&note.fix, 1000));
+        // Those after the selected one come first, so that a long list can be walked through.
+        let all = loaded.chains().group(place).map_or(&[][..], |group| &group.occurrences);
+        let (before, after) = all.split_at(all.partition_point(|other| *other < place));
+        let others: Vec<usize> = after.iter().skip(1).chain(before).take(MAX_LINKS).copied().collect();
+        links(ui, "Other occurrences", report, &others, commands);
         explanation(ui, note.detector);
     }
 

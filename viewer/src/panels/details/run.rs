@@ -54,7 +54,7 @@ pub(super) fn show(ui: &mut Ui, loaded: &Loaded) {
         None if loaded.is_given_up() => weak(ui, "The check came to no end: nothing is known."),
         None if loaded.is_outline() => weak(ui, "The check begins when all events have been read."),
         None => weak(ui, "The check goes on; findings come when it is done."),
-        Some(report) => coverage(ui, report),
+        Some(report) => coverage(ui, report, loaded.told().len()),
     }
 }
 
@@ -64,8 +64,8 @@ fn more(ui: &mut Ui, all: usize) {
     }
 }
 
-fn coverage(ui: &mut Ui, report: &Report) {
-    text(ui, &verdict(report));
+fn coverage(ui: &mut Ui, report: &Report, bugs: usize) {
+    text(ui, &verdict(report, bugs));
     // The same reason often keeps several detectors from judging; it is told once.
     let reasons = report.not_checked();
     if !reasons.is_empty() {
@@ -96,8 +96,8 @@ fn coverage(ui: &mut Ui, report: &Report) {
 }
 
 /// What the check came to, in one sentence; where something could not be looked at, it does not say that all is well.
-fn verdict(report: &Report) -> String {
-    let found = match report.findings.len() {
+fn verdict(report: &Report, bugs: usize) -> String {
+    let found = match bugs {
         0 => "Nothing was found".to_owned(),
         some => format!("{} found", names::count(some, "finding")),
     };

@@ -1,0 +1,171 @@
+//! One bug is one finding: groups the occurrences in a [`Report`] by detector and responsible source line.
+//!
+//! Grouping is a view. [`Report::findings`] keeps every occurrence under its own id.
+
+use std::collections::{HashMap, HashSet};
+
+use super::{FindingNote, Report};
+use crate::detect::finding::Severity;
+use crate::detect::linker::TEST_FAILED;
+
+/// The occurrences of one bug. Every index refers to [`Report::findings`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Group {
+    /// The occurrence that represents the group: the most severe one, and if possible one that had consequences.
+    pub shown: usize,
+    /// All occurrences, in the order of the report.
+    pub occurrences: Vec<usize>,
+    /// The sum of their counts.
+    pub count: usize,
+    /// The peers of all occurrences.
+    pub peers: Vec<String>,
+    /// The shown occurrences of the groups that caused this one.
+    pub causes: Vec<usize>,
+    /// The number of causes above it; 0 for a root cause.
+    pub depth: usize,
+}
+
+impl FindingNote {
+    /// The responsible source line ("file:line"), if the trace records it.
+    pub fn src(&self) -> Option<&str> {
+        let responsible = self.witnesses.iter().find(|witness| witness.is_responsible);
+        responsible.or(self.witnesses.last())?.src.as_deref()
+    }
+}
+
+impl Report {
+    /// One group per bug, in reading order: each root cause is followed by its consequences, and the worst comes first.
+    pub fn groups(&self) -> Vec<Group> {
+        let mut numbers = HashMap::new();
+        let number = |finding| {
+            let next = numbers.len();
+            *numbers.entry(key(finding)).or_insert(next)
+        };
+        let group_of: Vec<usize> = self.findings.iter().map(number).collect();
+        in_reading_order(&self.findings, merge(&self.findings, &group_of), &group_of)
+    }
+
+    /// As [`Report::groups`], but every occurrence is a group of its own.
+    pub(super) fn ungrouped(&self) -> Vec<Group> {
+        let group_of: Vec<usize> = (0..self.findings.len()).collect();
+        in_reading_order(&self.findings, merge(&self.findings, &group_of), &group_of)
+    }
+}
+
+/// What the occurrences of one bug share. Separate runs and separate failed tests stay apart.
+fn key(finding: &FindingNote) -> (&str, usize, String) {
+    let Some(witness) = finding.witnesses.first().filter(|_| finding.detector != TEST_FAILED) else {
+        return (finding.detector, 0, finding.id.clone());
+    };
+    (finding.detector, witness.run, finding.src().map_or_else(|| without_numbers(&finding.title), str::to_owned))
+}
+
+/// Stands in for an unknown source line: titles that differ only in peers, tasks, terms and indexes describe one bug.
+fn without_numbers(title: &str) -> String {
+    title.chars().filter(|character| !character.is_ascii_digit()).collect()
+}
+
+/// Builds the groups, which `group_of` numbers in the order of their first occurrences.
+fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
+    let indexes: HashMap<&str, usize> = findings.iter().enumerate().map(|(index, it)| (&*it.id, index)).collect();
+    let causes = |index: usize| findings[index].caused_by.iter().filter_map(|id| indexes.get(&**id).copied());
+    let effects = (0..findings.len()).filter(|index| findings[*index].detector != TEST_FAILED);
+    let harmful: HashSet<usize> = effects.flat_map(causes).collect();
+    let mut members = vec![Vec::new(); group_of.iter().max().map_or(0, |last| last + 1)];
+    group_of.iter().enumerate().for_each(|(index, group)| members[*group].push(index));
+
+    let mut groups: Vec<Group> = Vec::with_capacity(members.len());
+    for occurrences in members {
+        // Only an earlier group counts as a cause, so there are no cycles.
+        let shown_for = |cause: usize| groups.get(group_of[cause]).map(|group| group.shown);
+        // An occurrence without a cause makes the group a bug in its own right. Otherwise prefer one whose cause is shown.
+        let rank = |index: &usize| {
+            let continues = causes(*index).any(|cause| shown_for(cause) == Some(cause));
+            (findings[*index].severity, causes(*index).next().is_some(), !continues, !harmful.contains(index))
+        };
+        let shown = occurrences.iter().copied().min_by_key(rank).unwrap_or_default();
+        let mut seen = HashSet::new();
+        let causes = causes(shown).filter_map(shown_for).filter(|cause| seen.insert(*cause)).collect();
+        let mut peers: Vec<String> = occurrences.iter().flat_map(|index| findings[*index].peers.clone()).collect();
+        if occurrences.len() > 1 {
+            peers.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
+            peers.dedup();
+        }
+        let count = occurrences.iter().map(|index| findings[*index].count).sum();
+        groups.push(Group { shown, occurrences, count, peers, causes, depth: 0 });
+    }
+    groups
+}
+
+/// Puts each group below its first cause. Roots are ordered by their worst consequence; one that failed a test leads.
+fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[usize]) -> Vec<Group> {
+    let rank = |group: &Group| {
+        let finding = &findings[group.shown];
+        (finding.severity, finding.detector != TEST_FAILED || group.causes.is_empty())
+    };
+    let mut worst: Vec<(Severity, bool)> = groups.iter().map(rank).collect();
+    let mut children = vec![Vec::new(); groups.len()];
+    let mut stack = Vec::new();
+    for (number, group) in groups.iter().enumerate().rev() {
+        match group.causes.first().map(|cause| group_of[*cause]) {
+            Some(parent) => {
+                children[parent].push(number);
+                worst[parent] = worst[parent].min(worst[number]);
+            }
+            None => stack.push((number, 0)),
+        }
+    }
+    stack.sort_by_key(|(root, _)| std::cmp::Reverse((worst[*root], *root)));
+    let mut groups: Vec<Option<Group>> = groups.into_iter().map(Some).collect();
+    let mut ordered = Vec::with_capacity(groups.len());
+    while let Some((number, depth)) = stack.pop() {
+        stack.extend(children[number].iter().map(|child| (*child, depth + 1)));
+        ordered.extend(groups[number].take().map(|group| Group { depth, ..group }));
+    }
+    ordered
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::report::{self, Options, Report};
+    use crate::testing::trace_from_jsonl;
+
+    /// Peer n votes twice in term n + 1, the second time with the extra fields `second[n]`.
+    fn double_votes(second: &[&str]) -> Report {
+        let votes = |(peer, extra): (usize, &&str)| {
+            let head = format!(r#"{{"ts":{peer},"peer":{peer},"term":{},"kind":"vote""#, peer + 1);
+            format!("{head},\"for\":8}}\n{head},\"for\":9{extra}}}\n")
+        };
+        let trace = trace_from_jsonl(&second.iter().enumerate().map(votes).collect::<String>());
+        report::check(&trace, &[], &Options { only: vec!["double-vote".into()], ..Options::default() })
+    }
+
+    fn counts_and_peers(report: &Report) -> Vec<(usize, String)> {
+        report.groups().into_iter().map(|group| (group.count, group.peers.join(" "))).collect()
+    }
+
+    #[test]
+    fn occurrences_at_one_line_are_one_group_and_keep_their_ids() {
+        let report = double_votes(&[r#","src":"a.rs:1""#, r#","src":"a.rs:2""#, r#","src":"a.rs:1""#]);
+        assert_eq!(counts_and_peers(&report), [(2, "0 2".into()), (1, "1".into())]);
+        let mut json = Vec::new();
+        report.write_json(&mut json).unwrap();
+        let json: serde_json::Value = serde_json::from_slice(&json).unwrap();
+        assert_eq!(json["findings"].as_array().unwrap().len(), 2);
+        assert_eq!(json["findings"][0]["src"], "a.rs:1");
+        assert_eq!(json["findings"][0]["occurrences"][1]["id"], "double-vote/3");
+    }
+
+    #[test]
+    fn without_source_lines_the_title_decides() {
+        assert_eq!(counts_and_peers(&double_votes(&["", ""])), [(2, "0 1".into())]);
+    }
+
+    #[test]
+    fn separate_runs_are_not_merged() {
+        let mut report = double_votes(&[""]);
+        report.append(double_votes(&[""]));
+        assert_eq!(report.groups().len(), 2);
+    }
+}

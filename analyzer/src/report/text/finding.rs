@@ -1,0 +1,119 @@
+//! The parts of one finding in the text report: title, witnesses and fix.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use super::lanes::Lanes;
+use super::{MAX_TITLE, WIDTH};
+use crate::detect::words::ms;
+use crate::report::escape::clip;
+use crate::report::style::{Ink, Pen, wrap};
+use crate::report::{FindingNote, Group, Report, WitnessNote};
+
+/// Where witnesses end, with their source lines.
+const WITNESS_WIDTH: usize = 120;
+/// Narrower, the texts of witnesses are unreadable; then their lines may be longer.
+const MIN_TEXT: usize = 40;
+/// By default, the middle of a longer proof is left out.
+const MAX_WITNESSES: usize = 14;
+
+/// `error [double-vote/1] raft.rs:88, 3 times, peers 0, 2`, and the title below it.
+pub(super) fn title(pen: &mut Pen<'_>, report: &Report, group: &Group, indent: usize) -> io::Result<()> {
+    let note = &report.findings[group.shown];
+    pen.plain(format_args!("{:indent$}", ""))?;
+    pen.put(Ink::Of(note.severity), note.severity.name())?;
+    pen.put(Ink::Faint, format_args!(" [{}]", note.id))?;
+    let mut parts: Vec<String> = note.src().map(|src| clip(src, 120).into_owned()).into_iter().collect();
+    if group.count > 1 {
+        let tests: BTreeSet<_> = group.occurrences.iter().flat_map(|index| &report.findings[*index].test).collect();
+        let tests = if tests.len() > 1 { format!(" in {} tests", tests.len()) } else { String::new() };
+        parts.push(format!("{} times{tests}", group.count));
+        parts.extend((group.peers.len() > 1).then(|| format!("peers {}", clip(&group.peers.join(", "), 40))));
+    }
+    if !parts.is_empty() {
+        pen.plain(format_args!(" {}", parts.join(", ")))?;
+    }
+    pen.end()?;
+    pen.paragraph(Ink::Strong, indent + 2, WIDTH, &clip(&note.title, MAX_TITLE))
+}
+
+/// When and where the shown occurrence happened, and its witnesses.
+pub(super) fn proof(pen: &mut Pen<'_>, report: &Report, group: &Group, indent: usize, in_full: bool) -> io::Result<()> {
+    let note = &report.findings[group.shown];
+    let mut context = format!("{}, at {}", note.class.name(), stamp(report, note.ts, note.sim));
+    for (what, name) in [("test", &note.test), ("cluster", &note.cluster), ("phase", &note.phase)] {
+        context.extend(name.as_ref().map(|name| format!(", {what} \"{name}\"")));
+    }
+    if in_full && !group.causes.is_empty() {
+        let causes: Vec<_> = group.causes.iter().map(|cause| &*report.findings[*cause].id).collect();
+        context.push_str(&format!(", caused by {}", causes.join(", ")));
+    }
+    pen.paragraph(Ink::Faint, indent, WIDTH, &context)?;
+    witnesses(pen, report, &note.witnesses, indent, if in_full { usize::MAX } else { MAX_WITNESSES })
+}
+
+pub(super) fn fix(pen: &mut Pen<'_>, note: &FindingNote, indent: usize) -> io::Result<()> {
+    pen.paragraph(Ink::Plain, indent, WIDTH, &format!("fix: {}", note.fix))
+}
+
+/// The time that was asked for; simulated time says so where it is missing.
+pub(super) fn stamp(report: &Report, ts: u64, sim: Option<u64>) -> String {
+    if report.simulated { sim.map_or_else(|| "no sim".into(), ms) } else { ms(ts) }
+}
+
+fn witnesses(
+    pen: &mut Pen<'_>,
+    report: &Report,
+    witnesses: &[WitnessNote],
+    indent: usize,
+    limit: usize,
+) -> io::Result<()> {
+    let several = report.traces.len() > 1;
+    let stamp = |witness: &WitnessNote| stamp(report, witness.ts, witness.sim);
+    let stamps = witnesses.iter().map(|witness| stamp(witness).len()).max().unwrap_or(0);
+    let sources = witnesses.iter().map(|witness| source(witness).chars().count()).max().unwrap_or(0);
+    let lanes = Lanes::new(witnesses);
+    let margin = indent + 4 + stamps + 2 + if several { 4 } else { 0 } + lanes.width();
+    let room = WITNESS_WIDTH.saturating_sub(margin + 2 + sources).max(MIN_TEXT);
+    let lines: Vec<Vec<String>> = witnesses.iter().map(|witness| wrap(&clip(&witness.text, MAX_TITLE), room)).collect();
+    let width = lines.iter().flatten().map(|line| line.chars().count()).max().unwrap_or(0);
+    let omitted = limit / 2..witnesses.len().saturating_sub(limit / 2);
+    let mut quoted: Vec<&str> = Vec::new();
+    for (number, (witness, lines)) in witnesses.iter().zip(&lines).enumerate() {
+        if omitted.contains(&number) {
+            if number == omitted.start {
+                pen.line(Ink::Faint, format_args!("{:margin$}... {} more (see `check --verbose`)", "", omitted.len()))?;
+            }
+            continue;
+        }
+        pen.plain(format_args!("{:indent$}{:>2}  ", "", number + 1))?;
+        pen.put(Ink::Faint, format_args!("{:>stamps$}  ", stamp(witness)))?;
+        if several {
+            pen.put(Ink::Faint, format_args!("[{}] ", witness.trace))?;
+        }
+        lanes.write(pen, witness)?;
+        let ink = if witness.peer.is_some() { Ink::Peer(witness.colour) } else { Ink::Plain };
+        let first = lines.first().map_or("", |first| first);
+        pen.put(ink, first)?;
+        let missing = width.saturating_sub(first.chars().count());
+        pen.line(Ink::Faint, format_args!("{:missing$}  {}", "", source(witness)))?;
+        for line in lines.iter().skip(1) {
+            pen.plain(format_args!("{:margin$}", ""))?;
+            pen.line(ink, line)?;
+        }
+        if let (Some(src), Some(line)) = (&witness.src, &witness.excerpt)
+            && !quoted.contains(&src.as_str())
+        {
+            quoted.push(src);
+            let room = WITNESS_WIDTH.saturating_sub(margin + 2).max(MIN_TEXT);
+            pen.line(Ink::Faint, format_args!("{:margin$}| {}", "", clip(line, room)))?;
+        }
+    }
+    Ok(())
+}
+
+/// Where a witness stands, in the program and in the trace.
+fn source(witness: &WitnessNote) -> String {
+    let src = witness.src.as_deref().map_or_else(String::new, |src| format!("{}  ", clip(src, 120)));
+    format!("{src}#{}", witness.event)
+}
