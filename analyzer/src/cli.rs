@@ -20,6 +20,8 @@ mod run;
 #[cfg(unix)]
 mod soak;
 mod stuck;
+#[cfg(unix)]
+mod supervisor;
 mod view;
 mod wishes;
 

@@ -22,7 +22,7 @@ mod tables;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
-use peerscope_format::header::TraceHeader;
+use peerscope_format::header::{StopReason, Stopped, TraceHeader};
 use peerscope_format::shape::ResolvedShape;
 use peerscope_format::value::{Id, Term, Value};
 use peerscope_format::vocabulary::Kind;
@@ -92,6 +92,11 @@ pub struct Source {
 }
 
 impl Source {
+    /// The time of the run, in ns, at which a supervisor ended or last observed its process.
+    pub fn stopped_ns(&self) -> Option<u64> {
+        Some(self.run_ns(self.header.stopped()?.at_ns))
+    }
+
     /// The time of the run, in ns, when so many ns had passed since the file began.
     pub fn run_ns(&self, own_ns: u64) -> u64 {
         self.clock.apply(own_ns.saturating_add(self.begin_ns))
@@ -222,6 +227,15 @@ impl Trace {
         for source in &mut self.sources {
             if source.header.meta(key).is_none() {
                 source.header.meta.push((key.to_owned(), value.clone()));
+            }
+        }
+    }
+
+    /// Notes that the recorded processes were still running when this machine's monotonic clock showed `monotonic_ns`.
+    pub fn observe(&mut self, monotonic_ns: u64) {
+        for Source { header, .. } in &mut self.sources {
+            if let Some(at_ns) = header.elapsed_ns(monotonic_ns) {
+                header.meta.extend(Stopped::new(at_ns, StopReason::Observed).meta());
             }
         }
     }

@@ -4,7 +4,8 @@
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
-use peerscope_analyzer::read::{self, ProblemKind, Reading, Writers};
+use peerscope_analyzer::model::Source;
+use peerscope_analyzer::read::{self, Reading, Writers};
 use peerscope_analyzer::report::stuck::{Evidence, StuckReport};
 #[cfg(unix)]
 use peerscope_analyzer::report::{Style, stuck};
@@ -16,50 +17,57 @@ use super::os;
 /// # Errors
 /// If the files cannot be read: a line that says why.
 pub(super) fn report(files: &[PathBuf]) -> Result<Option<StuckReport>, String> {
-    /// So often it is looked at most, until a circle has been seen twice.
-    const LOOKS: usize = 4;
+    const ATTEMPTS: usize = 4;
     if files.is_empty() {
         return Ok(None);
     }
-    let mut report = look(files)?;
-    // What tasks hold and wait for is read one after the other. Who is in a circle stays there.
-    for _ in 1..LOOKS {
-        if report.circles().is_empty() {
+    let with_events = !is_large(files);
+    let mut report = snapshot(files, with_events)?;
+    // Threads are read one after the other, so a hang counts once a second snapshot confirms it.
+    for _ in 1..ATTEMPTS {
+        if !report.may_hang() {
             break;
         }
-        let again = look(files)?;
-        let is_same = again.circles() == report.circles();
+        let again = snapshot(files, with_events)?;
+        if again.confirms(&report) {
+            break;
+        }
         report = again;
-        if is_same {
-            break;
-        }
     }
     Ok(Some(report))
 }
 
-/// What there is to see now.
-fn reading(files: &[PathBuf]) -> Result<(Reading, Evidence), String> {
-    match read::slots(files) {
-        Ok(Some(reading)) => Ok((reading, Evidence::Slots)),
-        _ => Ok((read::open(files).map_err(|error| error.to_string())?, Evidence::Events)),
+/// Whether reading all events would take a noticeable time.
+pub(super) fn is_large(files: &[PathBuf]) -> bool {
+    const LARGE: u64 = 16 << 20;
+    files.iter().filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum::<u64>() > LARGE
+}
+
+/// Reads the events if they are wanted and none is lost, otherwise the slots if the files have them.
+fn reading(files: &[PathBuf], with_events: bool) -> Result<(Reading, Evidence), String> {
+    let slots = || Some((read::slots(files).ok()??, Evidence::Slots));
+    if !with_events && let Some(slots) = slots() {
+        return Ok(slots);
     }
+    let events = read::open(files).map_err(|error| error.to_string())?;
+    let is_incomplete = events.trace.sources().iter().any(|source| source.lost_events > 0);
+    Ok(is_incomplete.then(slots).flatten().unwrap_or((events, Evidence::Events)))
 }
 
 /// The processes that write `files`, by the ids that they have themselves.
 #[cfg(unix)]
 pub(super) fn processes(files: &[PathBuf]) -> Vec<os::ProcessId> {
-    let Ok((reading, _)) = reading(files) else { return Vec::new() };
+    let Ok((reading, _)) = reading(files, false) else { return Vec::new() };
     let ids = reading.trace.sources().iter().filter_map(|source| source.header.pid);
     ids.filter_map(|id| id.try_into().ok()).collect()
 }
 
-fn look(files: &[PathBuf]) -> Result<StuckReport, String> {
+/// One unconfirmed report on the running programs.
+pub(super) fn snapshot(files: &[PathBuf], with_events: bool) -> Result<StuckReport, String> {
     let clock = os::monotonic_ns();
-    let (Reading { trace, mut problems, .. }, evidence) = reading(files)?;
-    // They run: that is why we ask.
-    problems.retain(|problem| problem.kind != ProblemKind::CutOff);
-    let now = trace.sources().iter().map(|source| Some(source.run_ns(source.header.elapsed_ns(clock?)?)));
-    let now: Vec<Option<u64>> = now.collect();
+    let (Reading { mut trace, problems, .. }, evidence) = reading(files, with_events)?;
+    clock.into_iter().for_each(|clock| trace.observe(clock));
+    let now: Vec<_> = trace.sources().iter().map(Source::stopped_ns).collect();
     Ok(StuckReport::live(&trace, &problems, &now, evidence))
 }
 

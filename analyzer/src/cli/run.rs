@@ -10,11 +10,11 @@ use std::process::Command as Process;
 use std::time::{Duration, Instant};
 
 use lexopt::Arg;
-use peerscope_analyzer::report::stuck::Stalls;
 
 use self::children::{Ended, FETCHED, Family};
 use super::os::{self, Signals};
 use super::place::{self, Place};
+use super::supervisor::Supervisor;
 use super::{Command, Exit, Failure, args, input, live};
 
 pub(super) const COMMAND: Command = Command {
@@ -26,12 +26,12 @@ pub(super) const COMMAND: Command = Command {
   CMD...           the program and its arguments
   -o FILE          record into this file (its name ends in .pscope)
   -o FOLDER        record into this folder, a file for each process (default: a new one, NAME.PID.run)
-  --stall TIME     report by itself when nothing that matters has moved for so long: 5s, 300ms
+  --stall TIME     print a report when a task has been hung for this long: 5s, 300ms
   --native-stacks  show with each report the stacks of all threads, by gdb or eu-stack, which stop the program meanwhile
 Ctrl-\\ (SIGQUIT) writes the stuck report of the running program to stderr: every task, what it waits for, since
 when, where in the source, what it holds, and who has what it waits for. The program itself ignores SIGQUIT.
-A stall is a deadlock, or a wait for a lock or a reply, that has lasted so long; or that all tasks wait so long.
-Daemons and those that sleep do not count. A stall is told once, and again if it had gone in between.
+A task is hung if nothing can end its wait, by the same rule as in `check`; idle workers and slow tasks are not.
+Each hang is reported once, and again only if it clears and recurs.
 What is sent to peerscope (SIGTERM, SIGHUP, SIGINT, SIGUSR1, SIGUSR2) is handed on to the program; if peerscope is
 killed, so is the program.
 Exit status: the program's own, 128 + N if signal N ended it; 125 if peerscope fails itself, 126 if the program
@@ -106,20 +106,21 @@ fn request(args: &mut lexopt::Parser) -> Result<Request, Failure> {
 
 /// Waits until the command has ended, and does meanwhile what signals and stalls ask for.
 fn watch(mut family: Family, signals: &Signals, place: &Place, request: &Request) -> Ended {
-    /// Nothing happens of which no signal tells.
-    const LONG: Duration = Duration::from_secs(3600);
-    let stall = request.stall;
-    let mut stalls = stall.map(|stall| Stalls::new(stall.as_nanos().try_into().unwrap_or(u64::MAX)));
-    let mut pause = stall.map_or(LONG, pause);
+    const PAUSE: Duration = Duration::from_millis(100);
+    let mut supervisor = Supervisor::new(request.stall);
     let stacks_too = || {
         if request.native_stacks {
             stacks::tell(&place.files_of_running(), signals);
         }
     };
     loop {
-        match signals.wait(pause) {
+        match signals.wait(PAUSE) {
             Some(caught) => {
+                supervisor.running(place);
                 if let Some(ended) = family.hear(caught) {
+                    if ended.by_request {
+                        supervisor.record_signal(place);
+                    }
                     return ended;
                 }
                 if caught.signal == os::SIGQUIT {
@@ -128,25 +129,14 @@ fn watch(mut family: Family, signals: &Signals, place: &Place, request: &Request
                 }
             }
             None => {
-                let Some(stalls) = &mut stalls else { continue };
-                let begin = Instant::now();
-                if let Ok(Some(report)) = live::report(&place.files_of_running())
-                    && stalls.are_new_in(&report)
-                {
+                if let Some(report) = supervisor.poll(place) {
                     head("stalled");
                     live::tell(&report);
                     stacks_too();
                 }
-                // To look must not take much of the program's time.
-                pause = stall.map_or(LONG, self::pause).max(10 * begin.elapsed());
             }
         }
     }
-}
-
-/// How often to look whether something stalls.
-fn pause(stall: Duration) -> Duration {
-    (stall / 4).clamp(Duration::from_millis(20), Duration::from_secs(2))
 }
 
 /// Shows who waits for whom now.

@@ -28,7 +28,7 @@ pub(super) const COMMAND: Command = Command {
   -n N               how many runs (default: 100)
   -j N               how many at once (default: as many as there are processors)
   --until-failure    begin no further run once one has failed
-  --stall TIME       end a run that stands still for so long (default: 10s)
+  --stall TIME       end a run once a task has been hung for this long; idle is not hung (default: 10s)
   --time-limit TIME  end a run that takes longer (default: 2min)
   -o FOLDER          keep what is left of failed runs here (default: a new one, NAME.PID.soak)
   --keep             keep the others as well

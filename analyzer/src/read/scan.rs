@@ -3,6 +3,7 @@
 use std::collections::hash_map::Entry;
 use std::ops::Range;
 
+use peerscope_format::header::{StopReason, Stopped};
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::{self, EventChunk, Tables};
@@ -69,6 +70,7 @@ impl Scan {
     ) {
         let Unread { name, image, begin_ns, .. } = file;
         let (clock, one_writer, tables) = (image.clock(), image.header.one_writer, &image.tables);
+        let stopped = image.header.stopped();
         let source = self.draft.add_source(Source {
             name: name.clone(),
             header: image.header.clone(),
@@ -118,9 +120,13 @@ impl Scan {
         broken.sort_by_key(|problem| problem.offset);
         self.problems.extend(broken.into_iter().map(|problem| of_file(source, problem)));
         if !ended {
-            let detail = "there is no process.end: the program was killed or is still running";
-            let (source, detail) = (Some(source), detail.into());
-            self.problems.push(Problem { source, kind: ProblemKind::CutOff, offset: None, detail });
+            let detail = match stopped.filter(|stopped| stopped.why != StopReason::Observed) {
+                Some(Stopped { at_ns, why, .. }) => {
+                    format!("the run was ended after {:.1} s (reason: {})", at_ns as f64 / 1e9, why.name())
+                }
+                None => "there is no process.end: the program was killed or is still running".into(),
+            };
+            self.problems.push(Problem { source: Some(source), kind: ProblemKind::CutOff, offset: None, detail });
         }
     }
 

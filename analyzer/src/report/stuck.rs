@@ -3,30 +3,30 @@
 //! The text has each circle once, as a block of its own, then those who wait behind it; then the other roots with all who
 //! wait behind them; then who waits for nothing. Each task has one line: its next hop. The JSON form has whole chains.
 
+mod blocks;
 mod helpers;
 mod stalls;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
+use self::blocks::{Block, blocks, fold};
 use self::helpers::LastDeeds;
 pub use self::stalls::Stalls;
-use self::stalls::{Cause, cause};
+use self::stalls::cause;
 use super::panics::{self, PanicNote};
 use super::style::{Ink, Pen, Style, count};
 use crate::detect::chains;
 use crate::detect::filtered;
-use crate::detect::finding::Severity;
 use crate::detect::words::{Words, enumerate, lasting, ms};
-use crate::facts::{Facts, Hold, Root, Stuck, WAITING_KINDS, WaitGraph};
-use crate::model::{Dense, Event, EventId, PeerId, TaskId, Trace};
-use crate::read::Problem;
+use crate::facts::{Facts, Hold, Outlook, Root, Stuck, WAITING_KINDS, WaitGraph};
+use crate::model::{Dense, Event, EventId, PeerId, Source, TaskId, Trace};
+use crate::read::{Problem, ProblemKind};
 
 /// Where lines of text are broken, unless somebody knows better.
 pub const WIDTH: usize = 120;
@@ -34,6 +34,10 @@ pub const WIDTH: usize = 120;
 const MAX_WAITING: usize = 30;
 /// The same of those that wait for nothing.
 const MAX_RUNNING: usize = 10;
+/// The number of blocks shown.
+const MAX_BLOCKS: usize = 12;
+/// The number of locks shown per task.
+const MAX_HOLDS: usize = 8;
 
 /// The tasks that were not finished at one moment.
 #[derive(Clone, Debug)]
@@ -78,14 +82,35 @@ struct TaskNote {
     last_deed: Option<String>,
     holds: Vec<HoldNote>,
     daemon: bool,
+    #[serde(serialize_with = "outlook_name")]
+    outlook: Outlook,
+    /// How long both its own wait and the last wait of its chain have lasted.
+    #[serde(skip)]
+    unchanged_ns: u64,
     #[serde(skip)]
     title: String,
     /// What it waits for, and who could end that.
     #[serde(skip)]
     hop: String,
-    /// Why it waits, in a form that stays the same while it does; none = it does not wait.
+    /// Why it waits, in a form that stays the same while it does.
     #[serde(skip)]
-    cause: Option<Cause>,
+    cause: String,
+}
+
+impl TaskNote {
+    /// Its source line, or what it waits for if no line is recorded.
+    fn place(&self) -> &str {
+        self.src.as_deref().unwrap_or(&self.hop)
+    }
+}
+
+fn outlook_name<S: Serializer>(outlook: &Outlook, out: S) -> Result<S::Ok, S::Error> {
+    out.serialize_str(match outlook {
+        Outlook::Continues => "continues",
+        Outlook::Idle => "idle",
+        Outlook::Uncertain(_) => "uncertain",
+        Outlook::Hung => "hung",
+    })
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -117,30 +142,17 @@ impl Until<'_> {
     }
 }
 
-/// Tasks that wait for the same thing in the end.
-#[derive(Clone, Debug)]
-struct Block {
-    title: String,
-    ink: Ink,
-    /// Places in the list of those that wait: the circle, in its order.
-    circle: Vec<usize>,
-    /// Those behind it, or all, by the beginning of their waits.
-    behind: Vec<usize>,
-}
-
 impl StuckReport {
     /// The tasks that were not finished right after the event `at`, by default at the end of `trace`.
     pub fn new(trace: &Trace, problems: &[Problem], at: Option<EventId>) -> StuckReport {
-        Self::until(trace, problems, at, &[], None)
+        let stopped: Vec<_> = trace.sources().iter().map(Source::stopped_ns).collect();
+        Self::until(trace, problems, at, if at.is_none() { &stopped } else { &[] }, None)
     }
 
-    /// The tasks of programs that still run. `now` has the time for each file, in ns of the trace's time, where it is known;
-    /// what came later than that, while the files were read, is left out: the picture shall be that of one moment.
+    /// The tasks of programs that still run. `now` has the time for each file, in ns of the trace's time, where it is known.
+    /// Threads are read one after the other, so a hang is reliable once a later report [confirms](Self::confirms) it.
     pub fn live(trace: &Trace, problems: &[Problem], now: &[Option<u64>], evidence: Evidence) -> StuckReport {
-        let came =
-            |event: &Event<'_>| now.get(event.source().index()).copied().flatten().is_none_or(|now| event.ts() <= now);
-        let last = trace.events().rev().find(came).map(|event| event.id());
-        Self::until(trace, problems, last, now, Some(evidence))
+        Self::until(trace, problems, None, now, Some(evidence))
     }
 
     fn until(
@@ -152,7 +164,12 @@ impl StuckReport {
     ) -> StuckReport {
         let from_slots = live == Some(Evidence::Slots);
         // What is kept beside the events does not depend on what happened to them.
-        let facts = Facts::new(trace, if from_slots { &[] } else { problems });
+        let mut known = if from_slots { Vec::new() } else { problems.to_vec() };
+        let is_cut_off = |problem: &Problem| problem.kind == ProblemKind::CutOff;
+        if live.is_some() && trace.count_of(&[Kind::ProcessEnd]) == 0 && !known.iter().any(is_cut_off) {
+            known.push(Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() });
+        }
+        let facts = Facts::new(trace, &known);
         let last = EventId(trace.len().saturating_sub(1) as u32);
         let at = at.map(|at| at.min(last)).or((!trace.is_empty()).then_some(last));
         let at_end = at == Some(last);
@@ -171,6 +188,10 @@ impl StuckReport {
                 continue;
             }
             let mut note = note(&facts, graph, task, here, &until, stuck);
+            if from_slots && note.outlook == Outlook::Hung && stuck.is_some_and(|stuck| stuck.root == Root::Standstill)
+            {
+                note.outlook = Outlook::Uncertain("only the open waits were read; `peerscope stuck` reads all events");
+            }
             let sought = stuck.filter(|stuck| matches!(stuck.root, Root::Unknown | Root::Standstill));
             let wait = sought.map(|stuck| stuck.wait);
             note.last_deed = wait.and_then(|wait| deeds.as_ref()?.in_words(trace, wait.on, wait.begin));
@@ -179,22 +200,23 @@ impl StuckReport {
         waiting.sort_by_key(|(_, note)| (note.since_ts, note.event));
         // Who holds a lock matters most, then who has been silent longest.
         running.sort_by_key(|note| (note.holds.is_empty(), note.since_ts, note.event));
-        let blocks = blocks(&facts, graph, &waiting.iter().map(|(task, _)| *task).collect::<Vec<_>>(), from_slots);
+        let blocks = blocks(&facts, graph, &waiting, from_slots);
         let circles = graph.cycles().iter();
         let circles = circles.map(|cycle| cycle.steps.iter().map(|step| words.waiter(&step.wait)).collect()).collect();
         let filtered = filtered::gaps(&facts, WAITING_KINDS).into_iter().map(|gap| ("filtered", gap.why));
-        let problems = problems.iter().map(|problem| (problem.kind.name(), problem.detail.clone()));
+        let problems = problems.iter().filter(|problem| live.is_none() || !is_cut_off(problem));
+        let problems = problems.map(|problem| (problem.kind.name(), problem.detail.clone()));
         let problems = problems.chain(filtered).collect();
-        let clock = now.iter().flatten().copied().max();
+        let clock = now.iter().flatten().copied().max().filter(|_| live.is_some());
         let ts = clock.unwrap_or_else(|| at.map_or(0, |at| trace.event(at).ts()));
         let waiting = waiting.into_iter().map(|(_, note)| note).collect();
         let panics = at.map_or_else(Vec::new, |at| panics::panics(&facts, at));
         StuckReport { at, ts, waiting, running, circles, blocks, panics, problems, live }
     }
 
-    /// Whether a task waits that nobody called a daemon.
+    /// Whether a task is hung, or waits and is not a daemon.
     pub fn any_waits(&self) -> bool {
-        self.waiting.iter().any(|note| !note.daemon)
+        self.waiting.iter().any(|note| !note.daemon || note.outlook == Outlook::Hung)
     }
 
     /// The circles of waits, by the words for their tasks.
@@ -224,14 +246,27 @@ impl StuckReport {
             format!("at {}{event}", ms(self.ts))
         };
         pen.line(ink, format_args!("{waiting}, {} not, {when}", self.running.len()))?;
-        for block in &self.blocks {
+        let places = |tasks: &[usize]| tasks.iter().map(|task| self.waiting[*task].place()).collect::<BTreeSet<_>>();
+        let blocks = fold(&self.blocks, |block| (places(&block.circle), places(&block.behind)));
+        for &(block, others) in blocks.iter().take(MAX_BLOCKS) {
             pen.end()?;
             pen.hanging(block.ink, 0, width, &block.title)?;
-            self.tell(&mut pen, &block.circle, width)?;
+            // Every task of a short cycle is needed to follow it.
+            let is_short = block.circle.len() <= MAX_RUNNING;
+            let cycle = fold(&block.circle, |task| (self.waiting[*task].place(), is_short.then_some(*task)));
+            self.tell(&mut pen, &cycle, width)?;
             if !block.circle.is_empty() && !block.behind.is_empty() {
                 pen.line(block.ink, "behind the circle")?;
             }
-            self.tell(&mut pen, &block.behind, width)?;
+            self.tell(&mut pen, &fold(&block.behind, |task| self.waiting[*task].place()), width)?;
+            if others > 0 {
+                pen.line(block.ink, format_args!("and {others} more groups that wait at the same lines"))?;
+            }
+        }
+        if blocks.len() > MAX_BLOCKS {
+            let hidden = blocks[MAX_BLOCKS..].iter().map(|(_, others)| 1 + others).sum();
+            pen.end()?;
+            pen.line(Ink::Faint, format_args!("{} not shown, see --format json", count(hidden, "group")))?;
         }
         if !self.running.is_empty() {
             pen.end()?;
@@ -268,8 +303,9 @@ impl StuckReport {
     }
 
     /// One line a task, and one for each lock that it holds.
-    fn tell(&self, pen: &mut Pen<'_>, places: &[usize], width: usize) -> io::Result<()> {
-        for note in places.iter().take(MAX_WAITING).filter_map(|place| self.waiting.get(*place)) {
+    fn tell(&self, pen: &mut Pen<'_>, places: &[(&usize, usize)], width: usize) -> io::Result<()> {
+        for &(place, others) in places.iter().take(MAX_WAITING) {
+            let note = &self.waiting[*place];
             let daemon = if note.daemon { ", a daemon," } else { "" };
             let hop = format!("{}{daemon} waits {}", note.title, note.hop);
             let since = format!("{}{}", self.since(note.since_ts, note.for_ns), at_line(&note.src));
@@ -283,13 +319,20 @@ impl StuckReport {
             if let Some(deed) = &note.last_deed {
                 pen.hanging(Ink::Faint, 6, width, deed)?;
             }
-            for hold in &note.holds {
+            for hold in note.holds.iter().take(MAX_HOLDS) {
                 let since = self.since(hold.since_ts, hold.for_ns);
                 let hold = format!("holds {} {since}{}", hold.title, at_line(&hold.src));
                 pen.hanging(Ink::Faint, 6, width, &hold)?;
             }
+            if note.holds.len() > MAX_HOLDS {
+                pen.hanging(Ink::Faint, 6, width, &format!("holds {} more", note.holds.len() - MAX_HOLDS))?;
+            }
+            if others > 0 {
+                let place = if note.src.is_some() { at_line(&note.src) } else { " for the same".into() };
+                pen.hanging(Ink::Plain, 2, width, &format!("and {others} more tasks wait{place}"))?;
+            }
         }
-        more(pen, places.len(), MAX_WAITING)
+        more(pen, places.iter().skip(MAX_WAITING).map(|(_, others)| 1 + others).sum(), 0)
     }
 
     /// Since when: the moment in a trace that is over, the time that has passed where people wait with the program.
@@ -334,87 +377,6 @@ fn more(pen: &mut Pen<'_>, all: usize, told: usize) -> io::Result<()> {
 
 fn at_line(src: &Option<String>) -> String {
     src.as_ref().map_or_else(String::new, |src| format!(" at {src}"))
-}
-
-/// Puts those that wait, given in their order, into blocks by what their chains end in.
-fn blocks(facts: &Facts<'_>, graph: &WaitGraph, waiting: &[TaskId], from_slots: bool) -> Vec<Block> {
-    let words = Words(facts.trace());
-    let places: FxHashMap<TaskId, usize> = waiting.iter().copied().zip(0..).collect();
-    let mut blocks: BTreeMap<(u32, usize), Block> = BTreeMap::new();
-    let mut in_circle = vec![false; waiting.len()];
-    for (number, cycle) in graph.cycles().iter().enumerate() {
-        let mut peers: Vec<PeerId> =
-            cycle.steps.iter().filter_map(|step| facts.trace().event(step.wait.begin).peer()).collect();
-        peers.sort_unstable();
-        peers.dedup();
-        let of = if peers.is_empty() { String::new() } else { format!(" of {}", words.peers(&peers)) };
-        let title = match cycle.steps.len() {
-            1 => format!("circle: 1 task{of} waits for itself"),
-            tasks => format!("circle: {tasks} tasks{of} wait for each other, each for the next"),
-        };
-        let circle: Vec<usize> = cycle.steps.iter().filter_map(|step| places.get(&step.wait.task).copied()).collect();
-        circle.iter().for_each(|place| in_circle[*place] = true);
-        let ink = Ink::Of(Severity::Error);
-        blocks.insert(block_of(Root::Cycle(number)), Block { title, ink, circle, behind: Vec::new() });
-    }
-    for (place, task) in waiting.iter().enumerate().filter(|(place, _)| !in_circle[*place]) {
-        let Some(stuck) = graph.of(*task) else { continue };
-        let block = blocks.entry(block_of(stuck.root)).or_insert_with(|| {
-            let (title, ink) = heading(facts.trace(), stuck.root, from_slots);
-            Block { title, ink, circle: Vec::new(), behind: Vec::new() }
-        });
-        block.behind.push(place);
-    }
-    blocks.into_values().collect()
-}
-
-/// The block of tasks with this root: what can never go on comes first, what goes on by itself last. Where each task's
-/// root is its own (a request, its own sleep), one block has them all.
-fn block_of(root: Root) -> (u32, usize) {
-    match root {
-        Root::Cycle(number) => (0, number),
-        Root::HolderEnded { acquire, .. } => (1, acquire.index()),
-        Root::Forsaken(task) => (1, task.index()),
-        Root::Standstill => (2, 0),
-        Root::NotHandled(_) => (3, 0),
-        Root::Unknown => (4, 0),
-        Root::Running(task) => (5, task.index()),
-        Root::Sleeping(_) => (6, 0),
-    }
-}
-
-fn heading(trace: &Trace, root: Root, from_slots: bool) -> (String, Ink) {
-    let words = Words(trace);
-    match root {
-        // Circles have their blocks already.
-        Root::Cycle(_) => ("circle".into(), Ink::Of(Severity::Error)),
-        Root::HolderEnded { acquire, .. } => {
-            let holder = words.author(acquire);
-            (format!("behind {holder}, which has ended without releasing its lock"), Ink::Of(Severity::Error))
-        }
-        Root::Forsaken(task) => {
-            (format!("behind {}, which nobody has a way to wake", words.task(task)), Ink::Of(Severity::Error))
-        }
-        Root::Standstill => (
-            "standstill: all tasks that the trace shows wait, and none of them could end it".into(),
-            Ink::Of(Severity::Error),
-        ),
-        // They may have been received, and been answered in vain.
-        Root::NotHandled(_) if from_slots => {
-            ("waiting for answers to requests that nobody handles now".into(), Ink::Strong)
-        }
-        Root::NotHandled(_) => ("waiting for answers to requests that nobody has received".into(), Ink::Strong),
-        Root::Unknown => {
-            ("waiting for anybody who comes; who that could be, the trace does not say".into(), Ink::Strong)
-        }
-        Root::Running(task) => {
-            let of = trace.task(task).peer.map_or_else(String::new, |peer| format!(" of {}", words.peer(peer)));
-            (format!("behind {}{of}, which waits for nothing itself", words.task(task)), Ink::Strong)
-        }
-        Root::Sleeping(_) => {
-            ("until time is over: asleep, with a time-out, or behind somebody who is".into(), Ink::Strong)
-        }
-    }
 }
 
 /// Whether something is kept of the task itself, beside the objects that it has made.
@@ -477,7 +439,11 @@ fn note(
         daemon: trace.task(task).daemon,
         title: stuck.map_or_else(|| words.author(here), |stuck| words.waiter(&stuck.wait)),
         hop: stuck.map(hop).unwrap_or_default(),
-        cause: stuck.map(|stuck| cause(trace, graph, stuck)),
+        cause: stuck.map(|stuck| cause(trace, graph, stuck)).unwrap_or_default(),
+        outlook: facts.outlook(graph, task),
+        unchanged_ns: graph
+            .end(task)
+            .map_or(0, |(last, _)| until.since(trace.event(last.wait.begin)).min(until.since(event))),
     }
 }
 

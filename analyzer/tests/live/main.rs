@@ -2,10 +2,12 @@
 //! binary, each played in a process of its own.
 #![cfg(unix)]
 
+mod agreement;
 mod common;
 mod follow;
 mod interrupted;
 mod programs;
 mod run;
+mod scenarios;
 mod soak;
 mod terminal;

@@ -3,12 +3,16 @@
 use std::io::Read;
 use std::process::exit;
 use std::sync::{Arc, Barrier};
+use std::time::Duration;
 
 use peerscope::sync::Mutex;
 use peerscope::{Peer, dprintf, role, rpc_recv, rpc_return, rpc_send, thread};
 
 /// The variable that says which program this process plays.
 pub(crate) const PLAYS: &str = "PEERSCOPE_TEST_PLAYS";
+
+/// If set, a scenario runs with a watchdog.
+pub(crate) const WATCHDOG: &str = "PEERSCOPE_TEST_WATCHDOG";
 
 /// Not a test of its own: where a process that plays a program begins.
 #[test]
@@ -43,7 +47,13 @@ fn plays() {
             }
         }
         Ok("silent") => exit(0),
-        Ok(other) => panic!("there is no program {other}"),
+        Ok("ticks forever") => loop {
+            thread::sleep(Duration::from_millis(50));
+        },
+        Ok(scenario) => {
+            let _watchdog = std::env::var_os(WATCHDOG).map(|_| peerscope::watchdog(Duration::from_millis(200)));
+            crate::scenarios::play(scenario);
+        }
         Err(_) => {}
     }
 }

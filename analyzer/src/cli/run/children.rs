@@ -31,6 +31,8 @@ pub(super) struct Family {
 pub(super) struct Ended {
     /// As a shell gives it: 128 + signal, where one ended it.
     pub(super) status: u8,
+    /// Whether a signal ended it after Ctrl-C or a signal sent to us.
+    pub(super) by_request: bool,
     /// Processes that it started and that go on without it.
     pub(super) left: Vec<ProcessId>,
 }
@@ -83,7 +85,8 @@ impl Family {
         if let Some(signal) = self.told.or(by_ctrl_c.then_some(os::SIGINT)) {
             end_others(signal);
         }
-        Some(Ended { status, left: others() })
+        let by_request = by_ctrl_c || self.told.is_some() && status > 128;
+        Some(Ended { status, by_request, left: others() })
     }
 }
 

@@ -19,7 +19,7 @@ use super::runs::OUTPUT;
 pub(super) enum End {
     /// By itself, with this status; as a shell gives it, where a signal ended it.
     Status(i32),
-    /// We ended it, since nothing that matters had moved for so long.
+    /// We ended it, because a task had been hung for this long.
     StoodStill(Duration),
     /// We ended it after so long.
     TookTooLong(Duration),

@@ -15,14 +15,15 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use peerscope_analyzer::read;
-use peerscope_analyzer::report::stuck::Stalls;
 use peerscope_analyzer::report::{self, Report};
 use peerscope_analyzer::settings::Settings;
+use peerscope_format::header::StopReason;
 
 use super::causes::{Causes, End};
 use crate::cli::os::{self, ProcessId, Signals};
 use crate::cli::place::{self, Place};
-use crate::cli::{Failure, live, progress};
+use crate::cli::supervisor::Supervisor;
+use crate::cli::{Failure, progress};
 
 /// What stands in a run's folder beside its traces.
 pub(super) const OUTPUT: &str = "output.txt";
@@ -44,9 +45,8 @@ pub(super) struct Plan {
 /// A run that goes on.
 struct Running {
     process: ProcessId,
-    begin: Instant,
     place: Place,
-    stalls: Stalls,
+    supervisor: Supervisor,
     /// Why we have ended it.
     ended: Option<End>,
 }
@@ -142,8 +142,7 @@ impl Soak<'_> {
             }
         };
         let process = child.id() as ProcessId;
-        let stalls = Stalls::new(plan.stall.as_nanos().try_into().unwrap_or(u64::MAX));
-        let running = Running { process, begin: Instant::now(), place, stalls, ended: None };
+        let running = Running { process, place, supervisor: Supervisor::new(Some(plan.stall)), ended: None };
         lock(&self.running).insert(number, running);
         // As long as it is not buried, its number can be nobody else's, and it can be ended safely.
         os::wait_for_end(process);
@@ -188,22 +187,16 @@ impl Soak<'_> {
         // A run may have been about to begin when the signal came: it is seen at the next look.
         let is_over = lock(&self.causes).is_interrupted;
         for running in lock(&self.running).values_mut().filter(|running| running.ended.is_none()) {
-            running.ended = if is_over { Some(End::Interrupted) } else { self.hangs(running) };
-            if running.ended.is_some() {
+            running.ended = if is_over {
                 os::send_group(running.process, os::SIGKILL);
-            }
+                Some(End::Interrupted)
+            } else {
+                running.supervisor.enforce(&running.place, running.process, self.plan.time_limit).map(|why| match why {
+                    StopReason::TimeLimit => End::TookTooLong(self.plan.time_limit),
+                    _ => End::StoodStill(self.plan.stall),
+                })
+            };
         }
-    }
-
-    fn hangs(&self, running: &mut Running) -> Option<End> {
-        let lasts = running.begin.elapsed();
-        if lasts >= self.plan.time_limit {
-            return Some(End::TookTooLong(self.plan.time_limit));
-        }
-        let looks = lasts >= self.plan.stall;
-        let report = if looks { live::report(&running.place.files_of_running()).ok().flatten() } else { None };
-        let stands = report.is_some_and(|report| running.stalls.are_new_in(&report));
-        stands.then_some(End::StoodStill(self.plan.stall))
     }
 }
 

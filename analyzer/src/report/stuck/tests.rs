@@ -151,3 +151,38 @@ not waiting, as far as the trace shows
 ";
     assert_eq!(String::from_utf8(out).expect("UTF-8"), expected);
 }
+
+fn text_of(events: &str) -> String {
+    let mut out = Vec::new();
+    let report = StuckReport::new(&trace_from_jsonl(events), &[], None);
+    report.write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
+    String::from_utf8(out).expect("UTF-8")
+}
+
+#[test]
+fn thousands_of_tasks_at_one_line_take_a_few_lines() {
+    let event = |task: u32, kind: &str, lock: u32| {
+        format!(r#"{{"ts":9000000,"task":{task},"kind":"{kind}","lock":{lock},"src":"rpc.rs:7"}}"#) + "\n"
+    };
+    let pile: String = (10..3_010).map(|task| event(task, "lock.wait", 1)).collect();
+    let text = text_of(&format!("{HUNG}{pile}"));
+    assert!(text.lines().count() < 12 && text.contains("and 2999 more tasks wait at rpc.rs:7"), "{text}");
+    let cycles: String = (0..3_000).map(|n| event(n, "lock.acquire", n) + &event(n, "lock.wait", n)).collect();
+    let text = text_of(&cycles);
+    assert!(text.lines().count() < 12 && text.contains("and 2999 more groups"), "{text}");
+}
+
+#[test]
+fn an_uncertain_cycle_is_shown_with_its_doubt() {
+    let text = text_of(
+        r#"
+        {"ts":1,"task":1,"kind":"lock.acquire","lock":"a"}
+        {"ts":2,"task":3,"kind":"lock.release","lock":"a"}
+        {"ts":3,"task":1,"kind":"lock.acquire","lock":"a"}
+        {"ts":4,"task":2,"kind":"lock.acquire","lock":"b"}
+        {"ts":5,"task":1,"kind":"lock.wait","lock":"b"}
+        {"ts":6,"task":2,"kind":"lock.wait","lock":"a"}
+        "#,
+    );
+    assert!(text.contains("possibly hung: ") && text.contains("(unconfirmed: "), "{text}");
+}

@@ -1,0 +1,116 @@
+//! Supervises a recorded command: detects hangs while it runs, and records in its traces when and why it was ended.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use peerscope_analyzer::report::stuck::{Stalls, StuckReport};
+use peerscope_format::header::{StopReason, Stopped};
+use peerscope_format::wire::{Image, ReadError};
+
+use super::os::{self, ProcessId};
+use super::place::Place;
+use super::{input, live};
+
+/// Watches the traces of one run. Call [`Supervisor::poll`] regularly; it limits its own share of the CPU.
+pub(super) struct Supervisor {
+    /// How long a task must have been hung; `None` turns hang detection off.
+    stall: Option<Duration>,
+    stalls: Stalls,
+    begin: Instant,
+    /// The time after `begin` at which the next analysis is due.
+    due: Duration,
+    /// The long waits at the last analysis of a large trace.
+    analyzed: Vec<(String, u64)>,
+    /// When each trace's process was last seen alive, by the monotonic clock.
+    alive: BTreeMap<PathBuf, u64>,
+}
+
+impl Supervisor {
+    /// Starts supervising now.
+    pub(super) fn new(stall: Option<Duration>) -> Supervisor {
+        let due = stall.unwrap_or_default();
+        let (stalls, begin) = (Stalls::new(ns(due)), Instant::now());
+        Supervisor { stall, stalls, begin, due, analyzed: Vec::new(), alive: BTreeMap::new() }
+    }
+
+    /// Returns a report if the run has a hang that has not been reported yet.
+    pub(super) fn poll(&mut self, place: &Place) -> Option<StuckReport> {
+        let files = self.running(place);
+        let start = self.begin.elapsed();
+        let stall = self.stall.filter(|_| start >= self.due && !files.is_empty())?;
+        let hang = self.new_hang(&files, ns(stall));
+        let pause = (stall / 4).clamp(Duration::from_millis(20), Duration::from_secs(2));
+        self.due = start + pause.max(10 * (self.begin.elapsed() - start));
+        hang
+    }
+
+    /// Kills the process group led by `leader` if the run hangs or has exceeded `time_limit`, and returns the reason.
+    pub(super) fn enforce(&mut self, place: &Place, leader: ProcessId, time_limit: Duration) -> Option<StopReason> {
+        let hang = self.poll(place).map(|_| StopReason::Hang);
+        let why = hang.or((self.begin.elapsed() >= time_limit).then_some(StopReason::TimeLimit))?;
+        let files = self.running(place);
+        os::send_group(leader, os::SIGKILL);
+        self.record(&files, why);
+        Some(why)
+    }
+
+    /// Records that a signal has just ended the run. The terminal signals the program and us at once, so this covers every
+    /// process that was seen alive recently and is gone now.
+    pub(super) fn record_signal(&mut self, place: &Place) {
+        const RECENT_NS: u64 = 1_000_000_000;
+        let latest = self.alive.values().copied().max().unwrap_or(0);
+        let survivors = place.files_of_running();
+        let ended = self.alive.iter().filter(|(file, seen)| latest - **seen < RECENT_NS && !survivors.contains(file));
+        self.record(&ended.map(|(file, _)| file.clone()).collect::<Vec<_>>(), StopReason::Signal);
+    }
+
+    /// The traces whose processes are alive now.
+    pub(super) fn running(&mut self, place: &Place) -> Vec<PathBuf> {
+        let now = os::monotonic_ns();
+        let files = place.files_of_running();
+        self.alive.extend(files.iter().filter_map(|file| Some((file.clone(), now?))));
+        files
+    }
+
+    fn new_hang(&mut self, files: &[PathBuf], stall_ns: u64) -> Option<StuckReport> {
+        // A large trace is read in full only when its slots have changed or suggest a hang.
+        if live::is_large(files) {
+            let slots = live::snapshot(files, false).ok()?;
+            let waits = slots.waits_of(stall_ns);
+            if waits == self.analyzed && !slots.may_hang() {
+                return None;
+            }
+            self.analyzed = waits;
+        }
+        let first = live::snapshot(files, true).ok()?;
+        let mut stalls = self.stalls.clone();
+        let is_new = stalls.are_new_in(&first);
+        // Threads are read one after the other, so a single snapshot can show a state that never existed.
+        if is_new && !live::snapshot(files, true).ok()?.confirms(&first) {
+            self.analyzed.clear();
+            return None;
+        }
+        self.stalls = stalls;
+        is_new.then_some(first)
+    }
+
+    fn record(&self, files: &[PathBuf], why: StopReason) {
+        for (file, seen) in files.iter().filter_map(|file| self.alive.get_key_value(file)) {
+            if let Err(error) = record(file, *seen, why) {
+                input::say(&[format!("{}: cannot record why the run was ended: {error}", file.display())]);
+            }
+        }
+    }
+}
+
+fn record(path: &Path, monotonic_ns: u64, why: StopReason) -> Result<(), ReadError> {
+    let mut file = File::options().read(true).write(true).open(path)?;
+    let at_ns = Image::read_slots(&mut file)?.0.header.elapsed_ns(monotonic_ns);
+    Stopped::new(at_ns.unwrap_or(0), why).write_to(&mut file)
+}
+
+fn ns(duration: Duration) -> u64 {
+    duration.as_nanos().try_into().unwrap_or(u64::MAX)
+}

@@ -1,0 +1,137 @@
+//! Groups waiting tasks by the root of their waits, and folds repetitions so that the text stays short.
+
+use std::collections::BTreeMap;
+use std::hash::Hash;
+
+use rustc_hash::FxHashMap;
+
+use super::TaskNote;
+use crate::detect::finding::Severity;
+use crate::detect::words::Words;
+use crate::facts::{Facts, Outlook, Root, WaitGraph};
+use crate::model::{Dense, PeerId, TaskId, Trace};
+use crate::report::style::Ink;
+
+/// Tasks that wait for the same thing in the end.
+#[derive(Clone, Debug)]
+pub(super) struct Block {
+    pub(super) title: String,
+    pub(super) ink: Ink,
+    /// Places in the list of those that wait: the circle, in its order.
+    pub(super) circle: Vec<usize>,
+    /// Those behind it, or all, by the beginning of their waits.
+    pub(super) behind: Vec<usize>,
+}
+
+/// Keeps `items` in order, but only the first of four or more with the same key. Each comes with the number that it stands in for.
+pub(super) fn fold<T, K: Hash + Eq>(items: &[T], key: impl Fn(&T) -> K) -> Vec<(&T, usize)> {
+    const MAX_ALIKE: usize = 3;
+    let mut counts: FxHashMap<K, usize> = FxHashMap::default();
+    items.iter().for_each(|item| *counts.entry(key(item)).or_default() += 1);
+    let kept = items.iter().filter_map(|item| {
+        let key = key(item);
+        let others = if *counts.get(&key)? > MAX_ALIKE { counts.remove(&key)? - 1 } else { 0 };
+        Some((item, others))
+    });
+    kept.collect()
+}
+
+impl Block {
+    fn new(title: &str, root: Root, outlook: Outlook) -> Block {
+        let (title, ink) = match (outlook, root) {
+            (Outlook::Hung, Root::Cycle(_) | Root::HolderEnded { .. } | Root::Forsaken(_)) => {
+                (title.into(), Ink::Of(Severity::Error))
+            }
+            (Outlook::Hung, Root::Standstill | Root::Unknown) => {
+                ("hung: no task that can still run could end these waits".into(), Ink::Of(Severity::Error))
+            }
+            (Outlook::Hung, _) => (format!("hung: {title}"), Ink::Of(Severity::Error)),
+            (Outlook::Uncertain(doubt), _) => (format!("possibly hung: {title} (unconfirmed: {doubt})"), Ink::Strong),
+            (Outlook::Idle, _) => (format!("idle: {title}"), Ink::Strong),
+            (Outlook::Continues, _) => (title.into(), Ink::Strong),
+        };
+        Block { title, ink, circle: Vec::new(), behind: Vec::new() }
+    }
+}
+
+/// Hung tasks come first.
+fn rank(outlook: Outlook) -> u8 {
+    match outlook {
+        Outlook::Hung => 0,
+        Outlook::Uncertain(_) => 1,
+        Outlook::Continues => 2,
+        Outlook::Idle => 3,
+    }
+}
+
+/// Puts those that wait, given in their order, into blocks by what their chains end in.
+pub(super) fn blocks(
+    facts: &Facts<'_>,
+    graph: &WaitGraph,
+    waiting: &[(TaskId, TaskNote)],
+    from_slots: bool,
+) -> Vec<Block> {
+    let words = Words(facts.trace());
+    let places: FxHashMap<TaskId, usize> = waiting.iter().map(|(task, _)| *task).zip(0..).collect();
+    let mut blocks: BTreeMap<(u8, (u32, usize)), Block> = BTreeMap::new();
+    let mut in_circle = vec![false; waiting.len()];
+    for (number, cycle) in graph.cycles().iter().enumerate() {
+        let mut peers: Vec<PeerId> =
+            cycle.steps.iter().filter_map(|step| facts.trace().event(step.wait.begin).peer()).collect();
+        peers.sort_unstable();
+        peers.dedup();
+        let of = if peers.is_empty() { String::new() } else { format!(" of {}", words.peers(&peers)) };
+        let title = match cycle.steps.len() {
+            1 => format!("circle: 1 task{of} waits for itself"),
+            tasks => format!("circle: {tasks} tasks{of} wait for each other, each for the next"),
+        };
+        let circle: Vec<usize> = cycle.steps.iter().filter_map(|step| places.get(&step.wait.task).copied()).collect();
+        circle.iter().for_each(|place| in_circle[*place] = true);
+        let outlooks = circle.iter().map(|place| waiting[*place].1.outlook);
+        let outlook = outlooks.min_by_key(|outlook| rank(*outlook)).unwrap_or(Outlook::Continues);
+        let root = Root::Cycle(number);
+        blocks.insert((rank(outlook), block_of(root)), Block { circle, ..Block::new(&title, root, outlook) });
+    }
+    for (place, (task, note)) in waiting.iter().enumerate().filter(|(place, _)| !in_circle[*place]) {
+        let Some(stuck) = graph.of(*task) else { continue };
+        let new = || Block::new(&heading(facts.trace(), stuck.root, from_slots), stuck.root, note.outlook);
+        blocks.entry((rank(note.outlook), block_of(stuck.root))).or_insert_with(new).behind.push(place);
+    }
+    blocks.into_values().collect()
+}
+
+/// The block of tasks with this root: what can never go on comes first, what goes on by itself last. Where each task's
+/// root is its own (a request, its own sleep), one block has them all.
+fn block_of(root: Root) -> (u32, usize) {
+    match root {
+        Root::Cycle(number) => (0, number),
+        Root::HolderEnded { acquire, .. } => (1, acquire.index()),
+        Root::Forsaken(task) => (1, task.index()),
+        Root::Standstill => (2, 0),
+        Root::NotHandled(_) => (3, 0),
+        Root::Unknown => (4, 0),
+        Root::Running(task) => (5, task.index()),
+        Root::Sleeping(_) => (6, 0),
+    }
+}
+
+fn heading(trace: &Trace, root: Root, from_slots: bool) -> String {
+    let words = Words(trace);
+    match root {
+        Root::Cycle(_) => "blocked by a cycle".into(),
+        Root::HolderEnded { acquire, .. } => {
+            format!("behind {}, which has ended without releasing its lock", words.author(acquire))
+        }
+        Root::Forsaken(task) => format!("behind {}, which nobody has a way to wake", words.task(task)),
+        Root::Standstill => "no recorded task can end these waits".into(),
+        // They may have been received, and been answered in vain.
+        Root::NotHandled(_) if from_slots => "waiting for answers to requests that nobody handles now".into(),
+        Root::NotHandled(_) => "waiting for answers to requests that nobody has received".into(),
+        Root::Unknown => "waiting for anybody who comes; who that could be, the trace does not say".into(),
+        Root::Running(task) => {
+            let of = trace.task(task).peer.map_or_else(String::new, |peer| format!(" of {}", words.peer(peer)));
+            format!("behind {}{of}, which waits for nothing itself", words.task(task))
+        }
+        Root::Sleeping(_) => "until time is over: asleep, with a time-out, or behind somebody who is".into(),
+    }
+}
