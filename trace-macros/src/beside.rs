@@ -20,6 +20,11 @@ pub fn look_on() {
     task::look_on();
 }
 
+/// The message of the panic that is unwinding this thread.
+pub fn panic_message() -> String {
+    crate::test_scope::panic_message()
+}
+
 static AT_END: OnceLock<fn(Option<i32>)> = OnceLock::new();
 
 /// Has `hook` called when the process has written its last word, with its exit status where that is known. The first hook stays.

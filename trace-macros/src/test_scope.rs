@@ -1,5 +1,6 @@
 //! Tests: which one runs, what it does now, how it ended. Several may run at once in one process.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::panic::Location;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -32,6 +33,18 @@ pub(crate) fn is_test_program() -> bool {
     let answer = in_deps && hash.len() == 16 && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
     ANSWER.store(if answer { YES } else { NO }, Ordering::Relaxed);
     answer
+}
+
+thread_local! {
+    /// The message of this thread's latest panic, set by the recorder's panic hook.
+    pub(crate) static LAST_PANIC: Cell<Option<String>> = const { Cell::new(None) };
+}
+
+/// The message of the panic that is unwinding this thread.
+pub(crate) fn panic_message() -> String {
+    // Nested tests each need it.
+    let message = LAST_PANIC.try_with(|last| last.take().inspect(|message| last.set(Some(message.clone()))));
+    message.ok().flatten().unwrap_or_else(|| "it panicked".into())
 }
 
 /// How often a test of each name has begun.
@@ -107,9 +120,9 @@ impl Test {
 impl Drop for Test {
     fn drop(&mut self) {
         if !self.ended {
-            let verdict = if std::thread::panicking() { Err("it panicked") } else { Ok(()) };
+            let failure = std::thread::panicking().then(panic_message);
             // Where a scope ends, a destructor cannot know.
-            self.finish(verdict, self.begun_at);
+            self.finish(failure.as_deref().map_or(Ok(()), Err), self.begun_at);
         }
         self.guard.take();
     }

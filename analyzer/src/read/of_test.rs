@@ -53,11 +53,19 @@ impl OfTest {
     /// # Errors
     /// If the file cannot be read any more.
     pub(crate) fn until(&mut self, test: &str, moment: u64) -> Result<Own, Error> {
+        Ok(own(self.all_until(moment)?, test))
+    }
+
+    /// What the whole process did from then until `moment`.
+    ///
+    /// # Errors
+    /// If the file cannot be read any more.
+    pub(crate) fn all_until(&mut self, moment: u64) -> Result<Image, Error> {
         self.tail.look().map_err(|error| failed(&self.path, &error))?;
         let mut image = self.tail.take_due(|ticks| ticks <= moment);
         self.taken.append(&mut image.chunks);
         image.chunks.clone_from(&self.taken);
-        Ok(own(image, test))
+        Ok(image)
     }
 }
 

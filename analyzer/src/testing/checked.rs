@@ -7,6 +7,7 @@
 //!
 //! One recorder writes what all tests of the process do; each guard reads what its own test did (`read/of_test.rs`).
 
+mod ending;
 mod places;
 mod recording;
 mod run;
@@ -21,6 +22,7 @@ use std::time::Duration;
 
 use peerscope::{__beside as beside, Test};
 
+use self::ending::Ending;
 use self::run::{Judged, Run};
 use crate::detect::registry;
 use crate::report::{Options, WARNING};
@@ -222,14 +224,17 @@ impl Checked {
         let Some(test) = self.test.take() else { return };
         watch::end(&self.run);
         // What still runs goes on, and is not judged by what it does later.
-        let until = beside::now().unwrap_or(u64::MAX);
-        let judged = self.run.judge(until);
-        let (verdict, story) = match (judged, &failure) {
-            (Ok(Judged { guilty_of: None, .. }), None) => (None, None),
-            (Ok(judged), _) => {
-                (judged.guilty_of.clone().or(failure.clone()), Some(self.tell(&judged, failure.is_some())))
+        let ending = Ending { at: beside::now().unwrap_or(u64::MAX), failure: failure.as_deref(), stop: None };
+        let (verdict, story) = match self.run.judge(ending) {
+            Ok(judged) => {
+                let why = ending.failure.or(judged.guilty_of.as_deref());
+                let story = why.map(|_| self.tell(&judged, Ending { failure: why, ..ending }, failure.is_some()));
+                (why.map(str::to_owned), story)
             }
-            (Err(why), _) => (Some(why.clone()), Some(format!("peerscope: this test could not be checked: {why}\n"))),
+            Err(why) => {
+                let story = format!("peerscope: this test could not be checked: {why}\n");
+                (failure.clone().or(Some(why)), Some(story))
+            }
         };
         test.end(verdict.as_deref().map_or(Ok(()), Err));
         let Some(story) = story else { return };
@@ -241,8 +246,8 @@ impl Checked {
         }
     }
 
-    fn tell(&self, judged: &Judged, has_failed: bool) -> String {
-        let kept = self.run.keep(judged);
+    fn tell(&self, judged: &Judged, ending: Ending<'_>, has_failed: bool) -> String {
+        let kept = self.run.keep(judged, ending);
         if kept.is_ok() {
             recording::has_failed(self.run.kept_at(), has_failed);
         }
@@ -254,7 +259,7 @@ impl Drop for Checked {
     fn drop(&mut self) {
         if thread::panicking() {
             // A second panic that left this would abort the process.
-            let ended = catch_unwind(AssertUnwindSafe(|| self.end(Some("it panicked".into()))));
+            let ended = catch_unwind(AssertUnwindSafe(|| self.end(Some(beside::panic_message()))));
             drop(ended);
         } else {
             self.end(None);

@@ -1,6 +1,8 @@
 //! The guard of `peerscope_analyzer::testing`, as its users meet it: small test suites, each run by the harness in a process of its own,
 //! and what they print, how they end, and which files they leave.
 
+#[path = "../../../analyzer/tests/live/scenarios.rs"]
+mod scenarios;
 mod stage;
 mod suites;
 
@@ -104,4 +106,38 @@ fn who_records_by_himself_keeps_his_trace() {
     assert!(ended.has_passed(), "{ended}");
     let (trace, problems) = peerscope_analyzer::read::read(&[own]).expect("it is there");
     assert!(!trace.is_empty() && problems.is_empty(), "{problems:?}");
+}
+
+#[test]
+fn the_guard_aborts_only_hung_tests_and_records_why() {
+    scenarios::for_each(|name, hangs| {
+        let ended = Stage::new().env(suites::SCENARIO, name.as_ref()).run("scenario");
+        if !hangs {
+            return assert!(ended.has_passed(), "{ended}");
+        }
+        assert!(ended.was_aborted() && ended.text.contains("can never end"), "{ended}");
+        let stopped = ended.read(&ended.files[0]).sources()[0].header.stopped();
+        assert_eq!(stopped.map(|stopped| stopped.why.name()), Some("hang"));
+        let errors = ended.errors_in(&ended.files[0]);
+        assert!(errors.iter().any(|error| !error.starts_with("test-failed")), "{ended}");
+    });
+}
+
+#[test]
+fn the_kept_trace_and_the_whole_one_have_the_failure_message() {
+    for (suite, message) in [
+        ("panics::for_another_reason", "2 and 2 is 4"),
+        ("returns::", "the votes were split"),
+        ("fails::unsaved_vote", "answer-before-persist/1"),
+    ] {
+        let stage = Stage::new();
+        let whole = stage.folder().join("whole.pscope");
+        let ended = stage.env("PEERSCOPE_TRACE", &whole).run(suite);
+        assert!(ended.has_failed_in_order(), "{ended}");
+        for trace in [ended.read(&ended.files[0]), peerscope_analyzer::read::read(&[whole]).expect("a trace").0] {
+            let ends = trace.events().filter(|event| event.kind_name() == "test.end");
+            let ends: Vec<_> = ends.map(|event| format!("{:?}", event.body())).collect();
+            assert!(matches!(&ends[..], [end] if end.contains("\"fail\"") && end.contains(message)), "{ends:?}");
+        }
+    }
 }

@@ -16,6 +16,18 @@ fn lead(terms: &[(u64, u64)]) {
     }
 }
 
+/// The variable that names the scenario to run.
+pub(crate) const SCENARIO: &str = "PEERSCOPE_TEST_SCENARIO";
+
+#[test]
+fn scenario() {
+    if let Ok(name) = std::env::var(SCENARIO) {
+        let _checked =
+            peerscope_analyzer::testing::Checks::new().time_limit(std::time::Duration::from_secs(60)).begin();
+        crate::scenarios::play(&name);
+    }
+}
+
 mod passes {
     use std::sync::Arc;
 
@@ -74,6 +86,21 @@ mod fails {
         if super::plays() {
             let _checked = checked();
             super::lead(&[(0, 1), (1, 1)]);
+        }
+    }
+
+    #[test]
+    fn unsaved_vote() {
+        use peerscope::{Peer, persist, rpc_recv, rpc_reply, term, vote};
+        if super::plays() {
+            let _checked = checked();
+            let [_candidate, voter] = [0, 1_u64].map(|id| Peer::builder(id).members(0..2_u64).start());
+            term!(voter, 0);
+            rpc_recv!(voter, 7, "RequestVote", 0, "msg_term": 1);
+            term!(voter, 1);
+            persist!(voter, 1, None::<u64>, 0);
+            vote!(voter, 0);
+            rpc_reply!(voter, 7, "to": 0, "msg_term": 1, "granted": true);
         }
     }
 

@@ -11,6 +11,7 @@ use peerscope_format::filter::PANIC_TOPIC;
 use super::recorder;
 use crate::scope::with_current;
 use crate::site::Site;
+use crate::test_scope::LAST_PANIC;
 
 /// Has every panic recorded from now on, by a hook that hands on to the one before it.
 pub(super) fn record_all() {
@@ -30,6 +31,8 @@ fn record(panic: &PanicHookInfo<'_>) {
     static PANIC: Site = Site::log("", "error", PANIC_TOPIC, "panicked: {message}", &["message"]);
     let Some(recorder) = recorder() else { return };
     let message = panic.payload_as_str().unwrap_or("(no message)");
+    // A thread that is being torn down has no test to fail.
+    let _ = LAST_PANIC.try_with(|last| last.set(panic.payload_as_str().map(str::to_owned)));
     let line = panic.location().map_or_else(String::new, |place| format!("{}:{}", place.file(), place.line()));
     with_current(|scope| PANIC.record_in(recorder, scope, &(message,), &line));
 }

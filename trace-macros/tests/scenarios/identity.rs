@@ -123,7 +123,7 @@ fn tests_end_with_a_verdict_and_their_own_names() {
         ("dropped#2//", "test.begin name=dropped"),
         ("dropped#2//", "test.end name=dropped verdict=pass"),
         ("panicked//", "test.begin name=panicked"),
-        ("panicked//", "test.end name=panicked verdict=fail why=it panicked"),
+        ("panicked//", "test.end name=panicked verdict=fail why=no leader"),
     ];
     assert_eq!(said, expected.map(|(whose, line)| (whose.to_owned(), line)));
     assert_eq!(trace.of_topic("log").last().map(|line| line.whose()).as_deref(), Some("//"));

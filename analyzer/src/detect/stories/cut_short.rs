@@ -3,6 +3,7 @@
 
 use proptest::prelude::*;
 
+use crate::detect::finding::Severity;
 use crate::detect::registry::Thresholds;
 use crate::detect::{Verdict, run as judge};
 use crate::facts::Facts;
@@ -41,4 +42,41 @@ proptest! {
         let verdict = cut(&story, end.index(story.len()));
         prop_assert_eq!(verdict.map(|verdict| claims(&verdict)).unwrap_or_default(), [""; 0], "seed {}", seed);
     }
+}
+
+/// The errors in `events`, by detector and title.
+fn errors(events: &str) -> Vec<(&'static str, String)> {
+    let (trace, problems) = trace_and_problems(&[events]);
+    let findings = judge(&Facts::new(&trace, &problems), &Thresholds::default(), |_| true).findings.into_iter();
+    let errors = findings.filter(|linked| linked.finding.severity() == Severity::Error);
+    errors.map(|linked| (linked.detector, linked.finding.title)).collect()
+}
+
+/// Compares each prefix with a run that ends normally at the same point. An error counts if the rest of the run confirms it:
+/// a log that is being rewritten where the prefix ends is not lost.
+#[test]
+fn a_truncated_trace_reports_what_a_whole_one_reports_up_to_that_point() {
+    const END: &str = r#"{"ts":999999999999,"kind":"process.end","how":"exit 0"}"#;
+    let seeds = std::env::var("PEERSCOPE_PREFIX_SEEDS").map_or(1, |seeds| seeds.parse().expect("a number"));
+    let (mut compared, mut missed) = (0, Vec::new());
+    for (seed, (fault, _)) in (0..seeds).flat_map(|seed| raft::Fault::ALL.map(|fault| (seed, fault))) {
+        let story = raft::run(seed, Some(fault)).story;
+        let lines: Vec<_> = story.lines().filter(|line| !line.contains("process.end")).collect();
+        let (trace, problems) = trace_and_problems(&[&story]);
+        let whole = judge(&Facts::new(&trace, &problems), &Thresholds::default(), |_| true).findings;
+        let Some(first) = whole.iter().find(|linked| linked.finding.severity() == Severity::Error) else { continue };
+        let witnesses = first.finding.witnesses.iter().map(|witness| witness.event.0 as usize + 1);
+        for end in witnesses.chain([lines.len()]) {
+            let prefix = lines[..end.min(lines.len())].join("\n");
+            let truncated = errors(&prefix);
+            for (detector, title) in errors(&format!("{prefix}\n{END}")) {
+                compared += 1;
+                let is_confirmed = whole.iter().any(|linked| linked.detector == detector);
+                if is_confirmed && truncated.iter().all(|(found, _)| *found != detector) {
+                    missed.push(format!("{fault:?}, seed {seed}, {end} events: {detector}: {title}"));
+                }
+            }
+        }
+    }
+    assert!(compared > 0 && missed.is_empty(), "of {compared} errors: {missed:#?}");
 }

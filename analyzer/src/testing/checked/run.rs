@@ -10,12 +10,13 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use peerscope::{__beside as beside, Test};
-use peerscope_format::wire::{Clock, Image};
+use peerscope_format::header::{StopReason, Stopped};
+use peerscope_format::wire::Image;
 
 use super::Checks;
+use super::ending::Ending;
 use super::places::{self, Place};
-use crate::detect::chains;
-use crate::facts::Facts;
+use crate::facts::{Facts, Outlook};
 use crate::model::{EventId, TaskId, Trace};
 use crate::read::{self, OfTest, Own, Problem};
 use crate::report::{self, FindingNote, Options, Report};
@@ -27,6 +28,8 @@ pub(super) struct Run {
     pub(super) name: String,
     /// As events call it.
     pub(super) id: String,
+    /// The source line of its guard.
+    pub(super) src: String,
     /// Where its process records.
     pub(super) trace: PathBuf,
     /// The task that runs it.
@@ -46,9 +49,10 @@ pub(super) struct Judged {
     pub(super) trace: Trace,
     pub(super) problems: Vec<Problem>,
     pub(super) report: Report,
-    /// The first finding that fails the test.
+    /// The id and title of the first finding that fails the test.
     pub(super) guilty_of: Option<String>,
-    image: Image,
+    /// Its events, without its end.
+    pub(super) image: Image,
 }
 
 impl Run {
@@ -68,6 +72,7 @@ impl Run {
         let test = Test::begin(&name);
         let run = Run {
             id: test.id().to_owned(),
+            src: format!("{}:{}", caller.file(), caller.line()),
             trace: trace.to_owned(),
             task: beside::current_task(),
             own: Mutex::new(own),
@@ -80,20 +85,33 @@ impl Run {
         Ok((run, test))
     }
 
-    /// Judges what the test did until the moment `until`, in the trace's ticks.
+    /// Checks what the test did until it ended.
     ///
     /// # Errors
     /// If the trace cannot be read any more: a line that says why.
-    pub(super) fn judge(&self, until: u64) -> Result<Judged, String> {
-        let own = self.own.lock().unwrap_or_else(PoisonError::into_inner).until(&self.id, until);
+    pub(super) fn judge(&self, ending: Ending<'_>) -> Result<Judged, String> {
+        let own = self.own.lock().unwrap_or_else(PoisonError::into_inner).until(&self.id, ending.at);
         let Own { image, tests, is_alone } = own.map_err(|error| error.to_string())?;
         let name = places::shown(&self.kept_at).display().to_string();
-        let (mut trace, problems) = read::from_images([(name, image.clone())]);
+        let (mut trace, problems) = read::from_images([(name, ending.added_to(&image, self))]);
         self.settings.complete(&mut trace);
         let mut report = report::check(&trace, &problems, &self.settings.options);
         report.findings.retain(|finding| is_alone || concerns(&trace, finding, &tests));
-        let guilty_of = report.first_failure(&self.settings.options).map(|finding| finding.id.clone());
+        let guilty_of =
+            report.first_failure(&self.settings.options).map(|finding| format!("{}: {}", finding.id, finding.title));
         Ok(Judged { trace, problems, report, guilty_of, image })
+    }
+
+    /// Whether the task that runs the test is hung at the moment `now`. Tasks of other tests count, since they may share objects with it.
+    pub(super) fn is_hung(&self, now: u64) -> bool {
+        let Ok(mut image) = self.own.lock().unwrap_or_else(PoisonError::into_inner).all_until(now) else {
+            return false;
+        };
+        image.stop(Stopped::new(image.clock().ns(now), StopReason::Observed));
+        let (mut trace, problems) = read::from_images([(String::new(), image)]);
+        self.settings.complete(&mut trace);
+        let facts = Facts::new(&trace, &problems);
+        task_called(&trace, self.task).is_some_and(|task| facts.outlook(facts.wait_graph(), task) == Outlook::Hung)
     }
 
     /// Where the trace of this test is kept if it fails.
@@ -105,11 +123,11 @@ impl Run {
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub(super) fn keep(&self, judged: &Judged) -> io::Result<()> {
+    pub(super) fn keep(&self, judged: &Judged, ending: Ending<'_>) -> io::Result<()> {
         // Never half a file under that name, and never into what somebody else has put there.
         let beside = self.kept_at.with_extension(format!("{}.tmp", std::process::id()));
         let written = create(&beside).and_then(|file| {
-            judged.image.write_to(&mut BufWriter::with_capacity(1 << 20, file))?;
+            ending.added_to(&judged.image, self).write_to(&mut BufWriter::with_capacity(1 << 20, file))?;
             fs::rename(&beside, &self.kept_at)
         });
         if written.is_err() {
@@ -150,18 +168,4 @@ fn concerns(trace: &Trace, finding: &FindingNote, tests: &BTreeSet<String>) -> b
     };
     finding.test.as_ref().is_some_and(|test| tests.contains(test))
         || finding.witnesses.iter().any(|witness| is_own(witness.event))
-}
-
-impl Judged {
-    /// Whether the task that runs the test can never go on.
-    pub(super) fn is_for_ever(&self, run: &Run) -> bool {
-        let facts = Facts::new(&self.trace, &self.problems);
-        let stuck = task_called(&self.trace, run.task).and_then(|task| facts.wait_graph().of(task));
-        stuck.is_some_and(|stuck| chains::is_for_ever(&facts, stuck))
-    }
-
-    /// What turns ticks into the trace's time.
-    pub(super) fn clock(&self) -> Clock {
-        self.image.clock()
-    }
 }

@@ -3,19 +3,22 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use peerscope::__beside;
-
 use super::places::shown;
 use super::run::{Judged, Run};
-use crate::read::ProblemKind;
-use crate::report::Style;
+use crate::detect::finding::Severity;
+use crate::model::Source;
 use crate::report::stuck::{Evidence, StuckReport, WIDTH};
+use crate::report::{FindingNote, Style};
 
 /// Of a test that has come to its end; `has_failed` says that it did so by itself, and has told that already. `unkept` is why there is
 /// no trace of it.
 pub(super) fn of_end(run: &Run, judged: &Judged, has_failed: bool, unkept: Option<io::Error>) -> String {
     let name = &run.name;
-    let matters = judged.guilty_of.is_some();
+    let explains = |finding: &FindingNote| match finding.detector {
+        "test-failed" => !finding.caused_by.is_empty(),
+        _ => finding.severity == Severity::Error,
+    };
+    let matters = !has_failed || judged.report.findings.iter().any(explains);
     let heading = match (has_failed, matters) {
         (false, _) => format!("peerscope: test `{name}` came to its end, but this went wrong on the way"),
         (true, true) => format!("peerscope: test `{name}` has failed, and this went wrong before"),
@@ -37,11 +40,8 @@ pub(super) fn of_end(run: &Run, judged: &Judged, has_failed: bool, unkept: Optio
 pub(super) fn of_hang(run: &Run, why: &str, judged: &Judged, unkept: Option<io::Error>, beside: &Beside) -> String {
     text(|out| {
         writeln!(out, "\n\npeerscope: test `{}` {why}; this process is aborted\n", run.name)?;
-        let now = __beside::now().map(|now| judged.clock().ns(now));
-        // It runs: that is why we look.
-        let problems: Vec<_> =
-            judged.problems.iter().filter(|problem| problem.kind != ProblemKind::CutOff).cloned().collect();
-        let stuck = StuckReport::live(&judged.trace, &problems, &[now], Evidence::Events);
+        let now: Vec<_> = judged.trace.sources().iter().map(Source::stopped_ns).collect();
+        let stuck = StuckReport::live(&judged.trace, &judged.problems, &now, Evidence::Events);
         stuck.write_text(out, style(), WIDTH)?;
         writeln!(out)?;
         judged.report.write_story(out, style())?;

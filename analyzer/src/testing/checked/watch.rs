@@ -4,28 +4,27 @@
 //! It reads what the recorder keeps of each live task, and takes no lock of the program or the recorder. Time alone is no proof that a
 //! test hangs, so most of that comes from who waits for whom:
 //!
-//! - A test whose own task waits, perhaps over others, for a circle, a dead holder or the like can never end. That is told as soon as
-//!   it has been seen twice, since what tasks hold is read one after the other, and its events say the same.
+//! - A test whose own task is hung by [`Facts::outlook`], in two checks in a row, can never end.
 //! - A test that stands still, though somebody unknown might help it, is given [`super::Checks::patience`].
 //! - Whatever else a test does, it has [`super::Checks::time_limit`].
 
 use std::fs::File;
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use peerscope::__beside as beside;
+use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::Kind;
 
+use super::ending::Ending;
 use super::run::{Run, task_called};
 use super::story::Beside;
 use super::{recording, story};
-use crate::detect::chains;
-use crate::facts::{Facts, Root, Stuck};
+use crate::facts::{Facts, Root};
 use crate::model::{TaskId, Trace};
 use crate::read::{self, Problem, ProblemKind};
 
@@ -43,21 +42,16 @@ struct Watched {
 struct Test {
     run: Arc<Run>,
     begun: Duration,
-    /// How it stood when it was looked at last; none = it moved.
-    still: Option<Still>,
+    /// When its events may be analyzed again.
+    due: Duration,
+    was_hung: bool,
+    /// Its waits at the last check, if all of its tasks were waiting.
+    still: Waits,
+    still_since: Duration,
 }
 
-/// How a test stands.
-struct Still {
-    /// Its tasks that wait, and since when.
-    waits: Vec<(String, u64)>,
-    /// Whether it can never go on, as far as is known.
-    is_certain: bool,
-    /// Whether nobody else has moved either.
-    is_quiet: bool,
-    /// When that was seen first.
-    seen: Duration,
-}
+/// Waiting tasks, each with the time at which its wait began.
+type Waits = Vec<(String, u64)>;
 
 fn watched() -> MutexGuard<'static, Watched> {
     static WATCHED: Mutex<Watched> = Mutex::new(Watched { tests: Vec::new(), now: Duration::ZERO, is_watched: false });
@@ -68,7 +62,14 @@ fn watched() -> MutexGuard<'static, Watched> {
 pub(super) fn begin(run: &Arc<Run>) {
     let mut watched = watched();
     let begun = watched.now;
-    watched.tests.push(Test { run: Arc::clone(run), begun, still: None });
+    watched.tests.push(Test {
+        run: Arc::clone(run),
+        begun,
+        due: begun,
+        was_hung: false,
+        still: Vec::new(),
+        still_since: begun,
+    });
     if !watched.is_watched {
         let (tell, begun) = channel();
         let look = move || {
@@ -98,82 +99,60 @@ fn look() {
     watched.now += PAUSE;
     let (now, tests) = (watched.now, &mut watched.tests);
     let Some(first) = tests.iter().find(|test| now - test.begun > PAUSE) else { return };
-    let trace = first.run.trace.clone();
-    let stands = stand(&trace, &tests.iter().map(|test| &*test.run).collect::<Vec<_>>());
-    let mut hangs = None;
-    for (place, (test, stands)) in tests.iter_mut().zip(stands).enumerate() {
-        test.still = stands.map(|stands| match test.still.take() {
-            Some(before) if before.waits == stands.waits => {
-                Still { is_quiet: before.is_quiet && stands.is_quiet, ..before }
-            }
-            _ => Still { seen: now, ..stands },
-        });
-        if let Some(why) = test.why_it_hangs(now) {
-            hangs = Some((place, why));
-            break;
+    let slots = read::slots(std::slice::from_ref(&first.run.trace)).ok().flatten();
+    let problems = [Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() }];
+    let facts = slots.as_ref().map(|slots| Facts::new(&slots.trace, &problems));
+    let runs: Vec<_> = tests.iter().map(|test| Arc::clone(&test.run)).collect();
+    for (test, run) in tests.iter_mut().zip(&runs) {
+        let others = || runs.iter().filter(|other| other.id != run.id);
+        let ids: Vec<_> = others().map(|other| &*other.id).collect();
+        if let Some((stop, why)) = test.must_end(now, facts.as_ref(), &ids) {
+            let cut_short = others().map(|other| other.name.clone()).collect();
+            abort(run, stop, &why, &Beside { cut_short, failed: recording::failed() });
         }
-    }
-    if let Some((place, why)) = hangs {
-        let others = tests.iter().map(|test| test.run.name.clone()).enumerate();
-        let cut_short = others.filter(|(other, _)| *other != place).map(|(_, name)| name).collect();
-        abort(&tests[place].run, &why, &Beside { cut_short, failed: recording::failed() });
     }
 }
 
 impl Test {
-    /// What is to be said of it if it must be ended.
-    fn why_it_hangs(&mut self, now: Duration) -> Option<String> {
+    /// The reason to end it, if there is one. `slots` shows the open waits of the process, in which the tests `others` run too.
+    fn must_end(&mut self, now: Duration, slots: Option<&Facts<'_>>, others: &[&str]) -> Option<(StopReason, String)> {
         let run = &self.run;
-        if let Some(still) = &mut self.still {
-            let stood = now - still.seen;
-            if still.is_certain && !stood.is_zero() {
-                // What has happened before may say that it is not: others release such locks, or such calls time out.
-                still.is_certain = run.judge(beside::now()?).is_ok_and(|judged| judged.is_for_ever(run));
-                if still.is_certain {
-                    return Some("can never end".into());
-                }
-            }
-            if still.is_quiet && stood >= run.patience {
-                return Some(format!("has stood still for {stood:.0?}"));
+        if !slots.is_some_and(|slots| is_blocked(slots, run.task)) {
+            self.was_hung = false;
+        } else if self.was_hung || now >= self.due {
+            let start = Instant::now();
+            let is_hung = beside::now().is_some_and(|now| run.is_hung(now));
+            self.due = now + 20 * start.elapsed();
+            if std::mem::replace(&mut self.was_hung, is_hung) && is_hung {
+                return Some((StopReason::Hang, "can never end".into()));
             }
         }
-        (now - self.begun >= run.time_limit).then(|| format!("has not ended within {:?}", run.time_limit))
+        let still = slots.and_then(|slots| still(slots, run.task, others)).unwrap_or_default();
+        if still.is_empty() || still != self.still {
+            (self.still, self.still_since) = (still, now);
+        } else if now - self.still_since >= run.patience {
+            return Some((StopReason::Stall, format!("has stood still for {:.0?}", now - self.still_since)));
+        }
+        let is_late = now - self.begun >= run.time_limit;
+        is_late.then(|| (StopReason::TimeLimit, format!("has not ended within {:?}", run.time_limit)))
     }
 }
 
-/// How each of `runs` stands, which are recorded at `path`; `None` if it may move.
-fn stand(path: &PathBuf, runs: &[&Run]) -> Vec<Option<Still>> {
-    // What cannot be read now says nothing of them.
-    let reading = read::slots(std::slice::from_ref(path)).ok().flatten();
-    let Some(reading) = reading else { return runs.iter().map(|_| None).collect() };
-    let lives = Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() };
-    let problems = [lives];
-    let facts = Facts::new(&reading.trace, &problems);
-    let of = |run: &&Run| {
-        let others: Vec<&str> = runs.iter().map(|other| &*other.id).filter(|other| *other != run.id).collect();
-        still(&facts, run.task, &others)
-    };
-    runs.iter().map(of).collect()
+/// Whether the task `own` is in a wait without a timeout. Only then are the test's events worth analyzing.
+fn is_blocked(facts: &Facts<'_>, own: u64) -> bool {
+    let stuck = task_called(facts.trace(), own).and_then(|own| facts.wait_graph().of(own));
+    stuck.is_some_and(|stuck| stuck.root != Root::Sleeping(stuck.wait.task))
 }
 
-/// How the test stands that the task called `own` runs, beside the tests `others`; `None` if it may move.
-fn still(facts: &Facts<'_>, own: u64, others: &[&str]) -> Option<Still> {
+/// The waits of the test that the task `own` runs beside the tests `others`; `None` if one of its tasks runs or sleeps.
+fn still(facts: &Facts<'_>, own: u64, others: &[&str]) -> Option<Waits> {
     let (trace, graph) = (facts.trace(), facts.wait_graph());
     let own = task_called(trace, own)?;
-    let stuck = graph.of(own)?;
     let since = |task: TaskId| {
-        let begin = trace.event(graph.of(task)?.wait.begin).ts();
-        Some((trace.tasks().id(task).to_string(), begin))
+        let stuck = graph.of(task).filter(|stuck| !matches!(stuck.root, Root::Running(_) | Root::Sleeping(_)))?;
+        Some((trace.tasks().id(task).to_string(), trace.event(stuck.wait.begin).ts()))
     };
-    let moves = |stuck: &Stuck| matches!(stuck.root, Root::Running(_) | Root::Sleeping(_));
-    let mut everybody = trace.tasks().ids().filter(|task| may_help(trace, *task, others));
-    let is_quiet = !moves(stuck) && everybody.all(|task| graph.of(task).is_some_and(|stuck| !moves(stuck)));
-    let is_certain = chains::is_for_ever(facts, stuck);
-    let waits: Vec<_> = match is_certain {
-        true => graph.chain(own).iter().filter_map(|stuck| since(stuck.wait.task)).collect(),
-        false => trace.tasks().ids().filter(|task| may_help(trace, *task, others)).filter_map(since).collect(),
-    };
-    (is_certain || is_quiet).then_some(Still { waits, is_certain, is_quiet, seen: Duration::ZERO })
+    trace.tasks().ids().filter(|task| *task == own || may_help(trace, *task, others)).map(since).collect()
 }
 
 /// Whether the task lives and may do something for a test: all may that work for none of the `others`, but daemons, which wait for work
@@ -190,10 +169,18 @@ fn may_help(trace: &Trace, task: TaskId, others: &[&str]) -> bool {
 
 /// Tells the story of `run`, and ends the process so that the harness cannot take it for a success.
 #[expect(clippy::disallowed_methods, reason = "whatever is called at an exit may wait for the test that hangs")]
-fn abort(run: &Run, why: &str, others: &Beside) -> ! {
+fn abort(run: &Run, stop: StopReason, why: &str, others: &Beside) -> ! {
     let told = catch_unwind(AssertUnwindSafe(|| {
-        let judged = run.judge(beside::now().unwrap_or(u64::MAX))?;
-        let unkept = run.keep(&judged).err();
+        let failure = format!("it {why}");
+        let ending = Ending { at: beside::now().unwrap_or(u64::MAX), failure: Some(&failure), stop: Some(stop) };
+        let judged = run.judge(ending)?;
+        let unkept = run.keep(&judged, ending).err();
+        if let Some(stopped) = ending.stopped(&judged.image)
+            && let Ok(mut file) = File::options().read(true).write(true).open(&run.trace)
+        {
+            // The kept trace has the record in any case.
+            let _ = stopped.write_to(&mut file);
+        }
         Ok(story::of_hang(run, why, &judged, unkept, others))
     }));
     let told = told.unwrap_or_else(|_| Err("its trace could not be judged".into()));
@@ -222,42 +209,24 @@ mod tests {
     use super::*;
     use crate::testing::trace_from_jsonl;
 
-    /// How the test of task 1 stands beside a test called `other`: whether it can never end, and who waits; nothing if it may move.
-    fn stands(story: &str) -> Option<(bool, Vec<String>)> {
+    /// How the test of task 1 stands beside a test called `other`: the waiting tasks; nothing if it may move.
+    fn stands(story: &str) -> Option<Vec<String>> {
         let trace = trace_from_jsonl(story);
         let lives = [Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() }];
         let still = still(&Facts::new(&trace, &lives), 1, &["other"])?;
-        Some((still.is_certain, still.waits.into_iter().map(|(task, _)| task).collect()))
-    }
-
-    const CIRCLE: &str = r#"
-        {"ts":1,"test":"own","task":2,"kind":"lock.acquire","lock":"a","seq":1}
-        {"ts":2,"test":"own","task":3,"kind":"lock.acquire","lock":"b","seq":1}
-        {"ts":3,"test":"own","task":2,"kind":"lock.wait","lock":"b"}
-        {"ts":4,"test":"own","task":3,"kind":"lock.wait","lock":"a"}
-    "#;
-
-    #[test]
-    fn who_waits_behind_a_circle_can_never_end_whatever_else_moves() {
-        let joins = r#"{"ts":5,"test":"own","task":1,"kind":"task.join","child":2}"#;
-        let beats = r#"{"ts":6,"test":"own","task":4,"kind":"log","msg":"heartbeat"}"#;
-        let waits = ["1", "2", "3"].map(str::to_owned).to_vec();
-        assert_eq!(stands(&format!("{CIRCLE}{joins}\n{beats}")), Some((true, waits)));
-        assert_eq!(stands(&format!("{CIRCLE}{beats}")), None, "the test itself has not come to that");
-        let goes_on = r#"{"ts":5,"test":"own","task":1,"kind":"log","msg":"next"}"#;
-        assert_eq!(stands(&format!("{CIRCLE}{goes_on}")), None);
+        Some(still.into_iter().map(|(task, _)| task).collect())
     }
 
     #[test]
     fn a_test_stands_still_only_if_nobody_may_help_it() {
         let listens = r#"{"ts":1,"test":"own","task":1,"kind":"chan.recv","chan":"answers"}"#;
         let with = |other: &str| stands(&format!("{listens}\n{other}"));
-        let both = Some((false, vec!["1".to_owned(), "2".to_owned()]));
+        let both = Some(vec!["1".to_owned(), "2".to_owned()]);
         assert_eq!(with(r#"{"ts":2,"test":"own","task":2,"kind":"chan.recv","chan":"work"}"#), both);
         assert_eq!(with(r#"{"ts":2,"test":"own","task":2,"kind":"log","msg":"at work"}"#), None);
         assert_eq!(with(r#"{"ts":2,"task":2,"kind":"log","msg":"at work"}"#), None, "whose it is nobody knows");
         assert_eq!(with(r#"{"ts":2,"test":"own","task":2,"kind":"sleep","for":99}"#), None);
-        let alone = Some((false, vec!["1".to_owned()]));
+        let alone = Some(vec!["1".to_owned()]);
         assert_eq!(with(r#"{"ts":2,"test":"other","task":2,"kind":"log","msg":"at work"}"#), alone);
         let limited = r#"{"ts":1,"test":"own","task":1,"kind":"chan.recv","chan":"answers","for":99}"#;
         assert_eq!(stands(limited), None);
