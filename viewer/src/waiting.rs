@@ -6,7 +6,7 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::ops::Range;
 
-use peerscope_analyzer::facts::{Blocker, Facts, Root, Stuck, WaitGraph, WaitOn};
+use peerscope_analyzer::facts::{self, Blocker, Facts, Root, Stuck, WaitGraph, WaitOn};
 use peerscope_analyzer::model::{Dense, EventId, TaskId};
 
 use crate::words;
@@ -63,6 +63,11 @@ pub struct Waiting {
 }
 
 impl Waiting {
+    /// Whether the tasks of `cycle`, one of [`Waiting::circles`], can never continue.
+    pub fn is_deadlock(&self, cycle: &Range<usize>) -> bool {
+        self.nodes[cycle.clone()].iter().any(|node| node.outlook == Outlook::Hopeless)
+    }
+
     /// The drawing of the moment right after `event`.
     pub fn at(facts: &Facts<'_>, event: EventId) -> Waiting {
         let is_end = event.index() + 1 >= facts.trace().len();
@@ -196,8 +201,7 @@ impl<'f, 't> Drawing<'f, 't> {
 
     fn put(&mut self, stuck: &Stuck, (column, row): (usize, usize), waits_for: Option<usize>) {
         let name = names::author(self.facts.trace(), stuck.wait.begin);
-        let is_hopeless =
-            matches!(stuck.root, Root::Cycle(_) | Root::HolderEnded { .. } | Root::Standstill | Root::Forsaken(_));
+        let is_hopeless = self.facts.outlook(self.graph, stuck.wait.task) == facts::Outlook::Hung;
         let outlook = match stuck.wait.on {
             WaitOn::Sleep { .. } => Outlook::Sleeps,
             _ if is_hopeless => Outlook::Hopeless,
@@ -266,6 +270,21 @@ mod tests {
         );
         assert_eq!((waiting.circles.first(), waiting.tasks, waiting.left_out), (Some(&(0..2)), 3, 0));
         assert!(waiting.nodes.iter().all(|node| node.outlook == Outlook::Hopeless));
+    }
+
+    #[test]
+    fn a_cycle_that_another_task_may_break_is_not_a_deadlock() {
+        let events = r#"
+            {"ts":1,"task":1,"kind":"lock.acquire","lock":"a"}
+            {"ts":2,"task":3,"kind":"lock.release","lock":"a"}
+            {"ts":3,"task":1,"kind":"lock.acquire","lock":"a"}
+            {"ts":4,"task":2,"kind":"lock.acquire","lock":"b"}
+            {"ts":5,"task":1,"kind":"lock.wait","lock":"b"}
+            {"ts":6,"task":2,"kind":"lock.wait","lock":"a"}
+        "#;
+        let waiting = drawn(events, None).1;
+        assert!(!waiting.is_deadlock(&waiting.circles[0]));
+        assert!(waiting.nodes.iter().all(|node| node.outlook == Outlook::Waits));
     }
 
     #[test]

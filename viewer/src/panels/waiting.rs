@@ -1,5 +1,6 @@
 //! Who waits for whom at the moment of what is selected: boxes and arrows; a click on a box leads to where that wait began.
 
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
@@ -80,13 +81,18 @@ fn summary(waiting: &Waiting) -> String {
         1 => "1 task waits".into(),
         several => format!("{} wait", names::count(several, "task")),
     };
-    let circles = match &waiting.circles[..] {
+    let (certain, possible): (Vec<_>, Vec<_>) = waiting.circles.iter().partition(|cycle| waiting.is_deadlock(cycle));
+    let possible = match possible.len() {
+        0 => String::new(),
+        cycles => format!(", {}", names::count(cycles, "unconfirmed cycle")),
+    };
+    let circles = match &certain[..] {
         [] => String::new(),
         [circle] => format!(", {} of them in a circle: those can never go on", circle.len()),
         several => format!(", {} circles of them can never go on", several.len()),
     };
     let more = if waiting.left_out == 0 { String::new() } else { format!("; {} are not drawn", waiting.left_out) };
-    format!("{tasks}{circles}{more}")
+    format!("{tasks}{circles}{possible}{more}")
 }
 
 fn draw(ui: &mut Ui, state: &State, waiting: &Waiting, commands: &mut Vec<Command>) {
@@ -101,14 +107,16 @@ fn draw(ui: &mut Ui, state: &State, waiting: &Waiting, commands: &mut Vec<Comman
         Rect::from_min_size(origin + at, vec2(WIDTH, HEIGHT))
     };
     let painter = ui.painter().clone();
-    let error = palette.severity(Severity::Error);
+    let color_of = |cycle: &Range<usize>| {
+        palette.severity(if waiting.is_deadlock(cycle) { Severity::Error } else { Severity::Info })
+    };
     for circle in &waiting.circles {
         let around = waiting.nodes[circle.clone()].iter().map(area).fold(Rect::NOTHING, Rect::union);
-        painter.rect_stroke(around.expand(AROUND - 1.0), 6.0, Stroke::new(1.5, error), StrokeKind::Inside);
+        painter.rect_stroke(around.expand(AROUND - 1.0), 6.0, Stroke::new(1.5, color_of(circle)), StrokeKind::Inside);
     }
     for (place, node) in waiting.nodes.iter().enumerate() {
-        let is_in_circle = waiting.circles.iter().any(|circle| circle.contains(&place));
-        let color = if is_in_circle { error } else { palette.text_weak() };
+        let cycle = waiting.circles.iter().find(|circle| circle.contains(&place));
+        let color = cycle.map_or(palette.text_weak(), color_of);
         if let Some(whom) = node.waits_for {
             arrow(&painter, area(node), area(&waiting.nodes[whom]), Stroke::new(1.5, color));
         }

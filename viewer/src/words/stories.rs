@@ -1,6 +1,6 @@
 //! What a block is, in a few lines: its title, how long it lasted, who held, who queued.
 
-use peerscope_analyzer::facts::{Blocker, Certainty, Facts, Hold, Mode, Root, Stuck, Wait, WaitOn};
+use peerscope_analyzer::facts::{Blocker, Certainty, Facts, Hold, Mode, Outlook, Root, Stuck, Wait, WaitOn};
 use peerscope_analyzer::model::{EventId, LockId, TaskId, Trace};
 use peerscope_analyzer::value::Term;
 use peerscope_analyzer::vocabulary::Kind;
@@ -386,7 +386,13 @@ pub(super) fn chain_of(facts: &Facts<'_>, task: TaskId) -> Option<String> {
     if chain.len() > MAX_CHAIN {
         text.push_str(&format!(", and so on over {} more", chain.len() - MAX_CHAIN));
     }
-    text.push_str(&root(facts, first.root));
+    let outlook = facts.outlook(facts.wait_graph(), task);
+    text.push_str(&root(facts, first.root, outlook == Outlook::Hung));
+    match outlook {
+        Outlook::Uncertain(doubt) => text.push_str(&format!(" (unconfirmed: {doubt})")),
+        Outlook::Idle => text.push_str(" (idle, not hung)"),
+        _ => {}
+    }
     Some(text)
 }
 
@@ -403,20 +409,20 @@ fn via(facts: &Facts<'_>, stuck: &Stuck) -> String {
 }
 
 /// What the chain ends in.
-fn root(facts: &Facts<'_>, root: Root) -> String {
+fn root(facts: &Facts<'_>, root: Root, is_hung: bool) -> String {
     let trace = facts.trace();
     match root {
         Root::Cycle(number) => match facts.wait_graph().cycles().get(number).map_or(0, |cycle| cycle.steps.len()) {
             0 | 1 => String::new(),
+            several if !is_hung => format!(": a cycle of {several} tasks"),
             several => format!(": a circle of {several} tasks, none of which can ever go on"),
         },
         Root::HolderEnded { task, .. } => {
             format!(", which has ended without releasing it ({})", names::task(trace, task))
         }
-        Root::Standstill => {
-            "; all tasks of the process that the trace shows wait, and none of them could end it".into()
-        }
+        Root::Standstill => "; no recorded task can end the wait".into(),
         Root::Forsaken(task) => format!("; nobody has a way to wake {}", names::task(trace, task)),
+        Root::Running(task) if is_hung => format!("; {} is blocked in untracked code", names::task(trace, task)),
         Root::Running(task) => {
             format!("; {} runs on, or hangs in what the trace does not show", names::task(trace, task))
         }
