@@ -5,6 +5,7 @@
 
 mod chat;
 mod hangs;
+mod killed;
 
 use std::process::{Child, Command, Stdio};
 
@@ -20,6 +21,9 @@ const PLAYS: &str = "PEERSCOPE_TEST_PLAYS";
 #[test]
 fn plays() {
     if let Ok(name) = std::env::var(PLAYS) {
+        if let Ok(seed) = name.parse() {
+            return killed::play(seed);
+        }
         let hangs = hangs::PROGRAMS.iter().map(|(name, run, _)| (*name, *run));
         let mut programs = chat::PROGRAMS.iter().copied().chain(hangs);
         let (_, run) = programs.find(|(other, _)| *other == name).expect("there is such a program");
