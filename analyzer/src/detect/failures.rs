@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 
@@ -10,6 +11,7 @@ use crate::model::{EventId, Trace};
 
 /// A failed test.
 pub(crate) struct Failure<'t> {
+    /// Empty for a run without named tests.
     pub(crate) name: Cow<'t, str>,
     pub(crate) message: &'t str,
     /// The panic of the test's own task, which precedes any clean-up; without one, the `test.end`.
@@ -56,6 +58,21 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
             failures.push(Failure { name, message: message(trace.event(event)), event });
         }
     }
+    if failures.is_empty() {
+        failures.extend(timed_out(trace));
+    }
     failures.sort_by_key(|failure| failure.event);
     failures
+}
+
+/// The failure of a run that was killed because it did not finish. It is placed at the run's last event.
+fn timed_out(trace: &Trace) -> Option<Failure<'_>> {
+    let message = trace.sources().iter().find_map(|source| match source.header.stopped()?.why {
+        StopReason::TimeLimit => Some("it was stopped at its time limit"),
+        StopReason::Stall => Some("it was stopped because it made no progress"),
+        _ => None,
+    })?;
+    let event = EventId(trace.len().checked_sub(1)? as u32);
+    let name = trace.event(event).test().map(|test| trace.tests().name(test));
+    Some(Failure { name: name.unwrap_or_default(), message, event })
 }

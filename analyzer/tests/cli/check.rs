@@ -112,7 +112,7 @@ fn source_lines_are_quoted_only_from_below_the_root() {
     fs::create_dir_all(folder.path("root/src")).expect("a folder");
     folder.file("root/src/raft.rs", "// one\nself.role = Role::Candidate;\n");
     folder.file("secret.rs", "hunter2\n");
-    let run = peerscope(&["check", &trace, "--source-root", &folder.path("root")]);
+    let run = peerscope(&["check", &trace, "--verbose", "--source-root", &folder.path("root")]);
     assert!(run.out.contains("| self.role = Role::Candidate;"), "{}", run.out);
     assert!(!run.out.contains("hunter2"), "{}", run.out);
 }

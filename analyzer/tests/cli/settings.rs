@@ -27,7 +27,7 @@ fn a_project_says_once_how_its_traces_are_judged() {
     let skipped = check(&[]);
     assert_eq!(skipped.status, 0, "{}", skipped.out);
     assert!(
-        skipped.out.contains("left out, as asked for: stale-reply-acted-on, two-leaders-in-term"),
+        skipped.out.contains("skipped: stale-reply-acted-on, two-leaders-in-term"),
         "{}",
         skipped.out
     );

@@ -17,7 +17,7 @@ use crate::model::{EventId, PeerId, TestId, Trace};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: TEST_FAILED,
-    summary: "a test failed",
+    summary: "a test failed, or the run was stopped at its time limit",
     explain: Explain {
         what_it_is: "\
 The trace records that a test failed. If another error precedes the failure in the same test, the failure is listed as its \
@@ -62,7 +62,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerState<'_>)]) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let message = failure.message.split_whitespace().collect::<Vec<_>>().join(" ");
-    let title = format!("test `{}` failed{}{message}", failure.name, if message.is_empty() { "" } else { ": " });
+    let subject = if failure.name.is_empty() { "the run".to_owned() } else { format!("test `{}`", failure.name) };
+    let title = format!("{subject} failed{}{message}", if message.is_empty() { "" } else { ": " });
     let progress = last_progress(trace, cluster, failure.event);
     let fix = match progress {
         Some(_) => {
@@ -146,6 +147,18 @@ mod tests {
                 told elsewhere task-panicked"
             ));
         }
+    }
+
+    #[test]
+    fn a_run_that_hit_its_time_limit_failed() {
+        check(&format!(
+            r#"{{"peerscope":1,"unit":"ns","meta":{{"stopped_at":9,"stopped_why":"time-limit"}}}}
+            {{"ts":1,"task":1,"kind":"log","msg":"working"}}
+            error test-failed: the run failed: it was stopped at its time limit
+              log the test fails
+            gap test-failed: {}"#,
+            crate::detect::blind::CUT_OFF
+        ));
     }
 
     #[test]
