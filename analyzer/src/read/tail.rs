@@ -87,7 +87,7 @@ impl Tail {
 
     /// Where the trace comes from, as far as that has been read.
     pub(super) fn header(&self) -> TraceHeader {
-        TraceHeader { meta: self.tables.meta.clone(), ..self.head.header.clone() }
+        TraceHeader { meta: [&self.tables.meta[..], &self.head.header.meta].concat(), ..self.head.header.clone() }
     }
 
     /// How ticks become nanoseconds, as far as is known.
@@ -260,10 +260,12 @@ impl Tail {
                 chunks.push(EventChunk { offset, base_ticks, payload: payload.into() });
             }
         }
+        let (header, mut tables) = (self.header(), self.tables.clone());
+        tables.meta.clone_from(&header.meta);
         Image {
-            header: self.header(),
+            header,
             tick: self.head.tick,
-            tables: self.tables.clone(),
+            tables,
             chunks,
             lost_events: self.head.lost_events,
             lost_bytes: self.head.lost_bytes,

@@ -104,7 +104,8 @@ impl Run {
 
     /// Whether the task that runs the test is hung at the moment `now`. Tasks of other tests count, since they may share objects with it.
     pub(super) fn is_hung(&self, now: u64) -> bool {
-        let Ok(mut image) = self.own.lock().unwrap_or_else(PoisonError::into_inner).all_until(now) else {
+        // The census may be newer than `now`, and must not be taken to follow events that were left out.
+        let Ok(mut image) = self.own.lock().unwrap_or_else(PoisonError::into_inner).all_until(u64::MAX) else {
             return false;
         };
         image.stop(Stopped::new(image.clock().ns(now), StopReason::Observed));
