@@ -31,6 +31,7 @@ pub(crate) mod promises;
 pub(crate) mod protocol;
 pub(crate) mod quorums;
 pub mod registry;
+pub(crate) mod stalls;
 pub(crate) mod stops;
 #[cfg(test)]
 mod stories;

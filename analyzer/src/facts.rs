@@ -13,6 +13,7 @@ mod logs;
 mod losses;
 mod packed;
 mod roles;
+pub(crate) mod rounds;
 mod rpcs;
 mod states;
 #[cfg(test)]
@@ -60,6 +61,7 @@ pub struct Facts<'t> {
     waits: OnceLock<Waits<'t>>,
     wait_graph: OnceLock<WaitGraph>,
     roles: OnceLock<Roles>,
+    rounds: OnceLock<rounds::Rounds>,
     rpcs: OnceLock<Rpcs<'t>>,
     coverage: OnceLock<Coverage>,
     accounts: OnceLock<Accounts>,
@@ -87,6 +89,7 @@ impl<'t> Facts<'t> {
             waits: OnceLock::new(),
             wait_graph: OnceLock::new(),
             roles: OnceLock::new(),
+            rounds: OnceLock::new(),
             rpcs: OnceLock::new(),
             coverage: OnceLock::new(),
             accounts: OnceLock::new(),
@@ -184,6 +187,11 @@ impl<'t> Facts<'t> {
     /// Who had which role, and who claimed to lead which term.
     pub fn roles(&self) -> &Roles {
         self.roles.get_or_init(|| Roles::new(self.trace))
+    }
+
+    /// The completed Raft round trips.
+    pub(crate) fn rounds(&self) -> &rounds::Rounds {
+        self.rounds.get_or_init(|| rounds::Rounds::new(self))
     }
 
     /// Each RPC with its fate.

@@ -4,7 +4,8 @@
 //! which no fault was in force and no request was lost. A peer that is cut off raises its term for ever, and rightly
 //! so: only terms count in which a majority voted, so that somebody could have been elected. And where one had the
 //! majority, and the network lost the answers, nobody was at fault. Peers that are all cut off vote for themselves, too: that the
-//! requests of a term arrived must be in the trace.
+//! requests of a term arrived must be in the trace. If a test fails without a leader, terms in which a majority could communicate
+//! count despite faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -15,9 +16,10 @@ use rustc_hash::FxHashSet;
 
 use crate::detect::blind::{self, missing_parts};
 use crate::detect::chains::finish;
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::detect::finding::{Class, Finding, Gap, Object, Outcome};
 use crate::detect::members::{Group, members};
 use crate::detect::registry::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::stalls;
 use crate::detect::words::Words;
 use crate::facts::{Facts, Rpc, WaitOn};
 use crate::model::{Event, EventId, PeerId, TestId};
@@ -97,8 +99,9 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         unheard |= terms.iter().filter(is_unheard).count() >= least;
         let mut row: Vec<(Term, &Votes)> = Vec::new();
         for (term, votes) in terms {
-            let is_fair =
-                is_split(*term, votes) && excuses.is_heard(*group, *term, votes) && !excuses.has(*group, *term, votes);
+            let is_fair = is_split(*term, votes)
+                && excuses.is_heard(*group, *term, votes)
+                && (!excuses.has(*group, *term, votes) || excuses.connected.contains(&(*group, *term)));
             let goes_on = row.last().is_none_or(|last| follows(facts, led, *last, (*term, votes)));
             if !(is_fair && goes_on) {
                 findings.extend(judge(facts, &std::mem::take(&mut row), least, true));
@@ -142,6 +145,9 @@ struct Excuses {
     lost: BTreeMap<Group, BTreeSet<Term>>,
     /// The terms of which some request arrived.
     heard: BTreeMap<Group, BTreeSet<Term>>,
+    /// The final leaderless terms of failed tests in which every candidate that got a reply heard from a majority in time.
+    /// No fault excuses these.
+    connected: BTreeSet<(Group, Term)>,
 }
 
 impl Excuses {
@@ -176,7 +182,22 @@ impl Excuses {
                 note(if is_lost { &mut lost } else { &mut heard }, event.id(), body.msg_term);
             }
         }
-        Excuses { faults, lost, heard }
+        let mut connected = BTreeSet::new();
+        for run in stalls::leaderless(facts).iter().filter(|run| !run.recovered) {
+            let reachable: Vec<_> = run.candidates.iter().filter(|it| it.rounds().next().is_some()).collect();
+            for rivals in reachable.chunk_by(|one, other| one.term == other.term) {
+                let (first, term) = (trace.event(rivals[0].first), rivals[0].term);
+                let all_heard = rivals.iter().all(|rival| {
+                    let replies = rival.links.iter().filter_map(|link| link.rounds.first());
+                    let timely = replies.filter(|round| trace.event(round.returned).term() == Some(term));
+                    stalls::quorum(facts, rival, rival.first, timely).is_some()
+                });
+                if all_heard && stalls::test_failed(facts, first.id()) {
+                    connected.insert(((first.test(), first.cluster()), term));
+                }
+            }
+        }
+        Excuses { faults, lost, heard, connected }
     }
 
     /// Whether somebody was asked for its vote: it may have said so by voting for another.
@@ -243,7 +264,7 @@ fn judge(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -
         row.len()
     );
     let fix = "draw each election time-out anew from a wide range, differently in each peer";
-    let nature = if ended { Nature::Habit } else { Nature::Violation };
+    let nature = stalls::nature(facts, last.1[0].2, ended);
     let mut finding = Finding::new(Class::Happened, nature, last.1[0].2, title, fix);
     // One vote for each candidate of the first and of the last term.
     for (term, votes) in [first, last] {
@@ -281,6 +302,9 @@ fn held_up(facts: &Facts<'_>, vote: EventId, terms: RangeInclusive<Term>) -> Vec
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
+    use crate::detect::stalls::script::expect;
     use crate::testing::verdict::check;
 
     const END: &str = r#"{"ts":99999,"kind":"process.end","how":"exit 0"}"#;
@@ -446,5 +470,20 @@ mod tests {
             "#,
             fault("b")
         ));
+    }
+
+    #[test]
+    fn a_disconnected_minority_does_not_excuse_a_failed_test() {
+        for (expected, verdict) in [(&["error"][..], "fail"), (&[], "pass")] {
+            expect(super::DETECTOR.name, expected, |run| {
+                run.verdict = Some(verdict);
+                (0..3).for_each(|peer| run.emit(peer, "role", json!({"role": "follower"})));
+                run.emit(2, "fault", json!({"what": "disconnect", "peers": [2]}));
+                for _ in 0..5 {
+                    run.campaign(0, false);
+                    run.emit(1, "vote", json!({"for": 1}));
+                }
+            });
+        }
     }
 }

@@ -123,6 +123,7 @@ fn tell(
     let scope = trace.peers().scope(claim.peer);
     finding.acts = vec![Object::History(scope)];
     finding.suffers = vec![(Object::History(scope), claim.event), (Object::Election(scope, claim.term), claim.event)];
+    finding.suffers.push((Object::History(scope), committed.at.event));
     finding
 }
 

@@ -14,6 +14,7 @@ use crate::detect::blind;
 use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::protocol;
 use crate::detect::registry::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::stalls;
 use crate::detect::words::Words;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, LineId, PeerId};
@@ -41,7 +42,7 @@ could. So there may be no leader for long, without any single step that looks wr
       self.reset_election_timer();              // too early
       if !self.is_up_to_date(&args) { return refused }",
         how_to_fix: "\
-Reset the timer where the vote is granted, and in AppendEntries behind the check of the term; nowhere else in a handler.",
+In RPC handlers, reset the election timer only when granting a vote, or in AppendEntries after the term check.",
         trace: include_str!("../examples/timer_reset_without_cause.txt"),
     },
     needs: &[Need::Order],
@@ -292,13 +293,24 @@ fn tell(facts: &Facts<'_>, peer: PeerId, (handled, reset, count): (Handled, Even
     finding
 }
 
-const FIX: &str = "reset the timer only where a vote is granted, and behind the check of the term of AppendEntries";
+const FIX: &str =
+    "reset the election timer only when granting a vote, or in AppendEntries after the term check (Figure 2)";
 
 fn tell_row(facts: &Facts<'_>, peer: PeerId, row: &[(EventId, EventId)], count: usize) -> Finding {
     let trace = facts.trace();
     let who = Words(trace).peer(peer);
     let title = format!("{who} puts off its own election {count} times in a row, for candidates that it refuses");
-    let mut finding = Finding::new(Class::Happened, Nature::Habit, row[0].1, title, FIX);
+    // It is an error if the test fails with no leader elected since.
+    let (scope, term) = (trace.peers().scope(peer), trace.event(row[0].1).term());
+    let is_fatal = stalls::test_failed(facts, row[0].1)
+        && facts.coverage().peer(peer).writes(Kind::Role)
+        && !facts
+            .roles()
+            .claims()
+            .iter()
+            .any(|claim| trace.peers().scope(claim.peer) == scope && Some(claim.term) >= term);
+    let nature = if is_fatal { Nature::Violation } else { Nature::Habit };
+    let mut finding = Finding::new(Class::Happened, nature, row[0].1, title, FIX);
     for (request, reset) in row {
         let term = trace.event(*reset).term().map_or_else(String::new, |term| format!(" of term {term}"));
         finding.witness(*request, format!("{who} is asked for its vote{term}, and refuses"));
@@ -311,6 +323,9 @@ fn tell_row(facts: &Facts<'_>, peer: PeerId, row: &[(EventId, EventId)], count: 
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
+    use crate::detect::stalls::script::expect;
     use crate::testing::verdict::check;
 
     const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
@@ -436,5 +451,22 @@ mod tests {
             gap timer-reset-without-cause: the trace is cut off; what came after its end is unknown
             "#
         ));
+    }
+
+    #[test]
+    fn postponing_until_the_test_fails_is_an_error() {
+        for (severity, verdict) in [("error", "fail"), ("warning", "pass")] {
+            expect(super::DETECTOR.name, &[severity, "3 times"], |run| {
+                run.verdict = Some(verdict);
+                run.emit(1, "role", json!({"role": "follower"}));
+                for term in 1..=3 {
+                    run.emit(1, "rpc.recv", json!({"rpc": term, "method": "RequestVote"}));
+                    run.terms[1] = term;
+                    run.emit(1, "term", json!({}));
+                    run.emit(1, "timer.set", json!({"timer": "election"}));
+                    run.emit(1, "rpc.reply", json!({"rpc": term, "granted": false}));
+                }
+            });
+        }
     }
 }
