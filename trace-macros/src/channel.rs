@@ -70,6 +70,8 @@ struct Channel {
     senders: AtomicUsize,
     receivers: AtomicUsize,
     closed: AtomicBool,
+    /// The [`task::epoch`] in which it was made.
+    epoch: Option<(u64, u64)>,
     #[cfg(feature = "tokio")]
     last_receiver: LastReceiver,
 }
@@ -95,6 +97,7 @@ impl Channel {
             senders: AtomicUsize::new(1),
             receivers: AtomicUsize::new(1),
             closed: AtomicBool::new(false),
+            epoch: task::epoch(),
             #[cfg(feature = "tokio")]
             last_receiver: LastReceiver::default(),
         }
@@ -109,6 +112,14 @@ impl Channel {
                 None => made.record(&UNBOUNDED, &(id, name, self.flavor)),
             }
         })
+    }
+
+    /// Records that something outside the trace can end waits on it.
+    fn mark_external(&self) {
+        static NEW: Site = Site::extended(Kind::ChanNew, &["chan", "name", "capacity", "flavor", "external"]);
+        if let Some(seen) = Seen::at(self.identity.made_at()) {
+            seen.record(&NEW, &(self.id(seen), self.identity.id_and_name(seen).1, self.capacity, self.flavor, true));
+        }
     }
 
     /// One side is gone. Said once, at the line that made the channel: nobody knows the line at which a value is dropped.
@@ -145,8 +156,10 @@ impl SendingEnd {
     /// The task is about to block until there is room for `item`, or somebody takes it.
     #[cold]
     pub(crate) fn waits<T>(&self, seen: Seen, item: &Item<T>) {
-        static SEND: Site = Site::primitive(Kind::ChanSend, &["chan", "item", "thread", "alone", "for"]);
-        seen.record(&SEND, &(self.0.id(seen), item.id, task::blocks(), task::is_alone(), task::limit()));
+        static SEND: Site = Site::extended(Kind::ChanSend, &["chan", "item", "thread", "alone", "for", "unshared"]);
+        let unshared =
+            (self.0.epoch.is_some() && self.0.epoch == task::epoch() && task::limit().is_none()).then_some(true);
+        seen.record(&SEND, &(self.0.id(seen), item.id, task::blocks(), task::is_alone(), task::limit(), unshared));
     }
 
     /// The item of this id was sent.
@@ -190,6 +203,10 @@ impl Drop for SendingEnd {
 pub(crate) struct ReceivingEnd(Arc<Channel>);
 
 impl ReceivingEnd {
+    pub(crate) fn mark_external(&self) {
+        self.0.mark_external();
+    }
+
     /// The task is about to block until there is a value.
     #[cold]
     pub(crate) fn waits(&self, seen: Seen) {

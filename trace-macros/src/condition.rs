@@ -37,6 +37,14 @@ impl Condition {
         Condition { identity, waiting: AtomicU64::new(0), notifies: AtomicU64::new(0) }
     }
 
+    /// Records that something outside the trace can end waits on it.
+    pub(crate) fn mark_external(&self) {
+        static NEW: Site = Site::extended(Kind::CondNew, &["cond", "name", "external"]);
+        if let Some(seen) = Seen::at(self.identity.made_at()) {
+            seen.record(&NEW, &(self.id(seen), self.identity.id_and_name(seen).1, true));
+        }
+    }
+
     /// Waits by `wait`, which gives up `lock`, that the task has exclusively, and takes it again. Of what it gives, `ended` says
     /// whether it timed out, and whether the lock is poisoned.
     pub(crate) fn wait<R>(

@@ -34,6 +34,8 @@
 //!   cannot grow says so once, which takes some.) If the handler has interrupted another event of its thread, its own is counted as lost.
 //! - **`fork`** gives the child a file of its own as soon as it says something; see [`Builder::start`]. Threads that the child does not
 //!   have leave it no lock of this crate. A child by a bare `clone` records nothing.
+//! - **One background thread** starts with the first recorded wait or poll. It notes in the file that the process is alive and which
+//!   threads are blocked, which separates hung from idle after `kill -9`. `PEERSCOPE_CENSUS=off` disables it.
 //! - **The file** may find no room, or be cut short by somebody: the program goes on, and one line on stderr says so. For that the recorder
 //!   handles `SIGBUS` in its own mappings and hands on all others. Threads that block that signal are not covered.
 //!
@@ -97,6 +99,7 @@ mod lock;
 #[path = "lock_off.rs"]
 mod lock;
 mod macros;
+mod marks;
 mod mirror;
 mod observed;
 #[cfg(feature = "record")]
@@ -141,6 +144,7 @@ pub use crate::hosted::Hosted;
 pub use crate::in_peer::InPeer;
 #[cfg(feature = "tracing")]
 pub use crate::layer::{ForeignEvents, LayerBuilder, PeerscopeLayer, SimulatedNetwork, layer, layer_up_to};
+pub use crate::marks::mark_daemon;
 pub use crate::observed::Observed;
 pub use crate::peer::{Called, Current, InScope, Peer, PeerBuilder, PeerId};
 pub use crate::recorder::{

@@ -1,6 +1,7 @@
 //! The recorder: one file a process, written by all threads without a lock, whole up to the last committed record however
 //! the process ends. The file's grammar, and why it survives, stand in [`peerscope_format::wire`].
 
+pub(crate) mod census;
 mod claim;
 mod definitions;
 mod file;

@@ -158,6 +158,12 @@ impl Site {
     /// As [`Site::event`].
     pub(crate) const fn primitive(kind: Kind, names: &'static [&'static str]) -> Self {
         check_names(kind, names);
+        Site::extended(kind, names)
+    }
+
+    /// As [`Site::primitive`], but the last field is an extra one, which readers find by its name.
+    pub(crate) const fn extended(kind: Kind, names: &'static [&'static str]) -> Self {
+        check_names(kind, names.split_at(names.len().saturating_sub(1)).0);
         Site {
             shape: AtomicU64::new(0),
             kind,

@@ -1,12 +1,12 @@
 //! The current task, with an id of its own in the trace: every thread is one, and so is each async task that a thread runs.
 
 use std::cell::Cell;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::apart::Apart;
 #[cfg(feature = "record")]
-use crate::recorder::Slot;
+use crate::recorder::{Slot, census};
 use crate::recorder::{TaskSlot, has_threads_at_most, is_recording};
 
 static NEXT: Apart<AtomicU64> = Apart(AtomicU64::new(1));
@@ -14,6 +14,8 @@ static NEXT: Apart<AtomicU64> = Apart(AtomicU64::new(1));
 static THREADS: AtomicUsize = AtomicUsize::new(0);
 /// Threads that take no part in the program.
 static ONLOOKERS: AtomicUsize = AtomicUsize::new(0);
+/// A thread of a test of `cargo test` has been seen.
+static RUNS_TESTS: AtomicBool = AtomicBool::new(false);
 
 /// A task as long as it lives: a thread, or what a thread runs at the moment in its place.
 #[derive(Debug)]
@@ -60,6 +62,8 @@ thread_local! {
     static LIMIT: Cell<Option<Limit>> = const { Cell::new(None) };
     /// The thread belongs to a test of `cargo test`, for which another one waits that takes no part.
     static IS_TEST: Cell<bool> = const { Cell::new(false) };
+    /// The thread belongs to an async runtime.
+    static IS_WORKER: Cell<bool> = const { Cell::new(false) };
     /// The task of a peer that the thread runs in its turn, see [`Turn`].
     static HOSTED: Cell<Option<&'static Task>> = const { Cell::new(None) };
     #[cfg(feature = "tokio")]
@@ -114,6 +118,7 @@ pub(crate) fn retire() {
 #[cfg(feature = "record")]
 pub(crate) fn leave() -> Option<Slot> {
     THREADS.fetch_sub(1, Ordering::Relaxed);
+    census::enroll(census::Role::Untracked);
     OWN.with(|own| own.slot.leave())
 }
 
@@ -266,6 +271,8 @@ fn ns(limit: Limit) -> u64 {
 /// This thread, if it is in the midst of a poll: whoever blocks it now keeps all others waiting that it is to poll.
 #[inline]
 pub(crate) fn blocks() -> Option<u64> {
+    // Every blocking wait asks this.
+    start_census();
     #[cfg(feature = "tokio")]
     return (BLOCKS.get() == Blocks::Polled).then(thread_id);
     #[cfg(not(feature = "tokio"))]
@@ -275,12 +282,13 @@ pub(crate) fn blocks() -> Option<u64> {
 /// Whether a wait without a limit that begins now blocks the only thread that there is; `None` if not. The system is asked
 /// only where no other thread has said a word.
 pub(crate) fn is_alone() -> Option<bool> {
+    let has_census = start_census();
     #[cfg(feature = "tokio")]
     if BLOCKS.get() == Blocks::Awaited {
         return None;
     }
     let seems_alone = THREADS.load(Ordering::Relaxed) == 1 && LIMIT.get().is_none();
-    let others = || usize::from(IS_TEST.get()) + ONLOOKERS.load(Ordering::Relaxed);
+    let others = || usize::from(IS_TEST.get()) + usize::from(has_census) + ONLOOKERS.load(Ordering::Relaxed);
     (seems_alone && has_threads_at_most(1 + others())).then_some(true)
 }
 
@@ -288,6 +296,7 @@ pub(crate) fn is_alone() -> Option<bool> {
 #[cfg(feature = "record")]
 pub(crate) fn look_on() {
     ONLOOKERS.fetch_add(1, Ordering::Relaxed);
+    census::enroll(census::Role::Helper);
 }
 
 /// The id of this thread, whatever it runs at the moment.
@@ -308,6 +317,49 @@ pub(crate) fn become_task(id: u64) {
         own.id.set(id);
         CURRENT.set(own);
     });
+    enroll();
+}
+
+/// Marks this thread as a worker of an async runtime, which is idle unless it runs a task.
+#[cfg(feature = "tokio")]
+pub(crate) fn become_worker() {
+    IS_WORKER.set(true);
+    enroll();
+}
+
+/// Registers this thread with the census.
+pub(crate) fn enroll() {
+    #[cfg(feature = "record")]
+    census::enroll(match OWN.with(Task::id) {
+        id if IS_WORKER.get() => census::Role::Worker(id),
+        0 => census::Role::Untracked,
+        id => census::Role::Task(id),
+    });
+}
+
+/// Starts the census thread if necessary, and returns whether it runs.
+#[inline]
+pub(crate) fn start_census() -> bool {
+    #[cfg(feature = "record")]
+    return census::ensure();
+    #[cfg(not(feature = "record"))]
+    return false;
+}
+
+/// Whether the main thread is a test harness.
+pub(crate) fn runs_tests() -> bool {
+    RUNS_TESTS.load(Ordering::Relaxed)
+}
+
+/// Whether the current task is the thread itself.
+pub(crate) fn is_thread() -> bool {
+    current_id() == OWN.with(Task::id)
+}
+
+/// A value that stays the same while the current task runs and no new task starts anywhere.
+#[cfg(feature = "record")]
+pub(crate) fn epoch() -> Option<(u64, u64)> {
+    known().map(|task| (task.id(), NEXT.load(Ordering::Relaxed)))
 }
 
 /// A thread that was not spawned through us says its first word.
@@ -322,9 +374,10 @@ fn first() {
     let test = thread.name().filter(|name| *name != "main").filter(is_path);
     if let Some(test) = test.filter(|_| crate::test_scope::is_test_program()) {
         IS_TEST.set(true);
+        RUNS_TESTS.store(true, Ordering::Relaxed);
         crate::scope::stay_in_test(test);
     }
-    crate::thread::begin_untracked(thread.name());
+    crate::thread::begin_untracked(thread.name(), IS_WORKER.get());
 }
 
 /// Whether this thread was not spawned through us, so that nobody but its own end tells of its end.

@@ -48,10 +48,14 @@ where
 }
 
 /// The first word of a thread that was not spawned here: `main`, or a library's.
-pub(crate) fn begin_untracked(name: Option<&str>) {
+pub(crate) fn begin_untracked(name: Option<&str>, is_worker: bool) {
+    static WORKER: Site = Site::extended(Kind::TaskBegin, &["name", "worker"]);
     static BEGIN: Site = Site::primitive(Kind::TaskBegin, &["name"]);
     let Some(recorder) = recorder() else { return };
-    scopes::with_current(|scope| BEGIN.record(recorder, scope, &(name,)));
+    scopes::with_current(|scope| match is_worker {
+        true => WORKER.record(recorder, scope, &(name, true)),
+        false => BEGIN.record(recorder, scope, &(name,)),
+    });
 }
 
 /// The last word of such a thread; how it ended it cannot know.

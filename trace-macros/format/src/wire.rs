@@ -17,6 +17,8 @@
 //!               In version 1, body stands in the place of newest and what follows it is zero
 //! stop       := zero{16} | at_ns:u64 why:u32 crc:u32   written by a supervisor that ended the process; crc = CRC-32 of both;
 //!               read as the free values `stopped_at` and `stopped_why` ([`crate::header::Stopped`])
+//! census     := crc:u32 words:u32 at_ns:u64 untracked:u64 running:u64 parked:u64*   at byte 3072 of the head, or zero; rewritten
+//!               while the program runs; crc = CRC-32 of all after `words`; see [`Census`]
 //! chunk      := magic:u32 role:u32 number:u32 crc:u32 generation:u64 base_ticks:u64 base_ns:u64 previous:u32 zero{4}
 //!               committed:u32 sealed:u32 payload_crc:u32 zero{4} payload
 //!               crc = CRC-32 of all before `committed` but itself; number = place in the file, from 0;
@@ -73,6 +75,7 @@
 //! Each definition has a sum of its own. [`Image::read`] says what was left out, with offsets.
 
 mod builder;
+mod census;
 mod chunk;
 mod definition;
 mod file;
@@ -86,6 +89,7 @@ mod stop;
 use std::fmt;
 
 pub use builder::{EventHead, ImageBuilder};
+pub use census::Census;
 pub use chunk::{CHUNK_HEAD, ChunkHead, ChunkRole, offset as chunk_offset};
 pub use definition::{Context, Definition, Sparse, Tables};
 pub use file::{

@@ -11,3 +11,6 @@ pub fn named_unbounded<T>(_: &'static str) -> (Sender<T>, Receiver<T>) {
 pub fn named_bounded<T>(_: &'static str, capacity: usize) -> (Sender<T>, Receiver<T>) {
     bounded(capacity)
 }
+
+/// Does nothing without the feature `record`.
+pub fn mark_external<T>(_: &Receiver<T>) {}

@@ -30,6 +30,8 @@ impl Default for Condvar {
 }
 
 impl Condvar {
+    crate::marks::mark_external!(|this| this.condition.mark_external());
+
     /// As [`parking_lot::Condvar::new`](::parking_lot::Condvar::new).
     #[track_caller]
     pub const fn new() -> Self {

@@ -8,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use peerscope_format::wire::{
-    CHUNK_HEAD, CHUNKS_OFFSET, ChunkHead, ChunkRole, FILE_HEAD, FileHead, HEAD_CRC_OFFSET, LOST_EVENTS_OFFSET,
+    CHUNK_HEAD, CHUNKS_OFFSET, Census, ChunkHead, ChunkRole, FILE_HEAD, FileHead, HEAD_CRC_OFFSET, LOST_EVENTS_OFFSET,
     NEWEST_OFFSET, OVERWRITTEN_OFFSET, chunk_offset,
 };
 
@@ -257,6 +257,17 @@ impl TraceFile {
             self.closed_until.fetch_max(contents.last_ticks, Ordering::Relaxed);
             ring.closed.push_back(Closed { chunk: again, contents });
             self.look_again();
+        }
+    }
+
+    /// Replaces the census in the file head.
+    pub(super) fn store_census(&self, words: &[u64]) {
+        // The file may have been replaced by one that is not ours to write.
+        if self.u32_at(HEAD_CRC_OFFSET).load(Ordering::Relaxed) != self.lock().head_crc {
+            return;
+        }
+        for (place, word) in words.iter().enumerate() {
+            self.u64_at(Census::OFFSET + 8 * place).store(word.to_le(), Ordering::Relaxed);
         }
     }
 

@@ -102,6 +102,8 @@ extern "C" fn after_in_parent() {
 extern "C" fn after_in_child() {
     let locks = LOCKS.take().map(ManuallyDrop::into_inner);
     crate::rpc::id::begin_anew();
+    super::census::reset_in_child();
+    crate::task::enroll();
     let Some(recorder) = RECORDER.get() else { return };
     match locks {
         Some(Locks { _recorder: Some(_locked), parent, .. }) => {

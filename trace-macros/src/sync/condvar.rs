@@ -31,6 +31,8 @@ impl Default for Condvar {
 }
 
 impl Condvar {
+    crate::marks::mark_external!(|this| this.condition.mark_external());
+
     /// As [`std::sync::Condvar::new`].
     #[track_caller]
     pub const fn new() -> Self {

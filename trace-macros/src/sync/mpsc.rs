@@ -177,6 +177,8 @@ pub struct Receiver<T> {
 }
 
 impl<T> Receiver<T> {
+    crate::marks::mark_external!(|this| this.end.mark_external());
+
     /// As [`std::sync::mpsc::Receiver::recv`].
     ///
     /// # Errors

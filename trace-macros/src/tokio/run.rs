@@ -12,8 +12,10 @@ use ::tokio::runtime::{Handle, Id, RuntimeFlavor};
 use peerscope_format::vocabulary::Kind;
 use pin_project_lite::pin_project;
 
-use super::wake::Sleeper;
+use super::wake::{self, Sleeper};
 use crate::in_peer;
+#[cfg(feature = "record")]
+use crate::recorder::census::runtimes::Counted;
 use crate::recorder::recorder;
 use crate::scope::{self, Scopes};
 use crate::seen::Seen;
@@ -83,6 +85,8 @@ pub(super) fn announce(name: Option<&str>, home: &Home<'_>, caller: &'static Loc
         begun: false,
         ended: false,
         panic: None,
+        #[cfg(feature = "record")]
+        _counted: (id != 0 && matches!(home, Home::Here | Home::In(_))).then(Counted::new),
     }
 }
 
@@ -99,6 +103,8 @@ pub(super) struct Life {
     ended: bool,
     /// With what it panicked.
     panic: Option<String>,
+    #[cfg(feature = "record")]
+    _counted: Option<Counted>,
 }
 
 impl Life {
@@ -302,9 +308,10 @@ impl Turns {
         context: &mut Context<'_>,
     ) -> Poll<F::Output> {
         static POLL: Site = Site::primitive(Kind::TaskPoll, &["by", "seq"]);
-        static PEND: Site = Site::primitive(Kind::TaskPend, &[]);
-        static FORSAKEN: Site = Site::primitive(Kind::TaskPend, &["wakers"]);
+        static PEND: Site = Site::primitive(Kind::TaskPend, &["wakers"]);
+        static NESTED: Site = Site::extended(Kind::TaskPend, &["wakers", "nested"]);
         let Some(recorder) = seen.and_then(|_| recorder()) else { return inner.poll(context) };
+        task::start_census();
         self.polls += 1;
         // No line: what polls it is the runtime, and where it began is known.
         scope::with_current(|scope| POLL.record(recorder, scope, &(task::thread_id(), self.polls)));
@@ -315,12 +322,13 @@ impl Turns {
         }
         let Some((sleeper, waker)) = &self.sleeper else { return inner.poll(context) };
         sleeper.may_be_woken();
-        let polled = task::polls(|| inner.poll(&mut Context::from_waker(waker)));
+        let (polled, notes) = wake::noting(waker, || task::polls(|| inner.poll(&mut Context::from_waker(waker))));
         // Asked anew: it may have forked, and be the child by now.
         if let Some(recorder) = crate::recorder::recorder().filter(|_| polled.is_pending()) {
-            scope::with_current(|scope| match sleeper.can_be_woken() || self.had_another {
-                true => PEND.record(recorder, scope, &()),
-                false => FORSAKEN.record(recorder, scope, &(0_u64,)),
+            let wakers = (sleeper.wakers() + notes.shared + usize::from(self.had_another)) as u64;
+            scope::with_current(|scope| match notes.is_nested {
+                true => NESTED.record(recorder, scope, &(wakers, true)),
+                false => PEND.record(recorder, scope, &(wakers,)),
             });
         }
         polled

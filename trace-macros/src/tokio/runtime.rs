@@ -98,6 +98,8 @@ macro_rules! runtimes {
         #[doc = concat!("As [`tokio::runtime::", stringify!($runtime), "`](original::", stringify!($runtime), ").")]
         #[derive(Debug)]
         pub struct $runtime {
+            #[cfg(feature = "record")]
+            _in_census: Option<std::sync::Arc<original::Handle>>,
             inner: original::$runtime,
             /// The same as the original's.
             handle: Handle,
@@ -150,7 +152,12 @@ macro_rules! runtimes {
 
         impl From<original::$runtime> for $runtime {
             fn from(inner: original::$runtime) -> Self {
-                $runtime { handle: Handle(inner.handle().clone()), inner }
+                $runtime {
+                    #[cfg(feature = "record")]
+                    _in_census: crate::recorder::census::runtimes::watch(inner.handle()),
+                    handle: Handle(inner.handle().clone()),
+                    inner,
+                }
             }
         }
     )* };

@@ -106,6 +106,9 @@ where
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<T> {
         let this = self.project();
         let polled = this.inner.poll(context);
+        if polled.is_pending() {
+            crate::tokio::wake::note_pending(context.waker(), 1);
+        }
         let ended = this.begun.saw(polled.is_ready());
         let got = ready!(polled);
         let (wait, seen, _) = ended.expect("a future is not polled after its end");

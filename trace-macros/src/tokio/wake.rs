@@ -1,5 +1,6 @@
 //! Wakers that tell who woke a task.
 
+use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering, fence};
 use std::task::{Wake, Waker};
@@ -39,16 +40,14 @@ impl Sleeper {
         self.awake.store(false, Ordering::Relaxed);
     }
 
-    /// Whether somebody can wake it, now that it was polled, or has done so already.
-    pub(super) fn can_be_woken(self: &Arc<Self>) -> bool {
+    /// How many of its wakers exist after a poll; at least 1 if it has been woken already.
+    pub(super) fn wakers(self: &Arc<Self>) -> usize {
         /// The two that its task keeps.
         const OWN: usize = 2;
-        if Arc::strong_count(self) > OWN {
-            return true;
-        }
-        // Whoever had one and is gone may have woken the task first.
+        let others = Arc::strong_count(self).saturating_sub(OWN);
+        // A waker that is gone may have woken the task first.
         fence(Ordering::Acquire);
-        self.awake.load(Ordering::Relaxed)
+        others.max(usize::from(self.awake.load(Ordering::Relaxed)))
     }
 
     /// It has ended, and wakers that are left somewhere wake nobody.
@@ -80,5 +79,37 @@ impl Wake for Sleeper {
         // First, so that the wake stands before the poll that it leads to.
         self.record();
         self.inner.wake_by_ref();
+    }
+}
+
+/// Why the number of wakers after a poll differs from the number of things that the task waits for.
+#[derive(Clone, Copy)]
+pub(super) struct Notes {
+    /// The address of the task's own waker.
+    waker: usize,
+    /// Recorded waits that share the waker of another.
+    pub(super) shared: usize,
+    /// A wait began under a combinator with wakers of its own, such as `FuturesUnordered`, which may hide untracked waits.
+    pub(super) is_nested: bool,
+}
+
+thread_local! {
+    static NOTES: Cell<Notes> = const { Cell::new(Notes { waker: 0, shared: 0, is_nested: false }) };
+}
+
+/// Runs `poll`, which polls a task with `waker`.
+pub(super) fn noting<R>(waker: &Waker, poll: impl FnOnce() -> R) -> (R, Notes) {
+    let outer = NOTES.replace(Notes { waker: waker.data().addr(), shared: 0, is_nested: false });
+    (poll(), NOTES.replace(outer))
+}
+
+/// Notes that a tracked future returned `Pending` and keeps `waker` for so many recorded `waits`.
+#[inline]
+pub(super) fn note_pending(waker: &Waker, waits: usize) {
+    if cfg!(feature = "record") {
+        let mut notes = NOTES.get();
+        notes.shared = notes.shared.saturating_add(waits.saturating_sub(1));
+        notes.is_nested |= notes.waker != waker.data().addr();
+        NOTES.set(notes);
     }
 }

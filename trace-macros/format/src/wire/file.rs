@@ -158,6 +158,7 @@ impl FileHead {
         let has_slots = start == BODY;
         let counter = |place: usize| u64_at(OVERWRITTEN_OFFSET + 8 * place);
         let overwritten = Overwritten { events: counter(0), bytes: counter(1), until: counter(2) };
+        let census = super::Census::decode(bytes).into_iter().flat_map(super::Census::meta);
         Ok(FileHead {
             chunk_size,
             tick,
@@ -168,7 +169,7 @@ impl FileHead {
                 pid: body.get("pid").and_then(u64::from_value),
                 clock: text("clock"),
                 one_writer: body.get("one_writer").and_then(bool::from_value).unwrap_or(false),
-                meta: Stopped::decode(bytes).into_iter().flat_map(Stopped::meta).collect(),
+                meta: Stopped::decode(bytes).into_iter().flat_map(Stopped::meta).chain(census).collect(),
             },
             lost_events: u64_at(24),
             lost_bytes: u64_at(32),

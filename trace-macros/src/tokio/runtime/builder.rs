@@ -53,7 +53,21 @@ macro_rules! sets {
 impl Builder {
     /// As [`Builder::new_current_thread`](original::Builder::new_current_thread).
     pub fn new_current_thread() -> Self {
-        Builder(original::Builder::new_current_thread())
+        Builder::of(original::Builder::new_current_thread())
+    }
+
+    fn of(mut original: original::Builder) -> Self {
+        original.on_thread_start(crate::task::become_worker);
+        Builder(original)
+    }
+
+    /// As the original's `on_thread_start`.
+    pub fn on_thread_start(&mut self, run: impl Fn() + Send + Sync + 'static) -> &mut Self {
+        self.0.on_thread_start(move || {
+            crate::task::become_worker();
+            run();
+        });
+        self
     }
 
     /// As the original's `new_multi_thread`.
@@ -62,7 +76,7 @@ impl Builder {
     /// If tokio is built without its feature `rt-multi-thread`.
     #[track_caller]
     pub fn new_multi_thread() -> Self {
-        Builder(original::Builder::new_multi_thread())
+        Builder::of(original::Builder::new_multi_thread())
     }
 
     sets! {
@@ -76,7 +90,6 @@ impl Builder {
         thread_name_fn(name: impl Fn() -> String + Send + Sync + 'static);
         thread_stack_size(bytes: usize);
         thread_keep_alive(after: Duration);
-        on_thread_start(run: impl Fn() + Send + Sync + 'static);
         on_thread_stop(run: impl Fn() + Send + Sync + 'static);
         on_thread_park(run: impl Fn() + Send + Sync + 'static);
         on_thread_unpark(run: impl Fn() + Send + Sync + 'static);

@@ -123,6 +123,8 @@ impl Wait for Receiving<'_> {
 }
 
 impl<T> Receiver<T> {
+    crate::marks::mark_external!(|this| this.end.mark_external());
+
     /// As [`Receiver::len`](original::Receiver::len).
     pub fn len(&self) -> usize {
         self.inner.len()

@@ -66,6 +66,8 @@ impl Waiters {
 }
 
 impl Notify {
+    crate::marks::mark_external!(|this| this.permits.mark_external());
+
     /// As [`Notify::new`](::tokio::sync::Notify::new).
     #[track_caller]
     pub fn new() -> Self {
@@ -185,6 +187,9 @@ impl Future for Notified<'_> {
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
         let this = self.project();
         let polled = this.inner.poll(context);
+        if polled.is_pending() {
+            crate::tokio::wake::note_pending(context.waker(), 1);
+        }
         if let Some((Taking(notify), seen, waited)) = this.begun.saw(polled.is_ready()) {
             if waited {
                 notify.waiters.fewer();

@@ -142,6 +142,8 @@ impl Drop for Waiting {
 }
 
 impl<T> Receiver<T> {
+    crate::marks::mark_external!(|this| this.wait.end.mark_external());
+
     /// As [`Receiver::try_recv`](original::Receiver::try_recv).
     ///
     /// # Errors
@@ -210,6 +212,7 @@ impl<T> Future for Receiver<T> {
         match Pin::new(&mut self.inner).poll(context) {
             Poll::Ready(result) => Poll::Ready(self.wait.ends(seen, result)),
             Poll::Pending => {
+                crate::tokio::wake::note_pending(context.waker(), 1);
                 if let (None, Some(seen)) = (self.wait.since, seen.filter(|_| !only_yields())) {
                     task::awaits(|| self.wait.end.waits(seen));
                     self.wait.since = Some(seen);

@@ -31,6 +31,14 @@ impl Permits {
         })
     }
 
+    /// Records that something outside the trace can end waits on it.
+    pub(super) fn mark_external(&self) {
+        static NEW: Site = Site::extended(Kind::SemNew, &["sem", "name", "external"]);
+        if let Some(seen) = Seen::at(self.identity.made_at()) {
+            seen.record(&NEW, &(self.id(seen), self.identity.id_and_name(seen).1, true));
+        }
+    }
+
     /// The task is about to block on `n` permits.
     #[cold]
     pub(super) fn waits(&self, seen: Seen, n: usize) {
@@ -101,8 +109,11 @@ impl<'a> Taken<'a> {
         Taken { permits, n, caller: seen.map(|seen| seen.caller) }
     }
 
-    /// They are never given back.
+    /// They are never given back, which is recorded as a release of none.
     pub(super) fn forget(mut self) {
+        if let Some(seen) = self.caller.and_then(Seen::at) {
+            self.permits.given_back(seen, 0);
+        }
         self.n = 0;
     }
 

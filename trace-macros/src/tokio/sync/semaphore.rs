@@ -21,6 +21,8 @@ pub struct Semaphore {
 }
 
 impl Semaphore {
+    crate::marks::mark_external!(|this| this.permits.mark_external());
+
     /// As [`Semaphore::MAX_PERMITS`](::tokio::sync::Semaphore::MAX_PERMITS).
     pub const MAX_PERMITS: usize = ::tokio::sync::Semaphore::MAX_PERMITS;
 

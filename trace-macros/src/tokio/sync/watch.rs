@@ -196,6 +196,8 @@ impl Wait for Watching<'_> {
 }
 
 impl<T> Receiver<T> {
+    crate::marks::mark_external!(|this| this.end.mark_external());
+
     /// As [`Receiver::borrow`](original::Receiver::borrow).
     #[track_caller]
     pub fn borrow(&self) -> Ref<'_, T> {

@@ -65,7 +65,10 @@ impl<T> Future for JoinHandle<T> {
         if let Some(seen) = seen {
             match &polled {
                 Poll::Pending if only_yields() => {}
-                Poll::Pending => self.child.joins(seen),
+                Poll::Pending => {
+                    crate::tokio::wake::note_pending(context.waker(), 1);
+                    self.child.joins(seen);
+                }
                 Poll::Ready(_) => self.child.has_joined(seen),
             }
         }

@@ -226,15 +226,16 @@ impl<T: 'static> JoinSet<T> {
         let polled = self.inner.poll_join_next_with_id(context);
         match (&polled, seen) {
             (Poll::Ready(joined), _) => self.has_joined(seen, joined.as_ref()),
-            (Poll::Pending, Some(seen)) => self.waits(seen),
+            (Poll::Pending, Some(seen)) => self.waits(seen, context),
             (Poll::Pending, None) => {}
         }
         polled
     }
 
-    fn waits(&self, _seen: Seen) {
+    fn waits(&self, _seen: Seen, _context: &Context<'_>) {
         #[cfg(feature = "record")]
         if self.children.len() <= MOST_NAMED && !only_yields() {
+            crate::tokio::wake::note_pending(_context.waker(), self.children.len());
             self.children.values().for_each(|child| child.joins(_seen));
         }
     }

@@ -56,6 +56,8 @@ macro_rules! receivers {
         }
 
         impl<T> $receiver<T> {
+            crate::marks::mark_external!(|this| this.end.mark_external());
+
             #[doc = as_original!($receiver::recv)]
             #[track_caller]
             pub fn recv(&mut self) -> impl Future<Output = Option<T>> {

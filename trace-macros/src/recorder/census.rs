@@ -1,0 +1,96 @@
+//! A background thread that keeps a [`Census`] in the file head. After `kill -9` it shows how long the last waits lasted, and
+//! whether anything that the trace does not show could have ended them.
+//!
+//! The thread starts with the first wait or poll. It records no events.
+
+#[cfg(feature = "tokio")]
+pub(crate) mod runtimes;
+mod threads;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use peerscope_format::wire::Census;
+
+use self::threads::Threads;
+pub(crate) use self::threads::{Role, enroll};
+use super::{Recorder, started};
+
+/// Set to `off` for programs that must stay single-threaded.
+const VARIABLE: &str = "PEERSCOPE_CENSUS";
+
+/// The interval doubles from the first to the usual one, so that short runs have a census too.
+const FIRST_INTERVAL: Duration = Duration::from_millis(5);
+const INTERVAL: Duration = Duration::from_millis(100);
+/// Bounds the overhead in processes with many threads.
+const INTERVAL_PER_THREAD: Duration = Duration::from_millis(2);
+
+static TRIED: AtomicBool = AtomicBool::new(false);
+static RUNS: AtomicBool = AtomicBool::new(false);
+
+/// Starts the thread unless that was tried before, and returns whether it runs.
+#[inline]
+pub(crate) fn ensure() -> bool {
+    if !TRIED.load(Ordering::Relaxed) {
+        start();
+    }
+    RUNS.load(Ordering::Relaxed)
+}
+
+#[cold]
+fn start() {
+    let Some(recorder) = started() else { return };
+    if TRIED.swap(true, Ordering::Relaxed) || std::env::var_os(VARIABLE).is_some_and(|value| value == "off") {
+        return;
+    }
+    let store = |words: &[u64]| _ = super::busy(|| recorder.file.store_census(words));
+    store(&Census::default().words());
+    let thread = std::thread::Builder::new().name("peerscope-census".into());
+    match without_signals(|| thread.spawn(|| run(recorder))) {
+        Ok(_) => RUNS.store(true, Ordering::Relaxed),
+        Err(_) => store(&[0]),
+    }
+}
+
+/// A forked child does not inherit the thread.
+#[cfg(unix)]
+pub(super) fn reset_in_child() {
+    TRIED.store(false, Ordering::Relaxed);
+    RUNS.store(false, Ordering::Relaxed);
+}
+
+fn run(recorder: &Recorder) {
+    enroll(Role::Helper);
+    let (mut threads, mut interval) = (Threads::default(), FIRST_INTERVAL);
+    loop {
+        std::thread::sleep(interval);
+        let mut census = Census::default();
+        census.at_ns = recorder.clock.pair().1;
+        let count = threads.count(&mut census);
+        #[cfg(feature = "tokio")]
+        runtimes::count(&mut census);
+        recorder.file.store_census(&census.words());
+        interval = (interval * 2).min(INTERVAL).max(INTERVAL_PER_THREAD * count);
+    }
+}
+
+/// Runs `spawn` with signals blocked, so that the new thread never takes one that is meant for the program.
+#[cfg(unix)]
+fn without_signals<R>(spawn: impl FnOnce() -> R) -> R {
+    // SAFETY: both sets are plain data owned by this function, and the mask is restored.
+    unsafe {
+        let (mut all, mut before) = (std::mem::zeroed(), std::mem::zeroed());
+        libc::sigfillset(&raw mut all);
+        // The recorder handles this one when its file is truncated.
+        libc::sigdelset(&raw mut all, libc::SIGBUS);
+        libc::pthread_sigmask(libc::SIG_SETMASK, &raw const all, &raw mut before);
+        let result = spawn();
+        libc::pthread_sigmask(libc::SIG_SETMASK, &raw const before, std::ptr::null_mut());
+        result
+    }
+}
+
+#[cfg(not(unix))]
+fn without_signals<R>(spawn: impl FnOnce() -> R) -> R {
+    spawn()
+}
