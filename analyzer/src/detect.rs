@@ -32,7 +32,6 @@ pub(crate) mod protocol;
 pub(crate) mod quorums;
 pub mod registry;
 pub(crate) mod stalls;
-pub(crate) mod stops;
 #[cfg(test)]
 mod stories;
 pub(crate) mod versions;
@@ -45,6 +44,7 @@ use self::finding::Gap;
 use self::linker::{Linked, Raised};
 use self::registry::{DETECTORS, Detector, Need, Thresholds};
 use crate::facts::Facts;
+pub(crate) use crate::facts::stops;
 
 /// What all detectors together say of a trace.
 #[derive(Clone, Debug, Default)]

@@ -16,6 +16,7 @@ mod roles;
 pub(crate) mod rounds;
 mod rpcs;
 mod states;
+pub(crate) mod stops;
 #[cfg(test)]
 mod tests;
 mod updates;
@@ -44,7 +45,7 @@ pub use self::roles::{Claim, Role, Roles};
 pub use self::rpcs::{Rpc, Rpcs};
 pub(crate) use self::states::{Link, PeerState, PeerStates, STATE_KINDS};
 pub use self::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
-pub(crate) use self::wait_graph::{blocked_thread, wanted};
+pub(crate) use self::wait_graph::{Unpolled, blocked_thread, doubts, wanted};
 pub use self::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};
 use crate::model::{EventId, PeerId, PeerScope, Trace};
 use crate::order::Order;
@@ -54,7 +55,6 @@ use crate::read::Problem;
 pub struct Facts<'t> {
     trace: &'t Trace,
     problems: &'t [Problem],
-    observed_until: Option<u64>,
     losses: OnceLock<Losses>,
     order: OnceLock<Order<'t>>,
     holds: OnceLock<Holds<'t>>,
@@ -82,7 +82,6 @@ impl<'t> Facts<'t> {
         Facts {
             trace,
             problems,
-            observed_until: None,
             losses: OnceLock::new(),
             order: OnceLock::new(),
             holds: OnceLock::new(),
@@ -99,14 +98,6 @@ impl<'t> Facts<'t> {
             advances: OnceLock::new(),
             uncounted_updates: OnceLock::new(),
         }
-    }
-
-    /// States that the program was still running at `ts` (ns, on the clock of the trace's events) and had recorded nothing more.
-    #[must_use]
-    pub fn observed_until(mut self, ts: u64) -> Self {
-        self.observed_until = Some(ts);
-        self.wait_graph = OnceLock::new();
-        self
     }
 
     /// Computes what a picture of the trace shows (all but the order), on three threads.

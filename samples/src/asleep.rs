@@ -42,9 +42,20 @@ pub fn all_asleep(process: u32) -> Option<Vec<(String, String)>> {
         let thread = thread.ok()?;
         let status = fs::read_to_string(thread.path().join("status")).ok()?;
         let field = |name: &str| status.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
+        if field("Name:") == Some("peerscope-censu") {
+            continue;
+        }
         field("State:").filter(|state| state.starts_with('S'))?;
         all.push((thread.file_name().to_string_lossy().into_owned(), field("voluntary_ctxt_switches:")?.to_owned()));
     }
     all.sort();
     Some(all)
+}
+
+/// Whether the recorder has seen all threads parked after the last event of `trace`, or cannot see that.
+pub fn has_final_census(trace: &Path) -> bool {
+    let Ok((trace, _)) = peerscope_analyzer::read::read(&[trace.to_owned()]) else { return false };
+    let last = trace.times().max().unwrap_or(0);
+    let mut all = trace.sources().iter().filter_map(|source| source.header.census());
+    all.all(|census| census.at_ns > last && census.running.is_none_or(|running| running == 0))
 }

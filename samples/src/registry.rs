@@ -90,7 +90,7 @@ pub const SAMPLES: &[Sample] = &[
         lecture: "36:55",
         summary: "a thread sends to itself on a channel without room",
         variants: &[
-            Variant::wrong("buggy", |_| channel_deadlock::run(true), &[], &["channel-without-partner"]),
+            Variant::wrong("buggy", |_| channel_deadlock::run(true), &["channel-without-partner"], &[]),
             Variant::right(|_| channel_deadlock::run(false)),
         ],
     },
@@ -99,7 +99,7 @@ pub const SAMPLES: &[Sample] = &[
         lecture: "37:25",
         summary: "the same beside a thread that spins: no runtime sees the deadlock",
         variants: &[
-            Variant::wrong("buggy", |_| channel_deadlock_hidden::run(true), &[], &["channel-without-partner"]),
+            Variant::wrong("buggy", |_| channel_deadlock_hidden::run(true), &["channel-without-partner"], &[]),
             Variant::right(|_| channel_deadlock_hidden::run(false)),
         ],
     },

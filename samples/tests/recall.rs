@@ -1,11 +1,8 @@
-//! How many bugs of the literature are found: each kernel is run once as it was written, and once repaired.
+//! A regression suite of bugs from the literature: each kernel is run once as it was written, and once repaired.
 //!
 //! One is found if the first causes among the findings of severity error or warning are those that its row expects; and, where
 //! tasks hang by it, if such findings name each of these and no other. Repaired, it must be clean: a false alarm is as bad as a
 //! miss.
-//!
-//! Who is left to send or notify, a trace knows only if the program promises that it shows all threads, as kernels do. What is
-//! found without that is counted as well; the rest must be told as a suspicion.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -17,7 +14,7 @@ use peerscope_analyzer::detect::{self, Verdict};
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::TaskId;
 use peerscope_analyzer::read::read;
-use peerscope_samples::kernels::{Category, KERNELS, Kernel, LUCK};
+use peerscope_samples::kernels::{KERNELS, Kernel, LUCK};
 
 /// Runs a kernel, whose process has ended or was killed when this returns.
 fn record(folder: &Path, kernel: &Kernel, variant: &str) -> PathBuf {
@@ -34,8 +31,8 @@ struct Judged {
     /// The tasks that still waited, and those of which a finding that matters says that they are stuck.
     hang: BTreeSet<TaskId>,
     named: BTreeSet<TaskId>,
-    /// Those of which it is at least suspected.
-    suspected: BTreeSet<TaskId>,
+    /// Whether `check` exits 1.
+    has_error: bool,
     /// The detectors of findings that matter and have no cause.
     roots: BTreeSet<&'static str>,
     /// All findings, whatever they are worth, and gaps.
@@ -53,7 +50,7 @@ fn judge(path: &Path, thresholds: &Thresholds) -> Judged {
     Judged {
         hang: facts.waits().unfinished().map(|wait| wait.task).collect(),
         named: matters().flat_map(|it| &it.finding.acts).filter_map(task).collect(),
-        suspected: findings.iter().flat_map(|it| &it.finding.acts).filter_map(task).collect(),
+        has_error: findings.iter().any(|it| it.finding.severity() == Severity::Error),
         roots: matters().filter(|it| it.caused_by.is_empty()).map(|it| it.detector).collect(),
         said: said.chain(gaps.iter().map(|(detector, gap)| title("gap", detector, &gap.why))).collect(),
     }
@@ -63,7 +60,7 @@ impl Judged {
     /// Whether all that hang are named, and nobody else; where nobody does, whether the cause is.
     fn is_found(&self, kernel: &Kernel) -> bool {
         match kernel.category.hangs() {
-            true => !self.hang.is_empty() && self.named == self.hang,
+            true => self.has_error && !self.hang.is_empty() && self.named == self.hang,
             false => self.hang.is_empty() && self.has_roots_of(kernel),
         }
     }
@@ -77,30 +74,18 @@ impl Judged {
 fn every_kernel_is_found_and_none_when_repaired() {
     let folder = tempfile::tempdir().expect("a folder for traces");
     let mut wrong = Vec::new();
-    // By category: how many there are, are found, and are found without the promise.
-    let mut figures = [[0; 3]; Category::ALL.len()];
     for kernel in KERNELS {
         let name = kernel.name;
-        let [buggy, fixed, unpromised] = ["buggy", "fixed", "unpromised"]
-            .map(|variant| judge(&record(folder.path(), kernel, variant), &Thresholds::default()));
-        let row = &mut figures[kernel.category as usize];
-        *row =
-            [row[0] + 1, row[1] + u32::from(buggy.is_found(kernel)), row[2] + u32::from(unpromised.is_found(kernel))];
+        let [buggy, fixed] =
+            ["buggy", "fixed"].map(|variant| judge(&record(folder.path(), kernel, variant), &Thresholds::default()));
         if !buggy.is_found(kernel) || !buggy.has_roots_of(kernel) {
             wrong.push(format!("{name}: {:?} instead of {:?}: {:#?}", buggy.roots, kernel.expect, buggy.said));
         }
         if !fixed.said.is_empty() || !fixed.hang.is_empty() {
             wrong.push(format!("{name}, repaired: {:#?}", fixed.said));
         }
-        if kernel.category.hangs() && unpromised.suspected != unpromised.hang {
-            wrong.push(format!("{name}, without the promise: {:#?}", unpromised.said));
-        }
     }
-    println!("{:<26} kernels  found  without the promise", "category");
-    let print =
-        |name: &str, [all, found, unpromised]: [u32; 3]| println!("{name:<26} {all:>7} {found:>6} {unpromised:>20}");
-    Category::ALL.into_iter().zip(figures).for_each(|(category, figures)| print(category.name(), figures));
-    print("all", figures.into_iter().fold([0; 3], |sum, row| [sum[0] + row[0], sum[1] + row[1], sum[2] + row[2]]));
+    println!("{} kernels, {} of them blocking", KERNELS.len(), KERNELS.iter().filter(|it| it.category.hangs()).count());
     assert!(wrong.is_empty(), "{} wrong verdicts:\n{}", wrong.len(), wrong.join("\n"));
 }
 

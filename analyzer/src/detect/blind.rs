@@ -37,7 +37,7 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
         let why = format!("the trace joined {} in mid-life; what came before is unknown", words.peers(&peers));
         gaps.push(Gap::of(peers, why));
     }
-    if coverage.cut_off {
+    if coverage.ends_early {
         gaps.push(Gap::everywhere(CUT_OFF));
     }
     gaps

@@ -2,131 +2,30 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_format::vocabulary::Kind;
-
 use super::finding::{Class, Finding, Object};
 use super::words::Words;
-use crate::facts::{Blocker, Cycle, Facts, Hold, Mode, Root, Step, Stuck, Wait, WaitGraph, WaitOn, wanted};
+pub(crate) use crate::facts::doubts::may_be_released_by_others;
+use crate::facts::{Blocker, Cycle, Facts, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn, doubts};
 use crate::model::{EventId, SourceId, TaskId};
 
-/// Why a task waits for itself.
-pub(crate) struct Own {
-    /// Its hold of the very lock that it waits for, to the end of the wait.
-    pub(crate) hold: Hold,
-    /// It reads and wants to read again: the writer that waits in between.
-    pub(crate) writer: Option<Wait>,
+/// The hold by which the task of `wait` blocks itself at the end of the trace.
+pub(crate) fn own_hold(facts: &Facts<'_>, wait: &Wait) -> Option<doubts::Own> {
+    doubts::own_hold(facts, facts.wait_graph(), wait)
 }
 
-/// Whether the task waits for itself. Reading twice is allowed unless a writer waits in between, and so is to wait
-/// until an upgradable hold may become exclusive. Who had the lock when the wait began may have lost it since: another
-/// task can release it. So the question is who has it when the wait ends.
-pub(crate) fn own_hold(facts: &Facts<'_>, wait: &Wait) -> Option<Own> {
-    let WaitOn::Lock(lock) = wait.on else { return None };
-    let wanted = wanted(facts, wait)?;
-    let lasts = |hold: &Hold| match wait.end {
-        Some(end) => hold.release.is_none_or(|release| release >= end),
-        None => hold.is_open(),
-    };
-    let mut holds = facts.holds().held_by_task_at(wait.task, wait.begin).filter(|hold| hold.lock == lock).filter(lasts);
-    holds.find_map(|hold| {
-        let mode = facts.holds().mode_at(&hold, wait.begin);
-        if mode == Mode::Upgradable && wanted == Mode::Exclusive {
-            return None;
-        }
-        if !mode.goes_with(wanted) {
-            return Some(Own { hold, writer: None });
-        }
-        Some(Own { hold, writer: Some(facts.wait_graph().writer_before(facts, wait, lock)?) })
-    })
-}
-
-impl Own {
-    /// Why it may go on after all; none = it cannot.
-    pub(crate) fn doubt(&self, facts: &Facts<'_>) -> Option<&'static str> {
-        if facts.holds().released_by_others(self.hold.lock) {
-            return Some(RELEASED_BY_OTHERS);
-        }
-        if may_have_moved(facts, &self.hold) {
-            return Some(GUARD_MAY_HAVE_MOVED);
-        }
-        let may_pass = self.writer.is_some() && facts.holds().policy(self.hold.lock).is_none();
-        may_pass.then_some(READERS_MAY_PASS)
-    }
-}
-
-/// Whether an async task has started another or sent something since it took the lock: its guard may have gone that way.
-fn may_have_moved(facts: &Facts<'_>, hold: &Hold) -> bool {
-    /// Of a task that does more than that with its lock in its hands, it is taken for granted.
-    const SOON: usize = 256;
-    let Some(task) = hold.task.filter(|task| facts.coverage().is_polled(*task)) else { return false };
-    let since = facts.trace().task_events(task).after(hold.acquire);
-    let mut kinds = since.iter().take(SOON).map(|event| facts.trace().event(event).kind());
-    since.len() > SOON || kinds.any(|kind| matches!(kind, Some(Kind::TaskSpawn | Kind::ChanSent)))
-}
-
-const GUARD_MAY_HAVE_MOVED: &str =
-    "async tasks can hand a guard on, and this one has started or told others since it took the lock";
-const READERS_MAY_PASS: &str =
-    "whether readers wait behind a waiting writer is up to the lock's policy, which is unknown";
-/// Whether the caller has set a timer since: a call may have a time-out of its own.
-fn sets_timer(facts: &Facts<'_>, call: &Wait) -> bool {
-    /// What a call's machinery writes is little.
-    const SOON: usize = 64;
-    let since = facts.trace().task_events(call.task).after(call.begin);
-    since.iter().take(SOON).any(|event| facts.trace().event(event).kind() == Some(Kind::TimerSet))
-}
-
-const SETS_TIMER: &str = "a call has set a timer, and the trace is cut off";
-const RELEASED_BY_OTHERS: &str = "other tasks release such locks in this trace";
-const TIMES_OUT: &str = "such calls have timed out before, and the trace is cut off";
-
-/// Whether the task waits to read a lock that the hold has for reading as well, and it is not known that readers have to wait there
-/// behind a writer who waits.
-pub(crate) fn may_pass_writer(facts: &Facts<'_>, wait: &Wait, acquire: EventId) -> bool {
-    let WaitOn::Lock(lock) = wait.on else { return false };
-    let hold = facts.holds().began_at(acquire).zip(wanted(facts, wait));
-    let reads_beside = hold.is_some_and(|(hold, wanted)| facts.holds().mode_at(&hold, wait.begin).goes_with(wanted));
-    reads_beside && facts.holds().policy(lock).is_none()
-}
-
-/// Why a circle may dissolve after all; none = it cannot, so whoever is in it can never go on.
+/// Why a cycle may dissolve after all; `None` if it cannot.
 pub(crate) fn doubt(facts: &Facts<'_>, cycle: &Cycle) -> Option<&'static str> {
-    if let [step] = &cycle.steps[..]
-        && let Some(own) = own_hold(facts, &step.wait)
-    {
-        return own.doubt(facts);
-    }
-    let released = |step: &Step| match step.blocker {
-        Blocker::Holder { acquire, .. } => is_released_by_others(facts, acquire),
-        _ => false,
-    };
-    if cycle.steps.iter().any(released) {
-        return Some(RELEASED_BY_OTHERS);
-    }
-    let may_pass = |step: &Step| match step.blocker {
-        Blocker::Holder { acquire, .. } => may_pass_writer(facts, &step.wait, acquire),
-        _ => false,
-    };
-    if cycle.steps.iter().any(may_pass) {
-        return Some(READERS_MAY_PASS);
-    }
-    let calls = cycle.steps.iter().filter(|step| facts.coverage().cut_off && matches!(step.wait.on, WaitOn::Rpc(_)));
-    let doubt = |step: &Step| match step.wait.on {
-        WaitOn::Rpc(rpc) if facts.rpcs().has_timed_out(facts.rpcs().get(rpc).method) => Some(TIMES_OUT),
-        _ => sets_timer(facts, &step.wait).then_some(SETS_TIMER),
-    };
-    calls.filter_map(doubt).next()
+    doubt_about(facts, cycle.steps.first()?.wait.task)
 }
 
-/// Whether a lock like the one that was taken at `acquire` is released by others than its holders in this trace.
-pub(crate) fn is_released_by_others(facts: &Facts<'_>, acquire: EventId) -> bool {
-    facts.holds().began_at(acquire).is_some_and(|hold| facts.holds().released_by_others(hold.lock))
+/// Why a task that appears to hang may continue after all.
+pub(crate) fn doubt_about(facts: &Facts<'_>, task: TaskId) -> Option<&'static str> {
+    if let Outlook::Uncertain(doubt) = facts.outlook(facts.wait_graph(), task) { Some(doubt) } else { None }
 }
 
-/// Whether somebody else may release the lock of this hold: others do so with such locks, or its task was polled, and
-/// guards of async locks can move to other tasks.
-pub(crate) fn may_be_released_by_others(facts: &Facts<'_>, hold: &Hold) -> bool {
-    facts.holds().released_by_others(hold.lock) || hold.task.is_some_and(|task| facts.coverage().is_polled(task))
+/// Whether the task may wait forever without that being a bug.
+pub(crate) fn is_idle(facts: &Facts<'_>, task: TaskId) -> bool {
+    facts.outlook(facts.wait_graph(), task) == Outlook::Idle
 }
 
 /// The class of a finding that stands unless the doubt is right.
@@ -179,7 +78,8 @@ pub(crate) fn chain(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> Strin
     let mut text = String::new();
     let tell = |text: &mut String, stuck: &Stuck| {
         text.push_str(if text.is_empty() { "waits " } else { ", which waits " });
-        text.push_str(&words.wait(facts, stuck.wait.on, facts.trace().event(stuck.wait.begin).peer()));
+        let what = words.wait(facts, stuck.wait.on, facts.trace().event(stuck.wait.begin).peer());
+        text.push_str(untracked(graph, &stuck.wait).unwrap_or(&what));
         text.push_str(&by_whom(stuck, |event| words.author(event)));
     };
     // The first waits and the last, at which the root hangs.
@@ -238,10 +138,9 @@ pub(crate) fn by_whom(stuck: &Stuck, name: impl Fn(EventId) -> String) -> String
     }
 }
 
-/// Whether the trace knows who is left of the process of the one who waits: it shows all tasks, or the only thread is blocked.
+/// Whether the process of the waiting task is known to have no waker outside the trace. This affects wording only.
 pub(crate) fn shows_all(facts: &Facts<'_>, stuck: &Stuck) -> bool {
-    let process = facts.trace().tasks().scope(stuck.wait.task);
-    shows_all_of(facts, process) || facts.wait_graph().is_still(process)
+    facts.wait_graph().is_closed(facts.trace().tasks().scope(stuck.wait.task))
 }
 
 /// Whether the file says that it shows all tasks, and nothing of it is missing: what is lost may have started one.
@@ -249,19 +148,35 @@ pub(crate) fn shows_all_of(facts: &Facts<'_>, file: SourceId) -> bool {
     facts.trace().source(file).header.shows_all_tasks() && !facts.losses().are_in(file)
 }
 
-/// The class of a finding that stands if nobody is left who could help.
-pub(crate) fn class_if_all(facts: &Facts<'_>, stuck: &Stuck) -> Class {
-    if shows_all(facts, stuck) { Class::Happened } else { Class::Suspected }
+/// The class of a finding that stands if the task hangs.
+pub(crate) fn class_if_hung(facts: &Facts<'_>, stuck: &Stuck) -> Class {
+    if is_for_ever(facts, stuck) { Class::Happened } else { Class::Suspected }
 }
 
-/// Whether it is certain that the task can never go on.
+/// Whether it is certain that the task can never continue.
 pub(crate) fn is_for_ever(facts: &Facts<'_>, stuck: &Stuck) -> bool {
-    match stuck.root {
-        Root::Cycle(place) => doubt(facts, &facts.wait_graph().cycles()[place]).is_none(),
-        Root::HolderEnded { .. } | Root::Forsaken(_) => true,
-        Root::Standstill => shows_all(facts, stuck),
-        Root::Running(_) | Root::Sleeping(_) | Root::NotHandled(_) | Root::Unknown => false,
+    facts.outlook(facts.wait_graph(), stuck.wait.task) == Outlook::Hung
+}
+
+/// `fix`, with what to do about a waker that the trace cannot rule out.
+pub(crate) fn or_mark(facts: &Facts<'_>, stuck: &Stuck, fix: &str) -> String {
+    match shows_all(facts, stuck) {
+        true => fix.to_owned(),
+        false => format!(
+            "{fix}. If something outside the trace ends this wait, mark the object as external or the task as a daemon"
+        ),
     }
+}
+
+/// Another task of the process that hangs for a specific reason, and may have been the one to end `wait`.
+pub(crate) fn culprit(facts: &Facts<'_>, wait: &Wait) -> Option<(Object, EventId)> {
+    let culprit = facts.wait_graph().causes().culprits.get(&facts.trace().tasks().scope(wait.task))?;
+    (*culprit != wait.task).then_some((Object::Task(*culprit), wait.begin))
+}
+
+/// What the task of `wait` waits for, where that is no tracked object.
+pub(crate) fn untracked(graph: &WaitGraph, wait: &Wait) -> Option<&'static str> {
+    (wait.on == WaitOn::Poll && graph.causes().stalled.contains(&wait.task)).then_some("in an untracked blocking call")
 }
 
 /// What becomes of a chain that ends in no circle.
@@ -316,10 +231,13 @@ pub(crate) fn finish(facts: &Facts<'_>, finding: &mut Finding) {
 pub(crate) fn kept_from_others<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Vec<&'f Stuck>> {
     let graph = facts.wait_graph();
     let mut kept: BTreeMap<EventId, Vec<&Stuck>> = BTreeMap::new();
-    for stuck in graph.stuck().iter().filter(|stuck| stuck.root == Root::Standstill) {
+    for stuck in graph.stuck().iter().filter(|stuck| stuck.root == Root::Standstill && !is_idle(facts, stuck.wait.task))
+    {
         for blocker in &stuck.blockers {
             // Who waits for somebody in particular is told of elsewhere.
-            let sleeps = |holder: &Stuck| holder.root == Root::Standstill && holder.via.is_none();
+            let sleeps = |holder: &Stuck| {
+                holder.root == Root::Standstill && holder.via.is_none() && holder.wait.on != WaitOn::Poll
+            };
             if let Blocker::Holder { acquire, task: Some(holder) } = *blocker
                 && graph.of(holder).is_some_and(sleeps)
             {
@@ -335,7 +253,7 @@ pub(crate) fn kept_from_others<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Ve
 pub(crate) fn missed(facts: &Facts<'_>, kept: &BTreeMap<EventId, Vec<&Stuck>>, wait: &Wait) -> Vec<(Object, EventId)> {
     let process = facts.trace().event(wait.begin).source();
     let first = kept.keys().find(|acquire| facts.trace().event(**acquire).source() == process);
-    first.map(|acquire| (Object::Hold(*acquire), wait.begin)).into_iter().collect()
+    first.map(|acquire| (Object::Hold(*acquire), wait.begin)).or_else(|| culprit(facts, wait)).into_iter().collect()
 }
 
 /// The hold that keeps the one who waits.

@@ -75,7 +75,7 @@ pub(crate) fn unfinished(facts: &Facts<'_>) -> impl Iterator<Item = (Wait, Condi
     let gives_up =
         |wait: &Wait| facts.wait_graph().of(wait.task).is_some_and(|stuck| stuck.root == Root::Sleeping(wait.task));
     let waits = facts.waits().unfinished().filter_map(|wait| Some((wait, condition(&wait)?)));
-    waits.filter(move |(wait, _)| !gives_up(wait))
+    waits.filter(move |(wait, _)| !gives_up(wait) && !super::chains::is_idle(facts, wait.task))
 }
 
 /// A variable that a task looked at.

@@ -67,6 +67,9 @@ impl Words<'_> {
 
     /// `task 3 of peer 0 waits for lock x`.
     pub(crate) fn waiting(self, facts: &Facts<'_>, wait: &Wait) -> String {
+        if wait.on == WaitOn::Poll && facts.wait_graph().causes().stalled.contains(&wait.task) {
+            return format!("{} blocks in an untracked call after this event", self.waiter(wait));
+        }
         let peer = self.0.event(wait.begin).peer();
         format!("{} waits {}", self.waiter(wait), self.wait(facts, wait.on, peer))
     }

@@ -4,7 +4,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 
 use super::losses::said_lost;
-use crate::model::{Dense, Event, PeerId, Scope, Seen, TaskId, Trace};
+use crate::model::{Dense, Event, PeerId, Scope, Seen, SourceId, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
 
 /// What the trace shows of one peer.
@@ -51,6 +51,10 @@ pub struct Coverage {
     polled: FxHashSet<TaskId>,
     /// Whether a file has no end: its program was killed, or is still running.
     pub cut_off: bool,
+    /// The same, not counting processes that were killed on purpose.
+    pub(crate) ends_early: bool,
+    /// Those processes.
+    pub(crate) killed: FxHashSet<SourceId>,
     /// Whether anything is said to be missing, with or without saying how much.
     pub lost: bool,
     /// Whether a loss is nobody's (a recorder's, or a `lost` event without a peer), so that it concerns all peers.
@@ -66,7 +70,11 @@ impl Coverage {
     pub fn new(trace: &Trace, problems: &[Problem]) -> Self {
         let has = |kinds: &[ProblemKind]| problems.iter().any(|problem| kinds.contains(&problem.kind));
         let recorders = trace.sources().iter().fold(0_u64, |sum, source| sum.saturating_add(source.lost_events));
+        let killed = super::stops::killed_processes(trace);
+        let mut cuts = problems.iter().filter(|problem| problem.kind == ProblemKind::CutOff);
         let mut coverage = Coverage {
+            ends_early: cuts.any(|cut| cut.source.is_none_or(|source| !killed.contains(&source))),
+            killed,
             peers: vec![PeerCoverage { joined_in_mid_life: true, ..PeerCoverage::default() }; trace.peers().len()],
             anybody: 0,
             anybody_without_task: 0,

@@ -7,26 +7,36 @@
 //!
 //! A notify, a value, a free place in a channel, a permit, the last of a group: those may come from anybody who can reach
 //! the object, and who can, no trace says. So whoever waits for such a thing is helpless only if all of its process are:
-//! a *standstill*.
+//! a *standstill*. The exception is a cycle through the known [partners] of long waits. [`Facts::outlook`] gives the verdict.
 //!
 //! An async task waits to be [polled](polls) where that cannot come, whatever it waits for itself.
 
 mod anybody;
+mod causes;
 mod circles;
+pub(crate) mod doubts;
+mod helpless;
+mod objects;
 mod outlook;
+mod partners;
 mod polls;
-mod underway;
+mod processes;
+mod schedule;
 
-use std::collections::VecDeque;
-
+use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use self::anybody::Anybody;
+use self::causes::Causes;
+pub(crate) use self::causes::Unpolled;
+use self::objects::Objects;
 pub use self::outlook::Outlook;
 pub(crate) use self::polls::blocked_thread;
+use self::processes::Process;
+use self::schedule::Schedule;
+use super::stops::{Stops, test_ends};
 use super::{Facts, Hold, Mode, Policy, Wait, WaitOn};
-use crate::model::{EventId, LockId, RpcId, SourceId, TaskId};
+use crate::model::{Event, EventId, LockId, RpcId, SourceId, TaskId, TestId};
 
 /// Readers of one lock that a wait is said to be for at most: the youngest. More would make the graph quadratic. (The
 /// others are taken to let go in time.)
@@ -133,8 +143,11 @@ pub struct Cycle {
 pub struct WaitGraph {
     stuck: Vec<Stuck>,
     cycles: Vec<Cycle>,
-    /// Processes whose only thread is blocked.
-    still: Vec<SourceId>,
+    /// By place in `stuck`.
+    outlooks: Vec<Outlook>,
+    causes: Causes,
+    /// Processes that are known to have no waker outside the trace.
+    closed: FxHashSet<SourceId>,
     /// By lock: the first of those who wait to have it alone, without a limit.
     writers: FxHashMap<LockId, Wait>,
     /// By place in `stuck`.
@@ -224,9 +237,14 @@ impl WaitGraph {
         keeps_out.then_some(*first)
     }
 
-    /// Whether the only thread of the process is blocked, so that nobody is left who could do anything.
-    pub(crate) fn is_still(&self, process: SourceId) -> bool {
-        self.still.contains(&process)
+    /// Whether the process is known to have no waker outside the trace.
+    pub(crate) fn is_closed(&self, process: SourceId) -> bool {
+        self.closed.contains(&process)
+    }
+
+    /// The causes of hangs that are not plain cycles.
+    pub(crate) fn causes(&self) -> &Causes {
+        &self.causes
     }
 
     fn place(&self, task: TaskId) -> Option<usize> {
@@ -236,27 +254,43 @@ impl WaitGraph {
     /// The graph of `waits`, which are open right after `now`, in the order of their begins.
     fn of_waits(facts: &Facts<'_>, mut waits: Vec<Wait>, now: EventId) -> Self {
         waits.sort_by_key(|wait| wait.task);
-        let alone = polls::alone(facts.trace(), &waits);
-        let still = alone.iter().map(|(process, _)| *process).collect();
-        let moment = Moment { facts, now, limited: limited(facts, &waits), alone };
+        let trace = facts.trace();
+        let strangers = trace.tasks().ids().map(|task| trace.task(task)).filter(|life| life.spawn.is_none());
+        let mut moment = Moment {
+            facts,
+            now,
+            limited: limited(facts, &waits),
+            alone: polls::alone(trace, &waits),
+            processes: Process::all(facts, now),
+            stops: Stops::new(trace),
+            tests: test_ends(trace),
+            last_stranger: strangers.filter_map(|life| life.begin).max(),
+            schedule: Schedule::default(),
+            objects: Objects::default(),
+        };
+        moment.schedule = Schedule::of(&moment, &mut waits);
+        moment.objects = Objects::of(&moment, &waits);
         let mut graph = WaitGraph {
             stuck: polls::unpolled(&moment, &waits),
-            cycles: Vec::new(),
-            still,
             writers: moment.writers(&waits),
-            ends: Vec::new(),
+            ..WaitGraph::default()
         };
         // What these wait for themselves would not help them.
         waits.retain(|wait| graph.of(wait.task).is_none());
         for cases in waits.chunk_by(|one, other| one.task == other.task) {
             let (blockers, root) = moment.blockers(&graph, cases);
             let needs_any = cases.len() > 1 || matches!(cases[0].on, WaitOn::Rpc(_));
-            graph.stuck.push(Stuck { wait: cases[0], blockers, root, needs_any, via: None });
+            let blocked = cases
+                .iter()
+                .find(|wait| needs_any && !blockers.is_empty() && !moment.of_case(&graph, wait).0.is_empty());
+            graph.stuck.push(Stuck { wait: *blocked.unwrap_or(&cases[0]), blockers, root, needs_any, via: None });
         }
         graph.stuck.sort_by_key(|stuck| stuck.wait.task);
-        let helpless = graph.find_helpless(&moment, &waits);
+        let (helpless, awake) = graph.find_helpless(&moment, &waits);
         graph.find_cycles(&moment, &helpless);
         graph.find_ends();
+        graph.find_outlooks(&moment, &awake);
+        graph.find_causes(&moment, &waits);
         graph
     }
 
@@ -264,57 +298,11 @@ impl WaitGraph {
     fn next(&self, blocker: Blocker) -> Option<usize> {
         blocker.task().and_then(|task| self.place(task))
     }
+}
 
-    /// Finds those who can never go on, and says of all others what their chains end in. Begins with those whom somebody
-    /// can help who waits for nobody, and goes on to whom these help in turn.
-    fn find_helpless(&mut self, moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<bool> {
-        let count = self.stuck.len();
-        let mut helpless = vec![true; count];
-        let mut anybody = Anybody::new(moment, &self.stuck, waits);
-        // By place: those who wait for it, and how many of those for whom it waits itself are not known to go on.
-        let mut behind: Vec<Vec<(usize, Blocker)>> = vec![Vec::new(); count];
-        let mut open = vec![0_usize; count];
-        let mut to_free: VecDeque<(usize, Option<Blocker>, Root)> = VecDeque::new();
-        for (place, stuck) in self.stuck.iter().enumerate() {
-            let mut free = None;
-            for &blocker in &stuck.blockers {
-                match self.next(blocker).map_or_else(|| Err(moment.end_of_chain(blocker)), Ok) {
-                    Ok(next) => behind[next].push((place, blocker)),
-                    // Nobody can help any more.
-                    Err(Root::HolderEnded { .. }) => {}
-                    Err(root) => {
-                        free = free.or(Some((blocker, root)));
-                        continue;
-                    }
-                }
-                open[place] += 1;
-            }
-            match free {
-                Some((blocker, root)) if open[place] == 0 || stuck.needs_any => {
-                    to_free.push_back((place, Some(blocker), root));
-                }
-                None if stuck.blockers.is_empty() && !matches!(stuck.root, Root::Standstill | Root::Forsaken(_)) => {
-                    to_free.push_back((place, None, stuck.root));
-                }
-                _ => {}
-            }
-        }
-        to_free.extend(anybody.helped_by_the_awake().into_iter().map(|place| (place, None, Root::Unknown)));
-        while let Some((place, via, root)) = to_free.pop_front() {
-            if !std::mem::replace(&mut helpless[place], false) {
-                continue;
-            }
-            (self.stuck[place].via, self.stuck[place].root) = (via, root);
-            to_free.extend(anybody.helped_by(place).into_iter().map(|place| (place, None, Root::Unknown)));
-            for &(waits, blocker) in &behind[place] {
-                open[waits] -= 1;
-                if open[waits] == 0 || self.stuck[waits].needs_any {
-                    to_free.push_back((waits, Some(blocker), root));
-                }
-            }
-        }
-        helpless
-    }
+/// Whether `event` has the extra field `name` set to true.
+fn flag(event: Event<'_>, name: &str) -> bool {
+    event.record().fields().any(|(field, _, value)| field == name && bool::from_value(value) == Some(true))
 }
 
 /// In which mode the wait wants its lock.
@@ -333,6 +321,13 @@ struct Moment<'f, 't> {
     limited: FxHashSet<(&'t str, Kind)>,
     /// Processes whose only thread is blocked, and by which wait.
     alone: Vec<(SourceId, Wait)>,
+    processes: Vec<Process>,
+    stops: Stops,
+    tests: FxHashMap<TestId, (EventId, bool)>,
+    /// The latest begin of a task whose spawn was not recorded.
+    last_stranger: Option<EventId>,
+    schedule: Schedule,
+    objects: Objects,
 }
 
 /// Which sorts of waits have timed out at which lines: those that are open there will as well. Not every emitter says of a wait
@@ -379,6 +374,9 @@ impl Moment<'_, '_> {
     /// Whether the wait ends by itself.
     fn is_limited(&self, wait: &Wait) -> bool {
         let begin = self.facts.trace().event(wait.begin);
+        if wait.on == WaitOn::Poll {
+            return false;
+        }
         matches!(wait.on, WaitOn::Sleep { .. } | WaitOn::Timer(_))
             || self.says_limit(wait)
             || begin.src().zip(begin.kind()).is_some_and(|place| self.limited.contains(&place))
@@ -399,17 +397,22 @@ impl Moment<'_, '_> {
 
     fn of_case(&self, graph: &WaitGraph, wait: &Wait) -> (Vec<Blocker>, Root) {
         match wait.on {
+            WaitOn::Lock(_) if self.objects.unclaimed(self, wait.on).is_some() => self.by_any_task(wait),
             WaitOn::Lock(lock) => (self.holders(graph, wait, lock), Root::Unknown),
             WaitOn::Join(child) if self.has_ended(child) => (Vec::new(), Root::Running(wait.task)),
             WaitOn::Join(child) => (vec![Blocker::Child(child)], Root::Unknown),
             WaitOn::Rpc(rpc) => self.handlers(rpc),
-            // Anybody may end it, unless nobody can go on.
-            WaitOn::Condition(_) | WaitOn::Channel { .. } | WaitOn::Group(_) | WaitOn::Semaphore(_) => {
-                (Vec::new(), Root::Standstill)
+            WaitOn::Condition(_) | WaitOn::Channel { .. } | WaitOn::Group(_) | WaitOn::Semaphore(_) | WaitOn::Poll => {
+                self.by_any_task(wait)
             }
             WaitOn::Sleep { .. } | WaitOn::Timer(_) => (Vec::new(), Root::Sleeping(wait.task)),
-            WaitOn::Poll => (Vec::new(), Root::Unknown),
         }
+    }
+
+    /// A wait that any task of the process could end, unless the waiting task needs no help.
+    fn by_any_task(&self, wait: &Wait) -> (Vec<Blocker>, Root) {
+        let continues = self.schedule.active.contains(&wait.task) || self.objects.ends_unaided(self, wait);
+        (Vec::new(), if continues { Root::Unknown } else { Root::Standstill })
     }
 
     /// Who keeps the lock from `wait`. An upgradable hold of the task itself is what it wants to upgrade; it waits for the others.
@@ -481,6 +484,17 @@ impl Moment<'_, '_> {
             _ if self.has_ended(task) => Root::Unknown,
             _ => Root::Running(task),
         }
+    }
+
+    /// Whether the only thread of the process is blocked.
+    fn is_alone(&self, process: SourceId) -> bool {
+        self.alone.binary_search_by_key(&process, |(process, _)| *process).is_ok()
+    }
+
+    /// Whether the task has been started, and has not ended.
+    fn lives(&self, task: TaskId) -> bool {
+        let life = self.facts.trace().task(task);
+        life.spawn.into_iter().chain(life.first).any(|event| event <= self.now) && !self.has_ended(task)
     }
 
     fn has_ended(&self, task: TaskId) -> bool {

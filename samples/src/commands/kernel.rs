@@ -2,17 +2,17 @@
 //! them.
 
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::Duration;
 
 use peerscope::Builder;
-use peerscope_samples::asleep::all_asleep;
+use peerscope_samples::asleep::{all_asleep, has_final_census};
 use peerscope_samples::kernels::{self, KERNELS, Kernel, LUCK};
 
 use super::run::Request;
 
-/// A kernel as it was written, and repaired; and once more as it was, without the promise that the trace shows all threads.
+/// A kernel as it was written, and repaired; `unpromised` is another name for `buggy`.
 const VARIANTS: [&str; 3] = ["buggy", "fixed", "unpromised"];
 
 /// What a user asks for.
@@ -54,12 +54,12 @@ fn choose(request: &Request) -> Result<(&'static Kernel, &'static str), String> 
 }
 
 /// Runs the kernel in a process of its own, and says whether it hung.
-fn record(kernel: &Kernel, variant: &str, path: &PathBuf) -> Result<bool, String> {
+fn record(kernel: &Kernel, variant: &str, path: &Path) -> Result<bool, String> {
     let program = std::env::current_exe().map_err(|error| format!("cannot find this program again: {error}"))?;
     let mut run = Command::new(program);
     run.args(["play-kernel", kernel.name, "--variant", variant, "-o"]).arg(path);
     let mut child = run.spawn().map_err(|error| format!("cannot run the kernel: {error}"))?;
-    let hangs = until_still(&mut child).map_err(|error| error.to_string())?;
+    let hangs = until_still(&mut child, path).map_err(|error| error.to_string())?;
     if hangs {
         child.kill().map_err(|error| format!("cannot end the kernel: {error}"))?;
     }
@@ -68,14 +68,14 @@ fn record(kernel: &Kernel, variant: &str, path: &PathBuf) -> Result<bool, String
 }
 
 /// Waits until the process has ended, or nothing in it can move any more: whether it hangs.
-fn until_still(child: &mut Child) -> std::io::Result<bool> {
+fn until_still(child: &mut Child, trace: &Path) -> std::io::Result<bool> {
     /// How often it is looked. What is seen decides, not how long it takes.
     const PACE: Duration = Duration::from_millis(1);
     let mut before = None;
     while child.try_wait()?.is_none() {
         let now = all_asleep(child.id());
         // Its main thread only waits for the others, and alone it is about to end.
-        if now == before && now.as_ref().is_some_and(|threads| threads.len() > 1) {
+        if now == before && now.as_ref().is_some_and(|threads| threads.len() > 1) && has_final_census(trace) {
             return Ok(true);
         }
         before = now;
@@ -89,8 +89,6 @@ pub(crate) fn play(request: &Request) -> Result<(), String> {
     let (kernel, variant) = choose(request)?;
     let path = request.output.clone().ok_or("play-kernel wants a file")?;
     let builder = Builder::new(path).meta("kernel", kernel.name).meta("variant", variant);
-    // Each thread of a kernel is tracked, and nobody else touches what they share.
-    let builder = if variant == "unpromised" { builder } else { builder.meta("tasks", "all") };
     builder.start().map_err(|error| error.to_string())?;
     let ended = kernel.run(variant != "fixed");
     // By its mistake a thread may fall; repaired, none does.

@@ -1,7 +1,6 @@
 //! A poll blocks the only thread that polls other tasks.
 //!
-//! Only threads that alone poll some tasks are looked at: a runtime of several threads goes on with the others. A lock that comes
-//! free soon is no reason to speak; one that never does is.
+//! Delays count only on threads that alone poll some tasks; hangs count on any runtime. A lock that is released soon is not reported.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +24,7 @@ pub const DETECTOR: Detector = Detector {
 An async task gives its thread back by an `await`, and only there. Here a task waits in another way, in the midst of a poll: for a \
 lock, a channel, a thread or a sleep that is not awaited. All tasks that only this thread polls have to wait with it, although \
 they were ready. If what it waits for can only come from one of them, none of them can ever go on. (A runtime of several threads \
-goes on with the others, and is not meant.)",
+is reported only if it hangs.) A poll that never returns from an untracked lock or a nested `block_on` is reported too.",
         why_it_matters: "\
 At best everything is late: time-outs, heartbeats, answers. At worst the program hangs, and every task looks as if it merely \
 waited.",
@@ -45,7 +44,8 @@ not awaited across an `await`.",
     thresholds: &[],
     idle: |facts| match blind::written(facts, &[Kind::TaskPoll]) {
         false => Some("no async task is polled"),
-        true => is_alone_nowhere(facts).then_some("no thread polls tasks that no other could poll"),
+        true => (is_alone_nowhere(facts) && blocked_polls(facts).is_empty())
+            .then_some("no thread polls tasks that no other could poll"),
     },
     run,
 };
@@ -63,26 +63,35 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let why = "nothing says which async tasks only one thread can poll";
         gaps.push(Gap::everywhere(why).advise("say the `thread` in `task.spawn`"));
     }
-    if is_alone_nowhere(facts) {
-        return Outcome::new(Vec::new(), gaps);
-    }
-    let mut findings = delays(facts);
-    // By the wait that blocks their thread: those that cannot be polled at the end.
+    let mut findings = if is_alone_nowhere(facts) { Vec::new() } else { delays(facts) };
+    findings.extend(blocked_polls(facts).into_iter().filter_map(|(wait, kept)| hang(facts, wait, &kept)));
+    Outcome::new(findings, gaps)
+}
+
+/// By the wait that blocks a poll at the end of the trace: the tasks that cannot be polled because of it.
+fn blocked_polls<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Vec<&'f Stuck>> {
+    let graph = facts.wait_graph();
     let mut kept: BTreeMap<EventId, Vec<&Stuck>> = BTreeMap::new();
-    for stuck in facts.wait_graph().stuck() {
-        if let [Blocker::Poller { wait, .. }] = stuck.blockers[..]
-            && (blocked_thread(facts.trace().event(wait)).is_some() || matches!(stuck.root, Root::Cycle(_)))
+    for stuck in graph.stuck() {
+        if let [Blocker::Poller { wait, task }] = stuck.blockers[..]
+            && (blocked_thread(facts.trace().event(wait)).is_some()
+                || matches!(stuck.root, Root::Cycle(_))
+                || graph.causes().stalled.contains(&task))
         {
             kept.entry(wait).or_default().push(stuck);
+        } else if chains::untracked(graph, &stuck.wait).is_some() {
+            kept.entry(stuck.wait.begin).or_default();
         }
     }
-    findings.extend(kept.into_iter().filter_map(|(wait, kept)| hang(facts, wait, &kept)));
-    Outcome::new(findings, gaps)
+    kept
 }
 
 /// What is said of a blocked thread in all cases.
 const FIX: &str =
     "await it, or let it block a thread of its own (`spawn_blocking`); tasks of this thread run only while it awaits";
+
+const FIX_UNTRACKED: &str = "look for a blocking call in this task, such as `block_on` or an untracked lock, and for a guard of that \
+lock held across an `.await`; drop the guard first, or move the call to `spawn_blocking`";
 
 /// The wait that began at `wait` lasts to the end of the trace.
 fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
@@ -94,8 +103,11 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
             let doubt = chains::doubt(facts, &graph.cycles()[place]);
             (chains::class(doubt), Nature::Violation, doubt)
         }
-        Root::HolderEnded { .. } | Root::Forsaken(_) => (Class::Happened, Nature::Violation, None),
-        Root::Standstill if chains::shows_all(facts, blocker) => (Class::Happened, Nature::Violation, None),
+        _ if chains::is_for_ever(facts, blocker) => (Class::Happened, Nature::Violation, None),
+        _ if chains::is_idle(facts, blocker.wait.task) => return None,
+        _ if graph.causes().stalled.contains(&blocker.wait.task) => {
+            (Class::Suspected, Nature::Violation, Some("something else can still run"))
+        }
         _ if matches!(blocker.wait.on, WaitOn::Lock(_)) || !kept.iter().any(|stuck| is_ready(facts, stuck)) => {
             return None;
         }
@@ -103,20 +115,39 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     };
     let tasks: Vec<TaskId> = kept.iter().map(|stuck| stuck.wait.task).collect();
     let never = if (class, nature) == (Class::Happened, Nature::Violation) { "; none can ever go on" } else { "" };
+    let is_home = |spawn| matches!(facts.trace().event(spawn).body(), Body::TaskSpawn(body) if body.thread.is_some());
+    let thread = match tasks.first().map(|task| facts.trace().task(*task).spawn.is_none_or(is_home)) {
+        Some(true) => format!("the only thread that polls {}", words.tasks(&tasks)),
+        Some(false) => format!("its thread, and no other is left to poll {}", words.tasks(&tasks)),
+        None => "its thread in a poll that does not return".to_owned(),
+    };
     let title = format!(
-        "{} blocks the only thread that polls {}: it {}{never}{}",
+        "{} blocks {thread}: it {}{never}{}",
         words.waiter(&blocker.wait),
-        words.tasks(&tasks),
         chains::chain(facts, graph, blocker.wait.task),
         chains::but(doubt),
     );
-    let mut finding = Finding::new(class, nature, wait, title, FIX);
+    let is_untracked = chains::untracked(graph, &blocker.wait).is_some();
+    let mut finding = Finding::new(class, nature, wait, title, if is_untracked { FIX_UNTRACKED } else { FIX });
     chains::tell(facts, &blocker.wait, blocker.via, &mut finding);
-    let first = kept.iter().map(|stuck| stuck.wait).min_by_key(|wait| wait.begin)?;
-    finding.witness(first.begin, words.waiting(facts, &first));
+    if is_untracked {
+        if let Some(spawn) = facts.trace().task(blocker.wait.task).spawn {
+            finding.witness(spawn, format!("{} starts {}", words.author(spawn), words.waiter(&blocker.wait)));
+        }
+        // One of the suspended tasks probably holds the untracked lock.
+        for stuck in kept.iter().take(chains::LONGEST_STORY) {
+            let mut recent = facts.trace().task_events(stuck.wait.task).iter().rev().take(chains::LONGEST_STORY);
+            if let Some(wait) = recent.find_map(|event| facts.waits().began_at(event)) {
+                finding.witness(wait.begin, format!("{}, and is never resumed", words.waiting(facts, &wait)));
+            }
+        }
+    } else if let Some(first) = kept.iter().map(|stuck| stuck.wait).min_by_key(|wait| wait.begin) {
+        finding.witness(first.begin, words.waiting(facts, &first));
+    }
     finish(facts, &mut finding);
     finding.acts = tasks.into_iter().chain([blocker.wait.task]).map(Object::Task).collect();
     finding.suffers = blocker.via.iter().filter_map(chains::hold).map(|hold| (hold, wait)).collect();
+    finding.suffers.extend(chains::culprit(facts, &blocker.wait).filter(|_| kept.is_empty()));
     Some(finding)
 }
 

@@ -6,7 +6,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::detect::blind::{self, missing_parts};
-use crate::detect::chains::{class_if_all, finish, kept_from_others, missed, shows_all};
+use crate::detect::chains::{self, class_if_hung, finish, kept_from_others, missed, shows_all};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
 use crate::detect::words::Words;
@@ -21,8 +21,8 @@ pub const DETECTOR: Detector = Detector {
         what_it_is: "\
 A channel without room for another value hands it over only when two tasks meet: one sends, one receives. Here a task waits \
 for its partner, and there has never been one, or the last has ended; often it would have been the partner itself, a few \
-lines further on. If all other tasks wait as well, and the trace says that it shows all there are, it is certain that nobody comes. Else somebody may \
-still have the other end in his hands, so that it is only a suspicion.",
+lines further on. It is an error if no task can run and nothing outside the trace can wake one, or if the task made the channel \
+and never passed the receiver on. Otherwise another task may still own the other end, and the finding is unconfirmed.",
         why_it_matters: "\
 The task never goes on. A runtime that looks for deadlocks sees this only if all tasks of the program sleep: one that spins \
 or serves other requests hides it.",
@@ -47,12 +47,18 @@ room for it: `sync_channel(1)`, or `channel()`.",
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     // A daemon may wait for work as long as the process lives.
     let on_channel = |wait: &Wait| matches!(wait.on, WaitOn::Channel { .. }) && !facts.trace().task(wait.task).daemon;
-    let waits: Vec<Wait> = facts.waits().unfinished().filter(on_channel).collect();
+    let causes = facts.wait_graph().causes();
+    let in_cycles = causes.knots.iter().filter(|knot| knot.len() > 1).flatten();
+    let explained: FxHashSet<TaskId> =
+        in_cycles.chain(causes.unpolled.iter().map(|of| &of.future)).map(|wait| wait.task).collect();
+    let is_ours = |wait: &Wait| !explained.contains(&wait.task) && !chains::is_idle(facts, wait.task);
+    let waits: Vec<Wait> = facts.waits().unfinished().filter(on_channel).filter(is_ours).collect();
     let users = if waits.is_empty() { Users::default() } else { Users::of(facts, &waits) };
     let kept = kept_from_others(facts);
     let findings = waits.iter().filter_map(|wait| {
         let (finding, had_partners) = judge(facts, &users, wait)?;
-        let suffers = if had_partners { Vec::new() } else { missed(facts, &kept, wait) };
+        let suffers =
+            if had_partners { Vec::from_iter(chains::culprit(facts, wait)) } else { missed(facts, &kept, wait) };
         Some(Finding { suffers, ..finding })
     });
     Outcome::new(findings.collect(), missing_parts(facts))
@@ -166,7 +172,7 @@ fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool
     };
     let sure = match (nobody_is_left, shows_all(facts, stuck)) {
         (true, true) => ", and nobody is left who could",
-        (true, false) => ", and all whom the trace shows wait as well",
+        (true, false) => ", and no task in the trace can end that wait",
         (false, _) => "",
     };
     let title = format!("{} waits to {does} channel `{name}`, {partner}{sure}", words.author(wait.begin));
@@ -176,8 +182,8 @@ fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool
         (true, false) => "receive until nobody sends any more; or have the sender hear that nobody receives",
         (false, false) => "close the channel when the last value was sent: in Rust, drop all its senders",
     };
-    let class = if nobody_is_left { class_if_all(facts, stuck) } else { Class::Suspected };
-    let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, fix);
+    let class = if nobody_is_left { class_if_hung(facts, stuck) } else { Class::Suspected };
+    let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, chains::or_mark(facts, stuck, fix));
     if let Some(made) = made {
         finding.witness(made, format!("{} makes channel `{name}`", words.author(made)));
     }

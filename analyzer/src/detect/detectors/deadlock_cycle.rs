@@ -1,13 +1,14 @@
 //! Tasks of one process wait for each other in a circle.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
 
 use crate::detect::blind::{self, missing_parts};
 use crate::detect::chains::{self, LONGEST_STORY, finish, hold, tell};
-use crate::detect::finding::{Finding, Nature, Object, Outcome};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
 use crate::detect::words::{Words, enumerate};
-use crate::facts::{Cycle, Facts, WaitOn};
+use crate::facts::{Cycle, Facts, Wait, WaitOn};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -16,7 +17,7 @@ pub const DETECTOR: Detector = Detector {
     explain: Explain {
         what_it_is: "\
 Two or more tasks of which each waits for something that only the next can bring about, and the last for the first: for \
-a lock that the next holds, or for its end. None of them can ever go on. (A circle that runs over several peers is a \
+a lock that the next holds, for its end, or on a channel that only the next serves. None of them can ever go on. (A circle that runs over several peers is a \
 `distributed-deadlock`, a task that waits for its own lock a `self-deadlock`, and where one keeps another from being polled, that is \
 a `blocking-poll`.)",
         why_it_matters: "\
@@ -32,10 +33,12 @@ waiting for the second. Join no task while holding a lock that it may need.",
         trace: include_str!("../examples/deadlock_cycle.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds],
-    judges_by: &[Kind::LockWait, Kind::LockAcquire, Kind::LockRelease, Kind::TaskJoin],
+    judges_by: &[Kind::LockWait, Kind::LockAcquire, Kind::LockRelease, Kind::TaskJoin, Kind::ChanSend, Kind::ChanRecv],
     thresholds: &[],
     idle: |facts| {
-        let waits = |on: &WaitOn| matches!(on, WaitOn::Lock(_) | WaitOn::Join(_));
+        let waits = |on: &WaitOn| {
+            matches!(on, WaitOn::Lock(_) | WaitOn::Join(_) | WaitOn::Channel { .. } | WaitOn::Condition(_))
+        };
         (!facts.waits().all().iter().any(|wait| waits(&wait.on))).then_some("no task waits for another")
     },
     run,
@@ -46,6 +49,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut gaps = missing_parts(facts);
     gaps.extend(blind::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
     let mut outcome = Outcome::new(ours.map(|cycle| judge(facts, cycle)).collect(), gaps);
+    let causes = facts.wait_graph().causes();
+    let unpolled: FxHashSet<_> = causes.unpolled.iter().map(|unpolled| unpolled.future.task).collect();
+    // Cycles through locks, permits and polls have more specific detectors.
+    let is_plain = |wait: &Wait| {
+        !matches!(wait.on, WaitOn::Lock(_) | WaitOn::Semaphore(_) | WaitOn::Poll) && !unpolled.contains(&wait.task)
+    };
+    let knots = causes.knots.iter().filter(|knot| knot.len() > 1 && knot.iter().all(is_plain));
+    outcome.findings.extend(knots.map(|knot| over_channels(facts, knot)));
     outcome.told_elsewhere = facts.wait_graph().cycles().iter().any(chains::blocks_polls);
     outcome
 }
@@ -57,21 +68,8 @@ fn is_ours(facts: &Facts<'_>, cycle: &Cycle) -> bool {
 }
 
 fn judge(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
-    let words = Words(facts.trace());
     let deed = chains::closed_at(cycle);
-    let tasks: Vec<_> = cycle.steps.iter().map(|step| words.waiter(&step.wait)).collect();
-    let mut parts: Vec<_> = cycle.steps.iter().map(|step| words.waiting(facts, &step.wait)).collect();
-    let title = match parts.len() {
-        1 => format!("{}: it can never go on, as it waits for itself", parts[0]),
-        2 => format!("{} wait for each other: {}", enumerate(&tasks), enumerate(&parts)),
-        all => {
-            if all > LONGEST_STORY {
-                parts.truncate(LONGEST_STORY);
-                parts.push(format!("{} more", all - LONGEST_STORY));
-            }
-            format!("{all} tasks wait for each other in a circle: {}", enumerate(&parts))
-        }
-    };
+    let title = title(facts, &cycle.steps.iter().map(|step| step.wait).collect::<Vec<_>>());
     let fix = "let all tasks take these locks in one order, or release the one before waiting for the other";
     let doubt = chains::doubt(facts, cycle);
     let title = format!("{title}{}", chains::but(doubt));
@@ -83,6 +81,41 @@ fn judge(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
     finding.suffers = holds.collect();
     finish(facts, &mut finding);
     finding.acts = chains::tasks(cycle).into_iter().map(Object::Task).collect();
+    finding
+}
+
+fn title(facts: &Facts<'_>, waits: &[Wait]) -> String {
+    let words = Words(facts.trace());
+    let tasks: Vec<_> = waits.iter().map(|wait| words.waiter(wait)).collect();
+    let mut parts: Vec<_> = waits.iter().map(|wait| words.waiting(facts, wait)).collect();
+    match parts.len() {
+        1 => format!("{}: it can never go on, as it waits for itself", parts[0]),
+        2 => format!("{} wait for each other: {}", enumerate(&tasks), enumerate(&parts)),
+        all => {
+            if all > LONGEST_STORY {
+                parts.truncate(LONGEST_STORY);
+                parts.push(format!("{} more", all - LONGEST_STORY));
+            }
+            format!("{all} tasks wait for each other in a circle: {}", enumerate(&parts))
+        }
+    }
+}
+
+/// A cycle through the tasks that use the other ends of channels or conditions.
+fn over_channels(facts: &Facts<'_>, waits: &[Wait]) -> Finding {
+    let fix = match waits.iter().any(|wait| matches!(wait.on, WaitOn::Channel { sends: true, .. })) {
+        true => {
+            "keep receiving while sending or joining, or make one send of the cycle non-blocking; more capacity only delays the hang"
+        }
+        false => {
+            "do not wait for a task that may be waiting for this one: keep serving requests, or wait in a separate task"
+        }
+    };
+    let mut finding =
+        Finding::new(Class::Happened, Nature::Violation, waits[waits.len() - 1].begin, title(facts, waits), fix);
+    waits.iter().take(LONGEST_STORY).for_each(|wait| tell(facts, wait, None, &mut finding));
+    finish(facts, &mut finding);
+    finding.acts = waits.iter().map(|wait| Object::Task(wait.task)).collect();
     finding
 }
 

@@ -11,8 +11,8 @@ use crate::detect::blind::{self, missing_parts};
 use crate::detect::chains::finish;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
-use crate::detect::stops::Stops;
 use crate::detect::words::{Words, enumerate};
+use crate::facts::stops::{Stops, test_ends};
 use crate::facts::{Facts, Root, Stuck, WaitOn};
 use crate::model::{Event, EventId, TaskId, TestId, Trace};
 
@@ -22,8 +22,8 @@ pub const DETECTOR: Detector = Detector {
     summary: "a task waits for ever for something that nobody else cares for any more",
     explain: Explain {
         what_it_is: "\
-A test has passed, and a task that it started still waits: for a value that nobody sends, for room in a channel from which nobody \
-receives, for a notify, for a group, for permits. Nobody has come to end that, and nobody will. In a program that has ended by itself, \
+A test has passed, and a task that it started is still blocked in a send that no task will receive. Idle workers and the tasks of \
+peers are not reported. In a program that has ended by itself, \
 such a task is mentioned if all who ever used what it waits for have ended before it. (A task that is marked as a daemon may stay.)",
         why_it_matters: "\
 The task keeps its memory, its locks and its connections as long as the process lives. One a request, and a server that has run for a \
@@ -59,12 +59,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     if waits.is_empty() {
         return Outcome::new(Vec::new(), missing_parts(facts));
     }
-    let (ends, used) = (passed(trace), Used::of(trace, &waits));
+    let (ends, used) = (test_ends(trace), Used::of(trace, &waits));
     let findings = waits.iter().filter(|stuck| !used.is_served(stuck)).filter_map(|stuck| {
-        match trace.event(stuck.wait.begin).test().and_then(|test| ends.get(&test)) {
+        match trace.event(stuck.wait.begin).test().and_then(|test| ends.get(&test)).filter(|(_, passed)| *passed) {
             // What several tests use, as a pool of workers, outlives them.
             Some(_) if used.of_wait(stuck).is_some_and(|of| of.is_shared) => None,
-            Some(end) => Some(left_by_test(facts, stuck, *end)),
+            Some((end, _)) => has_undelivered_value(trace, stuck).then(|| left_by_test(facts, stuck, *end)),
             None if facts.coverage().cut_off => None,
             None => bereft(facts, stuck, &used),
         }
@@ -72,11 +72,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings.collect(), missing_parts(facts))
 }
 
-/// The ends of tests that have passed.
-fn passed(trace: &Trace) -> FxHashMap<TestId, EventId> {
-    let ends = trace.events_of(&[Kind::TestEnd]);
-    let passed = |end: &Event<'_>| matches!(end.body(), Body::TestEnd(body) if body.verdict.is_none_or(|verdict| verdict == "pass"));
-    ends.filter(passed).filter_map(|end| Some((end.test()?, end.id()))).collect()
+/// Whether the task is blocked in a send. Idle workers and the tasks of peers are ordinary leftovers of a test.
+fn has_undelivered_value(trace: &Trace, stuck: &Stuck) -> bool {
+    matches!(stuck.wait.on, WaitOn::Channel { sends: true, .. }) && trace.event(stuck.wait.begin).peer().is_none()
 }
 
 /// What a wait is for, whichever end of it; nothing if somebody is known who can end it.

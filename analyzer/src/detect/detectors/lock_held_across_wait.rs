@@ -6,7 +6,7 @@
 use peerscope_format::vocabulary::Kind;
 
 use crate::detect::blind::{self, missing_parts};
-use crate::detect::chains::{self, LONGEST_STORY, class_if_all, finish, shows_all, tell};
+use crate::detect::chains::{self, LONGEST_STORY, class_if_hung, finish, shows_all, tell};
 use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
 use crate::detect::words::Words;
@@ -69,7 +69,7 @@ fn judge(facts: &Facts<'_>, acquire: EventId, behind: &[&Stuck]) -> Option<Findi
     let title = format!("{waits} while it holds {lock}, for which {who}; {left} who could end that");
     let fix = format!("release {lock} before waiting: whoever would end the wait may need it");
     let deed = behind.iter().map(|stuck| stuck.wait.begin).min().unwrap_or(acquire).max(sleeper.wait.begin);
-    let mut finding = Finding::new(class_if_all(facts, sleeper), Nature::Violation, deed, title, fix);
+    let mut finding = Finding::new(class_if_hung(facts, sleeper), Nature::Violation, deed, title, fix);
     finding.witness(acquire, words.taking(facts, acquire));
     tell(facts, &sleeper.wait, None, &mut finding);
     behind.iter().take(LONGEST_STORY).for_each(|stuck| tell(facts, &stuck.wait, None, &mut finding));

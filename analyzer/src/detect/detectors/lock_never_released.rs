@@ -13,7 +13,7 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
 use crate::detect::stops::Stops;
 use crate::detect::words::Words;
-use crate::facts::{Facts, Hold, Mode, Wait, WaitOn, wanted as wanted_mode};
+use crate::facts::{Facts, Hold, Mode, Outlook, Wait, WaitOn, wanted as wanted_mode};
 use crate::model::{EventId, LockId};
 
 /// The declaration.
@@ -121,7 +121,9 @@ fn judge(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Findi
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let holder = hold.task?;
     let end = trace.task(holder).end?;
-    let may_move = may_be_released_by_others(facts, hold);
+    let hangs = |wait: &Wait| facts.outlook(facts.wait_graph(), wait.task) == Outlook::Hung;
+    let may_move =
+        may_be_released_by_others(facts, hold) && !matches!(&wanted, Some(Wanted::Waits(wait)) if hangs(wait));
     let others = facts.holds().of_lock(hold.lock).any(|other| other.task != Some(holder));
     if wanted.is_none() && (may_move || !others) {
         return None;

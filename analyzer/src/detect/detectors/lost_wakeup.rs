@@ -4,7 +4,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
 use crate::detect::blind::{self, missing_parts};
-use crate::detect::chains::finish;
+use crate::detect::chains::{self, finish};
 use crate::detect::conditions::{Look, Looks, Notified, Notify, Writes, unfinished};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
@@ -21,7 +21,7 @@ pub const DETECTOR: Detector = Detector {
 A condition variable remembers nothing: a notify wakes those who wait at this moment, and nobody later. Here a task \
 looked at a variable, found that it had to wait, and before it did, another task changed the variable and notified. \
 The task now waits for something that has already come. It is certain where the variable is tracked. Where it is not, \
-it is a suspicion, raised only if nobody is left who could notify, and every notify came before anybody waited.",
+it is reported only if the task hangs and every notify came before anybody waited.",
         why_it_matters: "\
 The task sleeps until somebody notifies again by chance, or for ever, with whatever else it holds. Whether it happens \
 is a matter of a few instructions, so that it shows once in a thousand runs.",
@@ -37,7 +37,9 @@ or after the release.",
     needs: &[Need::WaitGraph, Need::Order],
     judges_by: &[Kind::CondWait, Kind::CondWake, Kind::CondNotify, Kind::VarRead, Kind::VarWrite],
     thresholds: &[],
-    idle: |facts| (!blind::written(facts, &[Kind::CondWait])).then_some("no task waits for a condition variable"),
+    idle: |facts| {
+        (!blind::written(facts, &[Kind::CondWait, Kind::SemWait])).then_some("no task waits for a condition variable")
+    },
     run,
 };
 
@@ -59,7 +61,25 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             None => suspected(facts, wait, *condition, notified),
         }
     });
-    Outcome::new(findings.collect(), missing_parts(facts))
+    let signals = facts.wait_graph().causes().missed.iter().map(|(wait, notify)| unheard(facts, wait, *notify));
+    Outcome::new(findings.chain(signals).collect(), missing_parts(facts))
+}
+
+/// A hung wait for a signal that is not stored, such as `Notify::notify_waiters`.
+fn unheard(facts: &Facts<'_>, wait: &Wait, notify: EventId) -> Finding {
+    let words = Words(facts.trace());
+    let title = format!(
+        "{}, but the last notification was sent before the wait and was not stored",
+        words.waiting(facts, wait)
+    );
+    let fix = "create the `notified()` future before checking the condition, or use `notify_one` or a `watch` channel, which store the signal";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, wait.begin, title, fix);
+    finding.witness(notify, format!("{} notifies while no task waits", words.author(notify)));
+    finding.witness(wait.begin, words.waiting(facts, wait));
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(wait.task)];
+    finding.suffers.extend(chains::culprit(facts, wait));
+    finding
 }
 
 /// A change that the task did not see, and was told too early.
@@ -116,13 +136,15 @@ fn suspected(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, notified: &
          (perhaps it had seen what they told)"
     );
     let fix = "look right before the wait whether there is anything to wait for, and change that only under the lock";
-    let mut finding = Finding::new(Class::Suspected, Nature::Violation, wait.begin, title, fix);
+    let mut finding = Finding::new(chains::class_if_hung(facts, stuck), Nature::Violation, wait.begin, title, fix);
     finding.witness(
         last.event,
         format!("{} notifies condition `{name}`, for which nobody waits", words.author(last.event)),
     );
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(wait.task)];
+    finding.suffers.extend(chains::culprit(facts, wait));
     Some(finding)
 }
 

@@ -4,7 +4,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
 use crate::detect::blind::missing_parts;
-use crate::detect::chains::{LONGEST_STORY, class_if_all, finish};
+use crate::detect::chains::{LONGEST_STORY, class_if_hung, finish};
 use crate::detect::conditions::{self, Look, Looks, Notified, Notify, Writes, wait_of};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
@@ -136,7 +136,7 @@ fn judge(
     }
     // Where the trace is cut off, whoever is awake may tell the others as well.
     let class = match facts.wait_graph().of(story[0].wait.task) {
-        Some(stuck) if facts.coverage().cut_off && stuck.root == Root::Standstill => class_if_all(facts, stuck),
+        Some(stuck) if facts.coverage().cut_off && stuck.root == Root::Standstill => class_if_hung(facts, stuck),
         _ if facts.coverage().cut_off => return None,
         _ => Class::Happened,
     };

@@ -3,7 +3,7 @@
 use peerscope_format::vocabulary::Kind;
 
 use crate::detect::blind::{self, missing_parts};
-use crate::detect::chains::{but, class, own_hold};
+use crate::detect::chains::{but, class, doubt_about, own_hold};
 use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
 use crate::detect::words::Words;
@@ -57,10 +57,11 @@ fn judge(facts: &Facts<'_>, wait: &Wait) -> Option<Finding> {
     let WaitOn::Lock(lock) = wait.on else { return None };
     let trace = facts.trace();
     let words = Words(trace);
-    // An attempt with a time limit gives up.
-    let gives_up = |stuck: &Stuck| stuck.root == Root::Sleeping(wait.task);
+    // An attempt with a time limit gives up, and another future of the task may release the lock.
+    let gives_up =
+        |stuck: &Stuck| !matches!(stuck.root, Root::Cycle(_)) && (stuck.needs_any || stuck.blockers.is_empty());
     let own = own_hold(facts, wait).filter(|_| !facts.wait_graph().of(wait.task).is_some_and(gives_up))?;
-    let doubt = own.doubt(facts);
+    let doubt = doubt_about(facts, wait.task);
     let acquire = own.hold.acquire;
     let (who, name) = (words.author(wait.begin), words.lock(facts, lock, trace.event(wait.begin).peer()));
     let reads = facts.holds().mode_at(&own.hold, wait.begin) != Mode::Exclusive;
@@ -82,6 +83,9 @@ fn judge(facts: &Facts<'_>, wait: &Wait) -> Option<Finding> {
     finding.peers.extend(trace.event(wait.begin).peer());
     finding.term = trace.event(wait.begin).term();
     finding.acts = vec![Object::Task(wait.task), Object::Hold(acquire)];
+    if facts.wait_graph().causes().unpolled.iter().any(|unpolled| unpolled.grant == acquire) {
+        finding.suffers = vec![(Object::Hold(acquire), wait.begin)];
+    }
     Some(finding)
 }
 

@@ -1,14 +1,14 @@
 //! A task that can never go on, or that still waited when the program ended.
 
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::vocabulary::{Body, Kind};
 
 use crate::detect::blind::{self, missing_parts};
 use crate::detect::chains::{self, LONGEST_STORY, finish, hold, tell};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
-use crate::detect::stops::Stops;
 use crate::detect::words::{Words, enumerate};
-use crate::facts::{Certainty, Cycle, Facts, Root, Stuck, WAITING_KINDS};
+use crate::facts::stops::test_ends;
+use crate::facts::{Certainty, Cycle, Facts, Root, Stuck, WAITING_KINDS, WaitOn};
 use crate::model::{EventId, TaskId};
 
 /// The declaration.
@@ -19,8 +19,9 @@ pub const DETECTOR: Detector = Detector {
         what_it_is: "\
 A task whose last deed was to wait, and whose wait nobody can end: it waits, perhaps over several others, for a circle \
 of tasks that wait for each other, for a lock whose holder has ended without releasing it, or for somebody to send or \
-notify where all tasks of the program wait (a suspicion, unless the trace says that it shows them all). A task that merely still \
-waited when the program ended is only mentioned: somebody might have ended its wait.",
+notify where all tasks of the program wait. Pending I/O, a timer, a running untracked thread or an object marked as external can end \
+such a wait, so an idle server is not reported. Nor are daemons, or leftovers of stopped peers and passed tests. A task that was \
+merely still blocked when the program failed is mentioned as `info`.",
         why_it_matters: "\
 Work that was asked for is never done, and what the task holds is never released. Seen from outside the program hangs, \
 or runs on with a part of it dead, which is noticed much later.",
@@ -50,31 +51,25 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     // By circle: why it may dissolve, and what closed it.
     let circles = graph.cycles().iter().map(|cycle| (chains::doubt(facts, cycle), chains::closed_at(cycle)));
     let circles: Vec<_> = circles.collect();
-    let stops = Stops::new(facts.trace());
-    // Whoever was killed with a lock in his hands did not forget it, and nobody needs it any more.
-    let was_killed = |task: TaskId, acquire: EventId| {
-        facts.trace().task(task).end.is_some_and(|end| stops.killed(facts.trace().event(acquire), end))
-    };
-    for stuck in graph.stuck() {
+    let has_failed = has_failed(facts);
+    for stuck in graph.stuck().iter().filter(|stuck| !chains::is_idle(facts, stuck.wait.task)) {
         match stuck.root {
             Root::Cycle(place) => {
                 if !graph.is_in_circle(stuck.wait.task) {
                     outcome.findings.push(behind(facts, stuck, &graph.cycles()[place], circles[place]));
                 }
             }
-            Root::HolderEnded { task, acquire } if was_killed(task, acquire) => {}
             Root::HolderEnded { task, acquire } => outcome.findings.push(bereft(facts, stuck, task, acquire)),
             Root::Forsaken(task) if task == stuck.wait.task => outcome.told_elsewhere = true,
             Root::Forsaken(task) => outcome.findings.push(behind_forsaken(facts, stuck, task)),
-            // A daemon may wait for work as long as the process lives.
-            Root::Standstill if facts.trace().task(stuck.wait.task).daemon && stuck.via.is_none() => {}
             Root::Standstill if stuck.via.is_none() => asleep.push(stuck),
             Root::Standstill => outcome.findings.push(behind_sleepers(facts, stuck)),
             _ if facts.trace().task(stuck.wait.task).daemon => {}
             // A call that is not waited for elsewhere says little where it stands alone.
             _ if facts.certainty(&stuck.wait) == Certainty::Doubtful => {}
-            _ if facts.coverage().cut_off => cut_short.push(stuck),
-            _ => outcome.findings.push(waiting(facts, stuck)),
+            _ if facts.coverage().ends_early => cut_short.push(stuck),
+            _ if has_failed && is_obstructed(stuck) => outcome.findings.push(waiting(facts, stuck)),
+            _ => {}
         }
     }
     let process = |stuck: &&Stuck| facts.trace().tasks().scope(stuck.wait.task);
@@ -83,6 +78,18 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome.findings.extend(of_processes.map(|asleep| standstill(facts, asleep)));
     outcome.gaps.extend(cut_waits(facts, &cut_short));
     outcome
+}
+
+/// Whether a test or a process ended in failure.
+fn has_failed(facts: &Facts<'_>) -> bool {
+    let mut ends = facts.trace().events_of(&[Kind::ProcessEnd]);
+    ends.any(|end| matches!(end.body(), Body::ProcessEnd(body) if !matches!(body.how, None | Some("exit" | "exit 0"))))
+        || test_ends(facts.trace()).values().any(|(_, passed)| !passed)
+}
+
+/// Whether the task has work that it cannot do, as opposed to waiting for work, time or the network.
+fn is_obstructed(stuck: &Stuck) -> bool {
+    matches!(stuck.wait.on, WaitOn::Lock(_) | WaitOn::Join(_) | WaitOn::Group(_) | WaitOn::Channel { sends: true, .. })
 }
 
 /// A task outside a circle that waits for one within.
@@ -106,12 +113,14 @@ fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
     let left = if chains::shows_all(facts, asleep[0]) { "nobody is left who" } else { "nobody whom the trace shows" };
     let title = format!("{}, and {left} could end that", enumerate(&parts));
     let fix = "find out who should have sent, notified or been done, and why that task ended or waits before it did";
+    let fix = chains::or_mark(facts, asleep[0], fix);
     let deed = asleep.iter().map(|stuck| stuck.wait.begin).max().unwrap_or(EventId(0));
-    let mut finding = Finding::new(chains::class_if_all(facts, asleep[0]), Nature::Violation, deed, title, fix);
+    let mut finding = Finding::new(chains::class_if_hung(facts, asleep[0]), Nature::Violation, deed, title, fix);
     asleep.iter().take(LONGEST_STORY).for_each(|stuck| tell(facts, &stuck.wait, None, &mut finding));
     finish(facts, &mut finding);
     finding.acts = asleep.iter().map(|stuck| Object::Task(stuck.wait.task)).collect();
     finding.suffers = asleep.iter().map(|stuck| (Object::Task(stuck.wait.task), stuck.wait.begin)).collect();
+    finding.suffers.extend(chains::culprit(facts, &asleep[0].wait));
     finding
 }
 
@@ -126,7 +135,7 @@ fn behind_forsaken(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Findin
 /// A task that waits, perhaps over others, for one of a standstill.
 fn behind_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
     let fix = "mend the standstill at the end of the chain; this task then goes on by itself";
-    let mut finding = chained(facts, stuck, chains::class_if_all(facts, stuck), stuck.wait.begin, fix);
+    let mut finding = chained(facts, stuck, chains::class_if_hung(facts, stuck), stuck.wait.begin, fix);
     let last = facts.wait_graph().end(stuck.wait.task).map(|(last, _)| last.wait.task);
     finding.suffers = last.into_iter().map(|task| (Object::Task(task), stuck.wait.begin)).collect();
     finding
@@ -137,9 +146,7 @@ fn bereft(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) ->
     let words = Words(facts.trace());
     let end = facts.trace().task(holder).end;
     let fix = format!("release the lock on every way out of {}; in Rust, let a guard do it", words.author(acquire));
-    let hold = facts.holds().began_at(acquire);
-    let may_move = hold.is_some_and(|hold| chains::may_be_released_by_others(facts, &hold));
-    let class = if may_move { Class::Suspected } else { Class::Happened };
+    let class = chains::class_if_hung(facts, stuck);
     let mut finding = chained(facts, stuck, class, end.unwrap_or(acquire), &fix);
     finding.witness(acquire, words.taking(facts, acquire));
     if let Some(end) = end {

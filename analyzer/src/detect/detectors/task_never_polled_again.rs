@@ -90,7 +90,8 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
     let (graph, words) = (facts.wait_graph(), Words(facts.trace()));
     let mut left: BTreeMap<EventId, Vec<TaskId>> = BTreeMap::new();
     for stuck in graph.stuck().iter().filter(|stuck| stuck.root == Root::Standstill) {
-        if let [Blocker::Poller { wait, .. }] = stuck.blockers[..]
+        if let [Blocker::Poller { wait, task }] = stuck.blockers[..]
+            && !graph.causes().stalled.contains(&task)
             && blocked_thread(facts.trace().event(wait)).is_none()
         {
             left.entry(wait).or_default().push(stuck.wait.task);

@@ -116,7 +116,10 @@ fn judge(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Fin
         sleeps.len()
     );
     let fix = "let it look in each turn whether its peer was killed, and return then";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, first, title, fix);
+    // A tester disconnects the peers that it kills, so there the task only wastes time.
+    let is_tested = trace.event(first).test().is_some() && blind::written(facts, &[Kind::Role]);
+    let nature = if is_tested { Nature::Habit } else { Nature::Violation };
+    let mut finding = Finding::new(Class::Happened, nature, first, title, fix);
     let killed = trace.event(first).peer().map_or_else(|| "its peer".into(), |peer| words.peer(peer));
     finding.witness(stop.event, format!("{killed} is killed"));
     finding.witness(first, format!("{who} {sleeps_or_waits} all the same"));

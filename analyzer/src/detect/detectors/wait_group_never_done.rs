@@ -4,7 +4,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::detect::blind::missing_parts;
-use crate::detect::chains::{class_if_all, finish, kept_from_others, missed, shows_all};
+use crate::detect::chains::{class_if_hung, finish, is_idle, kept_from_others, missed, shows_all};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::groups::{self, Change, Group};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
@@ -43,6 +43,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let is_stuck = |wait: &Wait| {
         let stuck = facts.wait_graph().of(wait.task);
         stuck.is_some_and(|stuck| stuck.root == Root::Standstill && stuck.wait.begin == wait.begin)
+            && !is_idle(facts, wait.task)
     };
     let waits: Vec<Wait> = facts.waits().unfinished().filter(of_group).filter(is_stuck).collect();
     let groups = if waits.is_empty() { Default::default() } else { groups::all(facts) };
@@ -102,7 +103,7 @@ fn judge(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
         let tasks: Vec<_> = ended.iter().map(|(task, _)| words.task(*task)).collect();
         format!("let every way out of {} pass `done`", enumerate(&tasks))
     };
-    let class = stuck.map_or(Class::Suspected, |stuck| class_if_all(facts, stuck));
+    let class = stuck.map_or(Class::Suspected, |stuck| class_if_hung(facts, stuck));
     let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, fix);
     if let Some(add) = last_add {
         finding.witness(add.event, format!("{} adds {} to group `{name}`", words.author(add.event), add.by));

@@ -142,7 +142,7 @@ impl WaitGraph {
 }
 
 /// The strongly connected sets of a graph (Tarjan, without recursion); whoever a set waits for stands before it.
-fn knots(next: &[Vec<(usize, Blocker)>]) -> Vec<Vec<usize>> {
+pub(super) fn knots<Edge>(next: &[Vec<(usize, Edge)>]) -> Vec<Vec<usize>> {
     const NEW: usize = usize::MAX;
     let count = next.len();
     let (mut number, mut low, mut on_path) = (vec![NEW; count], vec![0; count], vec![false; count]);

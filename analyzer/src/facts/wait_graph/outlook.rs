@@ -1,9 +1,13 @@
 //! The one rule that decides whether a task can ever continue.
 
-use super::{Root, WaitGraph};
-use crate::detect::chains;
-use crate::facts::Facts;
-use crate::model::TaskId;
+use super::doubts::{self, READERS_MAY_PASS, RELEASED_BY_OTHERS, SETS_TIMER, TIMES_OUT};
+use super::processes::LONG_NS;
+use super::{Blocker, Cycle, Moment, Root, Stuck, WaitGraph};
+use crate::facts::{Facts, Wait, WaitOn};
+use crate::model::{Dense, SourceId, TaskId};
+
+const MAY_BE_WOKEN: &str = "an async task can also be woken by something else";
+const EVENTS_LOST: &str = "events are missing, which may hide a task that still runs";
 
 /// Whether a task can ever continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,13 +26,95 @@ pub enum Outlook {
 impl Facts<'_> {
     /// Whether `task` can ever continue at the moment of `graph`.
     pub fn outlook(&self, graph: &WaitGraph, task: TaskId) -> Outlook {
-        match graph.of(task).map(|stuck| stuck.root) {
-            Some(Root::Cycle(place)) => {
-                chains::doubt(self, &graph.cycles()[place]).map_or(Outlook::Hung, Outlook::Uncertain)
-            }
-            Some(Root::Standstill) if self.trace().task(task).daemon => Outlook::Idle,
-            Some(Root::HolderEnded { .. } | Root::Forsaken(_) | Root::Standstill) => Outlook::Hung,
-            _ => Outlook::Continues,
-        }
+        graph.place(task).map_or(Outlook::Continues, |place| graph.outlooks[place])
+    }
+}
+
+impl WaitGraph {
+    /// Decides the outlook of each task; `awake` is, by process, whether anything can run.
+    pub(super) fn find_outlooks(&mut self, moment: &Moment<'_, '_>, awake: &[bool]) {
+        let (facts, trace) = (moment.facts, moment.facts.trace());
+        let is_closed = |source: &SourceId| {
+            let process = &moment.processes[source.index()];
+            let is_promised = trace.source(*source).header.shows_all_tasks() && !facts.losses().are_in(*source);
+            let is_counted = process.final_census().is_some_and(|census| census.running.is_some());
+            !awake[source.index()] && (is_promised || is_counted || moment.is_alone(*source))
+        };
+        self.closed = (0..awake.len()).map(SourceId::from_index).filter(is_closed).collect();
+        let cycles: Vec<_> = self.cycles.iter().map(|cycle| self.of_cycle(moment, cycle, awake)).collect();
+        let mut is_in_knot = vec![false; self.stuck.len()];
+        self.causes
+            .knots
+            .iter()
+            .flatten()
+            .filter_map(|wait| self.place(wait.task))
+            .for_each(|place| is_in_knot[place] = true);
+        let outlook = |(place, stuck): (usize, &Stuck)| {
+            let (wait, end) = (&stuck.wait, self.ends[place].last as usize);
+            let (last, source) = (&self.stuck[end].wait, trace.tasks().scope(wait.task));
+            // Joining an idle daemon is how a server's main thread waits; daemons also queue for their shared receiver.
+            let may_idle = trace.task(wait.task).daemon || matches!(stuck.via, Some(Blocker::Child(_)));
+            let ends_in_daemon = trace.task(last.task).daemon && !is_in_knot[end] && last.on != WaitOn::Poll;
+            let doubt = match stuck.root {
+                Root::Cycle(cycle) => return cycles[cycle],
+                Root::HolderEnded { task, acquire } => {
+                    if trace.task(task).end.is_some_and(|end| moment.stops.killed(trace.event(acquire), end)) {
+                        return Outlook::Idle;
+                    }
+                    let hold = facts.holds().began_at(acquire);
+                    hold.is_some_and(|hold| doubts::may_be_released_by_others(facts, &hold))
+                        .then_some(RELEASED_BY_OTHERS)
+                }
+                _ if moment.is_leftover(wait) => return Outlook::Idle,
+                Root::Standstill | Root::Forsaken(_) if may_idle && ends_in_daemon => return Outlook::Idle,
+                Root::Forsaken(_) => None,
+                Root::Standstill => (facts.losses().are_in(source) && !moment.is_alone(source)).then_some(EVENTS_LOST),
+                _ => return Outlook::Continues,
+            };
+            doubt.filter(|doubt| !moment.settles(doubt, last, awake)).map_or(Outlook::Hung, Outlook::Uncertain)
+        };
+        self.outlooks = self.stuck.iter().enumerate().map(outlook).collect();
+    }
+
+    fn of_cycle(&self, moment: &Moment<'_, '_>, cycle: &Cycle, awake: &[bool]) -> Outlook {
+        let waits = || cycle.steps.iter().map(|step| &step.wait);
+        let is_active = |wait: &Wait| wait.on != WaitOn::Poll && moment.schedule.active.contains(&wait.task);
+        // Two futures of one task may take turns with a lock, however long each holds it.
+        let is_settled = cycle.steps.len() > 1 && waits().all(|wait| moment.is_long_ago(wait.begin));
+        let woken = (waits().any(is_active) && !is_settled).then_some(MAY_BE_WOKEN);
+        let mut all = doubts::doubt(moment.facts, self, cycle).into_iter().chain(woken);
+        all.find(|doubt| !waits().all(|wait| moment.settles(doubt, wait, awake)))
+            .map_or(Outlook::Hung, Outlook::Uncertain)
+    }
+}
+
+impl Moment<'_, '_> {
+    /// Whether `wait` has outlasted `doubt`.
+    fn settles(&self, doubt: &str, wait: &Wait, awake: &[bool]) -> bool {
+        let process = self.process(wait.task);
+        let is_refuted = match doubt {
+            // A reader that may pass does so at once.
+            READERS_MAY_PASS => true,
+            SETS_TIMER | TIMES_OUT => false,
+            EVENTS_LOST => process.final_census().is_some(),
+            _ => !awake[self.facts.trace().tasks().scope(wait.task).index()],
+        };
+        process.is_frozen() || self.is_long_ago(wait.begin) && (is_refuted || process.was_given_up)
+    }
+
+    /// Whether `wait` was left behind by a test that passed, or by a peer or process that was stopped.
+    pub(super) fn is_leftover(&self, wait: &Wait) -> bool {
+        let trace = self.facts.trace();
+        let begin = trace.event(wait.begin);
+        let test = begin.test().and_then(|test| self.tests.get(&test)).filter(|(end, _)| *end <= self.now);
+        let stop = self.stops.of(begin).filter(|stop| stop.event <= self.now).map(|stop| trace.event(stop.event));
+        let is_stopped = stop.is_some_and(|stop| {
+            let hangs_in_shutdown = stop.task() == Some(wait.task) && stop.id() < wait.begin;
+            // A failed test stops its peers too.
+            let hung_before = test.is_some() && stop.ts().saturating_sub(begin.ts()) >= LONG_NS;
+            !hangs_in_shutdown && !hung_before
+        });
+        let is_killed = !self.process(wait.task).continues && self.facts.coverage().killed.contains(&begin.source());
+        test.is_some_and(|(_, passed)| *passed) || is_stopped || is_killed
     }
 }

@@ -8,10 +8,12 @@ use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
-use super::anybody::lives;
 use super::{Blocker, Moment, Root, Stuck};
 use crate::facts::{Wait, WaitOn};
 use crate::model::{Event, EventId, SourceId, TaskId, Trace};
+
+/// A suspended task records few events, if any, after its `task.pend`.
+const AFTER_PEND: usize = 16;
 
 /// The thread that the wait which `event` begins blocks in the midst of a poll.
 pub(crate) fn blocked_thread(event: Event<'_>) -> Option<TaskId> {
@@ -51,11 +53,15 @@ pub(super) fn alone(trace: &Trace, waits: &[Wait]) -> Vec<(SourceId, Wait)> {
 pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
     let trace = moment.facts.trace();
     let blocked = |wait: &Wait| Some((blocked_thread(trace.event(wait.begin))?, (wait.task, wait.begin)));
-    let blocked: FxHashMap<TaskId, (TaskId, EventId)> = waits.iter().filter_map(blocked).collect();
+    let stalled = moment.schedule.stalled.iter().map(|(thread, wait)| (*thread, (wait.task, wait.begin)));
+    let blocked: FxHashMap<TaskId, (TaskId, EventId)> = waits.iter().filter_map(blocked).chain(stalled).collect();
     let mut found = Vec::new();
     if !blocked.is_empty() {
         // A thread's own future, on which it blocks, is polled by nobody else, either.
-        let own = blocked.keys().map(|thread| (*thread, *thread));
+        let own = blocked
+            .keys()
+            .filter(|thread| moment.facts.coverage().is_polled(**thread))
+            .map(|thread| (*thread, *thread));
         for (task, thread) in homes(trace, moment.now).chain(own) {
             let Some((blocker, wait)) = blocked.get(&thread).copied().filter(|(blocker, _)| *blocker != task) else {
                 continue;
@@ -67,10 +73,21 @@ pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
             }
         }
     }
+    // With every thread parked, tasks that need nothing but a worker depend on the polls that block the workers.
+    let mut polls: Vec<_> = blocked.values().copied().filter(|(task, _)| moment.process(*task).is_frozen()).collect();
+    polls.sort_by_key(|(_, wait)| std::cmp::Reverse(*wait));
+    let first: FxHashMap<SourceId, _> = polls.into_iter().map(|poll| (trace.tasks().scope(poll.0), poll)).collect();
+    let unstarted = trace.tasks().ids().filter(|task| moment.lives(*task) && trace.task(*task).first.is_none());
+    for task in moment.schedule.due.iter().copied().chain(unstarted) {
+        if let Some(&(blocker, wait)) = first.get(&trace.tasks().scope(task)) {
+            let blockers = vec![Blocker::Poller { wait, task: blocker }];
+            found.extend(last_word(trace, moment.now, task).map(|begin| stuck(task, begin, blockers, Root::Unknown)));
+        }
+    }
     for (process, wait) in &moment.alone {
         let blockers = || vec![Blocker::Poller { wait: wait.begin, task: wait.task }];
         let others = trace.tasks().ids().filter(|task| trace.tasks().scope(*task) == *process && *task != wait.task);
-        for task in others.filter(|task| lives(trace, moment, *task)) {
+        for task in others.filter(|task| moment.lives(*task)) {
             // A thread that lives no more may have ended without a word.
             let is_async = trace.task(task).first.is_none() || last_poll(trace, moment.now, task).is_some();
             let begin = last_word(trace, moment.now, task).filter(|_| is_async);
@@ -78,11 +95,12 @@ pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
         }
     }
     let without = |pend: Event<'_>| matches!(pend.body(), Body::TaskPend(body) if body.wakers == Some(0));
-    let pends = trace.events_saying(&[Kind::TaskPend], "wakers").take_while(|pend| pend.id() <= moment.now);
-    // The last counts: before it, the task was polled again.
-    let last: FxHashMap<TaskId, EventId> =
-        pends.filter(|pend| without(*pend)).filter_map(|pend| Some((pend.task()?, pend.id()))).collect();
-    let forsaken = last.into_iter().filter(|(task, pend)| is_forsaken(moment, trace.event(*pend), *task));
+    let polled = trace.tasks().ids().filter(|task| trace.task(*task).last.is_some() && moment.lives(*task));
+    let last = polled.filter_map(|task| {
+        let mut recent = back_from(trace, moment.now, task).take(AFTER_PEND);
+        Some((task, recent.find(|event| event.kind() == Some(Kind::TaskPend)).filter(|pend| without(*pend))?.id()))
+    });
+    let forsaken = last.filter(|(task, pend)| is_forsaken(moment, trace.event(*pend), *task));
     found.extend(forsaken.map(|(task, pend)| stuck(task, pend, Vec::new(), Root::Forsaken(task))));
     found.retain(|stuck: &Stuck| !moment.has_ended(stuck.wait.task));
     found.sort_by_key(|stuck| stuck.wait.task);
@@ -105,7 +123,7 @@ fn homes(trace: &Trace, now: EventId) -> impl Iterator<Item = (TaskId, TaskId)> 
 }
 
 /// The task's events up to `now`, the last first.
-fn back_from(trace: &Trace, now: EventId, task: TaskId) -> impl Iterator<Item = Event<'_>> {
+pub(super) fn back_from(trace: &Trace, now: EventId, task: TaskId) -> impl Iterator<Item = Event<'_>> {
     let own = trace.task_events(task);
     let own = if now.0 == u32::MAX { own } else { own.before(EventId(now.0 + 1)) };
     own.iter().rev().map(move |event| trace.event(event))

@@ -1,9 +1,9 @@
 //! Peers that were ended: by whom a trace says so, and when.
 
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::model::{Event, EventId, PeerId, Trace};
+use crate::model::{Event, EventId, PeerId, SourceId, TestId, Trace};
 
 /// The end of a peer's incarnation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,6 +79,28 @@ impl Stops {
     pub(crate) fn before(&self, event: Event<'_>) -> Option<Stop> {
         self.of(event).filter(|stop| stop.event < event.id())
     }
+}
+
+/// By test that has ended: its `test.end`, and whether it passed.
+pub(crate) fn test_ends(trace: &Trace) -> FxHashMap<TestId, (EventId, bool)> {
+    let passed = |end: Event<'_>| matches!(end.body(), Body::TestEnd(body) if body.verdict.is_none_or(|verdict| verdict == "pass"));
+    trace.events_of(&[Kind::TestEnd]).filter_map(|end| Some((end.test()?, (end.id(), passed(end))))).collect()
+}
+
+/// The processes that a tester in another process killed on purpose: each of their peers was stopped, or its test passed.
+pub(super) fn killed_processes(trace: &Trace) -> FxHashSet<SourceId> {
+    if trace.sources().len() < 2 {
+        return FxHashSet::default();
+    }
+    let (stops, tests) = (Stops::new(trace), test_ends(trace));
+    let mut killed: FxHashMap<SourceId, bool> = FxHashMap::default();
+    for (scope, seen) in trace.seen().filter(|(scope, seen)| scope.peer.is_some() && seen.events > 0) {
+        let has_passed = scope.test.and_then(|test| tests.get(&test)).is_some_and(|(_, passed)| *passed);
+        let is_stopped = stops.of(trace.event(seen.last)).is_some_and(|stop| stop.by_force);
+        *killed.entry(scope.source).or_insert(true) &= has_passed || is_stopped;
+    }
+    trace.events_of(&[Kind::TestBegin]).for_each(|begin| _ = killed.remove(&begin.source()));
+    killed.into_iter().filter_map(|(source, is_killed)| is_killed.then_some(source)).collect()
 }
 
 #[cfg(test)]

@@ -1,0 +1,87 @@
+//! What the wait-for graph has learned about the causes of its hangs, for the detectors that name them.
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::{Moment, Outlook, Root, WaitGraph};
+use crate::facts::{Wait, WaitOn};
+use crate::model::{EventId, SourceId, TaskId};
+
+/// The causes of hangs that are not plain cycles.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Causes {
+    /// Groups of tasks that block each other through channels, conditions or permits, each by the begins of its waits.
+    pub(crate) knots: Vec<Vec<Wait>>,
+    /// Tasks whose poll blocks its thread in untracked code.
+    pub(crate) stalled: FxHashSet<TaskId>,
+    pub(crate) unpolled: Vec<Unpolled>,
+    /// Semaphores whose permits are all held: the hung waits, and the last acquisition of each holder.
+    pub(crate) exhausted: Vec<(Vec<Wait>, Vec<EventId>)>,
+    /// Hung waits on a semaphore, each with an earlier notification that found no waiter.
+    pub(crate) missed: Vec<(Wait, EventId)>,
+    /// By process: a task that hangs for a specific reason. Tasks that wait for any other task may be waiting for this one.
+    pub(crate) culprits: FxHashMap<SourceId, TaskId>,
+}
+
+/// A future that could continue and owns something that others need, but that its hung task no longer polls.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Unpolled {
+    /// Where the future is suspended.
+    pub(crate) future: Wait,
+    /// The event by which it acquired the resource, or by which the resource passed to it.
+    pub(crate) grant: EventId,
+    /// What its task awaits instead.
+    pub(crate) instead: Wait,
+    /// A wait for the resource.
+    pub(crate) victim: Wait,
+}
+
+impl WaitGraph {
+    /// Completes [`WaitGraph::causes`]; `waits` are sorted by task.
+    pub(super) fn find_causes(&mut self, moment: &Moment<'_, '_>, waits: &[Wait]) {
+        let (facts, objects) = (moment.facts, &moment.objects);
+        let mut causes = std::mem::take(&mut self.causes);
+        let is_hung = |task: TaskId| facts.outlook(self, task) == Outlook::Hung;
+        causes.stalled = moment.schedule.stalled.iter().map(|(_, wait)| wait.task).collect();
+        causes.knots.retain(|knot| knot.iter().any(|wait| is_hung(wait.task)));
+        let mut hung: Vec<Wait> = waits.iter().copied().filter(|wait| is_hung(wait.task)).collect();
+        let newest: FxHashMap<TaskId, Wait> = hung.iter().map(|wait| (wait.task, *wait)).collect();
+        let expired: FxHashMap<TaskId, Wait> = moment.schedule.expired.iter().map(|wait| (wait.task, *wait)).collect();
+        hung.sort_by_key(|wait| (wait.on, wait.begin));
+        for queue in hung.chunk_by(|one, other| one.on == other.on) {
+            let (first, victim) = (queue[0], queue[queue.len() - 1]);
+            let holds = match first.on {
+                WaitOn::Lock(lock) => facts.holds().holders_at(lock, moment.now).map(|hold| hold.acquire).collect(),
+                on => objects.permit_holds(on),
+            };
+            let unpolled = |(future, grant): (Wait, EventId)| {
+                let instead = *newest.get(&future.task).filter(|instead| instead.begin > future.begin)?;
+                Some(Unpolled { future, grant, instead, victim })
+            };
+            let granted = objects.unclaimed(moment, first.on).filter(|_| queue.len() > 1);
+            let held = holds.iter().filter_map(|acquire| {
+                let future = expired.get(&facts.trace().event(*acquire).task()?)?;
+                (*acquire < future.begin).then_some((*future, *acquire))
+            });
+            if let Some(unpolled) = granted.into_iter().chain(held).find_map(unpolled) {
+                causes.unpolled.push(unpolled);
+            } else if matches!(first.on, WaitOn::Semaphore(_)) && !holds.is_empty() {
+                causes.exhausted.push((queue.to_vec(), holds));
+            } else {
+                causes.missed.extend(objects.unheard_notification(first.on).map(|notify| (first, notify)));
+            }
+        }
+        let has_reason = |stuck: &&super::Stuck| match stuck.root {
+            Root::Cycle(_) => self.is_in_circle(stuck.wait.task),
+            Root::Forsaken(task) => task == stuck.wait.task,
+            Root::HolderEnded { .. } => true,
+            _ => causes.stalled.contains(&stuck.wait.task),
+        };
+        let specific = self.stuck.iter().filter(has_reason).map(|stuck| stuck.wait);
+        let specific =
+            specific.chain(causes.knots.iter().map(|knot| knot[0])).chain(causes.missed.iter().map(|missed| missed.0));
+        for wait in specific.filter(|wait| is_hung(wait.task)) {
+            causes.culprits.entry(facts.trace().tasks().scope(wait.task)).or_insert(wait.task);
+        }
+        self.causes = causes;
+    }
+}

@@ -1,0 +1,131 @@
+//! Reasons why a cycle of waits may dissolve after all.
+
+use peerscope_format::vocabulary::Kind;
+
+use super::{Blocker, Cycle, Step, WaitGraph, wanted};
+use crate::facts::{Facts, Hold, Mode, Wait, WaitOn};
+use crate::model::{EventId, TaskId};
+
+/// Why a task waits for itself.
+pub(crate) struct Own {
+    /// Its hold of the very lock that it waits for, to the end of the wait.
+    pub(crate) hold: Hold,
+    /// It reads and wants to read again: the writer that waits in between.
+    pub(crate) writer: Option<Wait>,
+}
+
+/// Whether the task waits for itself. Reading twice is allowed unless a writer waits in between, and so is to wait
+/// until an upgradable hold may become exclusive. Who had the lock when the wait began may have lost it since: another
+/// task can release it. So the question is who has it when the wait ends.
+pub(crate) fn own_hold(facts: &Facts<'_>, graph: &WaitGraph, wait: &Wait) -> Option<Own> {
+    let WaitOn::Lock(lock) = wait.on else { return None };
+    let wanted = wanted(facts, wait)?;
+    let lasts = |hold: &Hold| match wait.end {
+        Some(end) => hold.release.is_none_or(|release| release >= end),
+        None => hold.is_open(),
+    };
+    let mut holds = facts.holds().held_by_task_at(wait.task, wait.begin).filter(|hold| hold.lock == lock).filter(lasts);
+    holds.find_map(|hold| {
+        let mode = facts.holds().mode_at(&hold, wait.begin);
+        if mode == Mode::Upgradable && wanted == Mode::Exclusive {
+            return None;
+        }
+        if !mode.goes_with(wanted) {
+            return Some(Own { hold, writer: None });
+        }
+        Some(Own { hold, writer: Some(graph.writer_before(facts, wait, lock)?) })
+    })
+}
+
+impl Own {
+    /// Why it may go on after all; none = it cannot.
+    fn doubt(&self, facts: &Facts<'_>) -> Option<&'static str> {
+        if facts.holds().released_by_others(self.hold.lock) {
+            return Some(RELEASED_BY_OTHERS);
+        }
+        if may_have_moved(facts, &self.hold) {
+            return Some(GUARD_MAY_HAVE_MOVED);
+        }
+        let may_pass = self.writer.is_some() && facts.holds().policy(self.hold.lock).is_none();
+        may_pass.then_some(READERS_MAY_PASS)
+    }
+}
+
+/// Whether an async task has started another or sent something since it took the lock: its guard may have gone that way.
+fn may_have_moved(facts: &Facts<'_>, hold: &Hold) -> bool {
+    hold.task.is_some_and(|task| facts.coverage().is_polled(task) && may_have_passed_on(facts, task, hold.acquire))
+}
+
+/// Whether `task` has started another or sent something since `acquire`.
+pub(super) fn may_have_passed_on(facts: &Facts<'_>, task: TaskId, acquire: EventId) -> bool {
+    /// Of a task that does more than that with its lock in its hands, it is taken for granted.
+    const SOON: usize = 256;
+    let since = facts.trace().task_events(task).after(acquire);
+    let mut kinds = since.iter().take(SOON).map(|event| facts.trace().event(event).kind());
+    since.len() > SOON || kinds.any(|kind| matches!(kind, Some(Kind::TaskSpawn | Kind::ChanSent)))
+}
+
+const GUARD_MAY_HAVE_MOVED: &str =
+    "async tasks can hand a guard on, and this one has started or told others since it took the lock";
+pub(super) const READERS_MAY_PASS: &str =
+    "whether readers wait behind a waiting writer is up to the lock's policy, which is unknown";
+/// Whether the caller has set a timer since: a call may have a time-out of its own.
+fn sets_timer(facts: &Facts<'_>, call: &Wait) -> bool {
+    /// What a call's machinery writes is little.
+    const SOON: usize = 64;
+    let since = facts.trace().task_events(call.task).after(call.begin);
+    since.iter().take(SOON).any(|event| facts.trace().event(event).kind() == Some(Kind::TimerSet))
+}
+
+pub(super) const SETS_TIMER: &str = "a call has set a timer, and the trace is cut off";
+pub(super) const RELEASED_BY_OTHERS: &str = "other tasks release such locks in this trace";
+pub(super) const TIMES_OUT: &str = "such calls have timed out before, and the trace is cut off";
+
+/// Whether the task waits to read a lock that the hold has for reading as well, and it is not known that readers have to wait there
+/// behind a writer who waits.
+pub(crate) fn may_pass_writer(facts: &Facts<'_>, wait: &Wait, acquire: EventId) -> bool {
+    let WaitOn::Lock(lock) = wait.on else { return false };
+    let hold = facts.holds().began_at(acquire).zip(wanted(facts, wait));
+    let reads_beside = hold.is_some_and(|(hold, wanted)| facts.holds().mode_at(&hold, wait.begin).goes_with(wanted));
+    reads_beside && facts.holds().policy(lock).is_none()
+}
+
+/// Why a circle may dissolve after all; none = it cannot, so whoever is in it can never go on.
+pub(super) fn doubt(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle) -> Option<&'static str> {
+    if let [step] = &cycle.steps[..]
+        && let Some(own) = own_hold(facts, graph, &step.wait)
+    {
+        return own.doubt(facts);
+    }
+    let released = |step: &Step| match step.blocker {
+        Blocker::Holder { acquire, .. } => is_released_by_others(facts, acquire),
+        _ => false,
+    };
+    if cycle.steps.iter().any(released) {
+        return Some(RELEASED_BY_OTHERS);
+    }
+    let may_pass = |step: &Step| match step.blocker {
+        Blocker::Holder { acquire, .. } => may_pass_writer(facts, &step.wait, acquire),
+        _ => false,
+    };
+    if cycle.steps.iter().any(may_pass) {
+        return Some(READERS_MAY_PASS);
+    }
+    let calls = cycle.steps.iter().filter(|step| facts.coverage().cut_off && matches!(step.wait.on, WaitOn::Rpc(_)));
+    let doubt = |step: &Step| match step.wait.on {
+        WaitOn::Rpc(rpc) if facts.rpcs().has_timed_out(facts.rpcs().get(rpc).method) => Some(TIMES_OUT),
+        _ => sets_timer(facts, &step.wait).then_some(SETS_TIMER),
+    };
+    calls.filter_map(doubt).next()
+}
+
+/// Whether a lock like the one that was taken at `acquire` is released by others than its holders in this trace.
+pub(crate) fn is_released_by_others(facts: &Facts<'_>, acquire: EventId) -> bool {
+    facts.holds().began_at(acquire).is_some_and(|hold| facts.holds().released_by_others(hold.lock))
+}
+
+/// Whether somebody else may release the lock of this hold: others do so with such locks, or its task was polled, and
+/// guards of async locks can move to other tasks.
+pub(crate) fn may_be_released_by_others(facts: &Facts<'_>, hold: &Hold) -> bool {
+    facts.holds().released_by_others(hold.lock) || hold.task.is_some_and(|task| facts.coverage().is_polled(task))
+}

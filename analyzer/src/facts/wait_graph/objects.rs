@@ -1,0 +1,340 @@
+//! The state of the objects on which tasks wait: which tasks have used them, and whether a wait is about to end. A program may be
+//! killed after a value was sent and before its receiver woke.
+
+use std::collections::VecDeque;
+
+use peerscope_format::vocabulary::{Body, ChanNew, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::doubts::may_have_passed_on;
+use super::partners::request;
+use super::{Moment, Wait, WaitOn, flag};
+use crate::model::{Event, EventId, TaskId};
+
+const KINDS: [Kind; 12] = [
+    Kind::CondNew,
+    Kind::GroupNew,
+    Kind::ChanNew,
+    Kind::ChanSent,
+    Kind::ChanReceived,
+    Kind::ChanClose,
+    Kind::CondNotify,
+    Kind::CondWake,
+    Kind::GroupDone,
+    Kind::SemNew,
+    Kind::SemAcquire,
+    Kind::SemRelease,
+];
+
+/// The objects of the open waits.
+#[derive(Default)]
+pub(super) struct Objects {
+    given: FxHashMap<WaitOn, Given>,
+    /// The oldest open wait for each object and direction.
+    first: FxHashMap<WaitOn, Wait>,
+}
+
+impl Objects {
+    pub(super) fn of(moment: &Moment<'_, '_>, waits: &[Wait]) -> Objects {
+        let (trace, mut objects) = (moment.facts.trace(), Objects::default());
+        let mut needs_scan = false;
+        for wait in waits {
+            let first = objects.first.entry(wait.on).or_insert(*wait);
+            *first = if wait.begin < first.begin { *wait } else { *first };
+            let given = objects.given.entry(object(wait.on)).or_default();
+            match wait.on {
+                WaitOn::Lock(lock) if *first == *wait && moment.schedule.asleep.contains(&wait.task) => {
+                    let holds = moment.facts.holds();
+                    let is_free = holds.holders_at(lock, moment.now).next().is_none();
+                    let last = holds.of_lock(lock).rev().find(|hold| hold.acquire <= moment.now);
+                    given.last = last.and_then(|hold| hold.release).filter(|_| is_free);
+                    given.last_use = given.last;
+                    continue;
+                }
+                WaitOn::Channel { sends, .. } => given.offers[usize::from(sends)].add(wait.task),
+                WaitOn::Condition(_) | WaitOn::Group(_) | WaitOn::Semaphore(_) => {}
+                _ => continue,
+            }
+            needs_scan |= !moment.process(wait.task).has_exited || !moment.is_leftover(wait);
+            if let Some((queue, _)) = request(moment, wait) {
+                objects.given.entry(object(queue)).or_default();
+            }
+        }
+        for event in trace.events_of(&KINDS).take_while(|event| needs_scan && event.id() <= moment.now) {
+            if let Some(given) = object_of(event).and_then(|on| objects.given.get_mut(&on)) {
+                given.take_in(event);
+                given.note_user(event);
+            }
+        }
+        objects
+    }
+
+    /// Whether `wait` can end without another task of the trace doing anything more.
+    pub(super) fn ends_unaided(&self, moment: &Moment<'_, '_>, wait: &Wait) -> bool {
+        let given = &self.given[&object(wait.on)];
+        let is_asleep = moment.schedule.asleep.contains(&wait.task) || moment.process(wait.task).ends_parked(wait.task);
+        let is_next = self.first[&wait.on] == *wait || given.is_for_all;
+        let awaits_more = is_next && moment.schedule.has_all_wakers.contains(&wait.task);
+        given.is_external || (!is_asleep || awaits_more) && given.ends(moment, wait)
+    }
+
+    /// The first wait in line for a resource that is free, and the event that freed it, if its task has been polled since
+    /// without taking it.
+    pub(super) fn unclaimed(&self, moment: &Moment<'_, '_>, on: WaitOn) -> Option<(Wait, EventId)> {
+        let first = *self.first.get(&on).filter(|first| moment.schedule.asleep.contains(&first.task))?;
+        let given = &self.given[&object(on)];
+        let grant = match on {
+            WaitOn::Lock(_) => given.last,
+            WaitOn::Semaphore(_) if given.is_pool && given.ends(moment, &first) => given.last,
+            WaitOn::Channel { sends: true, .. } if given.ends(moment, &first) => given.last_use,
+            _ => None,
+        };
+        let last = moment.facts.trace().task(first.task).last?;
+        // A receive is recorded after it has woken the sender.
+        grant.filter(|grant| *grant < last || matches!(on, WaitOn::Channel { .. })).map(|grant| (first, grant))
+    }
+
+    /// The tasks that are known to end waits for `on`; `None` if there are none, or the trace suggests others.
+    pub(super) fn partners(&self, moment: &Moment<'_, '_>, on: WaitOn) -> Option<Vec<TaskId>> {
+        let given = &self.given[&object(on)];
+        let stays =
+            |(task, (_, acquire)): (&TaskId, &(i64, EventId))| !may_have_passed_on(moment.facts, *task, *acquire);
+        let mut tasks: Vec<TaskId> = match on {
+            WaitOn::Channel { sends, .. } => given.users[usize::from(!sends)].iter().copied().collect::<Option<_>>()?,
+            WaitOn::Condition(_) => given.users[1].iter().copied().collect::<Option<_>>()?,
+            WaitOn::Semaphore(_) if given.is_pool && !given.permits_move && given.holders.iter().all(stays) => {
+                given.holders.keys().copied().collect()
+            }
+            WaitOn::Lock(_) => Vec::new(),
+            _ => return None,
+        };
+        tasks.extend(self.unclaimed(moment, on).map(|(first, _)| first.task));
+        (!tasks.is_empty() && !given.is_external).then_some(tasks)
+    }
+
+    pub(super) fn last_use(&self, on: WaitOn) -> Option<EventId> {
+        self.given.get(&object(on))?.last_use
+    }
+
+    pub(super) fn is_oneshot(&self, on: WaitOn) -> bool {
+        self.given[&object(on)].is_oneshot
+    }
+
+    /// Whether the value sent at `sent` has not been received.
+    pub(super) fn is_unread(&self, queue: WaitOn, sent: EventId) -> bool {
+        self.given[&object(queue)].unread.front().is_some_and(|oldest| *oldest <= sent)
+    }
+
+    pub(super) fn has_other_receiver(&self, wait: &Wait) -> bool {
+        self.given[&object(wait.on)].users[0].iter().any(|user| *user != Some(wait.task))
+    }
+
+    /// The last acquisition of each task that holds permits of a pool, in the trace's order.
+    pub(super) fn permit_holds(&self, on: WaitOn) -> Vec<EventId> {
+        let mut holds: Vec<_> = self.given[&object(on)].holders.values().map(|(_, acquire)| *acquire).collect();
+        holds.sort_unstable();
+        holds
+    }
+
+    /// The last release of a semaphore that serves as a signal, if it found no waiter and stored nothing.
+    pub(super) fn unheard_notification(&self, on: WaitOn) -> Option<EventId> {
+        self.given[&object(on)].unheard
+    }
+}
+
+/// What is waited for, from whichever end.
+fn object(on: WaitOn) -> WaitOn {
+    match on {
+        WaitOn::Channel { channel, .. } => WaitOn::Channel { channel, sends: false },
+        on => on,
+    }
+}
+
+pub(super) fn object_of(event: Event<'_>) -> Option<WaitOn> {
+    let (file, tables) = (event.source(), event.trace().tables());
+    let channel = |id| Some(WaitOn::Channel { channel: tables.channels.get(file, id?)?, sends: false });
+    let condition = |id| Some(WaitOn::Condition(tables.conditions.get(file, id?)?));
+    let semaphore = |id| Some(WaitOn::Semaphore(tables.semaphores.get(file, id?)?));
+    match event.body() {
+        Body::ChanNew(body) => channel(body.chan),
+        Body::ChanSend(body) => channel(body.chan),
+        Body::ChanRecv(body) => channel(body.chan),
+        Body::ChanSent(body) => channel(body.chan),
+        Body::ChanReceived(body) => channel(body.chan),
+        Body::ChanClose(body) => channel(body.chan),
+        Body::GroupNew(body) => Some(WaitOn::Group(tables.groups.get(file, body.group?)?)),
+        Body::CondNew(body) => condition(body.cond),
+        Body::CondNotify(body) => condition(body.cond),
+        Body::CondWake(body) => condition(body.cond),
+        Body::GroupDone(body) => Some(WaitOn::Group(tables.groups.get(file, body.group?)?)),
+        Body::SemNew(body) => semaphore(body.sem),
+        Body::SemAcquire(body) => semaphore(body.sem),
+        Body::SemRelease(body) => semaphore(body.sem),
+        _ => None,
+    }
+}
+
+/// Tasks, as far as one must know them to know whether another one is among them.
+#[derive(Default)]
+struct Tasks {
+    first: Option<TaskId>,
+    are_several: bool,
+}
+
+impl Tasks {
+    fn add(&mut self, task: TaskId) {
+        self.are_several |= *self.first.get_or_insert(task) != task;
+    }
+
+    fn has_another(&self, task: TaskId) -> bool {
+        self.are_several || self.first.is_some_and(|first| first != task)
+    }
+}
+
+/// What was given to those who wait for one object, and what was taken of it.
+#[derive(Default)]
+struct Given {
+    /// Permits, or notifies that have woken nobody yet. Of a channel, the values that were sent and not received; where values
+    /// have numbers, the second counts, as events without any reserve room.
+    left: [i64; 2],
+    has_numbers: bool,
+    /// Who waits to receive, and who to send.
+    offers: [Tasks; 2],
+    capacity: Option<u64>,
+    /// Each receiver gets each value.
+    is_for_all: bool,
+    is_closed: bool,
+    /// The last event by which something was given; of a group, all.
+    last: Option<EventId>,
+    /// The last event that gave or took something.
+    last_use: Option<EventId>,
+    /// Something outside the trace feeds it.
+    is_external: bool,
+    is_oneshot: bool,
+    /// The tasks that have tried to receive, and those that have sent or notified.
+    users: [FxHashSet<Option<TaskId>>; 2],
+    /// The sends whose values are still queued.
+    unread: VecDeque<EventId>,
+    /// A semaphore that was made with permits.
+    is_pool: bool,
+    /// By task: how many permits it holds, and its last acquisition.
+    holders: FxHashMap<TaskId, (i64, EventId)>,
+    /// Permits were discarded, or released by a task that did not hold them.
+    permits_move: bool,
+    unheard: Option<EventId>,
+}
+
+impl Given {
+    /// Records who used the object; follows [`Given::take_in`].
+    fn note_user(&mut self, event: Event<'_>) {
+        if event.kind().is_some_and(Kind::introduces) {
+            self.is_external |= flag(event, "external");
+        }
+        match (event.body(), event.task()) {
+            (Body::ChanNew(body), _) => self.is_oneshot = body.flavor == Some("oneshot"),
+            (Body::SemNew(body), _) => self.is_pool |= body.permits > Some(0),
+            (Body::ChanSent(_) | Body::CondNotify(_), task) => _ = self.users[1].insert(task),
+            (Body::ChanReceived(body), task) => {
+                self.users[0].insert(task);
+                self.last_use =
+                    if matches!(body.outcome, None | Some("ok")) { Some(event.id()) } else { self.last_use };
+            }
+            (Body::SemAcquire(body), Some(task)) if self.is_pool && matches!(body.outcome, None | Some("ok")) => {
+                let held = self.holders.get(&task).map_or(0, |(held, _)| *held);
+                self.holders.insert(task, (held.saturating_add(body.n.unwrap_or(1)), event.id()));
+            }
+            (Body::SemRelease(body), Some(task)) if self.is_pool => {
+                let (n, (held, acquire)) = (body.n.unwrap_or(1), self.holders.remove(&task).unwrap_or_default());
+                self.permits_move |= n <= 0 || n > held;
+                if 0 < n && n < held {
+                    self.holders.insert(task, (held - n, acquire));
+                }
+            }
+            (Body::SemRelease(body), _) => {
+                // Right after its own acquisition, a release of none discards the permit.
+                let before = event.trace().previous_in_line(event.id()).map(|before| event.trace().event(before));
+                let discards =
+                    before.is_some_and(|before| before.kind() == Some(Kind::SemAcquire) && before.src() == event.src());
+                self.unheard = (body.n == Some(0) && !discards).then_some(event.id());
+            }
+            _ => {}
+        }
+        self.last_use = self.last_use.max(self.last);
+        if event.kind() == Some(Kind::ChanSent) && self.last == Some(event.id()) {
+            self.unread.push_back(event.id());
+        }
+        let queued = usize::try_from(self.left[usize::from(self.has_numbers)]).unwrap_or(0);
+        self.unread.drain(..self.unread.len().saturating_sub(queued));
+    }
+
+    fn take_in(&mut self, event: Event<'_>) {
+        let is_done = |outcome: Option<&str>| matches!(outcome, None | Some("ok"));
+        let mut value = |by: i64, is_numbered: bool| {
+            let left = &mut self.left[usize::from(is_numbered)];
+            *left = left.saturating_add(by);
+            self.has_numbers |= is_numbered;
+        };
+        match event.body() {
+            Body::ChanNew(ChanNew { capacity, flavor, .. }) => {
+                self.capacity = capacity;
+                self.is_for_all = matches!(flavor, Some("watch" | "broadcast"));
+            }
+            Body::ChanSent(body) if is_done(body.outcome) => {
+                value(1, body.seq.is_some() || body.item.is_some());
+                self.last = Some(event.id());
+            }
+            Body::ChanReceived(body) if is_done(body.outcome) => value(-1, body.seq.is_some() || body.item.is_some()),
+            Body::ChanClose(_) => self.is_closed = true,
+            Body::CondNotify(body) => {
+                let waiters = body.waiters.map_or(i64::MAX, |waiters| i64::try_from(waiters).unwrap_or(i64::MAX));
+                let woken = if body.all == Some(true) { waiters } else { waiters.min(1) };
+                self.left[0] = self.left[0].saturating_add(woken);
+                self.last = Some(event.id());
+            }
+            // Some wake without having been notified.
+            Body::CondWake(body) if is_done(body.outcome) => self.left[0] = self.left[0].saturating_sub(1).max(0),
+            Body::GroupDone(body) if body.now == Some(0) => self.last = Some(event.id()),
+            Body::SemNew(body) => self.left[0] = self.left[0].saturating_add(body.permits.unwrap_or(0)),
+            Body::SemAcquire(body) if is_done(body.outcome) => {
+                self.left[0] = self.left[0].saturating_sub(body.n.unwrap_or(1));
+            }
+            Body::SemRelease(body) => {
+                self.left[0] = self.left[0].saturating_add(body.n.unwrap_or(1));
+                self.last = Some(event.id());
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether `wait` is about to end.
+    fn ends(&self, moment: &Moment<'_, '_>, wait: &Wait) -> bool {
+        let since = self.last.is_some_and(|last| last > wait.begin);
+        let values = self.left[usize::from(self.has_numbers)];
+        match wait.on {
+            WaitOn::Channel { sends: false, .. } if self.is_for_all => since || self.is_closed,
+            WaitOn::Channel { sends: false, .. } => {
+                self.is_closed || values > 0 || self.offers[1].has_another(wait.task)
+            }
+            WaitOn::Channel { sends: true, .. } => {
+                let has_room = match self.capacity {
+                    // It was taken already, if one more was received than was sent.
+                    Some(0) => values < 0,
+                    Some(capacity) => values < i64::try_from(capacity).unwrap_or(i64::MAX),
+                    None => false,
+                };
+                self.is_closed || has_room || self.offers[0].has_another(wait.task)
+            }
+            WaitOn::Condition(_) => since && self.left[0] > 0,
+            WaitOn::Group(_) => since,
+            WaitOn::Lock(_) => self.last.is_some(),
+            WaitOn::Semaphore(_) => {
+                let wanted = match moment.facts.trace().event(wait.begin).body() {
+                    Body::SemWait(body) => body.n.unwrap_or(1),
+                    _ => 1,
+                };
+                since && self.left[0] >= wanted
+            }
+            _ => false,
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! Groups of tasks that block each other through channels, conditions or permits.
+//!
+//! A trace does not show which tasks own the other end of a channel, only which have used it: the *partners* of a wait. A *knot* is
+//! a cycle of waits through partners. Once all its waits have lasted long it is a hang, even while unrelated tasks run.
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
+use super::circles::knots;
+use super::objects::object_of;
+use super::polls::back_from;
+use super::{Moment, Root, WaitGraph, flag};
+use crate::facts::{Wait, WaitOn};
+use crate::model::EventId;
+
+/// How many events before a wait are searched for its context.
+const CONTEXT: usize = 64;
+
+/// The waits with known partners. Waits on one object share an entry, which keeps the graph linear.
+#[derive(Default)]
+pub(super) struct Partners {
+    /// For each entry, the places of the partners.
+    pub(super) helpers: Vec<Vec<usize>>,
+    /// By place: its entries; empty if any task could end its wait.
+    pub(super) of: Vec<Vec<usize>>,
+}
+
+impl Partners {
+    /// The partners of `waits`, which are sorted by task, where all of them wait too.
+    pub(super) fn new(moment: &Moment<'_, '_>, graph: &WaitGraph, waits: &[Wait]) -> Partners {
+        let mut partners = Partners { helpers: Vec::new(), of: vec![Vec::new(); graph.stuck.len()] };
+        let mut entries: FxHashMap<WaitOn, Option<usize>> = FxHashMap::default();
+        for cases in waits.chunk_by(|one, other| one.task == other.task) {
+            let place = graph.place(cases[0].task).filter(|place| graph.stuck[*place].root == Root::Standstill);
+            let Some(place) = place.filter(|_| !moment.is_leftover(&cases[0])) else { continue };
+            let open = cases.iter().filter(|wait| moment.of_case(graph, wait).1 == Root::Standstill);
+            let own = open.map(|wait| {
+                let on = unread_request(moment, wait).unwrap_or(wait.on);
+                *entries.entry(on).or_insert_with(|| {
+                    let tasks = if is_unshared(moment, wait) {
+                        vec![wait.task]
+                    } else {
+                        moment.objects.partners(moment, on)?
+                    };
+                    let places: Vec<usize> = tasks.into_iter().map(|task| graph.place(task)).collect::<Option<_>>()?;
+                    partners.helpers.push(places);
+                    Some(partners.helpers.len() - 1)
+                })
+            });
+            partners.of[place] = own.collect::<Option<_>>().unwrap_or_default();
+        }
+        partners
+    }
+
+    /// The knots among the `helpless`, as places. Tasks that merely wait for work from each other are none, unless another task
+    /// waits for one of them.
+    pub(super) fn knots(&self, moment: &Moment<'_, '_>, graph: &WaitGraph, helpless: &[bool]) -> Vec<Vec<usize>> {
+        if self.helpers.is_empty() {
+            return Vec::new();
+        }
+        let count = helpless.len();
+        let (mut next, mut is_needed) = (vec![Vec::new(); count], vec![false; count]);
+        for place in (0..count).filter(|place| helpless[*place]) {
+            let blockers = graph.stuck[place].blockers.iter().filter_map(|blocker| graph.next(*blocker));
+            let blockers = blockers.inspect(|other| is_needed[*other] = true);
+            next[place] = blockers.chain(self.of[place].iter().map(|entry| count + entry)).map(|to| (to, ())).collect();
+        }
+        next.extend(self.helpers.iter().map(|places| places.iter().map(|place| (*place, ())).collect()));
+        let mut found = knots(&next);
+        found.retain_mut(|knot| {
+            let is_cycle = knot.len() > 1 && knot.iter().any(|node| *node >= count);
+            knot.retain(|node| *node < count);
+            knot.sort_by_key(|place| graph.stuck[*place].wait.begin);
+            let wait = |place: &usize| &graph.stuck[*place].wait;
+            let wants_work = |place: &usize| {
+                matches!(wait(place).on, WaitOn::Channel { sends: false, .. } | WaitOn::Condition(_))
+                    && unread_request(moment, wait(place)).is_none()
+            };
+            // Workers that feed their own queue all wait on one object.
+            let has_two_objects = || knot.iter().any(|place| wait(place).on != wait(&knot[0]).on);
+            is_cycle
+                && (!knot.iter().all(wants_work) || has_two_objects() && knot.iter().any(|place| is_needed[*place]))
+        });
+        found
+    }
+}
+
+/// Whether the task has been in `wait` long enough to rule out partners that the trace has not shown.
+pub(super) fn is_settled(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
+    let last = back_from(moment.facts.trace(), moment.now, wait.task).next().map_or(wait.begin, |event| event.id());
+    let is_quiet =
+        moment.is_long_ago(last) && moment.objects.last_use(wait.on).is_none_or(|used| moment.is_long_ago(used));
+    is_quiet || moment.process(wait.task).has_exited && is_unshared(moment, wait)
+}
+
+/// The last thing that the task did before it began to receive, if that was a send: a request for which it expects a reply.
+pub(super) fn request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<(WaitOn, EventId)> {
+    let WaitOn::Channel { sends: false, .. } = wait.on else { return None };
+    let mut before = back_from(moment.facts.trace(), wait.begin, wait.task).skip(1).take(CONTEXT);
+    let sent = before.find(|event| !matches!(event.kind(), Some(Kind::ChanNew | Kind::Log | Kind::TaskWake)))?;
+    match (sent.body(), object_of(sent)?) {
+        (Body::ChanSent(_), WaitOn::Channel { channel, .. }) => {
+            Some((WaitOn::Channel { channel, sends: true }, sent.id()))
+        }
+        _ => None,
+    }
+}
+
+/// The queue in which the request still lies whose reply `wait` expects: only its receivers can reply.
+fn unread_request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<WaitOn> {
+    let (queue, sent) = request(moment, wait)?;
+    (moment.objects.is_oneshot(wait.on) && moment.objects.is_unread(queue, sent)).then_some(queue)
+}
+
+/// Whether the task sends on a channel that it made, and had no opportunity to pass the receiver on.
+fn is_unshared(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
+    let trace = moment.facts.trace();
+    let begin = trace.event(wait.begin);
+    if !flag(begin, "unshared") || moment.objects.has_other_receiver(wait) {
+        return false;
+    }
+    let before = back_from(trace, wait.begin, wait.task).filter(|event| object_of(*event) != object_of(begin));
+    let publishes = [Kind::LockRelease, Kind::VarWrite, Kind::ChanSent, Kind::OnceEnd].map(Some);
+    let census = moment.process(wait.task).census.as_ref();
+    !before.take(CONTEXT).any(|event| publishes.contains(&event.kind()))
+        && census.is_none_or(|census| census.at_ns > begin.ts() && census.untracked == 0)
+        && moment.last_stranger.is_none_or(|first| first < wait.begin)
+}

@@ -1,0 +1,143 @@
+//! What is known about each process besides its waits: how long it lived, and whether something outside the trace can wake it.
+
+use peerscope_format::header::StopReason;
+use peerscope_format::value::Id;
+use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_format::wire::Census;
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::Moment;
+use crate::facts::Facts;
+use crate::model::{Dense, EventId, SourceId, TaskId};
+use crate::read::ProblemKind;
+
+/// A wait that has lasted this long is not just about to end. Duration alone never proves a hang; it settles doubts about one.
+pub(super) const LONG_NS: u64 = 1_000_000_000;
+
+/// One process at the moment of a graph. Times are those of the run.
+#[derive(Default)]
+pub(super) struct Process {
+    /// The time of its last event.
+    last: u64,
+    /// The latest time at which it is known to have been alive.
+    pub(super) until: u64,
+    /// It exited by itself.
+    pub(super) has_exited: bool,
+    /// It records more events after this moment.
+    pub(super) continues: bool,
+    /// A supervisor ended it because it did not finish.
+    pub(super) was_given_up: bool,
+    pub(super) census: Option<Census>,
+    parked: FxHashSet<TaskId>,
+}
+
+impl Process {
+    /// All processes right after `now`, by source.
+    pub(super) fn all(facts: &Facts<'_>, now: EventId) -> Vec<Process> {
+        let trace = facts.trace();
+        let mut all: Vec<_> =
+            trace.sources().iter().map(|_| Process { has_exited: true, ..Process::default() }).collect();
+        for problem in facts.problems().iter().filter(|problem| problem.kind == ProblemKind::CutOff) {
+            let files = problem.source.map_or(0..all.len(), |source| source.index()..source.index() + 1);
+            all.get_mut(files).into_iter().flatten().for_each(|process| process.has_exited = false);
+        }
+        for (scope, seen) in trace.seen().filter(|(_, seen)| seen.events > 0) {
+            let process = &mut all[scope.source.index()];
+            process.continues |= seen.last > now;
+            process.last = process.last.max(trace.event(seen.last.min(now)).ts());
+        }
+        for (place, (process, source)) in all.iter_mut().zip(trace.sources()).enumerate() {
+            process.until = process.last;
+            if process.continues {
+                continue;
+            }
+            if let Some(stopped) = source.header.stopped() {
+                process.until = process.until.max(source.run_ns(stopped.at_ns));
+                process.was_given_up = !matches!(stopped.why, StopReason::Signal | StopReason::Observed);
+            }
+            process.census = source.header.census();
+            if let Some(census) = &mut process.census {
+                census.at_ns = source.run_ns(census.at_ns);
+                process.until = process.until.max(census.at_ns);
+                let task = |id: &u64| trace.tasks().get(SourceId::from_index(place), Id::Number(*id));
+                process.parked = census.parked.iter().filter_map(task).collect();
+            }
+        }
+        all
+    }
+
+    /// The census, if it was taken after the last event.
+    pub(super) fn final_census(&self) -> Option<&Census> {
+        self.census.as_ref().filter(|census| census.at_ns > self.last)
+    }
+
+    /// Whether every thread is parked.
+    pub(super) fn is_frozen(&self) -> bool {
+        self.final_census().is_some_and(|census| census.running == Some(0))
+    }
+
+    /// Whether `thread` was parked at `time` or later; `None` without thread states.
+    pub(super) fn is_parked(&self, thread: TaskId, time: u64) -> Option<bool> {
+        let census = self.census.as_ref().filter(|census| census.running.is_some())?;
+        Some(census.at_ns >= time && (self.parked.contains(&thread) || self.is_frozen()))
+    }
+
+    /// Whether `thread` was parked after the last event of the process.
+    pub(super) fn ends_parked(&self, thread: TaskId) -> bool {
+        self.is_parked(thread, self.last) == Some(true)
+    }
+}
+
+impl Moment<'_, '_> {
+    pub(super) fn process(&self, task: TaskId) -> &Process {
+        &self.processes[self.facts.trace().tasks().scope(task).index()]
+    }
+
+    /// Whether the process lived for at least [`LONG_NS`] after `event`.
+    pub(super) fn is_long_ago(&self, event: EventId) -> bool {
+        let event = self.facts.trace().event(event);
+        self.processes[event.source().index()].until.saturating_sub(event.ts()) >= LONG_NS
+    }
+
+    /// Sets `awake` for each process with evidence of a waker that is not one of its tasks: an untracked thread, or without a census
+    /// a pending timer or requests from elsewhere.
+    pub(super) fn note_outside_wakers(&self, awake: &mut [bool]) {
+        let trace = self.facts.trace();
+        let mut open = FxHashSet::default();
+        for (place, process) in self.processes.iter().enumerate() {
+            let source = SourceId::from_index(place);
+            if awake[place] || trace.source(source).header.shows_all_tasks() || self.is_alone(source) {
+                continue;
+            }
+            match process.census {
+                Some(_) => awake[place] = process.final_census().is_none_or(|census| census.untracked > 0),
+                None if process.was_given_up => {}
+                None => _ = open.insert(source),
+            }
+        }
+        if open.is_empty() {
+            return;
+        }
+        use Kind::{MsgRecv, MsgSend, RpcRecv, RpcSend, TimerFire, TimerSet, TimerStop};
+        let (mut timers, mut sent) = (FxHashMap::default(), FxHashSet::default());
+        let events = trace.events_of(&[TimerSet, TimerStop, TimerFire, RpcSend, RpcRecv, MsgSend, MsgRecv]);
+        for event in events.filter(|event| open.contains(&event.source())) {
+            let source = event.source();
+            match event.body() {
+                Body::TimerSet(body) if body.select.is_none() => {
+                    timers.insert((source, body.timer), event.ts().saturating_add(body.after.unwrap_or(0)));
+                }
+                Body::TimerStop(body) => _ = timers.remove(&(source, body.timer)),
+                Body::TimerFire(body) => _ = timers.remove(&(source, body.timer)),
+                Body::RpcSend(body) => _ = sent.insert((source, body.rpc)),
+                Body::MsgSend(body) => _ = sent.insert((source, body.msg)),
+                Body::RpcRecv(body) => awake[source.index()] |= !sent.contains(&(source, body.rpc)),
+                Body::MsgRecv(body) => awake[source.index()] |= !sent.contains(&(source, body.msg)),
+                _ => {}
+            }
+        }
+        for ((source, _), due) in timers {
+            awake[source.index()] |= due.saturating_add(LONG_NS) > self.processes[source.index()].until;
+        }
+    }
+}
