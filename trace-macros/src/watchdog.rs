@@ -4,9 +4,9 @@
 //! recorder or of the program, and records nothing itself. It needs memory of its own while it looks, so a program that
 //! hangs within its allocator keeps it from reporting.
 
+mod hangs;
 mod picture;
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -15,12 +15,12 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use self::hangs::{History, Hung};
 use self::picture::Picture;
 
-/// Looks again and again who waits for whom, and writes that to stderr when a task has waited for `after` or longer, and
-/// nothing that it waits for has moved: for a lock that one task has held all that time, or for the answer to a call.
-/// Waits for work (to receive, for a notify, for the end of a task) may last, and are told only beside these. Each such
-/// wait is told once. Dropping what is returned ends it.
+/// Prints the waiting tasks to stderr when a task has waited for `after` and can never continue: it is blocked by a cycle of locks,
+/// joins, calls or full channels, by a lock whose holder has ended, or (on Linux) every thread is blocked. Idle workers and slow
+/// lock holders are not reported. Each hung wait is reported once. Dropping the result stops the watchdog.
 ///
 /// ```no_run
 /// let _watchdog = peerscope::watchdog(std::time::Duration::from_secs(5));
@@ -34,7 +34,8 @@ pub fn watchdog(after: Duration) -> Watchdog {
         let trace = File::open(path).ok()?;
         let told = Arc::clone(&reports);
         let watch = move || {
-            let mut watch = Watch { trace, after, known: BTreeSet::new() };
+            let mut watch =
+                Watch { trace, after, known: Hung::new(), suspects: Hung::new(), history: History::default() };
             // Often enough to be in time, and seldom enough to cost nothing.
             let pause = (after / 4).clamp(Duration::from_millis(10), Duration::from_secs(1));
             while stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
@@ -79,19 +80,29 @@ impl Drop for Watchdog {
 struct Watch {
     trace: File,
     after: Duration,
-    /// The waits that were told and go on: their tasks and begins.
-    known: BTreeSet<(String, u64)>,
+    /// The waits that were reported and are still open.
+    known: Hung,
+    /// The waits for which `history` was read.
+    suspects: Hung,
+    history: History,
 }
 
 impl Watch {
-    /// The report, if there is something new to tell.
+    /// The report, if there is a new hang.
     fn look(&mut self) -> Option<String> {
         let after = self.after.as_nanos().try_into().unwrap_or(u64::MAX);
         let picture = Picture::of(&mut self.trace)?;
-        let waits = picture.stale(after);
-        let is_new = !waits.is_subset(&self.known);
-        // What is told must have been seen twice: tasks are read one after the other.
-        let waits = if is_new { &waits & &Picture::of(&mut self.trace)?.stale(after) } else { waits };
+        let suspects = picture.hung(after, None);
+        if !suspects.is_subset(&self.suspects) {
+            self.history = History::of(&mut self.trace).unwrap_or_default();
+        }
+        self.suspects = suspects;
+        let hung = |picture: &Picture| picture.hung(after, Some(&self.history));
+        let mut waits = hung(&picture);
+        // Tasks are read one after the other, so a hang must be seen twice.
+        if !waits.is_subset(&self.known) {
+            waits = &waits & &hung(&Picture::of(&mut self.trace)?);
+        }
         let is_new = !waits.is_subset(&self.known);
         self.known = waits;
         is_new.then(|| picture.in_words(self.known.len(), self.after))

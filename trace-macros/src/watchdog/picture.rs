@@ -1,12 +1,12 @@
 //! Who holds what and waits for what at one moment, as the slots of a trace say it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::File;
 use std::time::Duration;
 
 use peerscope_format::shape::Record;
-use peerscope_format::value::Value;
+use peerscope_format::value::{Value, ValueRef};
 use peerscope_format::vocabulary::{Body, Common, Kind, Waiting};
 use peerscope_format::wire::{Image, RawRecord};
 
@@ -17,34 +17,38 @@ const MAX_TOLD: usize = 30;
 #[derive(Debug, Default)]
 pub(super) struct Picture {
     /// By id.
-    tasks: BTreeMap<String, Task>,
+    pub(super) tasks: BTreeMap<String, Task>,
     /// Names of locks, by id.
     locks: BTreeMap<String, String>,
     /// The time, in ns since the trace's start.
-    now: u64,
+    pub(super) now: u64,
+    /// The time of the last census, if it found every thread parked.
+    pub(super) frozen_at: Option<u64>,
 }
 
 #[derive(Debug, Default)]
-struct Task {
+pub(super) struct Task {
     name: Option<String>,
     peer: Option<String>,
-    has_ended: bool,
-    waits: Vec<Wait>,
+    pub(super) has_ended: bool,
+    pub(super) is_daemon: bool,
+    pub(super) waits: Vec<Wait>,
     /// Locks by id, since when, and where they were taken.
-    holds: Vec<(String, u64, Option<String>)>,
+    pub(super) holds: Vec<(String, u64, Option<String>)>,
     /// The request that it handles.
-    handles: Option<String>,
+    pub(super) handles: Option<String>,
 }
 
 #[derive(Debug)]
-struct Wait {
-    since: u64,
+pub(super) struct Wait {
+    pub(super) since: u64,
     src: Option<String>,
-    on: On,
+    pub(super) on: On,
+    pub(super) is_timed: bool,
 }
 
 #[derive(Debug)]
-enum On {
+pub(super) enum On {
     Lock(String),
     Call {
         rpc: String,
@@ -53,7 +57,16 @@ enum On {
     },
     Task(String),
     /// What is named by its kind alone.
-    Other(&'static str),
+    Other(Kind, Object),
+}
+
+/// A channel, condition variable or semaphore: the field that names it, and its id.
+pub(super) type Object = String;
+
+/// The object of an event; empty if it has none.
+pub(super) fn object(record: &Record<'_>) -> Object {
+    let field = record.fields().find(|(name, ..)| matches!(*name, "chan" | "cond" | "sem"));
+    field.map(|(name, _, id)| format!("{name} {}", show(&id.to_value()))).unwrap_or_default()
 }
 
 impl Picture {
@@ -66,7 +79,8 @@ impl Picture {
     }
 
     fn of_image(image: &Image, now: u64) -> Picture {
-        let mut picture = Picture { now, ..Picture::default() };
+        let frozen_at = image.header.census().filter(|census| census.running == Some(0)).map(|census| census.at_ns);
+        let mut picture = Picture { now, frozen_at, ..Picture::default() };
         for chunk in &image.chunks {
             for record in image.records(chunk).map_while(Result::ok) {
                 picture.take_in(image, &record, &chunk.payload[record.values.clone()]);
@@ -95,7 +109,9 @@ impl Picture {
         let src = record.common::<&str>(Common::Src).map(harmless);
         let id = |id: peerscope_format::value::Id<'_>| harmless(&id.to_string());
         let on = match record.body() {
-            Body::TaskBegin(body) => return task.name = body.name.map(harmless),
+            Body::TaskBegin(body) => {
+                return (task.name, task.is_daemon) = (body.name.map(harmless), body.daemon == Some(true));
+            }
             Body::TaskEnd(_) => return task.has_ended = true,
             Body::RpcRecv(body) => return task.handles = body.rpc.map(id),
             Body::LockAcquire(body) => return task.holds.extend(body.lock.map(|lock| (id(lock), since, src))),
@@ -106,25 +122,14 @@ impl Picture {
                 to: body.to.map(id),
             }),
             Body::TaskJoin(body) => body.child.map(|child| On::Task(id(child))),
-            _ => record.kind().filter(|kind| kind.waiting() == Waiting::Begins).map(|kind| On::Other(for_what(kind))),
+            _ => record
+                .kind()
+                .filter(|kind| kind.waiting() == Waiting::Begins)
+                .map(|kind| On::Other(kind, object(&record))),
         };
-        task.waits.extend(on.map(|on| Wait { since, src, on }));
-    }
-
-    /// The tasks whose waits have lasted `after` ns without a move of what they wait for, each with the begin of its wait.
-    pub(super) fn stale(&self, after: u64) -> BTreeSet<(String, u64)> {
-        let is_old = |since: u64| self.now.saturating_sub(since) >= after;
-        let has_stood = |wait: &Wait| match &wait.on {
-            On::Lock(lock) => self.holders(lock).any(|(_, since)| is_old(since)),
-            On::Call { .. } => true,
-            On::Task(_) | On::Other(_) => false,
-        };
-        let mut stale = BTreeSet::new();
-        for (id, task) in self.tasks.iter().filter(|(_, task)| !task.has_ended) {
-            let wait = task.waits.iter().find(|wait| is_old(wait.since) && has_stood(wait));
-            stale.extend(wait.map(|wait| (id.clone(), wait.since)));
-        }
-        stale
+        let is_timed = matches!(record.kind(), Some(Kind::Sleep | Kind::TimerSet))
+            || record.fields().any(|(name, _, limit)| name == "for" && !matches!(limit, ValueRef::Null));
+        task.waits.extend(on.map(|on| Wait { since, src, on, is_timed }));
     }
 
     /// Who holds a lock, and since when.
@@ -188,7 +193,7 @@ impl Picture {
                 format!("for the reply of {method}{to}{by}")
             }
             On::Task(child) => format!("for the end of {}", self.task(child)),
-            On::Other(what) => (*what).to_owned(),
+            On::Other(kind, _) => for_what(*kind).to_owned(),
         }
     }
 }
@@ -220,7 +225,7 @@ fn harmless(text: &str) -> String {
     text.chars().map(plain).collect()
 }
 
-fn show(value: &Value) -> String {
+pub(super) fn show(value: &Value) -> String {
     match value {
         Value::U64(number) => number.to_string(),
         Value::Text(text) => harmless(text),
@@ -235,31 +240,38 @@ mod tests {
     const SECOND: u64 = 1_000_000_000;
 
     fn waits(since: u64, on: On) -> Task {
-        Task { waits: vec![Wait { since: since * SECOND, src: Some("a.rs:1".into()), on }], ..Task::default() }
+        Task {
+            waits: vec![Wait { since: since * SECOND, src: Some("a.rs:1".into()), on, is_timed: false }],
+            ..Task::default()
+        }
     }
 
     fn holds(lock: &str, since: u64) -> Task {
         Task { holds: vec![(lock.into(), since * SECOND, Some("b.rs:2".into()))], ..Task::default() }
     }
 
-    /// At 10 s: who has waited for 5 s while nothing moved.
+    /// At 10 s: the tasks that have been hung for 5 s.
     fn stale(tasks: impl IntoIterator<Item = Task>) -> Vec<String> {
         let tasks = tasks.into_iter().enumerate().map(|(id, task)| (id.to_string(), task)).collect();
         let picture = Picture { tasks, now: 10 * SECOND, ..Picture::default() };
-        picture.stale(5 * SECOND).into_iter().map(|(task, _)| task).collect()
+        picture.hung(5 * SECOND, None).into_iter().map(|(task, _)| task).collect()
     }
 
     #[test]
-    fn only_what_has_stood_still_long_enough_is_told() {
+    fn only_long_waits_that_cannot_end_are_reported() {
         let lock = || On::Lock("7".into());
         let call = || On::Call { rpc: "1".into(), method: "Vote".into(), to: None };
-        assert_eq!(stale([waits(4, lock()), holds("7", 3)]), ["0"]);
-        assert_eq!(stale([waits(6, lock()), holds("7", 3)]), [""; 0], "it waits for 4 s");
-        assert_eq!(stale([waits(1, lock()), holds("7", 8)]), [""; 0], "the lock changes hands");
-        assert_eq!(stale([waits(1, lock()), holds("8", 1)]), [""; 0], "nobody holds this one any more");
-        assert_eq!(stale([waits(5, call())]), ["0"]);
-        assert_eq!(stale([waits(0, On::Other("to receive")), waits(0, On::Task("0".into()))]), [""; 0]);
-        assert_eq!(stale([Task { has_ended: true, ..waits(0, call()) }]), [""; 0]);
+        let ended = || Task { has_ended: true, ..holds("7", 3) };
+        assert_eq!(stale([waits(4, lock()), ended()]), ["0"]);
+        assert_eq!(stale([waits(6, lock()), ended()]), [""; 0], "it has waited for 4 s");
+        assert_eq!(stale([waits(4, lock()), holds("7", 3)]), [""; 0], "the holder runs");
+        let caller = || Task { holds: holds("7", 1).holds, ..waits(2, call()) };
+        assert_eq!(stale([caller(), Task { handles: Some("1".into()), ..waits(3, lock()) }]), ["0", "1"]);
+        assert_eq!(stale([caller(), waits(3, lock())]), [""; 0], "another process may reply");
+        assert_eq!(
+            stale([waits(0, On::Other(Kind::ChanRecv, "chan 1".into())), waits(0, On::Task("0".into()))]),
+            [""; 0]
+        );
     }
 
     #[test]
@@ -270,7 +282,7 @@ mod tests {
         (handler.handles, handler.name, handler.peer) = (Some("9".into()), Some("handler".into()), Some("1".into()));
         let tasks = BTreeMap::from([("1".to_owned(), caller), ("2".to_owned(), handler)]);
         let locks = BTreeMap::from([("7".to_owned(), "raft".to_owned())]);
-        let picture = Picture { tasks, locks, now: 10 * SECOND };
+        let picture = Picture { tasks, locks, now: 10 * SECOND, frozen_at: None };
         let expected = "\
 --- peerscope: 2 tasks have waited for 5s, and nothing moves ---
   task 1 waits for the reply of Vote to peer 1, handled by task `handler` (2) of peer 1
