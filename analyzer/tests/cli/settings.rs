@@ -26,11 +26,7 @@ fn a_project_says_once_how_its_traces_are_judged() {
     folder.file("peerscope.toml", "skip = [\"two-leaders-in-term\", \"stale-reply-acted-on\"]\n");
     let skipped = check(&[]);
     assert_eq!(skipped.status, 0, "{}", skipped.out);
-    assert!(
-        skipped.out.contains("skipped: stale-reply-acted-on, two-leaders-in-term"),
-        "{}",
-        skipped.out
-    );
+    assert!(skipped.out.contains("skipped: stale-reply-acted-on, two-leaders-in-term"), "{}", skipped.out);
 
     // The command line goes before it.
     assert_eq!(check(&["--only", "two-leaders-in-term"]).status, 1);

@@ -67,7 +67,7 @@ fn a_panic_is_told_with_what_led_to_it_and_stays_the_only_one() {
     let ended = Stage::new().run("panics::for_another_reason");
     assert!(ended.has_failed_in_order(), "{ended}");
     assert!(ended.text.contains("2 and 2 is 4") && ended.text.contains("nothing that explains it"), "{ended}");
-    assert_eq!(ended.errors_in(&ended.files[0]), [""; 0]);
+    assert_eq!(ended.errors_in(&ended.files[0]), ["test-failed/1"]);
 }
 
 #[test]
@@ -140,4 +140,10 @@ fn the_kept_trace_and_the_whole_one_have_the_failure_message() {
             assert!(matches!(&ends[..], [end] if end.contains("\"fail\"") && end.contains(message)), "{ends:?}");
         }
     }
+}
+
+#[test]
+fn a_cause_in_threads_of_no_test_is_reported_while_other_tests_run() {
+    let ended = Stage::new().run("shared_pool::");
+    assert!(ended.was_aborted() && ended.text.contains("error [self-deadlock/1]"), "{ended}");
 }

@@ -221,6 +221,34 @@ mod at_once {
     }
 }
 
+mod shared_pool {
+    use std::sync::Barrier;
+
+    use peerscope::sync::Mutex;
+    use peerscope_analyzer::testing::checked;
+
+    static STATE: Mutex<()> = Mutex::new(());
+    static ALL: Barrier = Barrier::new(3);
+
+    #[test]
+    fn blocked() {
+        if super::plays() {
+            let _checked = checked();
+            std::thread::spawn(|| drop((STATE.lock(), ALL.wait(), STATE.lock())));
+            ALL.wait();
+            drop(STATE.lock());
+        }
+    }
+
+    #[test]
+    fn bystander() {
+        if super::plays() {
+            let _checked = checked();
+            ALL.wait();
+        }
+    }
+}
+
 mod expected {
     use peerscope_analyzer::testing::checked;
 

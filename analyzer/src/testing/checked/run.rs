@@ -96,7 +96,14 @@ impl Run {
         let (mut trace, problems) = read::from_images([(name, ending.added_to(&image, self))]);
         self.settings.complete(&mut trace);
         let mut report = report::check(&trace, &problems, &self.settings.options);
-        report.findings.retain(|finding| is_alone || concerns(&trace, finding, &tests));
+        // The cause of a finding may lie in tasks of no test, such as those of a shared pool. Causes precede their effects.
+        let mut kept = BTreeSet::new();
+        for finding in report.findings.iter().rev() {
+            if is_alone || kept.contains(&finding.id) || concerns(&trace, finding, &tests) {
+                kept.extend(finding.caused_by.iter().chain([&finding.id]).cloned());
+            }
+        }
+        report.findings.retain(|finding| kept.contains(&finding.id));
         let guilty_of =
             report.first_failure(&self.settings.options).map(|finding| format!("{}: {}", finding.id, finding.title));
         Ok(Judged { trace, problems, report, guilty_of, image })

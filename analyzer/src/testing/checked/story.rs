@@ -42,12 +42,9 @@ pub(super) fn of_hang(run: &Run, why: &str, judged: &Judged, unkept: Option<io::
         writeln!(out, "\n\npeerscope: test `{}` {why}; this process is aborted\n", run.name)?;
         let now: Vec<_> = judged.trace.sources().iter().map(Source::stopped_ns).collect();
         let stuck = StuckReport::live(&judged.trace, &judged.problems, &now, Evidence::Events);
-        stuck.write_text(out, style(), WIDTH)?;
-        writeln!(out)?;
         judged.report.write_story(out, style())?;
-        if judged.report.findings.is_empty() {
-            writeln!(out, "more: peerscope log {}", shown(run.kept_at()).display())?;
-        }
+        writeln!(out)?;
+        stuck.write_text(out, style(), WIDTH)?;
         tell_unkept(out, run.kept_at(), unkept)?;
         // The harness would have told of them in the end.
         if !beside.failed.is_empty() {
