@@ -363,7 +363,7 @@ impl Arg for RpcId {
 pub struct LogEntry<D> {
     /// The entry's term.
     pub term: u64,
-    /// A number or short text that is equal for equal contents.
+    /// A number, short text or list of bytes that is equal for equal contents.
     pub digest: D,
 }
 

@@ -95,7 +95,7 @@ macro_rules! __event {
         [$(($name:literal $value:ident ($expr:expr)))*]
     ) => {{
         $(const _: () = assert!(
-            $crate::__private::Kind::$kind.has_field($name),
+            $crate::__private::Kind::$kind.has_field($name) || matches!($name.as_bytes(), b"inferred"),
             concat!("the vocabulary knows no field `", $name, "` at the kind ", stringify!($kind)),
         );)*
         static PEERSCOPE_SITE: $crate::__private::Site = $crate::__private::Site::event(
@@ -220,12 +220,15 @@ macro_rules! restored {
 #[macro_export]
 macro_rules! __restored {
     (($peer:expr) ($term:expr) ($vote:expr)) => {
-        $crate::__private::set_term($peer, $term);
+        let term = $term;
+        $crate::__private::set_term($peer, term);
         $crate::__event!(($peer) TermChange.restored "info" INFO);
-        if ($crate::is_recording() || $crate::__mirrors!("peerscope::vote", INFO))
-            && let Some(vote) = $vote
-        {
-            $crate::__event!(($peer) Vote.restored "info" INFO "for" (vote));
+        if $crate::is_recording() || $crate::__mirrors!("peerscope::vote", INFO) {
+            match $vote {
+                Some(vote) => $crate::__event!(($peer) Vote.restored "info" INFO "for" (vote)),
+                None if term > 0 => $crate::__event!(($peer) Vote.restored "info" INFO "for" (-1_i64)),
+                None => {}
+            }
         }
     };
 }
@@ -251,6 +254,7 @@ macro_rules! apply {
 }
 
 /// This state of the peer is durable now: `persist!(peer, term, vote, last_index)`, `vote` being an `Option`.
+/// Pass the values that were written to disk: `None` means that the saved state has no vote.
 #[macro_export]
 macro_rules! persist {
     ($peer:expr, $term:expr, $vote:expr, $last_index:expr $(,)?) => {
@@ -313,10 +317,16 @@ macro_rules! rpc_return {
 /// The caller acts on an answer (counts the vote, moves an index): `reply_used!(peer, "count vote")`, for the RPC that
 /// returned last *on this thread*, or `reply_used!(peer, rpc, "count vote")` where the answer came in on another.
 /// Stepping down because the answer carries a higher term is no use of it.
+///
+/// On a thread pool, another future's reply can return in between. The short form is therefore recorded as `inferred`, and
+/// the analyzer reports a coverage gap where it could mean another reply. Pass the id to close that gap.
 #[macro_export]
 macro_rules! reply_used {
     ($peer:expr, $purpose:expr $(,)?) => {
-        $crate::reply_used!($peer, $crate::__private::last_reply(), $purpose)
+        $crate::__event!(
+            ($peer) ReplyUsed "debug" DEBUG
+            "rpc" ($crate::__private::last_reply()) "purpose" ($purpose) "inferred" (true)
+        )
     };
     ($peer:expr, $rpc:expr, $purpose:expr $(,)?) => {
         $crate::__event!(($peer) ReplyUsed "debug" DEBUG "rpc" ($rpc) "purpose" ($purpose))

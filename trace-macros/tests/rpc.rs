@@ -60,7 +60,7 @@ fn the_example_over_a_channel() {
         format!("2.0: rpc.recv rpc=a method=RequestVote from={caller}"),
         "2.0: rpc.reply rpc=a".into(),
         format!("{caller}.0: rpc.return rpc=a outcome=ok"),
-        format!("{caller}.0: reply.used rpc=a purpose=count the vote"),
+        format!("{caller}.0: reply.used rpc=a purpose=count the vote inferred=true"),
     ];
     assert_eq!(lines, expected);
 }

@@ -245,7 +245,7 @@ fn a_reply_is_remembered_by_a_text_as_well() {
         peerscope::rpc_return!(peer, &rpc, "ok");
         peerscope::reply_used!(peer, "count the vote");
     });
-    assert_eq!(trace.the(Kind::ReplyUsed).says(), "reply.used rpc=0-7 purpose=count the vote");
+    assert_eq!(trace.the(Kind::ReplyUsed).says(), "reply.used rpc=0-7 purpose=count the vote inferred=true");
 }
 
 #[test]

@@ -117,12 +117,12 @@ fn calls_and_answers_carry_what_they_are_told() {
     assert_eq!(
         trace.lines()[1..],
         [
-            "reply.used purpose=before any reply",
+            "reply.used purpose=before any reply inferred=true",
             "rpc.send rpc=8 method=AppendEntries to=2 msg_term=4 prev_index=6 prev_term=3 count=0 leader_commit=5",
             "rpc.recv rpc=8 method=RequestVote from=2 last_index=1 last_term=1",
             "rpc.reply rpc=8 granted=true msg_term=4",
             "rpc.return rpc=8 outcome=ok granted=true",
-            "reply.used rpc=8 purpose=count vote",
+            "reply.used rpc=8 purpose=count vote inferred=true",
             "rpc.return rpc=9 outcome=timeout",
             "reply.used rpc=8 purpose=late",
             "rpc.send rpc=7-1 method=Get to=client-3",

@@ -58,7 +58,9 @@ impl Plan {
             }
             let (owner, ty) = expected(kind, name);
             let step = step(raw, ty.unwrap_or(FieldType::Any));
-            if ty.is_none_or(|ty| !sample_fits(raw, step, ty)) {
+            let is_untyped =
+                matches!((kind, name), (Some(Kind::Apply), "digest") | (Some(Kind::ReplyUsed), "inferred"));
+            if !is_untyped && ty.is_none_or(|ty| !sample_fits(raw, step, ty)) {
                 unexpected.push(troubles.unexpected(owner, name));
             }
             let encoding = encoding(raw, step);

@@ -101,8 +101,9 @@ impl<W: Write> LineWriter<W> {
         let infos = record.kind().map_or(&[][..], |kind| kind.fields());
         for (place, info) in infos.iter().enumerate() {
             let own = fields.iter().rfind(|(_, slot, _)| *slot == Slot::Own(place as u8));
-            // A typed field that is null says nothing.
-            let said = |value: &ValueRef<'_>| info.ty == FieldType::Any || !matches!(value, ValueRef::Null);
+            // A typed field that is null says nothing, except that a null vote means "no vote".
+            let is_vote = info.ty == FieldType::Id && matches!(info.name, "vote" | "for");
+            let said = |value: &ValueRef<'_>| is_vote || info.ty == FieldType::Any || !matches!(value, ValueRef::Null);
             if let Some((.., own)) = own.filter(|(.., own)| said(own)) {
                 self.pair(info.name, |line| value(line, *own, info.ty, 0))?;
             }

@@ -34,6 +34,26 @@ impl<'a> Id<'a> {
         }
         Id::Text(text)
     }
+
+    /// Reads a `digest` field. A value that is not an id, such as a list of bytes, is hashed; null is unknown.
+    pub fn digest(value: ValueRef<'a>) -> Option<Self> {
+        Id::from_value(value).or_else(|| (!matches!(value, ValueRef::Null)).then(|| Id::Number(content_hash(value))))
+    }
+}
+
+/// Hashes a value independently of its encoding and of the order of map keys.
+fn content_hash(value: ValueRef<'_>) -> u64 {
+    let mix = |hash: u64, next: u64| (hash ^ next).wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(29);
+    let text = |text: &str| text.bytes().map(u64::from).fold(mix(0, 1), mix);
+    match (Id::from_value(value), value) {
+        (Some(Id::Number(number)), _) => number,
+        (_, ValueRef::List(list)) => list.iter().map(content_hash).fold(mix(0, 2), mix),
+        (_, ValueRef::Map(map)) => {
+            map.iter().map(|(key, value)| mix(text(key), content_hash(value))).fold(mix(0, 3), u64::wrapping_add)
+        }
+        (Some(id), _) => text(&id.to_string()),
+        (None, other) => text(&other.to_string()),
+    }
 }
 
 impl fmt::Display for Id<'_> {
@@ -116,7 +136,7 @@ impl<'a> Entries<'a> {
         self.0.iter().map(|value| match value {
             ValueRef::Map(map) => Entry {
                 term: map.get("term").and_then(Term::from_value),
-                digest: map.get("digest").and_then(Id::from_value),
+                digest: map.get("digest").and_then(Id::digest),
             },
             _ => Entry { term: None, digest: None },
         })
