@@ -7,6 +7,7 @@ mod configs;
 mod coverage;
 mod guesses;
 mod holds;
+mod kills;
 mod list;
 mod lives;
 mod logs;
@@ -32,12 +33,13 @@ use rustc_hash::FxHashMap;
 pub use self::accounts::Accounts;
 use self::advances::Advances;
 pub use self::advances::{Advance, Mark, Step as Advanced};
-pub(crate) use self::ballots::voted_for;
 pub use self::ballots::{Ballot, Ballots};
+pub(crate) use self::ballots::{Voted, vote_term};
 pub use self::configs::{Config, Configs};
 pub use self::coverage::{Coverage, PeerCoverage};
 pub use self::guesses::Guesses;
 pub use self::holds::{Hold, Holds, Mode, Policy};
+use self::kills::Kills;
 pub use self::list::{List, Store};
 pub use self::logs::{Digest, Entry, Log, Logs, Rewrite, Slot};
 use self::losses::Losses;
@@ -55,6 +57,7 @@ use crate::read::Problem;
 pub struct Facts<'t> {
     trace: &'t Trace,
     problems: &'t [Problem],
+    kills: OnceLock<Kills>,
     losses: OnceLock<Losses>,
     order: OnceLock<Order<'t>>,
     holds: OnceLock<Holds<'t>>,
@@ -82,6 +85,7 @@ impl<'t> Facts<'t> {
         Facts {
             trace,
             problems,
+            kills: OnceLock::new(),
             losses: OnceLock::new(),
             order: OnceLock::new(),
             holds: OnceLock::new(),
@@ -143,6 +147,11 @@ impl<'t> Facts<'t> {
     /// Where events are missing, and whose.
     pub(crate) fn losses(&self) -> &Losses {
         self.losses.get_or_init(|| Losses::new(self.trace, self.problems))
+    }
+
+    /// When peers were killed.
+    pub(crate) fn kills(&self) -> &Kills {
+        self.kills.get_or_init(|| Kills::new(self.trace))
     }
 
     /// Happens-before.
@@ -212,7 +221,7 @@ impl<'t> Facts<'t> {
 
     /// Which entry stood where in whose log.
     pub fn logs(&self) -> &Logs {
-        self.logs.get_or_init(|| Logs::new(self.trace, self.coverage(), self.accounts(), self.losses()))
+        self.logs.get_or_init(|| Logs::new(self.trace, self.coverage(), self.accounts(), self.losses(), self.kills()))
     }
 
     /// The steps of commit and apply indexes and of snapshots, in the trace's order.

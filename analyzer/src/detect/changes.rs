@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::words::Words;
+use crate::facts::Voted;
 use crate::model::{Event, EventId, PeerId, Trace};
 
 /// The `term`, `role` and `vote` events of each peer, in the trace's order.
@@ -52,6 +53,7 @@ pub(crate) fn tell(trace: &Trace, event: EventId) -> String {
     let term = view.term().map_or_else(String::new, |term| format!(" in term {term}"));
     match view.body() {
         Body::Role(body) => format!("{who} becomes {}{term}", body.role.unwrap_or("something")),
+        Body::Vote(_) if Voted::of(view) == Voted::Nobody => format!("{who} has no vote{term}"),
         Body::Vote(body) => match body.candidate.map(|id| (id, trace.peer_of(view, id))) {
             Some((_, Some(peer))) if Some(peer) == view.peer() => format!("{who} votes for itself{term}"),
             Some((_, Some(peer))) => format!("{who} votes for {}{term}", words.peer(peer)),

@@ -6,7 +6,9 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
 use super::changes::Changes;
+use super::exchanges::reply_content;
 use super::finding::Object;
+use super::steps::following;
 use super::words::section;
 use crate::facts::{Claim, Facts, Role};
 use crate::model::{EventId, PeerId, RpcId};
@@ -143,4 +145,20 @@ pub(crate) fn is_refusal(facts: &Facts<'_>, rpc: RpcId) -> bool {
         Body::RpcReply(body) => body.granted == Some(false),
         _ => false,
     })
+}
+
+/// Whether a `vote` event only remembers the elected leader, as in `votedFor = args.LeaderId` on a heartbeat.
+pub(crate) fn remembers_leader(facts: &Facts<'_>, vote: EventId, candidate: PeerId, term: Term) -> bool {
+    let trace = facts.trace();
+    let handler = following(facts, vote).filter(|event| event.peer() == trace.event(vote).peer());
+    let mut handler =
+        handler.take_while(|event| !matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv | Kind::Vote)));
+    let (granted, success) = handler.find_map(reply_content).unwrap_or_default();
+    let was_elected = match facts.roles().claim(candidate, term) {
+        Some(claim) => {
+            facts.precedes(claim, vote) || claim < vote && trace.event(claim).source() == trace.event(vote).source()
+        }
+        None => success.is_some() && !facts.coverage().peer(candidate).writes(Kind::Role),
+    };
+    was_elected && granted != Some(true)
 }

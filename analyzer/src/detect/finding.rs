@@ -177,6 +177,12 @@ impl Finding {
         Severity::of(self.class, self.nature)
     }
 
+    /// Makes it a warning that causes no other finding: the rule was broken, but safely in this run.
+    pub(crate) fn downgrade(&mut self) {
+        self.nature = Nature::Habit;
+        self.acts.clear();
+    }
+
     /// Adds a witness.
     pub fn witness(&mut self, event: EventId, text: impl Into<String>) {
         self.witnesses.push(Witness::new(event, text));

@@ -1,12 +1,13 @@
 //! What clusters have committed, and what became of it.
 
 use peerscope_format::value::Term;
-use peerscope_format::vocabulary::{Kind, LockAcquire};
+use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
+use super::steps::{Section, last_of_section, last_of_step};
 use super::words::Words;
 use crate::facts::{Advanced, Entry, Facts, Log, Mark, Rewrite, Slot, clusters};
-use crate::model::{Dense, EventId, PeerId, granted};
+use crate::model::{Dense, EventId, PeerId};
 
 /// A peer's word that all up to an index is committed.
 #[derive(Clone, Copy, Debug)]
@@ -110,9 +111,6 @@ pub(crate) struct Run {
     pub(crate) from: u64,
 }
 
-/// How many events one step has at most.
-const LONGEST: usize = 1 << 12;
-
 /// The runs to which some rewrites belong, those in the trace's order. A run of which the end is not in the trace is
 /// left out.
 pub(crate) fn runs(facts: &Facts<'_>, rewrites: impl Iterator<Item = Rewrite>) -> Vec<Run> {
@@ -125,64 +123,35 @@ pub(crate) fn runs(facts: &Facts<'_>, rewrites: impl Iterator<Item = Rewrite>) -
             run.into_iter().for_each(|run: usize| runs[run].from = runs[run].from.min(from));
             continue;
         }
-        let (last, is_over) = settled(facts, event);
+        let (last, is_over) = last_of_step(facts, event, &LOG_CHANGES, &[Kind::Config, Kind::Commit]);
         latest.insert(peer, (last, is_over.then_some(runs.len())));
         runs.extend(is_over.then_some(Run { peer, first: event, last, from }));
     }
     runs
 }
 
-fn settled(facts: &Facts<'_>, event: EventId) -> (EventId, bool) {
-    last_of_step(facts, event, &[Kind::LogAppend, Kind::LogTruncate], &[Kind::Config])
-}
+const LOG_CHANGES: [Kind; 3] = [Kind::LogAppend, Kind::LogTruncate, Kind::Snapshot];
 
-/// What shows nobody the state between two changes.
-const UNSEEN: [Kind; 7] =
-    [Kind::Log, Kind::Persist, Kind::LockWait, Kind::TimerSet, Kind::TimerStop, Kind::SpanEnter, Kind::SpanExit];
-
-/// What may stand between two commits of a step: each entry is applied, or handed to whoever applies it.
-pub(crate) const HANDING_ON: [Kind; 6] =
-    [Kind::Apply, Kind::ChanSend, Kind::ChanSent, Kind::CondNotify, Kind::SemRelease, Kind::TaskWake];
-
-/// Whether the peer takes over a later term than `term` right after `run`, before anybody sees what it did.
+/// Whether the peer adopts a later term than `term` in the same step as `run`.
 pub(crate) fn ends_in_later_term(facts: &Facts<'_>, run: &Run, term: Term) -> bool {
-    let (trace, mut at) = (facts.trace(), run.last);
-    for _ in 0..LONGEST {
-        let Some(next) = trace.next_in_line(at) else { return false };
-        let event = trace.event(next);
-        if event.peer() == Some(run.peer) && event.term() > Some(term) {
-            return true;
-        }
-        if !event.kind().is_some_and(|kind| UNSEEN.contains(&kind)) {
-            return false;
-        }
-        at = next;
-    }
-    false
+    let trace = facts.trace();
+    let (last, _) = last_of_step(facts, run.last, &[Kind::TermChange, Kind::Role, Kind::Persist], &[]);
+    let next = trace.next_in_line(last).into_iter().chain([last]).map(|event| trace.event(event));
+    next.filter(|event| event.peer() == Some(run.peer)).any(|event| event.term() > Some(term))
 }
 
-/// The last event of these kinds in the step that begins with `event`: the peer's events after it in its line, as long as
-/// they are of these kinds or of those `beside` them, or show nobody anything; locks that it takes and gives back meanwhile
-/// end no step. Also whether the trace shows where the step ends.
-pub(crate) fn last_of_step(facts: &Facts<'_>, event: EventId, kinds: &[Kind], beside: &[Kind]) -> (EventId, bool) {
-    let trace = facts.trace();
-    let peer = trace.event(event).peer();
-    let (mut last, mut at, mut taken) = (event, event, 0_u32);
-    for _ in 0..LONGEST {
-        let Some(next) = trace.next_in_line(at) else { return (last, facts.coverage().is_whole()) };
-        let view = trace.event(next);
-        match view.kind() {
-            Some(kind) if kinds.contains(&kind) && view.peer() == peer => last = next,
-            Some(Kind::LockAcquire) => {
-                taken += u32::from(view.typed::<LockAcquire<'_>>().is_some_and(|body| granted(body.outcome)))
-            }
-            Some(Kind::LockRelease) if taken > 0 => taken -= 1,
-            Some(kind) if UNSEEN.contains(&kind) || beside.contains(&kind) && view.peer() == peer => {}
-            _ => return (last, facts.losses().between(trace.event(event), Some(next)).is_none()),
-        }
-        at = next;
+/// The log that a commit refers to. A follower may set its commit index before it stores the entries of the same request.
+pub(crate) fn committed_log<'f>(facts: &'f Facts<'_>, peer: PeerId, at: Mark) -> Option<Log<'f>> {
+    let (trace, log) = (facts.trace(), facts.logs().at(peer, at.event));
+    let term = trace.event(at.event).term();
+    if log.and_then(|log| log.slot(at.index).entry()?.term).is_some_and(|entry| Some(entry) == term) {
+        return log;
     }
-    (last, false)
+    match last_of_section(facts, at.event, &LOG_CHANGES) {
+        Section::Closed(last) if term.is_none() || trace.event(last).term() <= term => facts.logs().at(peer, last),
+        Section::Open => None,
+        _ => log,
+    }
 }
 
 /// The first entry from `from` up to `to` that `before` has and `after` has not, and what stands in its place.
@@ -192,8 +161,7 @@ pub(crate) fn first_lost(before: &Log<'_>, after: &Log<'_>, from: u64, to: u64) 
         match has {
             Slot::Absent => return Some((had, None)),
             Slot::Entry(entry) if entry.differs(&had) => return Some((had, Some(entry))),
-            Slot::Entry(_) => {}
-            Slot::Unknown => return None,
+            Slot::Entry(_) | Slot::Unknown => {}
         }
     }
     None

@@ -8,17 +8,16 @@ use peerscope_format::vocabulary::{Kind, MsgRecv, ReplyUsed};
 use rustc_hash::FxHashMap;
 
 use super::changes::{self, Changes};
+use super::exchanges::{is_command, is_named};
 use super::finding::{Class, Finding, Nature, Object};
 use super::words::{Words, section};
 use crate::facts::Facts;
 use crate::model::{Event, EventId, MessageId, PeerId};
 
 /// Whether an answer to such a request is as good in a later term: an index to read at, a snapshot that was taken, a leadership that was
-/// handed over. Votes and confirmed entries are for one term alone.
+/// handed over, a client's command. Votes and confirmed entries are for one term alone.
 pub(crate) fn outlives_its_term(method: Option<&str>) -> bool {
-    let name: String = method.unwrap_or_default().chars().filter(char::is_ascii_alphanumeric).collect();
-    let name = name.to_ascii_lowercase();
-    ["readindex", "snap", "timeoutnow", "transfer"].iter().any(|lasting| name.contains(lasting))
+    is_named(method, &["readindex", "snap", "timeoutnow", "transfer"]) || is_command(method)
 }
 
 /// What is wrong with the use of answers by message, and whose answers do not say their term.

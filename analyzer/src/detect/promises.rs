@@ -3,9 +3,9 @@
 use std::cell::LazyCell;
 
 use peerscope_format::value::{LogIndex, Term};
-use peerscope_format::vocabulary::{LogAppend, Persist, Vote};
+use peerscope_format::vocabulary::{LogAppend, Persist};
 
-use crate::facts::{Facts, Log, Slot, voted_for};
+use crate::facts::{Facts, Log, Slot, Voted, vote_term};
 use crate::model::{Event, EventId, PeerId};
 
 /// What a peer has promised, or may yet promise.
@@ -16,12 +16,15 @@ pub(crate) struct Promise {
     pub(crate) what: What,
     /// The answer that told of it.
     pub(crate) answer: Option<EventId>,
-    /// Whether it was new; else the peer may have said or had it before the trace begins.
+    /// Whether it is certainly not durable. It may be if it predates the trace, or after a `persist` that omits the field.
     pub(crate) is_new: bool,
+    /// A `persist` that saved the term with no vote or another one.
+    pub(crate) dropped: Option<EventId>,
 }
 
 #[derive(Clone, Copy)]
 pub(crate) enum What {
+    Term(Term),
     Vote {
         term: Term,
         candidate: PeerId,
@@ -36,8 +39,15 @@ pub(crate) enum What {
 /// What is not durable of one peer, and what is.
 #[derive(Default)]
 pub(crate) struct Memory {
+    pub(crate) term: Option<Promise>,
     pub(crate) vote: Option<Promise>,
     pub(crate) entries: Option<Promise>,
+    /// The term on its disk, if known.
+    durable_term: Option<Term>,
+    /// Whether changes are saved by another task than the one that makes them.
+    pub(crate) has_disk_task: bool,
+    /// Whether a vote was assumed durable after a `persist` without a `vote` field.
+    pub(crate) assumed_vote: bool,
     /// The vote on its disk.
     durable_vote: Option<(Term, Option<PeerId>)>,
     /// Up to here, the log on its disk is as the peer has it.
@@ -78,8 +88,13 @@ pub(crate) fn written(facts: &Facts<'_>, event: Event<'_>, peer: PeerId, body: L
 impl Memory {
     /// Begins the next incarnation, with what is on the disk; what the last one was is handed back.
     pub(crate) fn restart(&mut self, incarnation: u64) -> Memory {
-        let Memory { durable_vote, durable_last, .. } = *self;
-        std::mem::replace(self, Memory { durable_vote, durable_last, incarnation, ..Memory::default() })
+        let Memory { durable_vote, durable_last, assumed_vote, .. } = *self;
+        std::mem::replace(self, Memory { durable_vote, durable_last, assumed_vote, incarnation, ..Memory::default() })
+    }
+
+    /// Everything that is not durable yet.
+    pub(crate) fn unsaved(&self) -> impl Iterator<Item = Promise> + use<> {
+        [self.term, self.vote, self.entries].into_iter().flatten()
     }
 
     /// Whether there is something that nobody was told yet.
@@ -87,12 +102,25 @@ impl Memory {
         [self.vote, self.entries].iter().flatten().any(|promise| promise.answer.is_none())
     }
 
-    /// `since` is the first term of which all is known.
-    pub(crate) fn votes(&mut self, event: Event<'_>, body: Vote<'_>, since: Option<Term>) {
-        let Some((term, candidate)) = event.term().zip(voted_for(event, body.candidate)) else { return };
+    /// The peer records its term.
+    pub(crate) fn adopts(&mut self, event: Event<'_>) {
+        if event.restored() {
+            self.durable_term = event.term();
+        } else if let Some((term, durable)) = event.term().zip(self.durable_term)
+            && term > durable
+            && self.term.is_none()
+        {
+            self.term =
+                Some(Promise { made: event.id(), what: What::Term(term), answer: None, is_new: true, dropped: None });
+        }
+    }
+
+    /// Returns the unsaved vote that this one replaces. `since` is the first term of which all is known.
+    pub(crate) fn votes(&mut self, event: Event<'_>, since: Option<Term>) -> Option<Promise> {
+        let (term, candidate) = vote_term(event).zip(Voted::of(event).candidate())?;
         if event.restored() {
             self.durable_vote = Some((term, Some(candidate)));
-            return;
+            return None;
         }
         // It may say its vote again; and some persist first and say afterwards what they did.
         let is_durable = self.durable_vote == Some((term, Some(candidate)));
@@ -100,8 +128,9 @@ impl Memory {
             if (known, to) == (term, candidate));
         if !is_durable && !is_promised {
             let (what, is_new) = (What::Vote { term, candidate }, since.is_some_and(|since| since <= term));
-            self.vote = Some(Promise { made: event.id(), what, answer: None, is_new });
+            return self.vote.replace(Promise { made: event.id(), what, answer: None, is_new, dropped: None });
         }
+        None
     }
 
     /// The log is cut short.
@@ -136,26 +165,43 @@ impl Memory {
             Some(_) => {}
             None => {
                 let what = What::Entries { first, last };
-                self.entries = Some(Promise { made: event.id(), what, answer: None, is_new });
+                self.entries = Some(Promise { made: event.id(), what, answer: None, is_new, dropped: None });
             }
         }
     }
 
     /// Takes out what is durable now.
-    pub(crate) fn persists(&mut self, event: Event<'_>, body: Persist<'_>) -> [Option<Promise>; 2] {
+    pub(crate) fn persists(&mut self, event: Event<'_>, body: Persist<'_>) -> [Option<Promise>; 3] {
         self.persisted = Some(event.id());
-        let vote = voted_for(event, body.vote);
-        self.durable_vote = body.durable_term.map(|term| (term, vote)).or(self.durable_vote);
+        let vote = Voted::of(event);
+        let durable_term = body.durable_term.or(event.term().filter(|_| vote != Voted::Unrecorded));
+        self.durable_term = durable_term;
+        if vote != Voted::Unrecorded {
+            self.durable_vote = durable_term.map(|term| (term, vote.candidate())).or(self.durable_vote);
+        }
         self.durable_last = body.last_index.map(|last| last.0).or(self.durable_last);
-        // What it does not speak of may be durable or not.
-        let is_kept = |promise: &mut Promise| match promise.what {
-            What::Vote { term, candidate } => {
-                let same = vote.is_none_or(|vote| vote == candidate);
-                body.durable_term.is_some_and(|durable| durable > term || durable == term && same)
-            }
-            What::Entries { last, .. } => body.last_index.is_some_and(|durable| durable.0 >= last),
+        let mut is_kept = |promise: &mut Promise| {
+            let is_saved = match promise.what {
+                What::Term(term) => durable_term.map(|durable| durable >= term),
+                What::Vote { term, candidate } if durable_term == Some(term) => {
+                    if vote == Voted::Unrecorded {
+                        (self.assumed_vote, self.durable_vote) = (true, Some((term, Some(candidate))));
+                    } else if vote != Voted::For(candidate) {
+                        promise.dropped.get_or_insert(event.id());
+                        return false;
+                    }
+                    Some(true)
+                }
+                What::Vote { term, .. } => durable_term.map(|durable| durable > term),
+                What::Entries { last, .. } => body.last_index.map(|durable| durable.0 >= last),
+            };
+            promise.is_new &= is_saved.is_some() || promise.answer.is_some();
+            is_saved == Some(true)
         };
-        let kept = [self.vote.take_if(is_kept), self.entries.take_if(is_kept)];
+        let kept = [&mut self.term, &mut self.vote, &mut self.entries].map(|promise| promise.take_if(&mut is_kept));
+        if let Some(made) = kept.iter().flatten().map(|promise| promise.made).max() {
+            self.has_disk_task = event.trace().event(made).line() != event.line();
+        }
         if let Some(Promise { what: What::Entries { first, .. }, .. }) = &mut self.entries {
             // Some of them are.
             *first = (*first).max(body.last_index.map_or(0, |last| last.0.saturating_add(1)));
@@ -166,12 +212,13 @@ impl Memory {
     /// `granted` is of a vote, if anything: `to` whom, and in which term if the answer says so.
     pub(crate) fn answers(
         &mut self,
-        answer: EventId,
+        reply: Event<'_>,
         granted: Option<bool>,
         to: impl FnOnce() -> Option<(PeerId, Option<Term>)>,
         success: Option<bool>,
         confirmed: impl FnOnce() -> Option<u64>,
     ) {
+        let answer = reply.id();
         if let (Some(true), Some(Promise { what: What::Vote { candidate, term }, answer: told, .. })) =
             (granted, &mut self.vote)
             && to().is_some_and(|(to, of)| to == *candidate && of.is_none_or(|of| of == *term))
@@ -184,6 +231,14 @@ impl Memory {
         {
             *last = confirmed.min(*last);
             *told = Some(answer);
+        }
+        // Unsaved entries are the more serious part of the same bug.
+        if success == Some(true)
+            && self.entries.is_none_or(|entries| entries.answer.is_none())
+            && let Some(term) =
+                self.term.as_mut().filter(|term| term.is_new && reply.trace().event(term.made).line() == reply.line())
+        {
+            term.answer.get_or_insert(answer);
         }
     }
 }

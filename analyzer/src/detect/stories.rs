@@ -13,6 +13,7 @@ mod locks;
 mod losses;
 mod nonsense;
 mod raft;
+mod raft_variants;
 mod replies;
 mod reviewed;
 mod shuffled;

@@ -62,7 +62,7 @@ impl Accounts {
                 open -= usize::from(since.settled);
             }
         }
-        let is_lossy = coverage.lost_for_all || coverage.damaged;
+        let is_lossy = coverage.lost_for_all || coverage.has_holes;
         for (index, since) in since.iter_mut().enumerate() {
             if is_lossy || coverage.peer(PeerId::from_index(index)).lost {
                 *since = Since::default();

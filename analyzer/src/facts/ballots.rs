@@ -1,7 +1,7 @@
 //! Votes: who gave which, in which term.
 
-use peerscope_format::value::{Id, Term};
-use peerscope_format::vocabulary::{Kind, Vote};
+use peerscope_format::value::{FromValue, Id, Term, ValueRef};
+use peerscope_format::vocabulary::{Kind, RpcReply};
 
 use super::lives::Lives;
 use crate::model::{Event, EventId, PeerId, Trace};
@@ -32,9 +32,54 @@ pub struct Ballots {
     unreadable: Vec<PeerId>,
 }
 
-/// For whom a field of `event` says that a vote was given. A vote for -1 is how some write that there is none.
-pub(crate) fn voted_for(event: Event<'_>, id: Option<Id<'_>>) -> Option<PeerId> {
-    event.trace().peer_of(event, id.filter(|id| !matches!(id, Id::Negative(_)))?)
+/// The vote in a `vote` or `persist` event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Voted {
+    /// The field is missing or unreadable.
+    Unrecorded,
+    /// Explicitly no vote: null, an empty string or a negative number.
+    Nobody,
+    For(PeerId),
+}
+
+impl Voted {
+    pub(crate) fn of(event: Event<'_>) -> Voted {
+        let field = if event.kind() == Some(Kind::Persist) { "vote" } else { "for" };
+        let Some((.., value)) = event.record().fields().find(|(name, ..)| *name == field) else {
+            return Voted::Unrecorded;
+        };
+        match (value, Id::from_value(value)) {
+            (ValueRef::Null, _) | (_, Some(Id::Negative(_) | Id::Text(""))) => Voted::Nobody,
+            (_, id) => id.and_then(|id| event.trace().peer_of(event, id)).map_or(Voted::Unrecorded, Voted::For),
+        }
+    }
+
+    pub(crate) fn candidate(self) -> Option<PeerId> {
+        if let Voted::For(candidate) = self { Some(candidate) } else { None }
+    }
+}
+
+/// The term that a `vote` event belongs to. `voted_for = me; term += 1` stamps the vote with the old term, so a term that the
+/// task adopts before it unlocks, saves or sends the vote takes precedence.
+pub(crate) fn vote_term(vote: Event<'_>) -> Option<Term> {
+    const LOOKAHEAD: usize = 64;
+    let (trace, mut term) = (vote.trace(), vote.term());
+    let rest = std::iter::successors(trace.next_in_line(vote.id()), |at| trace.next_in_line(*at));
+    for event in rest.take(LOOKAHEAD).map(|at| trace.event(at)).take_while(|_| !vote.restored()) {
+        match event.kind() {
+            Some(Kind::LockRelease) => return term,
+            Some(Kind::Log | Kind::TimerSet | Kind::TimerStop | Kind::TaskSpawn | Kind::CondNotify) => {}
+            _ if event.peer() != vote.peer() => break,
+            Some(Kind::LogAppend | Kind::LogTruncate | Kind::Snapshot | Kind::Config | Kind::Commit | Kind::Apply) => {}
+            Some(Kind::Role | Kind::TermChange) => term = term.max(event.term()),
+            Some(Kind::Persist) if Voted::of(event) == Voted::of(vote) => return term,
+            Some(Kind::Persist) if Voted::of(event) == Voted::Unrecorded => {}
+            Some(Kind::RpcSend | Kind::MsgSend) if Voted::of(vote).candidate() == vote.peer() => return term,
+            _ if event.typed::<RpcReply<'_>>().is_some_and(|reply| reply.granted == Some(true)) => return term,
+            _ => break,
+        }
+    }
+    vote.term()
 }
 
 impl Ballots {
@@ -43,12 +88,20 @@ impl Ballots {
         let (mut all, mut unreadable) = (Vec::new(), Vec::new());
         for event in trace.events_of(&[Kind::Vote, Kind::PeerStart]) {
             let Some(voter) = event.peer().filter(|_| !lives.is_over(event)) else { continue };
-            let candidate = event.typed::<Vote<'_>>().and_then(|body| voted_for(event, body.candidate));
-            if let Some((term, candidate)) = event.term().zip(candidate) {
-                all.push(Ballot { voter, term, candidate, event: event.id(), restored: event.restored() });
-            } else if event.typed::<Vote<'_>>().is_some_and(|body| !matches!(body.candidate, Some(Id::Negative(_)))) {
-                unreadable.push(voter);
+            if event.kind() != Some(Kind::Vote) {
+                continue;
             }
+            match (vote_term(event), Voted::of(event)) {
+                (Some(term), Voted::For(candidate)) => {
+                    all.push(Ballot { voter, term, candidate, event: event.id(), restored: event.restored() });
+                }
+                (_, Voted::Nobody) => {}
+                _ => unreadable.push(voter),
+            }
+        }
+        // A program that records only the votes it restores does not show the ones it casts.
+        if all.iter().all(|ballot| ballot.restored) {
+            unreadable.extend(trace.events_of(&[Kind::Vote]).filter_map(Event::peer));
         }
         unreadable.sort_unstable();
         unreadable.dedup();

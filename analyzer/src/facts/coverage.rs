@@ -3,7 +3,7 @@
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 
-use super::losses::said_lost;
+use super::losses::{leaves_holes, said_lost};
 use crate::model::{Dense, Event, PeerId, Scope, Seen, SourceId, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
 
@@ -63,6 +63,8 @@ pub struct Coverage {
     pub lost_events: u64,
     /// Whether some part of a file could not be read.
     pub damaged: bool,
+    /// Whether the unreadable part can be anywhere, not just at the end.
+    pub(super) has_holes: bool,
 }
 
 impl Coverage {
@@ -83,6 +85,7 @@ impl Coverage {
             lost: recorders > 0,
             lost_for_all: recorders > 0,
             lost_events: recorders,
+            has_holes: problems.iter().any(|problem| leaves_holes(trace, problem)),
             damaged: has(&[ProblemKind::Truncated, ProblemKind::Corrupt]),
         };
         for event in trace.events_of(&[Kind::Lost, Kind::PeerStart]) {

@@ -11,8 +11,8 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
 use std::hash::{Hash, Hasher};
 
-use super::{Accounts, Coverage, Facts, Losses};
-use crate::model::{Dense, EventId, Grouped, PeerId, Trace};
+use super::{Accounts, Coverage, Facts, Kills, Losses};
+use crate::model::{Dense, Event, EventId, Grouped, PeerId, Trace};
 
 /// What identifies the content of an entry, as a number: two that differ are different.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,6 +23,12 @@ impl Digest {
         let mut hasher = rustc_hash::FxHasher::default();
         id.hash(&mut hasher);
         Digest(hasher.finish().max(1))
+    }
+
+    /// The digest of an `apply` event, which can be any value.
+    pub(crate) fn applied(event: Event<'_>) -> Option<Digest> {
+        let (.., value) = event.record().fields().find(|(name, ..)| *name == "digest")?;
+        Id::digest(value).map(Digest::new)
     }
 }
 
@@ -142,6 +148,8 @@ pub struct Logs {
     rewrites: Vec<Rewrite>,
     /// Peers whose logs changed without a word at some time.
     silent: FxHashSet<PeerId>,
+    /// Peers with a `log.append` or `snapshot` that does not record which entries it brought.
+    incomplete: FxHashSet<PeerId>,
     /// Entries of which it is unknown what stands before them, by event.
     unled: FxHashSet<EventId>,
     /// By peer: the largest term of a snapshot that it installed: up to there it has entries that it never wrote.
@@ -149,8 +157,8 @@ pub struct Logs {
 }
 
 impl Logs {
-    pub(super) fn new(trace: &Trace, coverage: &Coverage, accounts: &Accounts, losses: &Losses) -> Self {
-        let mut logs = walk::Walk::new(trace, coverage, accounts).run(losses);
+    pub(super) fn new(trace: &Trace, coverage: &Coverage, accounts: &Accounts, losses: &Losses, kills: &Kills) -> Self {
+        let mut logs = walk::Walk::new(trace, coverage, accounts, kills).run(losses);
         let peers = trace.peers().len();
         logs.changes = Grouped::new(peers, || logs.changes.iter().map(|one| (one.peer.index(), *one))).into_values();
         logs.rows = Grouped::new(peers, || logs.rows.iter().map(|row| (row.peer.index(), *row))).into_values();
@@ -274,7 +282,10 @@ impl Logs {
     /// The first term of which all entries that ever came into the peer's log were written in the trace; `None` if
     /// there is none.
     pub fn written_since(&self, facts: &Facts<'_>, peer: PeerId) -> Option<Term> {
-        let since = facts.accounts().since(peer).filter(|_| !self.silent.contains(&peer))?;
+        let since = facts
+            .accounts()
+            .since(peer)
+            .filter(|_| !self.silent.contains(&peer) && !self.incomplete.contains(&peer))?;
         match self.installed[peer.index()] {
             Some(term) => term.0.checked_add(1).map(|after| since.max(Term(after))),
             None => Some(since),

@@ -24,6 +24,8 @@ pub(crate) struct Losses {
     writers: FxHashMap<SourceId, BTreeSet<PeerId>>,
     /// Files of which events are missing that have no place.
     unplaced: Vec<SourceId>,
+    /// Files that lack only their end.
+    torn: Vec<SourceId>,
 }
 
 impl Losses {
@@ -43,8 +45,14 @@ impl Losses {
         }
         let sources = trace.sources().iter().enumerate().filter(|(_, source)| source.lost_events > 0);
         losses.unplaced = sources.map(|(index, _)| SourceId::from_index(index)).collect();
-        let damaged = |problem: &&Problem| matches!(problem.kind, ProblemKind::Truncated | ProblemKind::Corrupt);
-        losses.unplaced.extend(problems.iter().filter(damaged).filter_map(|problem| problem.source));
+        losses.unplaced.extend(
+            problems.iter().filter(|problem| leaves_holes(trace, problem)).filter_map(|problem| problem.source),
+        );
+        losses.torn = problems
+            .iter()
+            .filter(|problem| problem.kind == ProblemKind::Truncated)
+            .filter_map(|problem| problem.source)
+            .collect();
         losses.unplaced.sort_unstable();
         losses.unplaced.dedup();
         losses
@@ -58,12 +66,12 @@ impl Losses {
     }
 
     fn is_none(&self) -> bool {
-        self.all.is_empty() && self.unplaced.is_empty()
+        self.all.is_empty() && self.unplaced.is_empty() && self.torn.is_empty()
     }
 
     /// Whether anything of this file is missing.
     pub(crate) fn are_in(&self, file: SourceId) -> bool {
-        self.all.contains_key(&file) || self.unplaced.contains(&file)
+        self.all.contains_key(&file) || self.unplaced.contains(&file) || self.torn.contains(&file)
     }
 
     /// Whether something may be missing that anybody of the file wrote between `from` and `to`: that it did not happen, or that
@@ -96,9 +104,17 @@ impl Losses {
             begin.task().and_then(|task| first(self.by_task.get(&task))),
         ];
         let last = || EventId(begin.trace().len().saturating_sub(1) as u32);
-        let unplaced = (end.is_none() && self.unplaced.contains(&source)).then(last);
+        let unplaced = (end.is_none() && (self.unplaced.contains(&source) || self.torn.contains(&source))).then(last);
         let lost = placed.into_iter().flatten().chain(unplaced).min()?;
         end.is_none_or(|end| lost < end).then_some(lost)
+    }
+}
+
+/// Whether a damaged file can lack events before its last one. A truncated file with a single writer lacks only its end.
+pub(super) fn leaves_holes(trace: &Trace, problem: &Problem) -> bool {
+    match problem.kind {
+        ProblemKind::Truncated => !problem.source.is_some_and(|source| trace.source(source).header.one_writer),
+        kind => kind == ProblemKind::Corrupt,
     }
 }
 

@@ -52,6 +52,8 @@ pub struct Roles {
     /// By peer and incarnation: places in `roles`.
     by_life: FxHashMap<(PeerId, u64), Vec<u32>>,
     claims: Vec<Claim>,
+    /// The claims by peer, term, and whether they were restored.
+    claimed: FxHashMap<(PeerId, Term, bool), EventId>,
     unknown_words: Vec<(PeerId, Box<str>, EventId)>,
 }
 
@@ -124,6 +126,11 @@ impl Roles {
         &self.claims
     }
 
+    /// The event at which `peer` first claimed to lead `term`.
+    pub(crate) fn claim(&self, peer: PeerId, term: Term) -> Option<EventId> {
+        self.claimed.get(&(peer, term, false)).copied()
+    }
+
     /// Words for roles that the vocabulary does not know, so that it is unknown whether they mean leading: each once for
     /// each peer, with the event that says it first.
     pub fn unknown_words(&self) -> &[(PeerId, Box<str>, EventId)] {
@@ -134,8 +141,6 @@ impl Roles {
 #[derive(Default)]
 struct Walk {
     found: Roles,
-    /// By peer, term, and whether it was restored.
-    claimed: FxHashSet<(PeerId, Term, bool)>,
     unknown: FxHashSet<(PeerId, Box<str>)>,
     /// By peer and incarnation.
     now: FxHashMap<(PeerId, u64), Now>,
@@ -234,7 +239,7 @@ impl Walk {
     }
 
     fn claim(&mut self, peer: PeerId, term: Term, event: Event<'_>) {
-        if self.claimed.insert((peer, term, event.restored())) {
+        if *self.found.claimed.entry((peer, term, event.restored())).or_insert(event.id()) == event.id() {
             self.found.claims.push(Claim { peer, term, event: event.id() });
         }
     }

@@ -32,9 +32,9 @@ impl Tables {
             Body::Fault(body) => {
                 body.peers.iter().flat_map(|peers| peers.iter()).for_each(|id| self.peer(scope, Some(id)));
             }
-            Body::Vote(body) => self.peer(scope, body.candidate),
+            Body::Vote(body) => self.peer(scope, body.candidate.filter(is_candidate)),
             Body::Progress(body) => self.peer(scope, body.of),
-            Body::Persist(body) => self.peer(scope, body.vote),
+            Body::Persist(body) => self.peer(scope, body.vote.filter(is_candidate)),
             Body::TimerSet(body) => enter(&mut self.timers, file, body.timer, body.name),
             Body::TimerStop(body) => enter(&mut self.timers, file, body.timer, body.name),
             Body::TimerFire(body) => enter(&mut self.timers, file, body.timer, body.name),
@@ -104,6 +104,11 @@ impl Tables {
         end.peers.into_iter().for_each(|peer| self.peer(scope, peer));
         row
     }
+}
+
+/// Whether a vote names a peer: a negative number or an empty string means "no vote".
+fn is_candidate(id: &Id<'_>) -> bool {
+    !matches!(id, Id::Negative(_) | Id::Text(""))
 }
 
 /// What an event says of the message that it sends, receives or drops: most events that name anything but a lock are such

@@ -11,6 +11,8 @@ mod scene;
 #[cfg(test)]
 mod tests;
 mod truth;
+#[cfg(test)]
+mod variations;
 mod world;
 
 use std::collections::BTreeSet;
@@ -102,5 +104,18 @@ pub(crate) struct Run {
 
 /// Runs a cluster as `seed` decides, with at most one fault.
 pub(crate) fn run(seed: u64, fault: Option<Fault>) -> Run {
-    world::World::new(seed, fault).run()
+    world::World::new(seed, fault, Style::default()).run()
+}
+
+/// Legal departures from the plainest implementation.
+#[derive(Clone, Copy, Debug, Default)]
+struct Style {
+    /// A follower records that it discards its log when it installs a snapshot (Figure 13, step 7).
+    discards_log: bool,
+    /// A killed peer starts one more election and writes it to a disk that the tester has replaced.
+    outlives_kill: bool,
+    /// A follower sets its vote to the leader on each heartbeat.
+    remembers_leader: bool,
+    /// A leader sends entries before it has saved them, and counts itself only up to what is on its disk.
+    writes_in_parallel: bool,
 }

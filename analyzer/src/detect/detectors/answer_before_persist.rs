@@ -3,7 +3,6 @@
 //! Judged are the two answers on which others build: a granted vote, and the confirmation of entries. Who never writes
 //! `persist` cannot be judged. Whether the disk or the answer was first, only an order between the two proves.
 
-use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{
     Kind, LogAppend, LogTruncate, MsgSend, Persist, RpcRecv, RpcReply, RpcSend, Snapshot,
 };
@@ -11,12 +10,14 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::detect::blind;
 use crate::detect::changes;
+use crate::detect::elections::remembers_leader;
+use crate::detect::exchanges::{is_command, is_named};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::promises::{Memory, Promise, What, written};
 use crate::detect::protocol;
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
 use crate::detect::words::Words;
-use crate::facts::Facts;
+use crate::facts::{Facts, Rpc};
 use crate::model::{Dense, Event, EventId, LineId, PeerId, Trace};
 
 /// The declaration.
@@ -41,7 +42,7 @@ stable storage before responding to RPCs). To save time, write once for many \
 requests, but hold back all of their answers until then.",
         trace: include_str!("../examples/answer_before_persist.txt"),
     },
-    needs: &[Need::Order, Need::Rpcs, Need::Logs],
+    needs: &[Need::Order, Need::Rpcs, Need::Roles, Need::Logs],
     judges_by: &[Kind::Persist, Kind::Vote, Kind::LogAppend, Kind::RpcReply, Kind::MsgSend],
     thresholds: &[],
     idle: |facts| {
@@ -80,6 +81,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         early: Vec::new(),
     };
     let kinds = [
+        Kind::TermChange,
+        Kind::Role,
         Kind::Vote,
         Kind::LogAppend,
         Kind::LogTruncate,
@@ -93,8 +96,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let persists = event.peer().filter(|peer| facts.coverage().peer(*peer).writes(Kind::Persist));
         persists.into_iter().for_each(|peer| walk.take_in(event, peer));
     }
-    if facts.coverage().is_whole() {
-        walk.never_persisted();
+    let assumed = facts.trace().peers().ids().filter(|peer| walk.peers[peer.index()].assumed_vote).collect();
+    let assumed = blind::of_peers(facts, assumed, |one| {
+        format!("{} `persist` without `vote` after voting", if one { "records" } else { "record" })
+    });
+    gaps.extend(assumed.map(|gap| gap.advise("record the saved vote, or null if there is none")));
+    for (peer, memory) in facts.trace().peers().ids().zip(std::mem::take(&mut walk.peers)) {
+        let may_follow = facts.coverage().cut_off && memory.has_disk_task;
+        memory.unsaved().for_each(|promise| walk.never_persisted(peer, &promise, may_follow));
     }
     gaps.extend(protocol::unordered(facts, walk.unordered, protocol::DISK));
     let unsaid = blind::of_peers(facts, walk.unsaid, |one| {
@@ -103,7 +112,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     gaps.extend(blind::of_peers(facts, walk.early, |one| {
         format!("{} what may have been durable before", if one { "promises" } else { "promise" })
     }));
-    gaps.extend(unsaid.map(|gap| gap.advise("write `granted` or `success` with the answer")));
+    gaps.extend(unsaid.map(|gap| gap.advise("write `granted`, or `success` and `index`, with the answer")));
     Outcome::new(walk.findings, gaps)
 }
 
@@ -147,11 +156,20 @@ impl Walk<'_, '_> {
         let memory = &mut self.peers[peer.index()];
         match event.kind() {
             Some(Kind::PeerStop) => memory.stopped = true,
+            Some(Kind::TermChange | Kind::Role) => memory.adopts(event),
+            // A killed peer's replies reach no one, and a leader replies only to clients: it may write its own disk in parallel.
+            Some(Kind::RpcReply | Kind::MsgSend)
+                if memory.unsaved().next().is_none()
+                    || self.facts.kills().before(event).is_some()
+                    || self.facts.roles().leading_at(event).is_some() => {}
             Some(Kind::RpcRecv | Kind::MsgRecv) => {
                 event.line().into_iter().for_each(|line| _ = self.received.insert((line, peer), event.id()));
             }
             Some(Kind::Vote) if self.of_votes.contains(&peer) => {
-                memory.votes(event, event.typed().unwrap_or_default(), self.facts.accounts().since(peer));
+                let may_follow = memory.has_disk_task;
+                if let Some(replaced) = memory.votes(event, self.facts.accounts().since(peer)) {
+                    self.never_persisted(peer, &replaced, may_follow);
+                }
             }
             Some(Kind::LogAppend) if !event.restored() && self.of_entries.contains(&peer) => {
                 let body: LogAppend<'_> = event.typed().unwrap_or_default();
@@ -177,26 +195,31 @@ impl Walk<'_, '_> {
             }
             Some(Kind::RpcReply) => {
                 let body: RpcReply<'_> = event.typed().unwrap_or_default();
-                let to = || {
-                    let to = body.to.or_else(|| caller(self.facts, body.rpc));
-                    to.and_then(|id| event.trace().peer_of(event, id))
+                let trace = event.trace();
+                let rpc = body.rpc.and_then(|id| trace.tables().rpcs.get((), id)).map(|id| self.facts.rpcs().get(id));
+                let method = rpc.and_then(|rpc| rpc.method);
+                let to = body.to.and_then(|id| trace.peer_of(event, id)).or(rpc.and_then(|rpc| rpc.caller));
+                let confirmed = body.index.map(|index| index.0).or_else(|| last_of_request(trace, &rpc?));
+                let is_vague = match (body.granted, body.success) {
+                    (None, None) => memory.has_news(),
+                    (Some(true), _) => to.is_none() && memory.vote.is_some(),
+                    (_, success) => success == Some(true) && confirmed.is_none() && memory.entries.is_some(),
                 };
-                let confirmed = || body.index.map(|index| index.0).or_else(|| last_of_request(self.facts, body.rpc?));
-                if body.granted.or(body.success).is_none() && memory.has_news() && is_of_raft(self.facts, body.rpc) {
+                if is_vague && is_named(method, &["vote", "appendentries"]) {
                     self.unsaid.push(peer);
                 }
-                let method = body
-                    .rpc
-                    .and_then(|id| Some(self.facts.rpcs().get(event.trace().tables().rpcs.get((), id)?).method));
-                let granted = body.granted.filter(|_| !is_prevote(method.flatten()));
-                let to = || to().map(|to| (to, body.msg_term));
-                memory.answers(event.id(), granted, to, body.success, confirmed);
+                // The vote is for the request's term: some handlers fill in the reply's term before they adopt it.
+                let term = rpc.and_then(|rpc| rpc.msg_term.or_else(|| trace.event(rpc.send?).term())).or(body.msg_term);
+                let granted = body.granted.filter(|_| !is_prevote(method));
+                let success = body.success.filter(|_| !is_command(method));
+                memory.answers(event, granted, || Some((to?, term)), success, || confirmed);
             }
             Some(Kind::MsgSend) => {
                 let body: MsgSend<'_> = event.typed().unwrap_or_default();
                 let to = || Some((event.trace().peer_of(event, body.to?)?, body.msg_term));
                 let granted = body.granted.filter(|_| !is_prevote(body.method));
-                memory.answers(event.id(), granted, to, body.success, || body.index.map(|index| index.0));
+                let success = body.success.filter(|_| !is_command(body.method));
+                memory.answers(event, granted, to, success, || body.index.map(|index| index.0));
             }
             _ => {}
         }
@@ -205,7 +228,9 @@ impl Walk<'_, '_> {
     /// What was promised is durable now: too late if the answer went out before.
     fn persisted(&mut self, event: Event<'_>, peer: PeerId, promise: Promise) {
         let Some(answer) = promise.answer else { return };
-        if self.facts.precedes(answer, event.id()) {
+        if matches!(promise.what, What::Vote { term, .. } if event.term() > Some(term)) && promise.dropped.is_some() {
+            self.never_persisted(peer, &promise, false);
+        } else if self.facts.precedes(answer, event.id()) {
             let durable = (event.id(), "has it on its disk");
             self.blame(peer, &promise, answer, Some(durable));
         } else {
@@ -216,7 +241,7 @@ impl Walk<'_, '_> {
     /// The peer starts again: what it had promised and not persisted, it has forgotten.
     fn forgotten(&mut self, peer: PeerId, memory: Memory, start: EventId) {
         let trace = self.facts.trace();
-        for promise in [memory.vote, memory.entries].into_iter().flatten() {
+        for promise in memory.unsaved() {
             let Some(answer) = promise.answer else { continue };
             // Where another task persists, its last word may have been lost with it.
             let by_one_task = |persisted: EventId| trace.event(persisted).line() == trace.event(answer).line();
@@ -229,17 +254,18 @@ impl Walk<'_, '_> {
         }
     }
 
-    /// The trace is over, and nothing of it is missing.
-    fn never_persisted(&mut self) {
-        for (peer, memory) in self.facts.trace().peers().ids().zip(std::mem::take(&mut self.peers)) {
-            for promise in [memory.vote, memory.entries].into_iter().flatten() {
-                promise.answer.into_iter().for_each(|answer| self.blame(peer, &promise, answer, None));
-            }
+    /// No `persist` covers the promise; `may_follow` if another task could still record one that it finished before the reply.
+    fn never_persisted(&mut self, peer: PeerId, promise: &Promise, may_follow: bool) {
+        let Some(answer) = promise.answer else { return };
+        if may_follow || !self.facts.coverage().is_whole() && !self.facts.precedes(promise.made, answer) {
+            self.unordered.push(peer);
+        } else {
+            self.blame(peer, promise, answer, None);
         }
     }
 
     fn blame(&mut self, peer: PeerId, promise: &Promise, answer: EventId, then: Option<(EventId, &str)>) {
-        if promise.is_new {
+        if promise.is_new && !self.facts.losses().may_hide_own(self.facts.trace().event(promise.made), answer) {
             self.findings.push(tell(self.facts, peer, promise, answer, then));
         } else {
             self.early.push(peer);
@@ -249,28 +275,11 @@ impl Walk<'_, '_> {
 
 /// Whether it is only asked who would vote: that is no promise.
 fn is_prevote(method: Option<&str>) -> bool {
-    method.is_some_and(|method| method.replace(['_', '-'], "").to_ascii_lowercase().contains("prevote"))
-}
-
-/// Whether the request is one for a vote, or one to store entries.
-fn is_of_raft(facts: &Facts<'_>, rpc: Option<Id<'_>>) -> bool {
-    let rpc = rpc.and_then(|id| facts.trace().tables().rpcs.get((), id));
-    let method = rpc.and_then(|rpc| facts.rpcs().get(rpc).method).unwrap_or_default();
-    let method = method.replace('_', "").to_ascii_lowercase();
-    method.contains("vote") || method.contains("appendentries")
-}
-
-/// Who made the request.
-fn caller<'t>(facts: &Facts<'t>, rpc: Option<Id<'_>>) -> Option<Id<'t>> {
-    let trace = facts.trace();
-    let caller = facts.rpcs().get(trace.tables().rpcs.get((), rpc?)?).caller?;
-    Some(trace.peers().id(caller))
+    is_named(method, &["prevote"])
 }
 
 /// The last index that a request of this name speaks of: who grants it confirms all up to there.
-fn last_of_request(facts: &Facts<'_>, rpc: Id<'_>) -> Option<u64> {
-    let trace: &Trace = facts.trace();
-    let rpc = facts.rpcs().get(trace.tables().rpcs.get((), rpc)?);
+fn last_of_request(trace: &Trace, rpc: &Rpc<'_>) -> Option<u64> {
     rpc.send.iter().chain(rpc.recvs).find_map(|request| {
         let request = trace.event(*request);
         let sent = request.typed::<RpcSend<'_>>().map(|body| (body.prev_index, body.count));
@@ -285,6 +294,12 @@ fn tell(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
     let words = Words(trace);
     let who = words.peer(peer);
     let (title, made, told, object) = match promise.what {
+        What::Term(term) => (
+            format!("{who} accepts a request of term {term} before that term is durable"),
+            changes::tell(trace, promise.made),
+            format!("{who} replies with success"),
+            Object::Term(peer, term),
+        ),
         What::Vote { term, candidate } => (
             format!("{who} grants its vote of term {term} to {} before that is durable", words.peer(candidate)),
             changes::tell(trace, promise.made),
@@ -308,6 +323,10 @@ fn tell(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
     let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, fix);
     finding.witness(promise.made, made);
     finding.witness(answer, told);
+    if let Some(persist) = promise.dropped {
+        finding.witness(persist, format!("{who} saves its state without this vote"));
+        finding.fix = "include the vote in the saved state, and reply only after it is written".into();
+    }
     if let Some((event, what)) = then {
         finding.witness(event, format!("{who} {what}"));
     }
@@ -317,6 +336,11 @@ fn tell(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
     // It did no harm if the disk had it before anything happened.
     if then.is_some_and(|(event, _)| trace.event(event).kind() == Some(Kind::PeerStart)) {
         finding.acts = vec![object];
+    }
+    match promise.what {
+        What::Term(_) => finding.nature = Nature::Habit,
+        What::Vote { term, candidate } if remembers_leader(facts, promise.made, candidate, term) => finding.downgrade(),
+        _ => {}
     }
     finding
 }

@@ -54,7 +54,8 @@ impl Applied {
     fn new(event: Event<'_>) -> Option<Applied> {
         let Apply { entry_term, digest, client, op, .. } = event.typed()?;
         let request = client.map(Digest::new).zip(op.map(Digest::new));
-        Some(Applied { event: event.id(), term: entry_term, digest: digest.map(Digest::new), request })
+        let digest = digest.map(Digest::new).or_else(|| Digest::applied(event));
+        Some(Applied { event: event.id(), term: entry_term, digest, request })
     }
 
     fn says_nothing(&self) -> bool {
@@ -136,7 +137,10 @@ fn applying(event: Event<'_>) -> String {
     let content = match (body.digest, body.client, body.op) {
         (Some(digest), ..) => format!(" ({digest})"),
         (None, Some(client), Some(op)) => format!(" (request {op} of client {client})"),
-        _ => String::new(),
+        _ => {
+            let digest = event.record().fields().find(|(name, ..)| *name == "digest");
+            digest.map_or_else(String::new, |(.., value)| format!(" ({:.60})", value.to_string()))
+        }
     };
     format!("{} applies entry{index}{term}{content}", Words(event.trace()).actor(event.id()))
 }

@@ -57,7 +57,7 @@ type Applied = Vec<Mark>;
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let clusters = clusters(facts.trace());
-    let jumps: Vec<_> = facts.advances().iter().filter_map(|advance| jump(facts, advance)).collect();
+    let jumps = jumps(facts);
     let applied = if jumps.is_empty() { FxHashMap::default() } else { first_applied(facts, &clusters) };
     let passed = passed_over(&clusters, &jumps);
     let (mut unordered, mut unsure) = (Vec::new(), Vec::new());
@@ -91,10 +91,23 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
+/// Finds the applies that skip an index. After a repeated entry, the next one follows the highest index applied so far.
+fn jumps(facts: &Facts<'_>) -> Vec<Jump> {
+    // By peer: the latest apply and the highest one.
+    let mut peers: Vec<Option<(Mark, Mark)>> = vec![None; facts.trace().peers().len()];
+    let applies = facts.advances().iter().filter(|advance| advance.step == Advanced::Apply);
+    let jumps = applies.filter_map(|advance| {
+        let known = &mut peers[advance.peer.index()];
+        let from =
+            known.filter(|(latest, _)| Some(*latest) == advance.from).map(|(_, highest)| highest).or(advance.from);
+        *known = Some((advance.to, from.map_or(advance.to, |from| from.max(advance.to))));
+        jump(facts, &Advance { from, ..*advance })
+    });
+    jumps.collect()
+}
+
 fn jump(facts: &Facts<'_>, advance: &Advance) -> Option<Jump> {
-    let from = advance
-        .from
-        .filter(|from| advance.step == Advanced::Apply && advance.to.index > from.index.saturating_add(1))?;
+    let from = advance.from.filter(|from| advance.to.index > from.index.saturating_add(1))?;
     // A state machine may outlive a restart; that of a new peer is empty.
     let begin = facts.trace().event(from.event);
     let is_new = begin.incarnation() == 0 && facts.accounts().since(advance.peer) == Some(Term(1));
@@ -129,9 +142,10 @@ fn passed_over(clusters: &[u32], jumps: &[Jump]) -> FxHashMap<(u32, u64), Option
 fn has_another(facts: &Facts<'_>, jump: &Jump, applied: Mark) -> bool {
     let log = facts.logs().at(jump.peer, jump.to.event);
     let own = log.and_then(|log| log.slot(applied.index).entry());
-    own.zip(facts.trace().event(applied.event).typed::<Apply<'_>>()).is_some_and(|(own, applied)| {
+    let event = facts.trace().event(applied.event);
+    own.zip(event.typed::<Apply<'_>>()).is_some_and(|(own, applied)| {
         let terms = own.term.zip(applied.entry_term).is_some_and(|(own, applied)| own != applied);
-        terms || own.digest.zip(applied.digest).is_some_and(|(own, applied)| own != Digest::new(applied))
+        terms || own.digest.zip(Digest::applied(event)).is_some_and(|(own, applied)| own != applied)
     })
 }
 

@@ -9,9 +9,10 @@ use peerscope_format::vocabulary::Kind;
 
 use crate::detect::compared::{Uncompared, uncompared};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
-use crate::detect::histories::{HANDING_ON, committing, last_of_step, name, writing};
+use crate::detect::histories::{committing, name, writing};
 use crate::detect::protocol::{self, Unsure};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
+use crate::detect::steps::{HANDING_ON, last_of_step};
 use crate::detect::words::Words;
 use crate::facts::{Advance, Advanced, Entry, Facts, Slot};
 use crate::model::PeerId;
@@ -71,11 +72,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     outcome.findings =
         found.values().map(|(advance, last, count)| tell(facts, advance, last.as_ref(), *count)).collect();
-    let mut found: BTreeMap<PeerId, (Uncompared, usize)> = BTreeMap::new();
+    let mut found: BTreeMap<(PeerId, bool), (Uncompared, usize)> = BTreeMap::new();
     for uncompared in uncompared(facts) {
         let peer = uncompared.commit.peer;
         if uncompared.is_ordered {
-            found.entry(peer).or_insert((uncompared, 0)).1 += 1;
+            found.entry((peer, matches_leader(facts, &uncompared))).or_insert((uncompared, 0)).1 += 1;
         } else {
             unsure.unordered.push(peer);
         }
@@ -110,7 +111,20 @@ fn tell_uncompared(facts: &Facts<'_>, uncompared: &Uncompared, count: usize) -> 
     let mut finding = Finding::new(Class::Happened, Nature::Violation, commit.to.event, title, FIX);
     finding.witness(entry.event, writing(words, entry));
     finding.witness(request.event, format!("{peer} gets a request that compares {compared}"));
-    finish(facts, finding, commit, count)
+    let mut finding = finish(facts, finding, commit, count);
+    if matches_leader(facts, uncompared) {
+        finding.downgrade();
+    }
+    finding
+}
+
+/// Whether the leader has the same entry, so that skipping the comparison did no harm.
+fn matches_leader(facts: &Facts<'_>, Uncompared { commit, entry, .. }: &Uncompared) -> bool {
+    let Some(term) = facts.trace().event(commit.to.event).term() else { return false };
+    facts.logs().copies(entry).any(|copy| {
+        let log = facts.roles().claim(copy.peer, term).and_then(|claim| facts.logs().at(copy.peer, claim));
+        log.is_some_and(|log| log.slot(entry.index) == Slot::Entry(copy))
+    })
 }
 
 const FIX: &str = "commit no farther than the last entry that the leader's request has compared";

@@ -9,9 +9,10 @@ use rustc_hash::FxHashMap;
 use crate::detect::blind;
 use crate::detect::changes;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
-use crate::detect::histories::{HANDING_ON, committing, last_of_step, name, writing};
+use crate::detect::histories::{committing, name, writing};
 use crate::detect::protocol::{self, Unsure};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
+use crate::detect::steps::{HANDING_ON, last_of_step};
 use crate::detect::words::Words;
 use crate::facts::{Advance, Advanced, Entry, Facts, Role};
 use crate::model::{EventId, PeerId};
@@ -108,6 +109,26 @@ fn is_untold(facts: &Facts<'_>, advance: &Advance) -> bool {
     is_leader && entry().is_none()
 }
 
+/// Whether every voter has the entry. Section 5.4.2 of the paper allows committing an entry that is on every server.
+fn is_everywhere(facts: &Facts<'_>, entry: &Entry, commit: EventId) -> bool {
+    let trace = facts.trace();
+    let has_it = |peer: PeerId| {
+        facts.logs().at(peer, commit).is_some_and(|log| {
+            log.is_compacted(facts, entry.index)
+                || log.slot(entry.index).entry().is_some_and(|copy| !copy.differs(entry))
+        })
+    };
+    match facts.configs().at(entry.peer, commit) {
+        Some(config) => facts.configs().get(config).sets().iter().flatten().copied().all(has_it),
+        None => {
+            let cluster =
+                trace.peers().ids().filter(|peer| trace.peers().scope(*peer) == trace.peers().scope(entry.peer));
+            let cluster: Vec<_> = cluster.collect();
+            cluster.len() > 1 && cluster.into_iter().all(has_it)
+        }
+    }
+}
+
 fn index_of(facts: &Facts<'_>, commit: EventId) -> Option<u64> {
     let body = facts.trace().event(commit).typed::<peerscope_format::vocabulary::Commit<'_>>()?;
     body.index.map(|index| index.0)
@@ -137,6 +158,10 @@ fn tell(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, commit
     finding.peers = vec![advance.peer];
     finding.term = role.term;
     finding.acts = vec![Object::History(trace.peers().scope(advance.peer))];
+    if is_everywhere(facts, entry, commit) {
+        finding.title += "; this is safe only because every voter has the entry";
+        finding.downgrade();
+    }
     finding
 }
 

@@ -4,19 +4,23 @@
 //! counts as one that has it. Judged is each step of a leader; of followers, whose leader may not be in the trace, only who
 //! commits an index first: what they learn of it later says nothing new.
 
-use peerscope_format::value::LogIndex;
-use peerscope_format::vocabulary::{Kind, Persist};
+use std::cell::LazyCell;
+
+use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
 use crate::detect::blind;
+use crate::detect::disks::Disks;
+use crate::detect::exchanges::Exchanges;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
-use crate::detect::histories::{committing, name, writing};
+use crate::detect::histories::{committed_log, committing, name, writing};
 use crate::detect::protocol;
-use crate::detect::quorums::{Minority, Quorum, Quorums};
+use crate::detect::quorums::{Quorum, Quorums};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
+use crate::detect::steps::{Section, last_of_section};
 use crate::detect::words::{Words, section};
-use crate::facts::{Advance, Advanced, Entry, Facts, Mark, clusters};
-use crate::model::{Dense, EventId, PeerId};
+use crate::facts::{Advance, Advanced, Entry, Facts, clusters};
+use crate::model::{Dense, EventId};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -64,7 +68,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     // By cluster: up to where all is judged.
     let mut judged: FxHashMap<u32, u64> = FxHashMap::default();
     let (mut lonely, mut unsure) = (Vec::new(), Vec::new());
-    let disks = disks(facts);
+    let disks = Disks::new(facts);
+    let exchanges = LazyCell::new(|| Exchanges::new(facts));
     for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Commit) {
         let judged = judged.entry(clusters[advance.peer.index()]).or_default();
         let event = trace.event(advance.to.event);
@@ -80,23 +85,36 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             lonely.extend(leads.then_some(advance.peer));
             continue;
         };
-        let log = facts.logs().at(advance.peer, event.id());
+        let log = committed_log(facts, advance.peer, advance.to);
         let entry = log.and_then(|log| log.slot(advance.to.index).entry());
         let Some((entry, term)) = entry.and_then(|entry| Some((entry, entry.term?))) else {
             unsure.push(advance.peer);
             continue;
         };
         let copies = copies(facts, advance, &entry);
-        let is_durable = |copy: &&Entry| is_durable(facts, &disks, advance, copy);
+        let is_durable = |copy: &&Entry| disks.may_have(facts, advance, copy);
         let mut having: Vec<_> = copies.iter().chain([&entry]).filter(is_durable).map(|copy| copy.peer).collect();
         having.sort_unstable();
         having.dedup();
         match quorums.judge(config, term, event, &having) {
+            Quorum::Missing(minority) => {
+                let mut finding = tell(facts, advance, &entry, (&copies, &disks), &format!("{minority} have"));
+                if !having.contains(&advance.peer) && saves_at_once(facts, event.id()) {
+                    having.push(advance.peer);
+                    if !matches!(quorums.judge(config, term, event, &having), Quorum::Missing(_)) {
+                        finding.downgrade();
+                    }
+                }
+                outcome.findings.push(finding);
+            }
+            _ if is_only_copy(facts, advance, &entry, &copies)
+                && !facts.configs().get(config).is_alone(advance.peer)
+                && exchanges.is_unacknowledged(&entry, event.id()) =>
+            {
+                outcome.findings.push(tell(facts, advance, &entry, (&[entry], &disks), "no follower has acknowledged"));
+            }
             Quorum::Seen => {}
             Quorum::Possible => unsure.push(advance.peer),
-            Quorum::Missing(minority) => {
-                outcome.findings.push(tell(facts, advance, &entry, (&copies, &disks), minority));
-            }
         }
     }
     let gap = blind::of_peers(facts, lonely, |one| {
@@ -125,48 +143,24 @@ fn copies(facts: &Facts<'_>, advance: &Advance, entry: &Entry) -> Vec<Entry> {
     all.iter().filter(in_time).copied().collect()
 }
 
-/// What is known of a peer's disk, if it ever says how much of its log is there.
-#[derive(Default)]
-struct Disk {
-    /// How far its log was there, and where it said so first.
-    marks: Vec<Mark>,
-    /// Where it started last.
-    started: Option<EventId>,
+/// Whether the leader created the entry itself, and the trace shows no other copy before the commit.
+fn is_only_copy(facts: &Facts<'_>, advance: &Advance, entry: &Entry, copies: &[Entry]) -> bool {
+    let written = facts.trace().event(entry.event);
+    copies.iter().all(|copy| copy == entry || copy.event > advance.to.event)
+        && written.kind() == Some(Kind::LogAppend)
+        && facts
+            .roles()
+            .leading_at(written)
+            .is_some_and(|role| role.term == entry.term && role.covers(advance.to.event))
+        && !facts.losses().may_hide(written, advance.to.event)
 }
 
-fn disks(facts: &Facts<'_>) -> FxHashMap<PeerId, Disk> {
-    let mut disks: FxHashMap<PeerId, Disk> = FxHashMap::default();
-    for event in facts.trace().events_of(&[Kind::Persist, Kind::PeerStart]) {
-        let Some(disk) = event.peer().map(|peer| disks.entry(peer).or_default()) else { continue };
-        if event.kind() == Some(Kind::PeerStart) {
-            disk.started = Some(event.id());
-        } else if let Some(LogIndex(index)) = event.typed::<Persist<'_>>().and_then(|body| body.last_index)
-            && disk.marks.last().is_none_or(|last| last.index < index)
-        {
-            disk.marks.push(Mark { index, event: event.id() });
-        }
-    }
-    disks.retain(|_, disk| !disk.marks.is_empty());
-    disks
-}
-
-/// Whether the copy may have been on its peer's disk when the entry was committed. It was not if the peer says so only later, or
-/// never before it starts again without the entry; unless what it said in between was lost while recording.
-fn is_durable(facts: &Facts<'_>, disks: &FxHashMap<PeerId, Disk>, advance: &Advance, copy: &Entry) -> bool {
-    let is_kept = |copy: &Entry| {
-        let event = facts.trace().event(copy.event);
-        event.restored() || event.kind() == Some(Kind::Snapshot)
-    };
-    let Some(disk) = disks.get(&copy.peer).filter(|_| !is_kept(copy)) else { return true };
-    let first = disk.marks.get(disk.marks.partition_point(|mark| mark.index < copy.index));
-    let written = facts.trace().event(copy.event);
-    if facts.losses().may_hide_own(written, first.map_or(advance.to.event, |first| first.event)) {
-        return true;
-    }
-    match first {
-        Some(first) => !facts.precedes(advance.to.event, first.event),
-        None if disk.started.is_none_or(|started| started < advance.to.event) => true,
-        None => facts.logs().copies(copy).any(|other| other.peer == copy.peer && is_kept(&other)),
+/// Whether the peer writes its disk before it leaves the critical section of the commit, or still can.
+fn saves_at_once(facts: &Facts<'_>, commit: EventId) -> bool {
+    match last_of_section(facts, commit, &[Kind::Persist]) {
+        Section::Closed(last) => last != commit,
+        Section::Open => true,
+        Section::Unmarked => false,
     }
 }
 
@@ -177,16 +171,16 @@ fn tell(
     facts: &Facts<'_>,
     advance: &Advance,
     entry: &Entry,
-    (copies, disks): (&[Entry], &FxHashMap<PeerId, Disk>),
-    minority: Minority,
+    (copies, disks): (&[Entry], &Disks),
+    holders: &str,
 ) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
-    let title = format!("{} commits {}, which {minority} have", words.peer(advance.peer), name(entry));
+    let title = format!("{} commits {}, which {holders}", words.peer(advance.peer), name(entry));
     let fix = "commit an index only when a majority of the voters in force has confirmed it; count each voter once";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     for copy in copies.iter().take(MOST_COPIES) {
-        let is_durable = is_durable(facts, disks, advance, copy);
+        let is_durable = disks.may_have(facts, advance, copy);
         let unsaved = if is_durable { "" } else { ", and does not persist it before the commit" };
         finding.witness(copy.event, writing(words, copy) + unsaved);
     }

@@ -9,7 +9,9 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
-use crate::detect::histories::{Commitment, Commitments, Run, committing, first_lost, name, runs, writing};
+use crate::detect::histories::{
+    Commitment, Commitments, Run, committed_log, committing, first_lost, name, runs, writing,
+};
 use crate::detect::protocol::{self, Unsure};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
 use crate::detect::words::Words;
@@ -73,6 +75,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 fn removed(facts: &Facts<'_>, run: &Run, committed: Mark, unsure: &mut Unsure) -> Option<Finding> {
     let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
     let (had, has) = first_lost(&before, &after, run.from, committed.index)?;
+    // The commit may be about the entry that replaces this one, or about one that a crash lost before it was saved.
+    let meant = committed_log(facts, run.peer, committed).map_or(Slot::Unknown, |log| log.slot(had.index));
+    let life = |event| facts.trace().event(event).incarnation();
+    if meant.entry().map_or(life(committed.event) < life(run.first), |meant| meant.differs(&had)) {
+        return None;
+    }
     if !facts.precedes(committed.event, run.first) {
         unsure.unordered.push(run.peer);
         return None;
@@ -116,7 +124,7 @@ fn contradictions(facts: &Facts<'_>, commitments: &Commitments, unsure: &mut Uns
     let mut farthest: FxHashMap<u32, (Commitment, Option<Log<'_>>)> = FxHashMap::default();
     let mut found: BTreeMap<(PeerId, PeerId), (Finding, usize)> = BTreeMap::new();
     for commitment in &commitments.all {
-        let log = facts.logs().at(commitment.peer, commitment.at.event);
+        let log = committed_log(facts, commitment.peer, commitment.at);
         let index = commitment.at.index;
         if log.is_none_or(|log| log.slot(index) == Slot::Unknown && !log.is_compacted(facts, index)) {
             unsure.unknown.push(commitment.peer);

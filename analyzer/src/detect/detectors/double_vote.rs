@@ -6,16 +6,18 @@
 
 use std::cell::OnceCell;
 
-use peerscope_format::vocabulary::{Body, Kind, Vote};
+use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
 use crate::detect::blind;
 use crate::detect::changes;
+use crate::detect::elections::remembers_leader;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::protocol;
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
+use crate::detect::steps::{Section, last_of_section};
 use crate::detect::words::{Words, section};
-use crate::facts::{Ballot, Facts};
+use crate::facts::{Ballot, Facts, Voted};
 use crate::model::{EventId, PeerId};
 
 /// The declaration.
@@ -49,10 +51,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let findings = facts.ballots().by_term().filter_map(|ballots| judge(&words, ballots)).collect();
     let mut gaps = protocol::gaps(facts, &[Kind::Vote]);
     gaps.extend(blind::termless(facts, |body| matches!(body, Body::Vote(_))));
-    let unnamed = facts.trace().events_of(&[Kind::Vote]).filter(|vote| vote.term().is_some()).filter_map(|vote| {
-        let names = vote.typed::<Vote<'_>>().is_some_and(|body| body.candidate.is_some());
-        vote.peer().filter(|_| !names)
-    });
+    let unnamed = facts
+        .trace()
+        .events_of(&[Kind::Vote])
+        .filter(|vote| vote.term().is_some())
+        .filter_map(|vote| vote.peer().filter(|_| Voted::of(vote) == Voted::Unrecorded));
     gaps.extend(blind::of_peers(facts, unnamed.collect(), |one| {
         format!("{} without saying for whom", if one { "votes" } else { "vote" })
     }));
@@ -80,7 +83,7 @@ impl Given<'_, '_> {
                 };
                 event
                     .peer()
-                    .filter(|_| tells)
+                    .filter(|_| tells && self.facts.kills().before(event).is_none())
                     .into_iter()
                     .for_each(|peer| by_peer.entry(peer).or_default().push(event.id()));
             }
@@ -91,6 +94,9 @@ impl Given<'_, '_> {
     /// Whether a crash took the vote away before anybody knew of it. Of whom nothing is known to be durable, all may be.
     fn is_forgotten(&self, vote: &Ballot) -> bool {
         let trace = self.facts.trace();
+        if self.facts.kills().before(trace.event(vote.event)).is_some() {
+            return true;
+        }
         if vote.restored || !self.facts.coverage().peer(vote.voter).writes(Kind::Persist) {
             return false;
         }
@@ -107,13 +113,28 @@ fn judge(given: &Given<'_, '_>, ballots: &[Ballot]) -> Option<Finding> {
     let (facts, peers) = (given.facts, given.facts.trace().peers());
     let life = |ballot: &Ballot| facts.trace().event(ballot.event).incarnation();
     let (mut kept, rest) = ballots.split_first()?;
-    for ballot in rest.iter().filter(|ballot| ballot.candidate != kept.candidate) {
+    for ballot in rest {
+        if ballot.candidate == kept.candidate {
+            // A vote that is repeated after a restart was not forgotten.
+            if life(kept) < life(ballot) && given.is_forgotten(kept) {
+                kept = ballot;
+            }
+            continue;
+        }
         // Where a term may have several leaders, a later one is a larger one.
         let is_larger = peers.id(ballot.candidate) > peers.id(kept.candidate);
         let is_forgotten = || life(kept) < life(ballot) && given.is_forgotten(kept);
-        if facts.has_many_leaders() && is_larger || is_forgotten() {
+        let is_leader =
+            |ballot: &Ballot| !ballot.restored && remembers_leader(facts, ballot.event, ballot.candidate, ballot.term);
+        // The term may still rise in this critical section.
+        let is_unfinished = || last_of_section(facts, ballot.event, &[]) == Section::Open;
+        if facts.has_many_leaders() && is_larger
+            || is_forgotten()
+            || is_leader(ballot)
+            || life(kept) < life(ballot) && is_leader(kept)
+        {
             kept = ballot;
-        } else if !ballot.restored {
+        } else if !ballot.restored && !is_unfinished() {
             return Some(tell(facts, kept, ballot));
         }
     }

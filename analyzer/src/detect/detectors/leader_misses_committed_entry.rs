@@ -7,7 +7,7 @@ use peerscope_format::vocabulary::Kind;
 
 use crate::detect::changes;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
-use crate::detect::histories::{Commitment, Commitments, committing, name, writing};
+use crate::detect::histories::{Commitment, Commitments, committed_log, committing, name, writing};
 use crate::detect::protocol::{self, Unsure};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
 use crate::detect::words::Words;
@@ -67,7 +67,7 @@ fn judge(facts: &Facts<'_>, claim: &Claim, committed: &Commitment, unsure: &mut 
         return None;
     };
     let index = committed.at.index;
-    let of_committer = facts.logs().at(committed.peer, committed.at.event);
+    let of_committer = committed_log(facts, committed.peer, committed.at);
     let entry = of_committer.and_then(|log| log.slot(index).entry());
     let instead = match (log.slot(index), entry) {
         (Slot::Absent, _) => None,

@@ -1,6 +1,6 @@
 //! A peer restarts without what was on its disk.
 
-use peerscope_format::value::{LogIndex, Term};
+use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::{Body, Kind, PeerStart};
 use rustc_hash::FxHashMap;
 
@@ -8,8 +8,9 @@ use crate::detect::blind;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::protocol;
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
+use crate::detect::steps::following;
 use crate::detect::words::Words;
-use crate::facts::{Facts, voted_for};
+use crate::facts::{Facts, Voted};
 use crate::model::{Event, EventId, PeerId};
 
 /// The declaration.
@@ -56,6 +57,10 @@ struct Disk {
     term: Durable<Term>,
     vote: Durable<(Term, PeerId)>,
     last: Durable<u64>,
+    /// Whether the peer has voted since the last write.
+    revoted: bool,
+    /// For an earlier state of the disk: the write that replaced it.
+    next_write: Option<EventId>,
 }
 
 /// What an incarnation has read back so far.
@@ -65,8 +70,10 @@ struct Read {
     begin: EventId,
     end: EventId,
     term: Option<Term>,
-    vote: Option<PeerId>,
+    /// `None` if it records no `vote` event.
+    vote: Option<Voted>,
     log: bool,
+    is_empty: bool,
 }
 
 struct Walk<'f, 't> {
@@ -74,7 +81,10 @@ struct Walk<'f, 't> {
     /// Whether anybody says which vote was read back before it goes on: then who does not has none. Others read it when they are asked
     /// for the next.
     says_votes: bool,
-    disks: FxHashMap<PeerId, Disk>,
+    /// Each disk as it is, then as it was before each of the last writes.
+    disks: FxHashMap<PeerId, [Disk; 5]>,
+    /// Peers that restart without a write that raced with their kill.
+    raced: Vec<PeerId>,
     lives: FxHashMap<PeerId, u64>,
     /// What restarted peers have read back, until they go on.
     reads: FxHashMap<PeerId, Read>,
@@ -96,12 +106,24 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         lives: FxHashMap::default(),
         reads: FxHashMap::default(),
         findings: Vec::new(),
+        raced: Vec::new(),
         voteless: Vec::new(),
     };
     for event in trace.events_of(&OWN) {
         event.peer().into_iter().for_each(|peer| walk.take_in(event, peer));
     }
-    let silent = walk.reads.iter().filter(|(_, read)| read.begin == read.end).map(|(peer, _)| *peer);
+    // A peer whose task has moved on has finished reading, even if its state never changes again.
+    let mut pending: Vec<_> = walk.reads.iter().map(|(peer, read)| (*peer, *read)).collect();
+    pending.sort_by_key(|(peer, _)| *peer);
+    for (peer, read) in pending.into_iter().filter(|(_, read)| !read.is_empty) {
+        let moves_on = |event: &Event<'_>| {
+            matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv | Kind::TaskSpawn | Kind::TestEnd))
+        };
+        if facts.coverage().is_whole() || following(facts, read.end).any(|event| moves_on(&event)) {
+            walk.judge(peer, &read, read.end);
+        }
+    }
+    let silent = walk.reads.iter().filter(|(_, read)| read.is_empty).map(|(peer, _)| *peer);
     gaps.extend(
         blind::of_peers(facts, silent.collect(), |one| {
             format!(
@@ -115,6 +137,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     gaps.extend(blind::of_peers(facts, walk.voteless, |one| {
         format!("{} after a vote, and nothing says which vote was read back", if one { "restarts" } else { "restart" })
     }));
+    let raced = blind::of_peers(facts, walk.raced, |one| {
+        format!("{} without a write that raced with the kill", if one { "restarts" } else { "restart" })
+    });
+    gaps.extend(raced.map(|gap| gap.advise("record `peer.stop` before the tester copies the disk")));
     Outcome::new(walk.findings, gaps)
 }
 
@@ -164,7 +190,7 @@ impl Walk<'_, '_> {
         }
         if (is_new || how == Some(Some("restarted"))) && self.disks.contains_key(&peer) {
             let begin = event.id();
-            self.reads.insert(peer, Read { begin, end: begin, term: None, vote: None, log: false });
+            self.reads.insert(peer, Read { begin, end: begin, term: None, vote: None, log: false, is_empty: true });
         }
         if event.kind() == Some(Kind::PeerStart) {
             return;
@@ -177,22 +203,26 @@ impl Walk<'_, '_> {
         }
         // As long as it has read nothing, that is yet to come: some say their role first.
         if let Some(read) = self.reads.remove(&peer) {
-            if read.begin == read.end {
+            if read.is_empty {
                 self.reads.insert(peer, read);
             } else {
                 self.judge(peer, &read, event.id());
             }
         }
-        self.disks.entry(peer).or_default().take_in(event);
+        let disks = self.disks.entry(peer).or_default();
+        let is_late = self.facts.kills().before(event).is_some();
+        if event.kind() == Some(Kind::Persist) && !is_late {
+            disks.rotate_right(1);
+            disks[0] = disks[1];
+            disks[1].next_write = Some(event.id());
+        }
+        for disk in disks {
+            disk.take_in(event, is_late || disk.next_write.is_some());
+        }
     }
 
-    /// The first deed of an incarnation: all that it read back, it has read.
-    fn judge(&mut self, peer: PeerId, read: &Read, deed: EventId) {
-        // What is missing may have been read.
-        if self.facts.losses().may_hide_own(self.facts.trace().event(read.begin), deed) {
-            return;
-        }
-        let disk = self.disks.get(&peer).copied().unwrap_or_default();
+    /// What `disk` has and `read` lacks: a title, the `persist` that saved it, and what the loss affects.
+    fn lost(&mut self, peer: PeerId, read: &Read, disk: &Disk) -> Vec<(String, EventId, Vec<Object>)> {
         let words = Words(self.facts.trace());
         let who = words.peer(peer);
         let says_votes = self.says_votes && self.facts.coverage().peer(peer).writes(Kind::Vote);
@@ -205,10 +235,10 @@ impl Walk<'_, '_> {
             lost.push((format!("{who} restarts in term {now}, although term {durable} was durable"), at, objects));
         }
         let durable = disk.vote.filter(|((term, _), _)| read.term == Some(*term));
-        if durable.is_some() && read.vote.is_none() && !says_votes {
+        if durable.is_some() && read.vote.map_or(!says_votes, |vote| vote == Voted::Unrecorded) {
             self.voteless.push(peer);
         } else if let Some(((term, candidate), at)) = durable
-            && read.vote != Some(candidate)
+            && read.vote != Some(Voted::For(candidate))
         {
             let to = if candidate == peer { "itself".into() } else { words.peer(candidate) };
             let title = format!("{who} restarts without its vote of term {term} for {to}, which was durable");
@@ -222,6 +252,24 @@ impl Walk<'_, '_> {
                 format!("{who} restarts with a log up to entry {last}, although {durable} entries were durable");
             lost.push((title, at, vec![Object::History(self.facts.trace().peers().scope(peer))]));
         }
+        lost
+    }
+
+    /// The first deed of an incarnation: all that it read back, it has read.
+    fn judge(&mut self, peer: PeerId, read: &Read, deed: EventId) {
+        // What is missing may have been read.
+        if self.facts.losses().may_hide_own(self.facts.trace().event(read.begin), deed) {
+            return;
+        }
+        let [disk, earlier @ ..] = self.disks.get(&peer).copied().unwrap_or_default();
+        let lost = self.lost(peer, read, &disk);
+        if !lost.is_empty()
+            && let Some(copied) = earlier.iter().find(|earlier| self.lost(peer, read, earlier).is_empty())
+            && copied.next_write.is_some_and(|write| races_with_kill(self.facts, write))
+        {
+            return self.raced.push(peer);
+        }
+        let who = Words(self.facts.trace()).peer(peer);
         for (title, persist, objects) in lost {
             let fix = "read back all that was persisted, before the first request is handled";
             let mut finding = Finding::new(Class::Happened, Nature::Violation, read.end, title, fix);
@@ -238,34 +286,59 @@ impl Walk<'_, '_> {
     }
 }
 
+/// Whether the tester may have copied the disk before `persist`: another task kills the peer before any message from it arrives.
+fn races_with_kill(facts: &Facts<'_>, persist: EventId) -> bool {
+    let (trace, write) = (facts.trace(), facts.trace().event(persist));
+    let Some(kill) = facts.kills().after(write).filter(|kill| trace.event(*kill).task() != write.task()) else {
+        return false;
+    };
+    let rpc = |id: Option<Id<'_>>| Some(facts.rpcs().get(trace.tables().rpcs.get((), id?)?));
+    let arrives = |event: Event<'_>| match event.body() {
+        Body::RpcSend(body) => rpc(body.rpc).is_none_or(|rpc| !rpc.recvs.is_empty()),
+        Body::RpcReply(body) => rpc(body.rpc).is_none_or(|rpc| rpc.outcome == Some("ok") || rpc.send.is_none()),
+        body => matches!(body, Body::MsgSend(_)),
+    };
+    let between = (persist.0..kill.0).map(|at| trace.event(EventId(at)));
+    blind::written(facts, &[Kind::RpcRecv, Kind::MsgRecv])
+        && !between.filter(|event| event.peer() == write.peer()).any(arrives)
+}
+
 /// In how many terms at most the peer is said to be once more.
 const MOST_TERMS: usize = 16;
 
 impl Disk {
-    fn take_in(&mut self, event: Event<'_>) {
+    fn shorten(&mut self, end: Option<u64>) {
+        self.last = self.last.zip(end).map(|((last, at), end)| (last.min(end), at));
+    }
+
+    /// `is_late` if the peer was already killed: the tester may have copied the disk before or after this event.
+    fn take_in(&mut self, event: Event<'_>, is_late: bool) {
         let at = event.id();
         match event.body() {
             Body::Persist(body) => {
+                let (vote, last) = (Voted::of(event), body.last_index.map(|last| (last.0, at)));
+                self.vote = self
+                    .vote
+                    .filter(|((_, saved), _)| vote == Voted::For(*saved) || vote == Voted::Unrecorded && !self.revoted);
+                if is_late {
+                    self.last = self.last.min(last.or(self.last));
+                    return;
+                }
                 if let Some(term) = body.durable_term {
                     self.term = Some((term, at));
-                    self.vote = self.vote.filter(|((voted, _), _)| *voted == term);
-                    let vote = voted_for(event, body.vote);
-                    self.vote = vote.map(|vote| ((term, vote), at)).or(self.vote);
+                    self.vote = vote
+                        .candidate()
+                        .map(|vote| ((term, vote), at))
+                        .or(self.vote.filter(|((voted, _), _)| *voted == term));
                 }
-                self.last = body.last_index.map(|last| (last.0, at)).or(self.last);
+                self.last = last.or(self.last);
+                self.revoted = false;
             }
+            Body::Vote(_) => self.revoted = true,
             // The disk may have followed already.
-            Body::LogTruncate(body) => {
-                if let (Some((last, _)), Some(LogIndex(from))) = (&mut self.last, body.from) {
-                    *last = (*last).min(from.saturating_sub(1));
-                }
-            }
+            Body::LogTruncate(body) => self.shorten(body.from.map(|from| from.0.saturating_sub(1))),
             // What stood behind a leader's snapshot may have gone with it.
-            Body::Snapshot(body) if body.how == Some("installed") => {
-                if let (Some((last, _)), Some(LogIndex(end))) = (&mut self.last, body.last_index) {
-                    *last = (*last).min(end);
-                }
-            }
+            Body::Snapshot(body) if body.how != Some("taken") => self.shorten(body.last_index.map(|last| last.0)),
             _ => {}
         }
     }
@@ -273,10 +346,10 @@ impl Disk {
 
 impl Read {
     fn take_in(&mut self, event: Event<'_>) {
-        self.end = event.id();
+        (self.end, self.is_empty) = (event.id(), false);
         self.term = self.term.max(event.term());
         match event.body() {
-            Body::Vote(body) => self.vote = voted_for(event, body.candidate),
+            Body::Vote(_) => self.vote = Some(Voted::of(event)),
             // A snapshot says where the log begins, not where it ends.
             Body::LogAppend(_) => self.log = true,
             _ => {}

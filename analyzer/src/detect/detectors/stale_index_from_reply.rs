@@ -9,6 +9,7 @@ use peerscope_format::vocabulary::{Body, Kind, MsgRecv, Progress, RpcReply, RpcR
 use rustc_hash::FxHashMap;
 
 use crate::detect::blind;
+use crate::detect::exchanges::{REPLICATION, is_named};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::message_replies::outlives_its_term;
 use crate::detect::protocol;
@@ -60,21 +61,37 @@ struct Account {
 /// What leaders know of their followers.
 #[derive(Default)]
 struct Accounts {
-    by_pair: FxHashMap<(PeerId, PeerId), Account>,
+    by_pair: FxHashMap<(PeerId, u64, PeerId), Account>,
+    /// By leader: the term of the last reply that could be from any follower, or `None` if that is unknown too.
+    unattributed: FxHashMap<PeerId, Option<Term>>,
     renewed: FxHashMap<PeerId, EventId>,
 }
 
 impl Accounts {
+    fn answered(
+        &mut self,
+        event: Event<'_>,
+        term: Option<Term>,
+        (leader, follower): (PeerId, Option<PeerId>),
+        confirmed: Option<u64>,
+    ) {
+        match follower.filter(|_| term.is_some()) {
+            Some(follower) => self.of(event, term, leader, follower).answered(event, confirmed),
+            None => _ = self.unattributed.insert(leader, term),
+        }
+    }
+
     /// The account of a leader with a follower at `event`: an empty one in each new term. A follower that restarted, or
     /// joined anew, is counted from the beginning, and has what it had confirmed.
-    fn of(&mut self, event: Event<'_>, leader: PeerId, follower: PeerId) -> &mut Account {
+    fn of(&mut self, event: Event<'_>, term: Option<Term>, leader: PeerId, follower: PeerId) -> &mut Account {
         let renewed = [leader, follower].iter().filter_map(|peer| self.renewed.get(peer)).max();
-        let account = self.by_pair.entry((leader, follower)).or_default();
-        if account.term != event.term() {
-            *account = Account { since: event.id(), term: event.term(), ..Account::default() };
+        let account = self.by_pair.entry((leader, event.incarnation(), follower)).or_default();
+        if account.term != term {
+            *account = Account { since: event.id(), term, ..Account::default() };
         } else if renewed.is_some_and(|renewed| account.since < *renewed) {
             *account = Account { since: event.id(), matched: None, ..*account };
         }
+        account.is_open |= self.unattributed.get(&leader).is_some_and(|open| open.is_none() || *open == term);
         account
     }
 }
@@ -89,23 +106,24 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut unsure = Vec::new();
     for event in trace.events_of(&[Kind::Progress, Kind::RpcReturn, Kind::MsgRecv, Kind::Config, Kind::PeerStart]) {
         let Some(leader) = event.peer() else { continue };
+        let term = event.term().or_else(|| facts.roles().stated_at(leader, event.incarnation(), event.id())?.term);
         match event.body() {
             Body::Progress(body) => {
                 let Some(follower) = body.of.and_then(|id| trace.peer_of(event, id)).filter(|of| *of != leader) else {
                     continue;
                 };
-                if let Some(found) = accounts.of(event, leader, follower).judge(facts, event, body, &mut unsure) {
+                if let Some(found) = accounts.of(event, term, leader, follower).judge(facts, event, body, &mut unsure) {
                     outcome.findings.push(tell(facts, [leader, follower], found));
                 }
             }
             Body::RpcReturn(body) => {
                 if let Some((follower, confirmed)) = by_rpc(facts, event, body) {
-                    accounts.of(event, leader, follower).answered(event, confirmed);
+                    accounts.answered(event, term, (leader, follower), confirmed);
                 }
             }
             Body::MsgRecv(body) => {
                 if let Some((follower, confirmed)) = by_message(event, body) {
-                    accounts.of(event, leader, follower).answered(event, confirmed);
+                    accounts.answered(event, term, (leader, follower), confirmed);
                 }
             }
             // Who starts anew, or has a new configuration, is counted anew.
@@ -155,7 +173,7 @@ impl Account {
         // What was confirmed before the trace begins is not in it. If nothing was, the peer knows only that it was elected.
         let elected = || facts.roles().leading_at(event).map(|role| Mark { index: 0, event: role.begin });
         let known = self.confirmed.or_else(elected);
-        match event.peer().map(|peer| (peer, is_followed(facts, peer, event.term()))) {
+        match event.peer().map(|peer| (peer, is_followed(facts, peer, self.term))) {
             Some((_, true)) if !self.is_open && known.is_some() => Some(Found { matched, known: known?, falls: false }),
             peer => {
                 unsure.extend(peer.map(|(peer, _)| peer));
@@ -173,18 +191,19 @@ fn is_followed(facts: &Facts<'_>, peer: PeerId, term: Option<Term>) -> bool {
 }
 
 /// What the answer to a request confirms, if it does: of whom, and up to where, as far as it says so.
-fn by_rpc(facts: &Facts<'_>, event: Event<'_>, body: RpcReturn<'_>) -> Option<(PeerId, Option<u64>)> {
+fn by_rpc(facts: &Facts<'_>, event: Event<'_>, body: RpcReturn<'_>) -> Option<(Option<PeerId>, Option<u64>)> {
     let trace = facts.trace();
-    let rpc = facts.rpcs().get(trace.tables().rpcs.get((), body.rpc?)?);
-    let said = body
-        .success
-        .or_else(|| rpc.replies.iter().find_map(|reply| trace.event(*reply).typed::<RpcReply<'_>>()?.success));
+    let Some(rpc) = body.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return Some((None, None)) };
+    let rpc = facts.rpcs().get(rpc);
+    // Any reply to a duplicated request may be the one that arrived.
+    let refuses =
+        |reply: &EventId| trace.event(*reply).typed::<RpcReply<'_>>().is_some_and(|body| body.success == Some(false));
+    let said = body.success.or_else(|| (!rpc.replies.is_empty() && rpc.replies.iter().all(refuses)).then_some(false));
     let is_answered = matches!(body.outcome, None | Some("ok")) && said != Some(false) && body.granted.is_none();
     // An answer of an earlier term confirms nothing in this one.
     let asked = rpc.send.and_then(|send| trace.event(send).term());
     let is_old = asked.zip(event.term()).is_some_and(|(asked, now)| asked < now) && !outlives_its_term(rpc.method);
-    let follower = rpc.callee.filter(|_| is_answered && !is_old)?;
-    Some((follower, body.index.map(|index| index.0).or_else(|| sent(facts, &rpc))))
+    (is_answered && !is_old).then(|| (rpc.callee, body.index.map(|index| index.0).or_else(|| sent(facts, &rpc))))
 }
 
 /// Up to which index a request speaks.
@@ -196,16 +215,17 @@ fn sent(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Option<u64> {
     }
 }
 
-fn by_message(event: Event<'_>, body: MsgRecv<'_>) -> Option<(PeerId, Option<u64>)> {
+fn by_message(event: Event<'_>, body: MsgRecv<'_>) -> Option<(Option<PeerId>, Option<u64>)> {
     let is_request = body.prev_index.is_some() || body.leader_commit.is_some() || body.last_index.is_some();
-    let follower = event.trace().peer_of(event, body.from?)?;
+    let follower = body.from.and_then(|id| event.trace().peer_of(event, id));
     let is_old = body.msg_term.zip(event.term()).is_some_and(|(answered, now)| answered < now)
         && !outlives_its_term(body.method);
     if is_request || is_old || body.granted.is_some() || body.success == Some(false) {
         return None;
     }
     // Not every message is an answer to entries; those say so, or name an index.
-    (body.success.is_some() || body.index.is_some()).then_some((follower, body.index.map(|index| index.0)))
+    (body.success.is_some() || body.index.is_some() || is_named(body.method, &REPLICATION))
+        .then_some((follower, body.index.map(|index| index.0)))
 }
 
 fn tell(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> Finding {

@@ -13,7 +13,9 @@ use rustc_hash::FxHashSet;
 
 use crate::detect::blind::{self, missing_parts};
 use crate::detect::changes::{self, Changes};
+use crate::detect::exchanges::is_consensus;
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::detect::inferred_uses::InferredUses;
 use crate::detect::message_replies;
 use crate::detect::protocol;
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
@@ -70,6 +72,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let past = Past { facts, changes: OnceCell::new() };
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
     let (mut unknown, mut unasked) = (Vec::new(), Vec::new());
+    let mut inferred = InferredUses::new(facts);
     for rpc in facts.rpcs().all().filter(|rpc| !rpc.ambiguous) {
         let Some(send) = rpc.send else {
             unasked.extend(rpc.used.iter().filter_map(|used| facts.trace().event(*used).peer()));
@@ -77,6 +80,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         };
         for &used in rpc.used {
             match past.judge(&rpc, send, used) {
+                stale if inferred.is_doubtful(&rpc, used, stale.is_some()) => {}
                 Some(Stale::Unknown(peer)) => unknown.push(peer),
                 Some(stale) => outcome.findings.push(tell(&past, &rpc, send, used, &stale)),
                 None => {}
@@ -89,6 +93,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome.gaps.extend(blind::of_peers(facts, unasked, |one| {
         format!("{} on replies whose requests are not in the trace", if one { "acts" } else { "act" })
     }));
+    outcome.gaps.extend(inferred.gap());
     outcome.gaps.extend(uses_unseen(facts));
     outcome.gaps.extend(uses_unnamed(facts));
     let by_message = message_replies::judge(facts);
@@ -127,9 +132,17 @@ impl Past<'_, '_> {
         let trace = self.facts.trace();
         let (asked, now) = (trace.event(send), trace.event(used));
         let peer = now.peer().filter(|peer| asked.peer() == Some(*peer))?;
-        if message_replies::outlives_its_term(rpc.method) || self.is_news(rpc, send, used) {
-            return None;
-        }
+        let stale = self.staleness(peer, asked, now)?;
+        // A follower's own requests, such as a forwarded command, are not tied to a term.
+        let role = self.facts.roles().stated_at(peer, asked.incarnation(), send);
+        let is_forwarded =
+            role.is_some_and(|role| is_passive(&role.role) && role.term == asked.term()) && !is_consensus(rpc.method);
+        (!is_forwarded && !message_replies::outlives_its_term(rpc.method) && !self.is_news(rpc, send, used))
+            .then_some(stale)
+    }
+
+    fn staleness(&self, peer: PeerId, asked: Event<'_>, now: Event<'_>) -> Option<Stale> {
+        let (trace, send, used) = (self.facts.trace(), asked.id(), now.id());
         if asked.incarnation() != now.incarnation() {
             return (asked.incarnation() < now.incarnation()).then_some(Stale::Life);
         }

@@ -10,9 +10,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::detect::blind;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
-use crate::detect::histories::{HANDING_ON, committing, last_of_step};
+use crate::detect::histories::committing;
 use crate::detect::protocol;
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
+use crate::detect::steps::{HANDING_ON, last_of_step};
 use crate::detect::words::Words;
 use crate::facts::{Advance, Advanced, Facts, Mark};
 use crate::model::{EventId, PeerId};

@@ -8,6 +8,7 @@ use rustc_hash::FxHashMap;
 
 use crate::detect::blind;
 use crate::detect::changes;
+use crate::detect::elections::remembers_leader;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::histories::{name, writing};
 use crate::detect::protocol::{self, Unsure};
@@ -137,7 +138,9 @@ fn judge(
         unsure.unknown.push(ballot.candidate);
         return None;
     };
-    if (candidates.0, candidates.1) >= (own_term, own.index) {
+    if (candidates.0, candidates.1) >= (own_term, own.index)
+        || remembers_leader(facts, ballot.event, ballot.candidate, ballot.term)
+    {
         return None;
     }
     // It may have given this vote before the trace begins, with a shorter log, and say it again.
@@ -152,10 +155,10 @@ fn judge(
     Some(tell(facts, ballot, &own, candidates))
 }
 
-/// What the candidate had in its log when it voted for itself.
+/// What the candidate had in its log when it last voted for itself: a crash can undo an earlier candidacy.
 fn own_log(facts: &Facts<'_>, ballot: &Ballot) -> Option<Last> {
     let of_candidate = facts.ballots().of(ballot.candidate, ballot.term);
-    let own = of_candidate.iter().find(|own| own.candidate == own.voter && !own.restored)?;
+    let own = of_candidate.iter().rfind(|own| own.candidate == own.voter && !own.restored)?;
     let log = facts.logs().at(own.voter, own.event).filter(|log| log.is_ordered(facts, own.event))?;
     log.end().map(|(index, term)| (term, index, own.event))
 }

@@ -9,7 +9,7 @@ use crate::read::{Problem, ProblemKind};
 use crate::testing::trace_from_jsonl;
 use crate::testing::verdict::check;
 
-const RAFT: &[&str] = &[
+pub(super) const RAFT: &[&str] = &[
     "answer-before-persist",
     "apply-divergence",
     "apply-gap",
@@ -37,7 +37,7 @@ const RAFT: &[&str] = &[
     "vote-for-stale-log",
 ];
 
-const END: &str = r#"{"ts":9999,"kind":"process.end","how":"exit 0"}"#;
+pub(super) const END: &str = r#"{"ts":9999,"kind":"process.end","how":"exit 0"}"#;
 
 /// The events as JSON Lines, each with these fields more.
 fn events_with(story: &str, more: &str) -> String {
@@ -52,7 +52,7 @@ fn events_with(story: &str, more: &str) -> String {
     lines.enumerate().map(event).collect()
 }
 
-fn events(story: &str) -> String {
+pub(super) fn events(story: &str) -> String {
     events_with(story, "")
 }
 
@@ -69,7 +69,7 @@ fn quiet(lines: &str, blind: &[&str]) {
 }
 
 /// Three new peers; peer 0 leads term 1 with the votes of all, and its first entry is committed.
-const BEGIN: &str = r#"
+pub(super) const BEGIN: &str = r#"
     0/0 peer.start "how":"fresh","members":[0,1,2]
     1/0 peer.start "how":"fresh","members":[0,1,2]
     2/0 peer.start "how":"fresh","members":[0,1,2]

@@ -5,7 +5,7 @@ use peerscope_format::vocabulary::{Body, Kind, LogAppend, Persist, Snapshot};
 
 use super::{Change, Digest, Extent, Logs, Rewrite, Row, UNKNOWN};
 use crate::facts::lives::{Lives, Turn};
-use crate::facts::{Accounts, Coverage, Losses};
+use crate::facts::{Accounts, Coverage, Kills, Losses};
 use crate::model::{Dense, Event, EventId, PeerId, Trace};
 
 /// The state of one peer while the trace passes by.
@@ -19,6 +19,8 @@ struct Now {
     restoring: bool,
     /// Where the snapshot ends that this incarnation read back before its log.
     restored_snapshot: Option<u64>,
+    /// The last index of the snapshot that this incarnation installed. Discarding the log does not discard the snapshot.
+    installed: u64,
     /// Whether an incarnation was seen before.
     lived: bool,
     /// Where its last change stands.
@@ -28,7 +30,7 @@ struct Now {
 impl Now {
     /// An incarnation begins.
     fn start(&mut self, how: Option<&str>) {
-        (self.restoring, self.restored_snapshot) = (false, None);
+        (self.restoring, self.restored_snapshot, self.installed) = (false, None, 0);
         if self.lived {
             match (how, self.durable) {
                 (Some("fresh"), _) => self.extent = Extent::default(),
@@ -43,13 +45,14 @@ impl Now {
 pub(super) struct Walk<'t> {
     trace: &'t Trace,
     coverage: &'t Coverage,
+    kills: &'t Kills,
     lives: Lives,
     peers: Vec<Now>,
     found: Logs,
 }
 
 impl<'t> Walk<'t> {
-    pub(super) fn new(trace: &'t Trace, coverage: &'t Coverage, accounts: &Accounts) -> Self {
+    pub(super) fn new(trace: &'t Trace, coverage: &'t Coverage, accounts: &Accounts, kills: &'t Kills) -> Self {
         // Who was seen before it had any term had an empty log; if it ever says what it has.
         let empty = Extent { start: 0, certain: 1, next: 1, bounded: true };
         let says_durable = says_durable(trace, coverage);
@@ -65,7 +68,7 @@ impl<'t> Walk<'t> {
             now.last = Some(found.changes.len());
             found.changes.push(Change { peer, event: None, extent: now.extent, fades: false });
         }
-        Walk { trace, coverage, lives: Lives::new(trace), peers, found }
+        Walk { trace, coverage, kills, lives: Lives::new(trace), peers, found }
     }
 
     pub(super) fn run(mut self, losses: &Losses) -> Logs {
@@ -127,7 +130,8 @@ impl<'t> Walk<'t> {
     }
 
     fn append(&mut self, event: Event<'_>, peer: PeerId) {
-        let Some(LogAppend { first: Some(LogIndex(first)), entries, .. }) = event.typed() else {
+        let Some(LogAppend { first: Some(LogIndex(first)), entries: entries @ Some(_), .. }) = event.typed() else {
+            self.found.incomplete.insert(peer);
             return self.forget(peer);
         };
         let now = &mut self.peers[peer.index()];
@@ -183,11 +187,15 @@ impl<'t> Walk<'t> {
     /// if it reached farther. Where nobody says which it was, it is known only that the log has what the snapshot covers.
     fn snapshot(&mut self, event: Event<'_>, peer: PeerId) {
         let Some(Snapshot { last_index: Some(LogIndex(last)), last_term, how, .. }) = event.typed() else {
+            self.found.incomplete.insert(peer);
             return self.forget(peer);
         };
         let now = &mut self.peers[peer.index()];
         let (before, behind) = (now.extent, last.saturating_add(1));
         let (is_installed, is_taken) = (how == Some("installed"), how == Some("taken"));
+        if !is_taken {
+            now.installed = last;
+        }
         let replaced = Extent { start: last, certain: behind, next: behind, bounded: true };
         if event.restored() {
             now.restored_snapshot = Some(last);
@@ -229,7 +237,7 @@ impl<'t> Walk<'t> {
         match event.body() {
             Body::LogTruncate(body) => {
                 let Some(LogIndex(from)) = body.from else { return self.forget(peer) };
-                let (from, before) = (from.max(1), now.extent);
+                let (from, before) = (from.max(now.installed.saturating_add(1)), now.extent);
                 if from >= before.next && before.bounded {
                     return;
                 }
@@ -241,7 +249,7 @@ impl<'t> Walk<'t> {
                 now.durable = now.durable.map(|durable| durable.min(from));
             }
             Body::Persist(body) => {
-                if let Some(LogIndex(last)) = body.last_index {
+                if let Some(LogIndex(last)) = body.last_index.filter(|_| self.kills.before(event).is_none()) {
                     now.durable = Some(last.saturating_add(1));
                 }
             }

@@ -137,6 +137,13 @@ impl Peer {
 
     pub(super) fn crash(&mut self, scene: &mut Scene) {
         self.say(scene, format_args!(r#""peer.stop","how":"crashed""#));
+        if scene.style.outlives_kill {
+            self.state.term += 1;
+            let (id, term, last) = (self.id, self.state.term, self.state.log.last());
+            self.become_role(scene, Role::Candidate);
+            self.say(scene, format_args!(r#""vote","for":{id}"#));
+            self.say(scene, format_args!(r#""persist","durable_term":{term},"vote":{id},"last_index":{last}"#));
+        }
         self.is_up = false;
         self.life += 1;
         self.waiting.clear();
@@ -186,6 +193,10 @@ impl Peer {
         if self.role == Role::Leader {
             self.replicate(scene);
             self.wait_anew(scene, "", Cause::Reason);
+            if scene.style.writes_in_parallel {
+                self.save(scene);
+                self.count_copies(scene);
+            }
         } else {
             self.say(scene, format_args!(r#""timer.fire","timer":{},"name":"election""#, self.id));
             self.stand(scene);

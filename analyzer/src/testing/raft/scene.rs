@@ -3,7 +3,7 @@
 use std::fmt::{Arguments, Write as _};
 
 use super::log::{Entry, Request, Snapshot};
-use super::{Fault, Truth};
+use super::{Fault, Style, Truth};
 
 /// Numbers that follow from a seed alone.
 pub(super) struct Random(u64);
@@ -120,6 +120,7 @@ pub(super) struct Scene {
     pub(super) now: u64,
     pub(super) random: Random,
     pub(super) fault: Option<Fault>,
+    pub(super) style: Style,
     pub(super) truth: Truth,
     pub(super) story: String,
     /// What has been decided since somebody last looked, each with the time until then.
@@ -139,11 +140,12 @@ pub(super) struct Scene {
 }
 
 impl Scene {
-    pub(super) fn new(seed: u64, fault: Option<Fault>) -> Self {
+    pub(super) fn new(seed: u64, fault: Option<Fault>, style: Style) -> Self {
         let mut random = Random::new(seed);
         Scene {
             now: 0,
             fault,
+            style,
             truth: Truth::default(),
             story: String::new(),
             later: Vec::new(),

@@ -10,7 +10,7 @@ use crate::read::ProblemKind;
 use crate::testing::trace_and_problems;
 
 /// How many seeds a test tries: so many, or as many as `PROPTEST_CASES` says.
-fn seeds(usual: u64) -> std::ops::Range<u64> {
+pub(super) fn seeds(usual: u64) -> std::ops::Range<u64> {
     let asked = std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok());
     0..asked.unwrap_or(usual)
 }

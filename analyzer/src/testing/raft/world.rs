@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::log::{Config, Request, What};
 use super::peer::{Peer, Role, list};
 use super::scene::{Happening, Scene};
-use super::{Fault, Run};
+use super::{Fault, Run, Style};
 
 /// So many peers there can be, members or not.
 const PEERS: usize = 6;
@@ -35,8 +35,8 @@ pub(super) struct World {
 }
 
 impl World {
-    pub(super) fn new(seed: u64, fault: Option<Fault>) -> Self {
-        let mut scene = Scene::new(seed, fault);
+    pub(super) fn new(seed: u64, fault: Option<Fault>, style: Style) -> Self {
+        let mut scene = Scene::new(seed, fault, style);
         let members: BTreeSet<usize> = (0..[3, 3, 5, 4, 1][scene.random.below(5) as usize]).collect();
         let config = |peer: usize| if members.contains(&peer) { members.clone() } else { BTreeSet::new() };
         let peers = (0..PEERS).map(|peer| Peer::new(peer, Config { voters: config(peer), joint: None })).collect();

@@ -24,6 +24,9 @@ impl Peer {
                 if self.role == Role::Candidate {
                     self.step_down(scene);
                 }
+                if scene.style.remembers_leader && self.state.vote.replace(call.from) != Some(call.from) {
+                    self.say(scene, format_args!(r#""vote","for":{}"#, call.from));
+                }
                 self.wait_anew(scene, "heard from the leader", Cause::Reason);
                 match ask {
                     Ask::Append { previous, entries, commit } => self.append(scene, *previous, entries, *commit),
@@ -57,9 +60,11 @@ impl Peer {
         let is_good = !is_behind || scene.has(Fault::VoteForStaleLog);
         let is_granted = call.term == self.state.term && self.role != Role::Leader && is_free && is_good;
         if is_granted {
-            self.state.vote = Some(call.from);
+            let is_repeated = self.state.vote.replace(call.from) == Some(call.from);
             self.say(scene, format_args!(r#""vote","for":{}"#, call.from));
-            scene.truth.votes(self.id, self.state.term, call.from, is_behind);
+            if !is_repeated {
+                scene.truth.votes(self.id, self.state.term, call.from, is_behind);
+            }
             self.wait_anew(scene, "voted", Cause::Reason);
         }
         is_granted
@@ -110,6 +115,9 @@ impl Peer {
         }
         scene.truth.installs(index, self.commit.max(self.applied));
         let before = self.state.log.config().clone();
+        if scene.style.discards_log {
+            self.say(scene, format_args!(r#""log.truncate","from":{}"#, self.state.log.snapshot.index + 1));
+        }
         self.state.log = Log { snapshot: snapshot.clone(), entries: Vec::new() };
         (self.commit, self.applied, self.store) = (index, index, snapshot.store.clone());
         self.say(scene, format_args!(r#""snapshot","last_index":{index},"last_term":{term},"how":"installed""#));

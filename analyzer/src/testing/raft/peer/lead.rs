@@ -51,7 +51,9 @@ impl Peer {
     fn add(&mut self, scene: &mut Scene, content: Content) {
         let entry = Entry { term: self.state.term, content };
         self.write(scene, self.state.log.last() + 1, &[entry]);
-        self.save(scene);
+        if !scene.style.writes_in_parallel {
+            self.save(scene);
+        }
         self.replicate(scene);
         self.count_copies(scene);
     }
@@ -140,11 +142,13 @@ impl Peer {
     }
 
     /// Commits what enough have.
-    fn count_copies(&mut self, scene: &mut Scene) {
+    pub(super) fn count_copies(&mut self, scene: &mut Scene) {
         let log = &self.state.log;
         let spared = usize::from(scene.has(Fault::CommitWithoutQuorum));
-        let has =
-            |peer: usize, index: u64| peer == self.id || self.matched.get(&peer).is_some_and(|match_| *match_ >= index);
+        let has = |peer: usize, index: u64| {
+            peer == self.id && index <= self.disk.log.last()
+                || self.matched.get(&peer).is_some_and(|match_| *match_ >= index)
+        };
         let is_committed = |index: &u64| {
             let is_own = log.term(*index) == Some(self.state.term) || scene.has(Fault::CommitOfOlderTermByCounting);
             is_own && log.config().agree(spared, |peer| has(peer, *index))

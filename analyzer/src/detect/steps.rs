@@ -1,0 +1,92 @@
+//! Steps: changes to a peer's state that no other task or peer can observe one by one, so that their order does not matter.
+
+use peerscope_format::vocabulary::{Kind, LockAcquire};
+
+use super::exchanges::reply_content;
+use crate::facts::Facts;
+use crate::model::{Event, EventId, granted};
+
+/// The most events that one step can have.
+const LONGEST: usize = 1 << 12;
+
+/// What shows nobody the state between two changes.
+const UNSEEN: [Kind; 7] =
+    [Kind::Log, Kind::Persist, Kind::LockWait, Kind::TimerSet, Kind::TimerStop, Kind::SpanEnter, Kind::SpanExit];
+
+/// What may stand between two commits of a step: each entry is applied, or handed to whoever applies it.
+pub(crate) const HANDING_ON: [Kind; 6] =
+    [Kind::Apply, Kind::ChanSend, Kind::ChanSent, Kind::CondNotify, Kind::SemRelease, Kind::TaskWake];
+
+/// The events after `event` in program order, without the locks that the task both acquires and releases among them.
+pub(crate) fn following<'t>(facts: &Facts<'t>, event: EventId) -> impl Iterator<Item = Event<'t>> + use<'t> {
+    let (trace, mut nested) = (facts.trace(), 0_u32);
+    let rest = std::iter::successors(trace.next_in_line(event), |at| trace.next_in_line(*at));
+    rest.take(LONGEST).map(|at| trace.event(at)).filter(move |event| {
+        match event.typed::<LockAcquire<'_>>() {
+            Some(acquire) => nested += u32::from(granted(acquire.outcome)),
+            None if event.kind() == Some(Kind::LockRelease) && nested > 0 => nested -= 1,
+            None => return true,
+        }
+        false
+    })
+}
+
+/// How the critical section or handler around an event ends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Section {
+    /// The task unlocks, replies or takes its next input. Holds the last event of the requested kinds.
+    Closed(EventId),
+    /// The trace is truncated inside the critical section.
+    Open,
+    /// The trace does not record a boundary.
+    Unmarked,
+}
+
+/// Finds the peer's last event of these kinds in the critical section or handler that contains `event`.
+pub(crate) fn last_of_section(facts: &Facts<'_>, event: EventId, kinds: &[Kind]) -> Section {
+    let (begin, mut last) = (facts.trace().event(event), event);
+    for next in following(facts, event) {
+        let closes = match next.kind() {
+            Some(Kind::LockRelease | Kind::CondWait) => true,
+            Some(Kind::PeerStart | Kind::PeerStop | Kind::Lost | Kind::Sleep | Kind::TaskEnd) => {
+                return Section::Unmarked;
+            }
+            _ if next.peer().is_some() && next.peer() != begin.peer() => return Section::Unmarked,
+            Some(Kind::RpcRecv | Kind::RpcReturn | Kind::MsgRecv | Kind::ChanReceived | Kind::TimerFire) => true,
+            Some(kind) if kinds.contains(&kind) => {
+                last = next.id();
+                false
+            }
+            _ => reply_content(next).is_some(),
+        };
+        if closes {
+            let is_complete = facts.losses().between(begin, Some(next.id())).is_none();
+            return if is_complete { Section::Closed(last) } else { Section::Unmarked };
+        }
+    }
+    let holds_lock = |line| facts.holds().held_by_line_at(line, event).any(|hold| hold.is_open());
+    if facts.coverage().cut_off && begin.line().is_some_and(holds_lock) { Section::Open } else { Section::Unmarked }
+}
+
+/// Finds the peer's last event of these kinds in the step that contains `event`, and whether the trace shows the step's end.
+///
+/// A step is a critical section or handler. Where none is recorded, it lasts while the events are of these kinds, of those `beside`
+/// them, or invisible to others.
+pub(crate) fn last_of_step(facts: &Facts<'_>, event: EventId, kinds: &[Kind], beside: &[Kind]) -> (EventId, bool) {
+    match last_of_section(facts, event, kinds) {
+        Section::Closed(last) => return (last, true),
+        Section::Open => return (event, false),
+        Section::Unmarked => {}
+    }
+    let trace = facts.trace();
+    let (begin, mut last) = (trace.event(event), event);
+    for next in following(facts, event) {
+        match next.kind() {
+            Some(kind) if kinds.contains(&kind) && next.peer() == begin.peer() => last = next.id(),
+            Some(kind) if UNSEEN.contains(&kind) || beside.contains(&kind) && next.peer() == begin.peer() => {}
+            _ => return (last, facts.losses().between(begin, Some(next.id())).is_none()),
+        }
+    }
+    let is_too_long = std::iter::successors(Some(event), |at| trace.next_in_line(*at)).nth(LONGEST).is_some();
+    (last, facts.coverage().is_whole() && !is_too_long)
+}
