@@ -158,7 +158,7 @@ pub(crate) fn remembers_leader(facts: &Facts<'_>, vote: EventId, candidate: Peer
         Some(claim) => {
             facts.precedes(claim, vote) || claim < vote && trace.event(claim).source() == trace.event(vote).source()
         }
-        None => success.is_some() && !facts.coverage().peer(candidate).writes(Kind::Role),
+        None => success.is_some(),
     };
     was_elected && granted != Some(true)
 }

@@ -1,10 +1,10 @@
 //! What requests and replies mean to Raft, and when a leader exchanged them.
 
-use peerscope_format::vocabulary::{Body, Kind, MsgSend, RpcReply};
+use peerscope_format::vocabulary::{Body, Kind, MsgSend, RpcRecv, RpcReply, RpcSend};
 use rustc_hash::FxHashMap;
 
-use crate::facts::{Entry, Facts};
-use crate::model::{Event, EventId, PeerId};
+use crate::facts::{Entry, Facts, Rpc};
+use crate::model::{Event, EventId, PeerId, Trace};
 
 /// Whether the method name contains one of these lowercase words, ignoring case and punctuation.
 pub(crate) fn is_named(method: Option<&str>, words: &[&str]) -> bool {
@@ -31,6 +31,22 @@ pub(crate) fn reply_content(event: Event<'_>) -> Option<(Option<bool>, Option<bo
     let message = || event.typed::<MsgSend<'_>>().map(|body| (body.granted, body.success));
     let reply = event.typed::<RpcReply<'_>>().map(|body| (body.granted, body.success));
     reply.or_else(|| message().filter(|content| *content != (None, None)))
+}
+
+/// Whether it is only asked who would vote: that is no promise.
+pub(crate) fn is_prevote(method: Option<&str>) -> bool {
+    is_named(method, &["prevote"])
+}
+
+/// The last index that a request of this name speaks of: who grants it confirms all up to there.
+pub(crate) fn last_of_request(trace: &Trace, rpc: &Rpc<'_>) -> Option<u64> {
+    rpc.send.iter().chain(rpc.recvs).find_map(|request| {
+        let request = trace.event(*request);
+        let sent = request.typed::<RpcSend<'_>>().map(|body| (body.prev_index, body.count));
+        let got = || request.typed::<RpcRecv<'_>>().map(|body| (body.prev_index, body.count));
+        let (before, count) = sent.or_else(got)?;
+        before?.0.checked_add(count?)
+    })
 }
 
 /// One peer's traffic, in trace order.

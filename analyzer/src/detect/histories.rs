@@ -109,10 +109,12 @@ pub(crate) struct Run {
     pub(crate) last: EventId,
     /// The smallest index that was touched.
     pub(crate) from: u64,
+    /// Whether the trace shows the end of its step.
+    pub(crate) is_over: bool,
 }
 
 /// The runs to which some rewrites belong, those in the trace's order. A run of which the end is not in the trace is
-/// left out.
+/// left out, unless it has already replaced an entry with another.
 pub(crate) fn runs(facts: &Facts<'_>, rewrites: impl Iterator<Item = Rewrite>) -> Vec<Run> {
     let mut runs: Vec<Run> = Vec::new();
     let mut latest: FxHashMap<PeerId, (EventId, Option<usize>)> = FxHashMap::default();
@@ -124,8 +126,11 @@ pub(crate) fn runs(facts: &Facts<'_>, rewrites: impl Iterator<Item = Rewrite>) -
             continue;
         }
         let (last, is_over) = last_of_step(facts, event, &LOG_CHANGES, &[Kind::Config, Kind::Commit]);
-        latest.insert(peer, (last, is_over.then_some(runs.len())));
-        runs.extend(is_over.then_some(Run { peer, first: event, last, from }));
+        let overwrite =
+            || first_lost(&facts.logs().before(peer, event)?, &facts.logs().at(peer, last)?, from, u64::MAX)?.1;
+        let counts = is_over || !facts.coverage().lost && overwrite().is_some();
+        latest.insert(peer, (last, counts.then_some(runs.len())));
+        runs.extend(counts.then_some(Run { peer, first: event, last, from, is_over }));
     }
     runs
 }

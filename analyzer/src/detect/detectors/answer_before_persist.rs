@@ -3,22 +3,20 @@
 //! Judged are the two answers on which others build: a granted vote, and the confirmation of entries. Who never writes
 //! `persist` cannot be judged. Whether the disk or the answer was first, only an order between the two proves.
 
-use peerscope_format::vocabulary::{
-    Kind, LogAppend, LogTruncate, MsgSend, Persist, RpcRecv, RpcReply, RpcSend, Snapshot,
-};
+use peerscope_format::vocabulary::{Kind, LogAppend, LogTruncate, MsgSend, Persist, RpcReply, Snapshot};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::detect::blind;
 use crate::detect::changes;
 use crate::detect::elections::remembers_leader;
-use crate::detect::exchanges::{is_command, is_named};
+use crate::detect::exchanges::{is_command, is_named, is_prevote, last_of_request};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::promises::{Memory, Promise, What, written};
 use crate::detect::protocol;
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
 use crate::detect::words::Words;
-use crate::facts::{Facts, Rpc};
-use crate::model::{Dense, Event, EventId, LineId, PeerId, Trace};
+use crate::facts::Facts;
+use crate::model::{Dense, Event, EventId, LineId, PeerId};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -271,22 +269,6 @@ impl Walk<'_, '_> {
             self.early.push(peer);
         }
     }
-}
-
-/// Whether it is only asked who would vote: that is no promise.
-fn is_prevote(method: Option<&str>) -> bool {
-    is_named(method, &["prevote"])
-}
-
-/// The last index that a request of this name speaks of: who grants it confirms all up to there.
-fn last_of_request(trace: &Trace, rpc: &Rpc<'_>) -> Option<u64> {
-    rpc.send.iter().chain(rpc.recvs).find_map(|request| {
-        let request = trace.event(*request);
-        let sent = request.typed::<RpcSend<'_>>().map(|body| (body.prev_index, body.count));
-        let got = || request.typed::<RpcRecv<'_>>().map(|body| (body.prev_index, body.count));
-        let (before, count) = sent.or_else(got)?;
-        before?.0.checked_add(count?)
-    })
 }
 
 fn tell(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, then: Option<(EventId, &str)>) -> Finding {

@@ -107,7 +107,7 @@ fn conflict(facts: &Facts<'_>, same: impl Iterator<Item = Entry>) -> Option<Conf
 /// are peers that may have removed them without a word.
 fn left_behind(facts: &Facts<'_>, unsaid: &mut Vec<PeerId>) -> impl Iterator<Item = Conflict> {
     let left = facts.logs().rewrites().iter().filter(|rewrite| rewrite.left.is_some()).copied();
-    runs(facts, left).into_iter().filter_map(move |run| {
+    runs(facts, left).into_iter().filter(|run| run.is_over).filter_map(move |run| {
         let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
         let (_, instead) = first_lost(&before, &after, run.from, u64::MAX)?;
         unsaid.extend((!facts.coverage().writes(Kind::LogTruncate)).then_some(run.peer));

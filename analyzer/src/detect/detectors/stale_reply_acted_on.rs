@@ -13,7 +13,7 @@ use rustc_hash::FxHashSet;
 
 use crate::detect::blind::{self, missing_parts};
 use crate::detect::changes::{self, Changes};
-use crate::detect::exchanges::is_consensus;
+use crate::detect::exchanges::{REPLICATION, is_consensus, is_named};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::inferred_uses::InferredUses;
 use crate::detect::message_replies;
@@ -259,6 +259,10 @@ fn tell(past: &Past<'_, '_>, rpc: &Rpc<'_>, send: EventId, used: EventId, stale:
     finding.order_witnesses();
     finding.term = trace.event(used).term();
     finding.acts = section(facts, used).into_iter().chain([Object::Rpc(rpc.id)]).collect();
+    // A stale rejection only makes the leader resend entries.
+    if is_named(rpc.method, &REPLICATION) && answers(facts, rpc).all(|(_, success)| success == Some(false)) {
+        finding.nature = Nature::Habit;
+    }
     finding
 }
 

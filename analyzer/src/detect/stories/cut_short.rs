@@ -66,7 +66,9 @@ fn a_truncated_trace_reports_what_a_whole_one_reports_up_to_that_point() {
         let whole = judge(&Facts::new(&trace, &problems), &Thresholds::default(), |_| true).findings;
         let Some(first) = whole.iter().find(|linked| linked.finding.severity() == Severity::Error) else { continue };
         let witnesses = first.finding.witnesses.iter().map(|witness| witness.event.0 as usize + 1);
-        for end in witnesses.chain([lines.len()]) {
+        // A peer that is still reading its disk may yet restore the rest.
+        let is_restoring = |end: &usize| lines.get(end - 1).is_some_and(|line| line.contains("restored"));
+        for end in witnesses.chain([lines.len()]).filter(|end| !is_restoring(end)) {
             let prefix = lines[..end.min(lines.len())].join("\n");
             let truncated = errors(&prefix);
             for (detector, title) in errors(&format!("{prefix}\n{END}")) {

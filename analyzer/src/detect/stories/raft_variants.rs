@@ -217,3 +217,13 @@ fn a_process_that_the_tester_killed_is_complete() {
     assert!(check(&[&peer, END]).clean.is_empty());
     assert!(check(&[&peer, kill]).clean.is_empty());
 }
+
+#[test]
+fn acting_on_a_stale_rejection_is_a_warning() {
+    let run = r#"
+        0/1 rpc.send "rpc":1,"method":"AppendEntries","to":1
+        0/2 rpc.return "rpc":1,"success":false
+        0/2 reply.used "rpc":1"#;
+    expect(run, &["warning stale-reply-acted-on"]);
+    expect(&run.replace("false", "true"), &["error stale-reply-acted-on"]);
+}

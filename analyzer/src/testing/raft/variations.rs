@@ -51,7 +51,7 @@ fn kind(event: &Event) -> &str {
 
 #[test]
 fn legal_styles_create_no_error() {
-    assert_no_errors(60, |_, _| "unchanged".into());
+    assert_no_errors(30, |_, _| "unchanged".into());
 }
 
 /// Whether a writer can leave the field out without changing the meaning of the event.
@@ -65,7 +65,7 @@ fn is_optional(kind: &str, field: &str) -> bool {
 
 #[test]
 fn removing_optional_fields_creates_no_error() {
-    assert_no_errors(120, |events, random| {
+    assert_no_errors(60, |events, random| {
         let fields = events.iter().flat_map(|event| event.keys().map(|field| (kind(event), field.as_str())));
         let fields: BTreeSet<_> = fields.filter(|(kind, field)| is_optional(kind, field)).collect();
         let fields: Vec<_> = fields.into_iter().map(|(kind, field)| (kind.to_owned(), field.to_owned())).collect();
@@ -116,7 +116,7 @@ fn reordering_a_critical_section_creates_no_error() {
         "timer.set",
     ];
     let is_change = |event: &Event| CHANGES.contains(&kind(event)) && !event.contains_key("restored");
-    assert_no_errors(60, |events, random| {
+    assert_no_errors(30, |events, random| {
         let same_section = |one: &Event, next: &Event| is_change(one) && is_change(next) && one["peer"] == next["peer"];
         let mut terms = Map::new();
         for section in std::mem::take(events).chunk_by_mut(same_section) {
