@@ -9,7 +9,7 @@ use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, TestEnd};
 
 use super::blind;
-use super::finding::{Finding, Gap, Nature};
+use super::finding::{Finding, Gap, Nature, Object};
 use super::words::Words;
 use crate::facts::Facts;
 use crate::facts::rounds::{Reply, Request, Round, Sender, number};
@@ -56,9 +56,13 @@ impl<'r> Streak<'r> {
         self.rounds >= least && is_complete(facts, self.first.sent) && is_complete(facts, self.first.replied)
     }
 
-    /// Whether the streak is more than a burst: it outlasts the grace period, or is still open when its test fails.
+    /// Whether the streak is more than a burst: it outlasts the grace period, or takes up a fifth of a short run and is
+    /// still open when the test fails.
     pub(crate) fn persists(&self, facts: &Facts<'_>, recovered: bool) -> bool {
-        outlasts_grace(facts, self.first.sent, self.last.returned) || !recovered && test_failed(facts, self.last.sent)
+        let [length, run] = [self.first.sent, EventId(0)].map(|from| elapsed(facts, from, self.last.returned));
+        let is_large_part = length >= run / 5;
+        outlasts_grace(facts, self.first.sent, self.last.returned)
+            || !recovered && is_large_part && test_failed(facts, self.last.sent)
     }
 }
 
@@ -194,6 +198,12 @@ pub(crate) fn witness(facts: &Facts<'_>, finding: &mut Finding, round: &Round) {
     finding.peers.extend(trace.event(round.sent).peer().into_iter().chain([round.to]));
     finding.term = term(round.sent).map(Term);
     finding.order_witnesses();
+}
+
+/// Makes earlier safety violations in the cluster of `leader` causes of a stall that lasts until `at`.
+pub(crate) fn causes(facts: &Facts<'_>, leader: &Sender, at: EventId) -> Vec<(Object, EventId)> {
+    let scope = facts.trace().peers().scope(leader.peer);
+    vec![(Object::History(scope), at), (Object::Election(scope, leader.term), at)]
 }
 
 pub(crate) fn no_appends(facts: &Facts<'_>) -> Option<&'static str> {

@@ -233,4 +233,13 @@ mod tests {
             run.append(10, 2, 0, true);
         });
     }
+
+    #[test]
+    fn a_test_may_fail_during_a_burst() {
+        expect(DETECTOR.name, &[], |run| {
+            apply_one_of_two(run);
+            run.interval = 0;
+            run.append(20, 2, 0, true);
+        });
+    }
 }

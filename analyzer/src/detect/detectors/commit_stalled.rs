@@ -168,6 +168,7 @@ fn of_leader(
     }
     stalls::witness(facts, &mut finding, streak.last);
     finding.peers = vec![leader.peer];
+    finding.suffers = stalls::causes(facts, leader, deed);
     Some(finding)
 }
 

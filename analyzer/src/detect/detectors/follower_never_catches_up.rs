@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use crate::detect::finding::{Class, Finding, Object, Outcome};
+use crate::detect::finding::{Class, Finding, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::stalls::{self, Streak};
 use crate::detect::words::Words;
@@ -202,7 +202,7 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
     }
     finding.witness(deed, format!("{leader} receives the reply"));
     finding.order_witnesses();
-    finding.suffers = vec![(Object::History(facts.trace().peers().scope(streak.last.to)), deed)];
+    finding.suffers = stalls::causes(facts, stall.leader, streak.first.returned);
     finding
 }
 

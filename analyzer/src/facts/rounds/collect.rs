@@ -210,10 +210,9 @@ impl Collector<'_> {
         if request == Request::Append {
             last = prev.zip(arguments.count).and_then(|(prev, count)| prev.checked_add(count));
         }
-        if reply == Reply::Unknown && replied != returned
-            || last.is_none() && !is_vote && request != Request::Heartbeat
-            || reply == Reply::Unknown && !trace.can_say(Kind::RpcReply, if is_vote { "granted" } else { "success" })
-        {
+        let flag = if is_vote { "granted" } else { "success" };
+        let lacks_result = reply == Reply::Unknown && (replied != returned || !trace.can_say(Kind::RpcReply, flag));
+        if lacks_result || last.is_none() && matches!(request, Request::Append | Request::Snapshot) {
             self.incomplete(peer, request);
         }
         if reply == Reply::Accepted && !is_vote && is_ambiguous {

@@ -82,7 +82,7 @@ fn a_correct_raft_of_which_events_were_lost_raises_no_alarm() {
 }
 
 /// What follows from other mistakes in ways that the judge does not follow up.
-const CONSEQUENCES: [&str; 2] = ["deposed-leader-serves", "not-linearizable"];
+const CONSEQUENCES: [&str; 3] = ["follower-never-catches-up", "deposed-leader-serves", "not-linearizable"];
 
 /// Where the evidence is what a peer did *not* do. One that never writes a vote or an entry may be one that says nothing of them, so
 /// that it is right to give a gap instead.
