@@ -96,7 +96,9 @@ fn a_mistake_that_took_effect_is_found() {
             let run = run(seed, Some(fault));
             let verdict = judge(&run);
             for (detector, title) in alarms(&verdict) {
-                let follows = CONSEQUENCES.contains(&detector) && !run.broken.is_empty();
+                // A leader that reads from local state also does so right after its election.
+                let follows = (name, detector) == ("deposed-leader-serves", "read-before-own-commit")
+                    || CONSEQUENCES.contains(&detector) && !run.broken.is_empty();
                 let broken = &run.broken;
                 assert!(
                     broken.contains(detector) || follows,
