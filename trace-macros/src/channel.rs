@@ -156,10 +156,14 @@ impl SendingEnd {
     /// The task is about to block until there is room for `item`, or somebody takes it.
     #[cold]
     pub(crate) fn waits<T>(&self, seen: Seen, item: &Item<T>) {
-        static SEND: Site = Site::extended(Kind::ChanSend, &["chan", "item", "thread", "alone", "for", "unshared"]);
-        let unshared =
-            (self.0.epoch.is_some() && self.0.epoch == task::epoch() && task::limit().is_none()).then_some(true);
-        seen.record(&SEND, &(self.0.id(seen), item.id, task::blocks(), task::is_alone(), task::limit(), unshared));
+        static SEND: Site = Site::primitive(Kind::ChanSend, &["chan", "item", "thread", "alone", "for"]);
+        static UNSHARED: Site = Site::extended(Kind::ChanSend, &["chan", "item", "thread", "unshared"]);
+        let (id, thread, alone, limit) = (self.0.id(seen), task::blocks(), task::is_alone(), task::limit());
+        if alone.is_none() && limit.is_none() && self.0.epoch.is_some() && self.0.epoch == task::epoch() {
+            seen.record(&UNSHARED, &(id, item.id, thread, true));
+        } else {
+            seen.record(&SEND, &(id, item.id, thread, alone, limit));
+        }
     }
 
     /// The item of this id was sent.

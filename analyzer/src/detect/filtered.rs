@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_shows_nothing_after_it_is_no_wait_if_deeds_were_left_out() {
+    fn an_open_call_is_clean_only_if_no_events_were_filtered_out() {
         let trace = |filter: &str, verdict: &str| {
             check(&format!(
                 r#"
@@ -109,11 +109,7 @@ mod tests {
             ));
         };
         trace("lock=off", "gap stuck-task: lock events were switched off by PEERSCOPE=lock=off");
-        trace(
-            "trace",
-            "info stuck-task: task 1 of peer 0 still waited when the program ended: it waits for the reply of Ping to peer 1, a request that nobody has received
-             rpc.send task 1 of peer 0 waits for the reply of Ping to peer 1",
-        );
+        trace("trace", "clean stuck-task");
     }
 
     #[test]

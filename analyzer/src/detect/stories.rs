@@ -8,6 +8,7 @@ mod cut_short;
 mod etcd;
 mod examples;
 mod gaps;
+mod hangs;
 mod limits;
 mod locks;
 mod losses;

@@ -34,7 +34,7 @@ fn on_one_thread() -> Runtime {
 fn beside_another(run: fn()) {
     std::thread::spawn(|| {
         loop {
-            std::thread::park()
+            std::thread::sleep(std::time::Duration::from_secs(3_600))
         }
     });
     run();

@@ -6,8 +6,11 @@
 mod chat;
 mod hangs;
 mod killed;
+mod workers;
 
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::read::read;
@@ -25,21 +28,28 @@ fn plays() {
             return killed::play(seed);
         }
         let hangs = hangs::PROGRAMS.iter().map(|(name, run, _)| (*name, *run));
-        let mut programs = chat::PROGRAMS.iter().copied().chain(hangs);
+        let programs = chat::PROGRAMS.iter().copied().chain(hangs);
+        let mut programs = programs
+            .chain(workers::PROGRAMS.iter().map(|(name, run, _)| (*name, *run)))
+            .chain([("external", workers::external_channel as fn())]);
         let (_, run) = programs.find(|(other, _)| *other == name).expect("there is such a program");
         run();
         std::process::exit(0);
     }
 }
 
+fn start(name: &str, path: &Path) -> Child {
+    let mut program = Command::new(std::env::current_exe().expect("the path of this binary"));
+    program.args(["plays", "--exact", "--nocapture", "--test-threads=1"]);
+    program.env(PLAYS, name).env("PEERSCOPE_TRACE", path).stdout(Stdio::null());
+    program.spawn().expect("the test binary starts")
+}
+
 /// Records the program called `name` and judges it; whether it `hangs` must be known.
 fn judge(name: &str, hangs: bool) -> Report {
     let folder = tempfile::tempdir().expect("a folder for traces");
     let path = folder.path().join("trace.pscope");
-    let mut program = Command::new(std::env::current_exe().expect("the path of this binary"));
-    program.args(["plays", "--exact", "--nocapture", "--test-threads=1"]);
-    program.env(PLAYS, name).env("PEERSCOPE_TRACE", &path).stdout(Stdio::null());
-    let mut program = program.spawn().expect("the test binary starts");
+    let mut program = start(name, &path);
     if hangs {
         until_still(&mut program, name);
         program.kill().expect("it is there");
@@ -88,4 +98,43 @@ fn what_hangs_is_named() {
         roots.dedup();
         assert_eq!(roots, [*expected], "{name}: {:#?}", report.findings);
     }
+}
+
+/// Kills the program once its waits, other than a ticker's, have lasted long. Returns the detectors of its root errors.
+fn roots_after_kill(name: &str) -> Vec<&'static str> {
+    let folder = tempfile::tempdir().expect("a folder for traces");
+    let path = [folder.path().join("trace.pscope")];
+    let mut program = start(name, &path[0]);
+    let has_lasted = || {
+        let (trace, _) = read(&path).ok()?;
+        let is_tick = |kind: &str| kind.starts_with("sleep") || ["task.poll", "task.pend", "task.wake"].contains(&kind);
+        let last = trace.events().rfind(|event| !is_tick(event.kind_name()))?;
+        (trace.sources()[0].header.census()?.at_ns > last.ts() + 3_000_000_000).then_some(())
+    };
+    while has_lasted().is_none() {
+        assert_eq!(program.try_wait().expect("it can be waited for"), None, "{name} ended");
+        std::thread::sleep(Duration::from_millis(200));
+    }
+    program.kill().and_then(|()| program.wait()).expect("it runs");
+    let (trace, problems) = read(&path).expect("a readable trace");
+    let findings = report::check(&trace, &problems, &Options::default()).findings;
+    findings
+        .iter()
+        .filter(|it| it.severity == Severity::Error && it.caused_by.is_empty())
+        .map(|it| it.detector)
+        .collect()
+}
+
+#[test]
+fn hangs_on_the_multi_thread_runtime_are_errors_with_one_root_cause() {
+    std::thread::scope(|scope| {
+        for (name, _, root) in workers::PROGRAMS {
+            scope.spawn(move || assert_eq!(roots_after_kill(name), [*root], "{name}"));
+        }
+    });
+}
+
+#[test]
+fn a_wait_on_an_external_channel_is_no_hang() {
+    assert_eq!(roots_after_kill("external"), [""; 0]);
 }

@@ -308,7 +308,8 @@ impl Turns {
         context: &mut Context<'_>,
     ) -> Poll<F::Output> {
         static POLL: Site = Site::primitive(Kind::TaskPoll, &["by", "seq"]);
-        static PEND: Site = Site::primitive(Kind::TaskPend, &["wakers"]);
+        static PEND: Site = Site::primitive(Kind::TaskPend, &[]);
+        static COUNTED: Site = Site::primitive(Kind::TaskPend, &["wakers"]);
         static NESTED: Site = Site::extended(Kind::TaskPend, &["wakers", "nested"]);
         let Some(recorder) = seen.and_then(|_| recorder()) else { return inner.poll(context) };
         task::start_census();
@@ -328,7 +329,9 @@ impl Turns {
             let wakers = (sleeper.wakers() + notes.shared + usize::from(self.had_another)) as u64;
             scope::with_current(|scope| match notes.is_nested {
                 true => NESTED.record(recorder, scope, &(wakers, true)),
-                false => PEND.record(recorder, scope, &(wakers,)),
+                // The usual count is implied.
+                false if wakers == 1 => PEND.record(recorder, scope, &()),
+                false => COUNTED.record(recorder, scope, &(wakers,)),
             });
         }
         polled

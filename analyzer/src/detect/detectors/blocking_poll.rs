@@ -391,7 +391,7 @@ mod tests {
         story(
             "",
             "",
-            "warning blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and nobody whom the trace shows could end that
+            "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and nobody whom the trace shows could end that; none can ever go on
                main.rs:1 task 2 waits to be polled
                main.rs:2 task 1 waits to receive from channel `results`",
         );

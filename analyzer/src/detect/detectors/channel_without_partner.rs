@@ -225,14 +225,13 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_for_a_signal_may_be_sent_one() {
-        // The handler that sends is no task of the trace.
+    fn the_mere_possibility_of_an_outside_sender_does_not_lower_the_severity() {
         check(
             r#"
             {"ts":10,"task":1,"kind":"chan.new","chan":"ctrl-c","src":"main.rs:1"}
             {"ts":20,"task":1,"kind":"chan.recv","chan":"ctrl-c","src":"main.rs:2"}
 
-            info channel-without-partner: task 1 waits to receive from channel `ctrl-c`, on which nobody else has ever sent, and all whom the trace shows wait as well
+            error channel-without-partner: task 1 waits to receive from channel `ctrl-c`, on which nobody else has ever sent, and no task in the trace can end that wait
               main.rs:1 task 1 makes channel `ctrl-c`
               main.rs:2 task 1 waits to receive from channel `ctrl-c`
             gap channel-without-partner: the trace is cut off; what came after its end is unknown
@@ -286,7 +285,7 @@ mod tests {
         partner(
             "",
             ends,
-            "info channel-without-partner: task 1 waits to send on channel `1`, whose other end only task 2 has used, which has ended, and all whom the trace shows wait as well
+            "error channel-without-partner: task 1 waits to send on channel `1`, whose other end only task 2 has used, which has ended, and no task in the trace can end that wait
               main.rs:1 task 1 makes channel `1`
               main.rs:9 task 2 ends
               main.rs:2 task 1 waits to send on channel `1`",

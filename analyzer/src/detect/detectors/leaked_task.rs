@@ -278,9 +278,7 @@ mod tests {
                t.rs:2 task 1 starts task 2
                t.rs:9 task 2 waits to send on channel `answers`
                test.end test `asks` has passed
-             info stuck-task: task 2 still waited when the program ended: it waits to send on channel `answers`
-               t.rs:9 task 2 waits to send on channel `answers`
-               because of leaked-task",
+             clean stuck-task",
         );
     }
 
@@ -335,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pool_that_several_tests_use_belongs_to_none_of_them() {
+    fn an_idle_pool_is_no_leak() {
         let uses = |verdict: &str, other: &str| {
             check(&format!(
                 r#"
@@ -352,12 +350,6 @@ mod tests {
             ));
         };
         uses("clean leaked-task", "b");
-        uses(
-            "warning leaked-task: task 8 waits to receive from channel `jobs`, and test `a` has passed without ending that
-               pool.rs:1 task 1 starts task 8
-               pool.rs:2 task 8 waits to receive from channel `jobs`
-               test.end test `a` has passed",
-            "a",
-        );
+        uses("clean leaked-task", "a");
     }
 }

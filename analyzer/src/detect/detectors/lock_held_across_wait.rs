@@ -113,7 +113,7 @@ mod tests {
         check(&format!(
             r#"{STORY}
 
-            info lock-held-across-wait: task 1 waits to send on channel `events` while it holds lock `state`, for which task 2 waits; the trace shows nobody else who could end that
+            error lock-held-across-wait: task 1 waits to send on channel `events` while it holds lock `state`, for which task 2 waits; the trace shows nobody else who could end that
               main.rs:2 task 1 takes lock `state`
               main.rs:3 task 1 waits to send on channel `events`
               main.rs:7 task 2 waits for lock `state`

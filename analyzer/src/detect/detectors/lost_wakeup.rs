@@ -1,7 +1,7 @@
 //! A task waits for a notify that was made before it waited.
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::detect::blind::{self, missing_parts};
 use crate::detect::chains::{self, finish};
@@ -9,7 +9,7 @@ use crate::detect::conditions::{Look, Looks, Notified, Notify, Writes, unfinishe
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Thresholds};
 use crate::detect::words::Words;
-use crate::facts::{Facts, Root, Wait};
+use crate::facts::{Facts, Root, Wait, WaitOn};
 use crate::model::{ConditionId, EventId};
 
 /// The declaration.
@@ -52,13 +52,17 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     });
     let too_late: Vec<_> = too_late.collect();
     let writes = Writes::of(facts, &too_late.iter().flat_map(|(.., looks)| looks.variables()).collect());
+    // Beside another hang, a wait without a notify may be that of an idle worker.
+    let hung = facts.wait_graph().stuck().iter().filter(|stuck| chains::is_for_ever(facts, stuck));
+    let objects: FxHashSet<_> =
+        hung.map(|stuck| stuck.wait.on).filter(|on| !matches!(on, WaitOn::Join(_) | WaitOn::Group(_))).collect();
     let findings = too_late.iter().filter_map(|(wait, condition, notified, looks)| {
         let proof = looks.all.iter().find_map(|look| missed(facts, &writes, notified, looks, look));
         match proof {
             Some(missed) => Some(proved(facts, wait, *condition, missed)),
             // What it looked at shows that it knew of all that had been told.
             None if !looks.all.is_empty() => None,
-            None => suspected(facts, wait, *condition, notified),
+            None => suspected(facts, wait, *condition, notified, objects.len() == 1),
         }
     });
     let signals = facts.wait_graph().causes().missed.iter().map(|(wait, notify)| unheard(facts, wait, *notify));
@@ -124,7 +128,13 @@ fn proved(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, missed: Missed
 
 /// Nothing shows what the task waits for. But nobody is left who could tell it, and nobody ever waited when it was
 /// told.
-fn suspected(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, notified: &Notified) -> Option<Finding> {
+fn suspected(
+    facts: &Facts<'_>,
+    wait: &Wait,
+    condition: ConditionId,
+    notified: &Notified,
+    is_only_hang: bool,
+) -> Option<Finding> {
     let stuck = facts.wait_graph().of(wait.task)?;
     let nobody_waited = notified.all.iter().all(|notify| notify.waiters == Some(0));
     let last = notified.all.last().filter(|_| nobody_waited && stuck.root == Root::Standstill)?;
@@ -136,14 +146,15 @@ fn suspected(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, notified: &
          (perhaps it had seen what they told)"
     );
     let fix = "look right before the wait whether there is anything to wait for, and change that only under the lock";
-    let mut finding = Finding::new(chains::class_if_hung(facts, stuck), Nature::Violation, wait.begin, title, fix);
+    let class = if is_only_hang { chains::class_if_hung(facts, stuck) } else { Class::Suspected };
+    let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, fix);
     finding.witness(
         last.event,
         format!("{} notifies condition `{name}`, for which nobody waits", words.author(last.event)),
     );
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(wait.task)];
+    finding.acts.extend(is_only_hang.then_some(Object::Task(wait.task)));
     finding.suffers.extend(chains::culprit(facts, wait));
     Some(finding)
 }
@@ -209,8 +220,8 @@ mod tests {
     }
 
     #[test]
-    fn where_all_wait_a_notify_for_nobody_is_a_suspicion() {
-        let suspicion = r#"info lost-wakeup: task 1 waits for a notify of condition `c`, and every one came before it waited (perhaps it had seen what they told)
+    fn an_early_notify_explains_the_only_hang() {
+        let suspicion = r#"error lost-wakeup: task 1 waits for a notify of condition `c`, and every one came before it waited (perhaps it had seen what they told)
             cond.notify task 2 notifies condition `c`, for which nobody waits
             cond.wait task 1 waits for a notify of condition `c`
             gap lost-wakeup: the trace is cut off; what came after its end is unknown"#;

@@ -143,7 +143,7 @@ mod tests {
             {"ts":20,"task":1,"kind":"lock.acquire","lock":"map","mode":"upgradable","seq":1}
             {"ts":25,"task":2,"kind":"lock.acquire","lock":"map","mode":"shared","seq":2,"src":"a.rs:5"}
             {"ts":30,"task":1,"kind":"lock.wait","lock":"map","mode":"exclusive","src":"a.rs:2"}
-            {"ts":99,"task":9,"kind":"process.end","how":"exit 0"}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
             info stuck-task: task 1 still waited when the program ended: it waits for lock `map`, held by task 2, which waits for nothing itself
               a.rs:5 task 2 takes lock `map`

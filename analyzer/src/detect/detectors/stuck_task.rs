@@ -291,7 +291,7 @@ mod tests {
             r#"
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
             {"ts":15,"task":2,"kind":"lock.wait","lock":"raft"}
-            {"ts":99,"task":9,"kind":"process.end","how":"exit 0"}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
             info stuck-task: task 2 still waited when the program ended: it waits for lock `raft`, held by task 1, which waits for nothing itself
               lock.acquire task 1 takes lock `raft`
@@ -307,10 +307,8 @@ mod tests {
             {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1,"src":"raft.rs:40"}
             {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1,"src":"raft.rs:52"}
             {"ts":30,"peer":0,"task":2,"kind":"lock.wait","lock":"raft","src":"raft.rs:90"}
-            {"ts":99,"task":9,"kind":"process.end","how":"exit 0"}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
-            info stuck-task: task 1 of peer 0 still waited when the program ended: it waits for the reply of Append to peer 1, a request that nobody has received
-              raft.rs:52 task 1 of peer 0 waits for the reply of Append to peer 1
             info stuck-task: task 2 of peer 0 still waited when the program ended: it waits for lock `raft`, held by task 1 of peer 0, which waits for the reply of Append to peer 1, a request that nobody has received
               raft.rs:40 task 1 of peer 0 takes lock `raft`
               raft.rs:52 task 1 of peer 0 waits for the reply of Append to peer 1
@@ -372,16 +370,16 @@ mod tests {
             gap stuck-task: the trace is cut off; what came after its end is unknown
             "#
         ));
-        // Somebody whom the trace does not show may notify yet.
+        // Without the promise, only the wording differs.
         check(&format!(
             r#"{}
 
-            info stuck-task: task 1 waits to receive from channel `votes` and task 3 waits for a notify of condition `done`, and nobody whom the trace shows could end that
+            error stuck-task: task 1 waits to receive from channel `votes` and task 3 waits for a notify of condition `done`, and nobody whom the trace shows could end that
               main.rs:2 task 1 waits to receive from channel `votes`
               main.rs:5 task 3 waits for a notify of condition `done`
               because of lock-held-across-wait
               because of channel-without-partner
-            info stuck-task: task 2 waits where the trace ends: it waits for lock `state`, held by task 1, which waits to receive from channel `votes`, and nobody whom the trace shows could end that
+            error stuck-task: task 2 can never go on: it waits for lock `state`, held by task 1, which waits to receive from channel `votes`, and nobody whom the trace shows could end that
               main.rs:1 task 1 takes lock `state`
               main.rs:9 task 2 waits for lock `state`
               main.rs:2 task 1 waits to receive from channel `votes`

@@ -48,13 +48,16 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let waits: Vec<Wait> = facts.waits().unfinished().filter(of_group).filter(is_stuck).collect();
     let groups = if waits.is_empty() { Default::default() } else { groups::all(facts) };
     let kept = kept_from_others(facts);
+    let in_cycles: FxHashSet<_> = facts.wait_graph().causes().knots.iter().flatten().map(|wait| wait.task).collect();
     let mut missing: FxHashMap<GroupId, Missing> = FxHashMap::default();
     let findings = waits.iter().filter_map(|wait| match wait.on {
         WaitOn::Group(group) => {
             let of_group = groups.get(&group)?;
             let missing = missing.entry(group).or_insert_with(|| Missing::of(facts, of_group));
             let finding = judge(facts, wait, missing);
-            Some(Finding { suffers: missed(facts, &kept, wait), ..finding })
+            let mut suffers = missed(facts, &kept, wait);
+            suffers.extend(in_cycles.contains(&wait.task).then_some((Object::Task(wait.task), wait.begin)));
+            Some(Finding { suffers, ..finding })
         }
         _ => None,
     });
@@ -95,7 +98,7 @@ fn judge(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
         _ => Default::default(),
     };
     let sure = stuck.is_some_and(|stuck| shows_all(facts, stuck));
-    let left = if sure { "nobody is left who could be" } else { "all whom the trace shows wait or have ended" };
+    let left = if sure { "nobody is left who could be" } else { "no task in the trace can finish it" };
     let title = format!("{} waits for group `{name}`, {missing}, and {left}", words.author(wait.begin));
     let fix = if ended.is_empty() {
         "add no more than will be done, and let every way out pass `done`".to_owned()
@@ -176,7 +179,7 @@ mod tests {
             "",
             ends,
             &format!(
-                "info wait-group-never-done: task 1 waits for group `work`, of which 1 is not done, and all whom the trace shows wait or have ended
+                "error wait-group-never-done: task 1 waits for group `work`, of which 1 is not done, and no task in the trace can finish it
                   main.rs:2 task 1 adds 1 to group `work`
                   main.rs:9 task 1 waits for group `work` to finish
                   main.rs:5 task 2 ends without having been done

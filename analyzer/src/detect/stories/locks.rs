@@ -2,7 +2,7 @@
 
 use crate::testing::verdict::check;
 
-const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 1"}"#;
 
 #[test]
 fn a_lock_that_another_task_released_is_no_longer_ones_own() {

@@ -11,7 +11,8 @@ use super::partners::request;
 use super::{Moment, Wait, WaitOn, flag};
 use crate::model::{Event, EventId, TaskId};
 
-const KINDS: [Kind; 12] = [
+const KINDS: [Kind; 13] = [
+    Kind::GroupAdd,
     Kind::CondNew,
     Kind::GroupNew,
     Kind::ChanNew,
@@ -105,6 +106,9 @@ impl Objects {
             WaitOn::Semaphore(_) if given.is_pool && !given.permits_move && given.holders.iter().all(stays) => {
                 given.holders.keys().copied().collect()
             }
+            WaitOn::Group(_) if given.left[0] == given.users[1].len() as i64 => {
+                given.users[1].iter().copied().collect::<Option<_>>()?
+            }
             WaitOn::Lock(_) => Vec::new(),
             _ => return None,
         };
@@ -162,6 +166,7 @@ pub(super) fn object_of(event: Event<'_>) -> Option<WaitOn> {
         Body::ChanSent(body) => channel(body.chan),
         Body::ChanReceived(body) => channel(body.chan),
         Body::ChanClose(body) => channel(body.chan),
+        Body::GroupAdd(body) => Some(WaitOn::Group(tables.groups.get(file, body.group?)?)),
         Body::GroupNew(body) => Some(WaitOn::Group(tables.groups.get(file, body.group?)?)),
         Body::CondNew(body) => condition(body.cond),
         Body::CondNotify(body) => condition(body.cond),
@@ -211,7 +216,7 @@ struct Given {
     /// Something outside the trace feeds it.
     is_external: bool,
     is_oneshot: bool,
-    /// The tasks that have tried to receive, and those that have sent or notified.
+    /// The tasks that have tried to receive, and those that have sent or notified; of a group, those that are yet to finish.
     users: [FxHashSet<Option<TaskId>>; 2],
     /// The sends whose values are still queued.
     unread: VecDeque<EventId>,
@@ -232,6 +237,24 @@ impl Given {
         }
         match (event.body(), event.task()) {
             (Body::ChanNew(body), _) => self.is_oneshot = body.flavor == Some("oneshot"),
+            (Body::GroupAdd(body), _) => {
+                // Its members are the tasks that are spawned right after the count was raised.
+                let trace = event.trace();
+                let after = std::iter::successors(trace.next_in_line(event.id()), |event| trace.next_in_line(*event));
+                self.users[1].extend(
+                    after
+                        .map_while(|next| match trace.event(next).body() {
+                            Body::TaskSpawn(spawn) => Some(trace.task_of(event, spawn.child?)),
+                            _ => None,
+                        })
+                        .take(usize::try_from(body.n.unwrap_or(1)).unwrap_or(0)),
+                );
+                self.left[0] = self.left[0].saturating_add(body.n.unwrap_or(1));
+            }
+            (Body::GroupDone(body), task) => {
+                self.users[1].remove(&task);
+                self.left[0] = self.left[0].saturating_sub(body.n.unwrap_or(1));
+            }
             (Body::SemNew(body), _) => self.is_pool |= body.permits > Some(0),
             (Body::ChanSent(_) | Body::CondNotify(_), task) => _ = self.users[1].insert(task),
             (Body::ChanReceived(body), task) => {

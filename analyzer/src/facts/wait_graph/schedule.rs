@@ -63,6 +63,8 @@ impl Schedule {
             }
             let Some(first) = own.first() else { continue };
             let wakers = if let Body::TaskPend(body) = pend.body() { body.wakers } else { None };
+            // An emitter that takes a census also counts wakers, and omits a count of one.
+            let wakers = wakers.or(moment.process(task).census.as_ref().map(|_| 1));
             let is_expired = |wait: &Wait| deadline(moment, wait).is_some_and(|due| due < poll.begin.ts());
             let expired: Vec<Wait> = own.iter().copied().filter(is_expired).collect();
             let mut has_more_wakers = |waits: usize| {
@@ -178,7 +180,7 @@ fn is_nested(moment: &Moment<'_, '_>, first: &Wait, own: &[Wait], pend: Event<'_
     let mut pends = since.filter(|event| event.kind() == Some(Kind::TaskPend));
     let Some(nested) = pends.find(|pend| flag(*pend, "nested")) else { return false };
     let direct = own.iter().filter(|wait| wait.begin > nested.id()).count() as u64;
-    !matches!(pend.body(), Body::TaskPend(body) if body.wakers.is_some_and(|wakers| wakers <= direct))
+    !matches!(pend.body(), Body::TaskPend(body) if body.wakers.unwrap_or(1) <= direct)
 }
 
 /// By task: the wakers that cancelled receives left in queues, which keep them until the next send.

@@ -25,6 +25,9 @@ static ROLES: [AtomicU64; 8192] = [const { AtomicU64::new(0) }; 8192];
 const TASK_BITS: u32 = 40;
 const TASK_MASK: u64 = (1 << TASK_BITS) - 1;
 
+/// How long a spawned thread that the trace does not show must stay parked before it no longer counts as a possible waker.
+const STRANGER_NS: u64 = 1_000_000_000;
+
 /// Sets the role of this thread. Safe in a signal handler.
 pub(crate) fn enroll(role: Role) {
     let (tag, task) = match role {
@@ -57,9 +60,9 @@ enum State {
     Busy,
 }
 
-/// The context switch counts of the threads that were parked at the last count.
+/// The context switch counts of the threads that were parked at the last count, and since when they were.
 #[derive(Default)]
-pub(super) struct Threads(HashMap<u64, String>);
+pub(super) struct Threads(HashMap<u64, (String, u64)>);
 
 impl Threads {
     /// Fills in `census` and returns the number of threads. Threads are read one by one, so one counts as parked only if it has not
@@ -78,8 +81,10 @@ impl Threads {
             let state = fs::read_to_string(path.join("syscall")).ok().map(|call| system::state(&call));
             has_states |= state.is_some();
             let switches = if state == Some(State::Parked) { switches(&path) } else { None };
-            let is_parked = switches.is_some() && switches.as_ref() == before.get(&thread);
-            self.0.extend(switches.map(|switches| (thread, switches)));
+            let since = before.get(&thread).filter(|(old, _)| Some(old) == switches.as_ref()).map(|(_, since)| *since);
+            let is_stranger = role == Role::Untracked && thread != u64::from(std::process::id());
+            let is_parked = since.is_some_and(|since| !is_stranger || census.at_ns >= since + STRANGER_NS);
+            self.0.extend(switches.map(|switches| (thread, (switches, since.unwrap_or(census.at_ns)))));
             running += u64::from(!is_parked);
             match role {
                 Role::Task(task) | Role::Worker(task @ 1..) if is_parked => census.parked.push(task),
