@@ -7,7 +7,6 @@ mod configs;
 mod coverage;
 mod guesses;
 mod holds;
-mod kills;
 mod list;
 mod lives;
 mod logs;
@@ -39,13 +38,13 @@ pub use self::configs::{Config, Configs};
 pub use self::coverage::{Coverage, PeerCoverage};
 pub use self::guesses::Guesses;
 pub use self::holds::{Hold, Holds, Mode, Policy};
-use self::kills::Kills;
 pub use self::list::{List, Store};
 pub use self::logs::{Digest, Entry, Log, Logs, Rewrite, Slot};
 use self::losses::Losses;
 pub use self::roles::{Claim, Role, Roles};
 pub use self::rpcs::{Rpc, Rpcs};
 pub(crate) use self::states::{Link, PeerState, PeerStates, STATE_KINDS};
+use self::stops::Stops;
 pub use self::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
 pub(crate) use self::wait_graph::{Unpolled, blocked_thread, doubts, wanted};
 pub use self::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};
@@ -57,7 +56,7 @@ use crate::read::Problem;
 pub struct Facts<'t> {
     trace: &'t Trace,
     problems: &'t [Problem],
-    kills: OnceLock<Kills>,
+    stops: OnceLock<Stops>,
     losses: OnceLock<Losses>,
     order: OnceLock<Order<'t>>,
     holds: OnceLock<Holds<'t>>,
@@ -85,7 +84,7 @@ impl<'t> Facts<'t> {
         Facts {
             trace,
             problems,
-            kills: OnceLock::new(),
+            stops: OnceLock::new(),
             losses: OnceLock::new(),
             order: OnceLock::new(),
             holds: OnceLock::new(),
@@ -150,8 +149,8 @@ impl<'t> Facts<'t> {
     }
 
     /// When peers were killed.
-    pub(crate) fn kills(&self) -> &Kills {
-        self.kills.get_or_init(|| Kills::new(self.trace))
+    pub(crate) fn stops(&self) -> &Stops {
+        self.stops.get_or_init(|| Stops::new(self.trace))
     }
 
     /// Happens-before.
@@ -221,7 +220,7 @@ impl<'t> Facts<'t> {
 
     /// Which entry stood where in whose log.
     pub fn logs(&self) -> &Logs {
-        self.logs.get_or_init(|| Logs::new(self.trace, self.coverage(), self.accounts(), self.losses(), self.kills()))
+        self.logs.get_or_init(|| Logs::new(self.trace, self.coverage(), self.accounts(), self.losses(), self.stops()))
     }
 
     /// The steps of commit and apply indexes and of snapshots, in the trace's order.

@@ -11,7 +11,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
 use std::hash::{Hash, Hasher};
 
-use super::{Accounts, Coverage, Facts, Kills, Losses};
+use super::{Accounts, Coverage, Facts, Losses, Stops};
 use crate::model::{Dense, Event, EventId, Grouped, PeerId, Trace};
 
 /// What identifies the content of an entry, as a number: two that differ are different.
@@ -157,8 +157,8 @@ pub struct Logs {
 }
 
 impl Logs {
-    pub(super) fn new(trace: &Trace, coverage: &Coverage, accounts: &Accounts, losses: &Losses, kills: &Kills) -> Self {
-        let mut logs = walk::Walk::new(trace, coverage, accounts, kills).run(losses);
+    pub(super) fn new(trace: &Trace, coverage: &Coverage, accounts: &Accounts, losses: &Losses, stops: &Stops) -> Self {
+        let mut logs = walk::Walk::new(trace, coverage, accounts, stops).run(losses);
         let peers = trace.peers().len();
         logs.changes = Grouped::new(peers, || logs.changes.iter().map(|one| (one.peer.index(), *one))).into_values();
         logs.rows = Grouped::new(peers, || logs.rows.iter().map(|row| (row.peer.index(), *row))).into_values();

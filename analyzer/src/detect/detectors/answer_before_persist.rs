@@ -158,7 +158,7 @@ impl Walk<'_, '_> {
             // A killed peer's replies reach no one, and a leader replies only to clients: it may write its own disk in parallel.
             Some(Kind::RpcReply | Kind::MsgSend)
                 if memory.unsaved().next().is_none()
-                    || self.facts.kills().before(event).is_some()
+                    || self.facts.stops().before(event).is_some()
                     || self.facts.roles().leading_at(event).is_some() => {}
             Some(Kind::RpcRecv | Kind::MsgRecv) => {
                 event.line().into_iter().for_each(|line| _ = self.received.insert((line, peer), event.id()));

@@ -83,7 +83,7 @@ impl Given<'_, '_> {
                 };
                 event
                     .peer()
-                    .filter(|_| tells && self.facts.kills().before(event).is_none())
+                    .filter(|_| tells && self.facts.stops().before(event).is_none())
                     .into_iter()
                     .for_each(|peer| by_peer.entry(peer).or_default().push(event.id()));
             }
@@ -94,7 +94,7 @@ impl Given<'_, '_> {
     /// Whether a crash took the vote away before anybody knew of it. Of whom nothing is known to be durable, all may be.
     fn is_forgotten(&self, vote: &Ballot) -> bool {
         let trace = self.facts.trace();
-        if self.facts.kills().before(trace.event(vote.event)).is_some() {
+        if self.facts.stops().before(trace.event(vote.event)).is_some() {
             return true;
         }
         if vote.restored || !self.facts.coverage().peer(vote.voter).writes(Kind::Persist) {

@@ -210,7 +210,7 @@ impl Walk<'_, '_> {
             }
         }
         let disks = self.disks.entry(peer).or_default();
-        let is_late = self.facts.kills().before(event).is_some();
+        let is_late = self.facts.stops().before(event).is_some();
         if event.kind() == Some(Kind::Persist) && !is_late {
             disks.rotate_right(1);
             disks[0] = disks[1];
@@ -289,7 +289,9 @@ impl Walk<'_, '_> {
 /// Whether the tester may have copied the disk before `persist`: another task kills the peer before any message from it arrives.
 fn races_with_kill(facts: &Facts<'_>, persist: EventId) -> bool {
     let (trace, write) = (facts.trace(), facts.trace().event(persist));
-    let Some(kill) = facts.kills().after(write).filter(|kill| trace.event(*kill).task() != write.task()) else {
+    let Some(kill) =
+        facts.stops().of(write).map(|stop| stop.event).filter(|kill| trace.event(*kill).task() != write.task())
+    else {
         return false;
     };
     let rpc = |id: Option<Id<'_>>| Some(facts.rpcs().get(trace.tables().rpcs.get((), id?)?));

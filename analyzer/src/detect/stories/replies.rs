@@ -67,7 +67,7 @@ fn a_term_that_was_reached_before_the_answer_is_no_news_to_its_leader() {
         {{"ts":6,"peer":0,"task":2,"term":3,"kind":"reply.used","rpc":1,"purpose":"decrement nextIndex"}}
         {END}
 
-        error stale-reply-acted-on: peer 0 acts in term 3 on the reply of AppendEntries to peer 1, which it asked for in term 1
+        warning stale-reply-acted-on: peer 0 acts in term 3 on the reply of AppendEntries to peer 1, which it asked for in term 1
           rpc.send peer 0 asks in term 1, and waits for the reply of AppendEntries to peer 1
           role peer 0 becomes leader in term 3
           reply.used peer 0 acts on the reply in term 3 (decrement nextIndex)

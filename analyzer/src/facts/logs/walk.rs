@@ -5,7 +5,7 @@ use peerscope_format::vocabulary::{Body, Kind, LogAppend, Persist, Snapshot};
 
 use super::{Change, Digest, Extent, Logs, Rewrite, Row, UNKNOWN};
 use crate::facts::lives::{Lives, Turn};
-use crate::facts::{Accounts, Coverage, Kills, Losses};
+use crate::facts::{Accounts, Coverage, Losses, Stops};
 use crate::model::{Dense, Event, EventId, PeerId, Trace};
 
 /// The state of one peer while the trace passes by.
@@ -45,14 +45,14 @@ impl Now {
 pub(super) struct Walk<'t> {
     trace: &'t Trace,
     coverage: &'t Coverage,
-    kills: &'t Kills,
+    stops: &'t Stops,
     lives: Lives,
     peers: Vec<Now>,
     found: Logs,
 }
 
 impl<'t> Walk<'t> {
-    pub(super) fn new(trace: &'t Trace, coverage: &'t Coverage, accounts: &Accounts, kills: &'t Kills) -> Self {
+    pub(super) fn new(trace: &'t Trace, coverage: &'t Coverage, accounts: &Accounts, stops: &'t Stops) -> Self {
         // Who was seen before it had any term had an empty log; if it ever says what it has.
         let empty = Extent { start: 0, certain: 1, next: 1, bounded: true };
         let says_durable = says_durable(trace, coverage);
@@ -68,7 +68,7 @@ impl<'t> Walk<'t> {
             now.last = Some(found.changes.len());
             found.changes.push(Change { peer, event: None, extent: now.extent, fades: false });
         }
-        Walk { trace, coverage, kills, lives: Lives::new(trace), peers, found }
+        Walk { trace, coverage, stops, lives: Lives::new(trace), peers, found }
     }
 
     pub(super) fn run(mut self, losses: &Losses) -> Logs {
@@ -249,7 +249,7 @@ impl<'t> Walk<'t> {
                 now.durable = now.durable.map(|durable| durable.min(from));
             }
             Body::Persist(body) => {
-                if let Some(LogIndex(last)) = body.last_index.filter(|_| self.kills.before(event).is_none()) {
+                if let Some(LogIndex(last)) = body.last_index.filter(|_| self.stops.before(event).is_none()) {
                     now.durable = Some(last.saturating_add(1));
                 }
             }
