@@ -438,7 +438,8 @@ const fn is_same(one: &[u8], other: &[u8]) -> bool {
 const fn check_names(kind: Kind, names: &[&str]) {
     let mut place = 0;
     while place < names.len() {
-        assert!(kind.has_field(names[place]), "the vocabulary knows no such field at this kind");
+        let is_extension = matches!((kind, names[place].as_bytes()), (Kind::ReplyUsed, b"inferred"));
+        assert!(is_extension || kind.has_field(names[place]), "the vocabulary knows no such field at this kind");
         place += 1;
     }
 }
