@@ -29,7 +29,7 @@ pub(super) fn of_end(run: &Run, judged: &Judged, has_failed: bool, unkept: Optio
     text(|out| {
         writeln!(out, "\n{heading}\n")?;
         judged.report.write_story(out, style())?;
-        if !matters {
+        if judged.report.findings.is_empty() {
             writeln!(out, "more: peerscope log {}", shown(run.kept_at()).display())?;
         }
         tell_unkept(out, run.kept_at(), unkept)

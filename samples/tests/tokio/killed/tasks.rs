@@ -12,6 +12,7 @@ use super::{Shape, Workload};
 
 pub(super) const WORKLOADS: &[Workload] = &[
     ("async pool", |shape| run(shape, pool(shape))),
+    ("async seeded pool", |shape| run(shape, seeded_pool(shape))),
     ("async actor", |shape| run(shape, actor(shape))),
     ("async loopback server", |shape| run(shape, server(shape))),
     ("async stdin server", |shape| run(shape, stdin(shape))),
@@ -74,6 +75,16 @@ async fn pool(shape: Shape) {
         pause(shape).await;
         submit.send(()).await.unwrap();
     }
+}
+
+async fn seeded_pool(shape: Shape) {
+    let (submit, mut jobs) = mpsc::channel(1);
+    submit.send(()).await.unwrap();
+    tokio::spawn(workers(shape, submit, |shape, submit| async move {
+        pause(shape).await;
+        submit.send(()).await.unwrap();
+    }));
+    tokio::spawn(async move { while jobs.recv().await.is_some() {} }).await.unwrap();
 }
 
 async fn actor(shape: Shape) {

@@ -14,6 +14,7 @@ pub(super) const WORKLOADS: &[Workload] = &[
     ("untracked producer", |shape| {
         pool(shape, |submit| drop(std::thread::spawn(move || repeat(shape, || submit.send(()).unwrap()))))
     }),
+    ("seeded pool", seeded_pool),
     ("loopback server", server),
     ("pipeline", pipeline),
     ("bounded buffer", bounded_buffer),
@@ -48,6 +49,15 @@ fn pool(shape: Shape, feed: impl FnOnce(mpsc::Sender<()>)) {
     let (submit, jobs) = mpsc::channel();
     let jobs = Mutex::new(jobs);
     with_workers(shape, |_| while jobs.lock().unwrap().recv().is_ok() {}, || feed(submit));
+}
+
+/// The main thread submits the first job, hands the sender to a producer, and joins the workers.
+fn seeded_pool(shape: Shape) {
+    pool(shape, |submit| {
+        submit.send(()).unwrap();
+        let produce = move || repeat(shape, || submit.send(()).unwrap());
+        if shape.capacity == 0 { drop(std::thread::spawn(produce)) } else { drop(thread::spawn(produce)) }
+    });
 }
 
 /// A listener on a free loopback port. Most have a client that sends one byte after each pause.
