@@ -94,33 +94,37 @@ fn causes(facts: &Facts<'_>, raised: &[Raised]) -> Vec<Vec<usize>> {
     causes
 }
 
-/// For each failed test, the first error of each detector before the failure; for other findings, nothing. An error that leaves a
+/// For each failed test, the first error of each detector that began before the failure; for other findings, nothing. An error that leaves a
 /// task or a lock unusable explains the failure by itself, whereas a run may survive the others.
 fn causes_of_failed_tests(trace: &Trace, raised: &[Raised]) -> Vec<Vec<usize>> {
     let is_fatal = |place: &usize| {
         raised[*place].finding.acts.iter().any(|object| matches!(object, Object::Task(_) | Object::Hold(_)))
     };
+    // Peers may name no test where only one runs.
+    let test_of = |finding: &Finding| trace.event(finding.deed).test().filter(|_| trace.tests().len() > 1);
     let mut errors: HashMap<Option<TestId>, Vec<usize>> = HashMap::new();
-    let mut causes = vec![Vec::new(); raised.len()];
     for (place, Raised { detector, finding }) in raised.iter().enumerate() {
-        let test = trace.event(finding.deed).test();
-        if *detector == TEST_FAILED {
-            causes[place] = errors.remove(&test).unwrap_or_default();
-            // Peers may name no test where only one runs.
-            if trace.tests().len() == 1 {
-                causes[place].extend(errors.remove(&None).unwrap_or_default());
-            }
-            if causes[place].iter().any(is_fatal) {
-                causes[place].retain(is_fatal);
-            }
-        } else if finding.severity() == Severity::Error {
-            let earlier = errors.entry(test).or_default();
+        if *detector != TEST_FAILED && finding.severity() == Severity::Error {
+            let earlier = errors.entry(test_of(finding)).or_default();
             if earlier.iter().all(|other| raised[*other].detector != *detector) {
                 earlier.push(place);
             }
         }
     }
-    causes
+    let causes = |Raised { detector, finding }: &Raised| {
+        let errors = errors.get(&test_of(finding)).filter(|_| *detector == TEST_FAILED);
+        // Peers keep running while the test unwinds, so the last witness may come after the failure.
+        let began_before = |place: &usize| {
+            let cause = &raised[*place].finding;
+            cause.witnesses.first().map_or(cause.deed, |first| first.event) <= finding.deed
+        };
+        let mut causes: Vec<usize> = errors.into_iter().flatten().copied().filter(began_before).collect();
+        if causes.iter().any(is_fatal) {
+            causes.retain(is_fatal);
+        }
+        causes
+    };
+    raised.iter().map(causes).collect()
 }
 
 /// Whether a deed can have harmed what stands on `object` at `at`.

@@ -38,11 +38,17 @@ impl Report {
     /// One group per bug, in reading order: each root cause is followed by its consequences, and the worst comes first.
     pub fn groups(&self) -> Vec<Group> {
         let mut numbers = HashMap::new();
-        let number = |finding| {
+        let mut earlier: HashMap<&str, usize> = HashMap::new();
+        let mut group_of: Vec<usize> = Vec::with_capacity(self.findings.len());
+        for (index, finding) in self.findings.iter().enumerate() {
+            let mut causes = finding.caused_by.iter().filter_map(|id| earlier.get(&**id).copied());
             let next = numbers.len();
-            *numbers.entry(key(finding)).or_insert(next)
-        };
-        let group_of: Vec<usize> = self.findings.iter().map(number).collect();
+            group_of.push(match causes.find(|cause| restates(finding, &self.findings[*cause])) {
+                Some(cause) => group_of[cause],
+                None => *numbers.entry(key(finding)).or_insert(next),
+            });
+            earlier.insert(&finding.id, index);
+        }
         in_reading_order(&self.findings, merge(&self.findings, &group_of), &group_of)
     }
 
@@ -51,6 +57,14 @@ impl Report {
         let group_of: Vec<usize> = (0..self.findings.len()).collect();
         in_reading_order(&self.findings, merge(&self.findings, &group_of), &group_of)
     }
+}
+
+/// Whether `finding` only repeats that the task which `cause` is about is stuck.
+fn restates(finding: &FindingNote, cause: &FindingNote) -> bool {
+    let is_known = |event: u32| cause.witnesses.iter().any(|witness| witness.event == event);
+    finding.detector == "stuck-task"
+        && cause.severity <= finding.severity
+        && finding.witnesses.iter().all(|witness| is_known(witness.event))
 }
 
 /// What the occurrences of one bug share. Separate runs and separate failed tests stay apart.
@@ -84,7 +98,10 @@ fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
             let continues = causes(*index).any(|cause| shown_for(cause) == Some(cause));
             (findings[*index].severity, causes(*index).next().is_some(), !continues, !harmful.contains(index))
         };
-        let shown = occurrences.iter().copied().min_by_key(rank).unwrap_or_default();
+        let own = || {
+            occurrences.iter().copied().filter(|index| findings[*index].detector == findings[occurrences[0]].detector)
+        };
+        let shown = own().min_by_key(rank).unwrap_or_default();
         let mut seen = HashSet::new();
         let causes = causes(shown).filter_map(shown_for).filter(|cause| seen.insert(*cause)).collect();
         let mut peers: Vec<String> = occurrences.iter().flat_map(|index| findings[*index].peers.clone()).collect();
@@ -92,7 +109,7 @@ fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
             peers.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
             peers.dedup();
         }
-        let count = occurrences.iter().map(|index| findings[*index].count).sum();
+        let count = own().map(|index| findings[index].count).sum();
         groups.push(Group { shown, occurrences, count, peers, causes, depth: 0 });
     }
     groups
@@ -160,6 +177,17 @@ mod tests {
     #[test]
     fn without_source_lines_the_title_decides() {
         assert_eq!(counts_and_peers(&double_votes(&["", ""])), [(2, "0 1".into())]);
+    }
+
+    #[test]
+    fn a_hang_with_a_named_cause_is_not_listed_again_as_a_stuck_task() {
+        let trace = trace_from_jsonl(
+            r#"{"ts":1,"task":1,"kind":"chan.new","chan":"c","capacity":0}
+            {"ts":2,"task":1,"kind":"chan.recv","chan":"c"}"#,
+        );
+        let report = report::check(&trace, &[], &Options::default());
+        let shown: Vec<_> = report.groups().iter().map(|it| (report.findings[it.shown].detector, it.count)).collect();
+        assert_eq!(shown, [("channel-without-partner", 1)]);
     }
 
     #[test]

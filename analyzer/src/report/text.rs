@@ -9,9 +9,9 @@ use std::io::{self, Write};
 use super::escape::clip;
 use super::style::{Ink, Pen, Style, count};
 use super::{Detail, Format, Group, Report};
+use crate::detect::blind::CUT_OFF;
 use crate::detect::finding::Severity;
 use crate::detect::linker::TEST_FAILED;
-use crate::read::ProblemKind;
 
 /// Where lines of running text are broken.
 const WIDTH: usize = 110;
@@ -69,13 +69,17 @@ fn verdict(pen: &mut Pen<'_>, report: &Report, groups: &[Group]) -> io::Result<(
         let number = groups.iter().filter(|group| report.findings[group.shown].severity == severity).count();
         parts.extend((number > 0).then(|| count(number, severity.name())));
     }
-    let mut problems = report.traces.iter().flat_map(|trace| &trace.problems);
     let mut line = match groups.first().map(|group| &report.findings[group.shown]) {
         Some(first) => {
             let at = first.src().map_or_else(String::new, |src| format!(" at {}", clip(src, 120)));
-            format!("{}; first: {}{at}", parts.join(", "), first.detector)
+            let label = if groups[1..].iter().all(|group| group.depth > 0) && first.detector != TEST_FAILED {
+                "root cause"
+            } else {
+                "first"
+            };
+            format!("{}; {label}: {}{at}", parts.join(", "), first.detector)
         }
-        None if problems.any(|problem| problem.what == ProblemKind::CutOff.name()) => {
+        None if report.gaps.iter().any(|gap| gap.why == CUT_OFF) => {
             "no findings up to where the trace is truncated".to_owned()
         }
         None => format!("no findings; {} clean", count(report.clean.len(), "detector")),
@@ -203,7 +207,7 @@ mod tests {
         let mut out = Vec::new();
         report.write_text(&mut out, Style::Plain).expect("a vector takes all");
         let expected = "\
-2 errors; first: self-deadlock at raft.rs:77
+2 errors; root cause: self-deadlock at raft.rs:77
 run.jsonl  4 events, 1 peer, 2 tasks
 
 error [self-deadlock/1] raft.rs:77

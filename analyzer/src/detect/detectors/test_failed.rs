@@ -171,8 +171,8 @@ mod tests {
         check(&format!(
             r#"
             {{"ts":1,"test":"a","task":3,"kind":"lock.acquire","lock":"m"}}
-            {{"ts":2,"test":"a","task":3,"kind":"lock.wait","lock":"m"}}
             {{"ts":3,"test":"a","task":1,"kind":"test.end","verdict":"fail","why":"timeout"}}
+            {{"ts":3,"test":"a","task":3,"kind":"lock.wait","lock":"m"}}
             {{"ts":4,"test":"b","task":2,"kind":"test.end","verdict":"fail"}}
             {{"ts":5,"test":"c","task":4,"kind":"test.end","verdict":"pass"}}
             {END}
