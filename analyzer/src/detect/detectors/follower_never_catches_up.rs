@@ -38,7 +38,7 @@ whenever last log index >= nextIndex (Figure 2, Leaders). After InstallSnapshot,
 prevLogIndex = lastIncludedIndex (Figure 13).",
         trace: include_str!("../examples/follower_never_catches_up.txt"),
     },
-    needs: &[Need::Rpcs, Need::Logs, Need::Advances],
+    needs: &[Need::Rpcs, Need::Logs, Need::Advances, Need::Roles],
     judges_by: stalls::KINDS,
     thresholds: &[ROUNDS],
     idle: stalls::no_appends,
@@ -48,6 +48,7 @@ prevLogIndex = lastIncludedIndex (Figure 13).",
 /// The rounds of one link since its last progress.
 struct Stall<'r> {
     leader: &'r Sender,
+    link: &'r Link,
     rounds: Vec<&'r Round>,
     matched: Option<u64>,
     /// Whether entries or a snapshot may have been on their way the whole time.
@@ -93,7 +94,7 @@ fn scan<'r>(
     let mut rounds: Vec<&Round> = Vec::new();
     let mut close = |rounds: &mut Vec<&'r Round>, matched, in_flight| {
         if rounds.len() as u64 >= least {
-            found.push(Stall { leader, rounds: std::mem::take(rounds), matched, in_flight });
+            found.push(Stall { leader, link, rounds: std::mem::take(rounds), matched, in_flight });
         }
         rounds.clear();
     };
@@ -146,7 +147,10 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
     let words = Words(facts.trace());
     let (leader, follower) = (words.peer(stall.leader.peer), words.peer(streak.last.to));
     let recent = || stall.rounds[stall.rounds.len() / 2..].iter().rev().copied();
-    let snapshot = recent().find(|round| round.request == Request::Snapshot);
+    let position = |round: &Round| stall.link.rounds.partition_point(|other| other.returned <= round.returned);
+    let during = &stall.link.rounds[position(streak.first)..position(streak.last)];
+    let snapshot = during.iter().rfind(|round| round.request == Request::Snapshot);
+    let is_ignored = |round: &Round| Some(facts.rounds().commit_at(round.to, streak.last.returned)) < round.last.get();
     let rejected = recent().find(|round| round.request == Request::Append && round.reply == Reply::Rejected);
     let resent = recent().find(|round| round.last.get() > round.prev.get());
     let prev = rejected.and_then(|round| round.prev.get()).unwrap_or(0);
@@ -156,6 +160,15 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
         prev == 0 || own.is_some_and(|own| Some(own.0) == number(facts.trace().event(round.sent), "prev_term"))
     };
     let (deed, symptom, fix) = match (snapshot, rejected, resent) {
+        (Some(snapshot), ..) if is_ignored(snapshot) => (
+            snapshot.replied,
+            format!(
+                "it replies to InstallSnapshot up to index {} without installing it",
+                snapshot.last.get().unwrap_or(0)
+            ),
+            "ignore a snapshot only if term < currentTerm or its entries are already committed (Figure 13); a candidate \
+             that receives one in its own term converts to follower (Figure 2, Candidates)",
+        ),
         (Some(snapshot), Some(_), _) => (
             snapshot.replied,
             format!("it is sent the same snapshot again and again, and still rejects prevLogIndex={prev}"),
@@ -201,6 +214,14 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
         stalls::witness(facts, &mut finding, round);
     }
     finding.witness(deed, format!("{leader} receives the reply"));
+    let role = facts.roles().stated_at(
+        streak.last.to,
+        facts.trace().event(streak.last.replied).incarnation(),
+        streak.last.replied,
+    );
+    if let Some(role) = role.filter(|role| &*role.role == "candidate") {
+        finding.witness(role.begin, format!("{follower} becomes a candidate and does not convert to follower"));
+    }
     finding.order_witnesses();
     finding.suffers = stalls::causes(facts, stall.leader, streak.first.returned);
     finding
@@ -323,6 +344,17 @@ mod tests {
             run.elect(0, 1..=4);
             run.append(1, 0, 4, true);
             run.append(20, 4, 0, true);
+        });
+    }
+
+    #[test]
+    fn the_follower_ignores_the_snapshot() {
+        expect(DETECTOR.name, &["error", "without installing it"], |run| {
+            run.elect(0, 1..=4);
+            for _ in 0..12 {
+                run.append(1, 3, 1, false);
+                snapshot(run);
+            }
         });
     }
 }

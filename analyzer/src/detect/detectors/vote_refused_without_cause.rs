@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashSet;
 
 use crate::detect::finding::{Class, Finding, Outcome};
 use crate::detect::registry::{Detector, Explain, Need, Threshold, Thresholds};
@@ -12,6 +11,7 @@ use crate::detect::stalls;
 use crate::detect::words::Words;
 use crate::facts::Facts;
 use crate::facts::rounds::{Reply, Round, number};
+use crate::model::EventId;
 
 const TERMS: Threshold = Threshold {
     name: "vote-refused-without-cause.terms",
@@ -47,14 +47,25 @@ with a lastLogIndex that is at least as high (Figure 2, RequestVote, step 2; sec
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let trace = facts.trace();
-    let votes = trace.events_of(&[Kind::Vote]).filter_map(|event| Some((event.peer()?, event.term())));
+    let votes = trace.events_of(&[Kind::Vote]).filter_map(|event| Some(((event.peer()?, event.term()), event.id())));
     // A candidate votes for itself, whether or not it records that.
-    let own = facts.roles().all().iter().filter(|role| &*role.role == "candidate").map(|role| (role.peer, role.term));
-    let mut voted: FxHashSet<_> = votes.chain(own).collect();
+    let own = facts
+        .roles()
+        .all()
+        .iter()
+        .filter(|role| &*role.role == "candidate")
+        .map(|role| ((role.peer, role.term), role.begin));
+    let mut votes: Vec<_> = votes.chain(own).collect();
     for candidate in &facts.rounds().candidates {
         let voters = candidate.rounds().filter(|round| round.reply == Reply::Accepted).map(|round| round.to);
-        voted.extend(voters.chain([candidate.peer]).map(|peer| (peer, Some(candidate.term))));
+        votes.extend(voters.chain([candidate.peer]).map(|peer| ((peer, Some(candidate.term)), EventId(0))));
     }
+    votes.sort_unstable();
+    // Only earlier votes count: a peer may become a candidate just before it increments its term.
+    let has_voted = |round: &Round, term| {
+        let first = votes.get(votes.partition_point(|(key, _)| *key < (round.to, term)));
+        first.is_some_and(|(key, vote)| *key == (round.to, term) && *vote < round.returned)
+    };
     let (mut findings, mut unknown) = (Vec::new(), Vec::new());
     for run in stalls::leaderless(facts) {
         let (mut refusals, mut unsure) = (BTreeMap::new(), Vec::new());
@@ -62,9 +73,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
             for round in candidate.rounds().filter(|round| round.reply == Reply::Rejected) {
                 // A peer that keeps its older term may still hear from a leader (section 6).
                 let term = Some(candidate.term);
-                if trace.event(round.replied).term() != term
-                    || [term, None].iter().any(|term| voted.contains(&(round.to, *term)))
-                {
+                if trace.event(round.replied).term() != term || has_voted(round, term) || has_voted(round, None) {
                     continue;
                 }
                 match deserves_vote(facts, round) {
@@ -142,9 +151,20 @@ mod tests {
     #[test]
     fn another_vote_is_a_cause() {
         expect(DETECTOR.name, &[], |run| {
-            for _ in 0..6 {
+            for term in 1..=6 {
+                run.emit(1, "vote", json!({"for": 2, "term": term}));
                 run.campaign(0, false);
-                run.emit(1, "vote", json!({"for": 2}));
+            }
+        });
+    }
+
+    #[test]
+    fn a_later_candidacy_is_not_a_cause() {
+        expect(DETECTOR.name, &["error"], |run| {
+            for _ in 0..5 {
+                run.campaign(0, false);
+                run.emit(1, "role", json!({"role": "candidate"}));
+                run.campaign(1, true);
             }
         });
     }
