@@ -157,6 +157,7 @@ impl<'a> Event<'a> {
                     write!(line, " {name}={value}").expect("a String takes everything");
                 }
                 Slot::Common(_) => {}
+                Slot::Extra if name == "inferred" => line += &format!(" {name}={value}"),
                 Slot::Extra => panic!("the vocabulary has no field {name} at {line}"),
             }
         }

@@ -78,10 +78,13 @@ fn what_was_read_back_from_disk_is_no_new_deed() {
         ("log.append first=1 entries=[{term: 5, digest: 50}, {term: 6, digest: 60}]", Some(6), true),
         ("vote for=2", Some(6), false),
         ("term", Some(7), true),
+        ("vote for=-1", Some(7), true),
         ("log.append first=1 entries=[]", Some(7), true),
         ("term", Some(8), true),
+        ("vote for=-1", Some(8), true),
         ("log.append first=1 entries=[{term: 8, digest: 80}]", Some(8), true),
         ("term", Some(9), true),
+        ("vote for=-1", Some(9), true),
         ("snapshot last_index=4 last_term=8 how=installed", Some(9), true),
         ("log.append first=5 entries=[{term: 9, digest: 90}]", Some(9), true),
     ];
