@@ -132,6 +132,8 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     chains::tell(facts, &blocker.wait, blocker.via, &mut finding);
     if is_untracked {
         if let Some(spawn) = facts.trace().task(blocker.wait.task).spawn {
+            // A poll has no source line of its own.
+            finding.deed = if facts.trace().event(wait).src().is_some() { wait } else { spawn };
             finding.witness(spawn, format!("{} starts {}", words.author(spawn), words.waiter(&blocker.wait)));
         }
         // One of the suspended tasks probably holds the untracked lock.
@@ -146,7 +148,10 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     }
     finish(facts, &mut finding);
     finding.acts = tasks.into_iter().chain([blocker.wait.task]).map(Object::Task).collect();
-    finding.suffers = blocker.via.iter().filter_map(chains::hold).map(|hold| (hold, wait)).collect();
+    // With a nested `block_on` the lock is an async one, and its holder did nothing wrong.
+    if !graph.causes().stalled.contains(&blocker.wait.task) {
+        finding.suffers = blocker.via.iter().filter_map(chains::hold).map(|hold| (hold, wait)).collect();
+    }
     finding.suffers.extend(chains::culprit(facts, &blocker.wait).filter(|_| kept.is_empty()));
     Some(finding)
 }

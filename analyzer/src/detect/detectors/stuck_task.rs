@@ -68,7 +68,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             // A call that is not waited for elsewhere says little where it stands alone.
             _ if facts.certainty(&stuck.wait) == Certainty::Doubtful => {}
             _ if facts.coverage().ends_early => cut_short.push(stuck),
-            _ if has_failed && is_obstructed(stuck) => outcome.findings.push(waiting(facts, stuck)),
+            _ if has_failed && is_obstructed(facts, stuck) => outcome.findings.push(waiting(facts, stuck)),
             _ => {}
         }
     }
@@ -88,8 +88,13 @@ fn has_failed(facts: &Facts<'_>) -> bool {
 }
 
 /// Whether the task has work that it cannot do, as opposed to waiting for work, time or the network.
-fn is_obstructed(stuck: &Stuck) -> bool {
-    matches!(stuck.wait.on, WaitOn::Lock(_) | WaitOn::Join(_) | WaitOn::Group(_) | WaitOn::Channel { sends: true, .. })
+fn is_obstructed(facts: &Facts<'_>, stuck: &Stuck) -> bool {
+    match stuck.wait.on {
+        WaitOn::Lock(_) | WaitOn::Join(_) | WaitOn::Group(_) | WaitOn::Channel { sends: true, .. } => true,
+        // Every peer has an applier that idles on one.
+        WaitOn::Condition(_) => facts.trace().event(stuck.wait.begin).peer().is_none(),
+        _ => false,
+    }
 }
 
 /// A task outside a circle that waits for one within.
