@@ -108,7 +108,7 @@ fn over_channels(facts: &Facts<'_>, waits: &[Wait]) -> Finding {
             "keep receiving while sending or joining, or make one send of the cycle non-blocking; more capacity only delays the hang"
         }
         false => {
-            "do not wait for a task that may be waiting for this one: keep serving requests, or wait in a separate task"
+            "do not wait for a task that may be waiting for this one: close its channel before joining it, or keep serving requests"
         }
     };
     let mut finding =

@@ -8,7 +8,7 @@ use crate::testing::trace_from_jsonl;
 
 /// The process was alive 5 s after it started.
 const LATER: &str = r#""stopped_at":5000000000,"stopped_why":"observed""#;
-const TICKER: &str = "99 sleep for=1000";
+const TICKER: &str = "99 sleep; 99 sleep; 99 sleep";
 
 /// Checks the root errors of a killed run. Events are `TASK KIND FIELD=VALUE...`, separated by semicolons.
 #[track_caller]
@@ -101,4 +101,13 @@ fn a_long_wait_at_a_time_limit_settles_a_doubt() {
     let cycle = "1 lock.acquire lock=a; 3 lock.release lock=a; 1 lock.acquire lock=a; 1 lock.wait lock=a";
     assert_roots(LATER, cycle, &[]);
     assert_roots(&LATER.replace("observed", "time-limit"), cycle, &["self-deadlock"]);
+}
+
+#[test]
+fn a_task_that_is_no_ticker_may_be_a_sender_that_has_not_sent_yet() {
+    let seeded = "1 chan.sent chan=jobs; 2 chan.received chan=jobs; 2 chan.recv chan=jobs; 1 task.join child=2";
+    assert_roots(LATER, &format!("{seeded}; {TICKER}"), &["deadlock-cycle"]);
+    assert_roots(LATER, &format!("{seeded}; 3 sleep"), &[]);
+    assert_roots(LATER, &format!("{seeded}; 3 task.begin; {TICKER}"), &[]);
+    assert_roots(r#""census_at":5000000000,"census_untracked":1"#, seeded, &[]);
 }

@@ -4,7 +4,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 
 use super::{Moment, Root, WaitGraph, flag};
-use crate::model::{Dense, TaskId, Trace};
+use crate::model::{Dense, EventId, TaskId, Trace};
 
 /// By process: whether something can run in it besides the tasks of `graph` that wait. Exact only where a wait depends on it.
 pub(super) fn awake(moment: &Moment<'_, '_>, graph: &WaitGraph) -> Vec<bool> {
@@ -28,6 +28,29 @@ pub(super) fn awake(moment: &Moment<'_, '_>, graph: &WaitGraph) -> Vec<bool> {
     }
     moment.note_outside_wakers(&mut awake);
     awake
+}
+
+/// By process: an event since which everything that can run has completed several rounds of a timed loop. `None` if something has
+/// not: a task in one long sleep or in a read may well be a sender that has not sent yet.
+pub(super) fn only_tickers_since(moment: &Moment<'_, '_>, graph: &WaitGraph) -> Vec<Option<EventId>> {
+    const ROUNDS: usize = 3;
+    let trace = moment.facts.trace();
+    let all = moment.processes.iter().map(|process| process.census.as_ref().is_none_or(|census| census.untracked == 0));
+    let mut since: Vec<_> = all.map(|is_tracked| is_tracked.then_some(moment.now)).collect();
+    let mut pollers = None;
+    for task in trace.tasks().ids().filter(|task| moment.lives(*task)) {
+        let since = &mut since[trace.tasks().scope(task).index()];
+        let waits = graph.of(task).is_some_and(|stuck| stuck.root == Root::Standstill || !stuck.blockers.is_empty());
+        if since.is_some()
+            && (!waits || moment.schedule.active.contains(&task))
+            && !is_idle_worker(trace, task, &mut pollers)
+        {
+            let own = super::polls::back_from(trace, moment.now, task);
+            let mut rounds = own.filter(|event| matches!(event.kind(), Some(Kind::Sleep | Kind::TimerFire)));
+            *since = (*since).min(rounds.nth(ROUNDS - 1).map(|round| round.id()));
+        }
+    }
+    since
 }
 
 /// Whether the last poll of `task` did not return `Pending`.

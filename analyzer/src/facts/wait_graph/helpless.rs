@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::partners::{Partners, is_settled};
+use super::partners::{Partners, is_settled, wants_work};
 use super::{Blocker, Moment, Root, WaitGraph};
 use crate::facts::Wait;
 use crate::model::Dense;
@@ -29,9 +29,13 @@ impl WaitGraph {
         let partners = Partners::new(moment, self, waits);
         let mut search = Search::new(moment, self, &partners);
         // Assume that only partners can end a long wait, then withdraw that for every task outside a knot.
-        let mut assumed = Vec::new();
+        let (mut assumed, mut tickers) = (Vec::new(), None);
         for (place, stuck) in self.stuck.iter().enumerate().filter(|(_, stuck)| stuck.root == Root::Standstill) {
-            if !partners.of[place].is_empty() && is_settled(moment, &stuck.wait) {
+            let mut may_get_input = || {
+                let tickers = tickers.get_or_insert_with(|| super::anybody::only_tickers_since(moment, self));
+                wants_work(moment, &stuck.wait) && tickers[search.helps[place][0]] < Some(stuck.wait.begin)
+            };
+            if !partners.of[place].is_empty() && is_settled(moment, &stuck.wait) && !may_get_input() {
                 assumed.push(place);
             } else {
                 search.wait_for_any_task(place);

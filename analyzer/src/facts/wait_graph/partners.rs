@@ -72,17 +72,20 @@ impl Partners {
             knot.retain(|node| *node < count);
             knot.sort_by_key(|place| graph.stuck[*place].wait.begin);
             let wait = |place: &usize| &graph.stuck[*place].wait;
-            let wants_work = |place: &usize| {
-                matches!(wait(place).on, WaitOn::Channel { sends: false, .. } | WaitOn::Condition(_))
-                    && unread_request(moment, wait(place)).is_none()
-            };
             // Workers that feed their own queue all wait on one object.
             let has_two_objects = || knot.iter().any(|place| wait(place).on != wait(&knot[0]).on);
             is_cycle
-                && (!knot.iter().all(wants_work) || has_two_objects() && knot.iter().any(|place| is_needed[*place]))
+                && (!knot.iter().all(|place| wants_work(moment, wait(place)))
+                    || has_two_objects() && knot.iter().any(|place| is_needed[*place]))
         });
         found
     }
+}
+
+/// Whether it is a wait for input, which may come from many tasks, rather than for the reply to an unread request.
+pub(super) fn wants_work(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
+    matches!(wait.on, WaitOn::Channel { sends: false, .. } | WaitOn::Condition(_))
+        && unread_request(moment, wait).is_none()
 }
 
 /// Whether the task has been in `wait` long enough to rule out partners that the trace has not shown.
