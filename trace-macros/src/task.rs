@@ -271,8 +271,6 @@ fn ns(limit: Limit) -> u64 {
 /// This thread, if it is in the midst of a poll: whoever blocks it now keeps all others waiting that it is to poll.
 #[inline]
 pub(crate) fn blocks() -> Option<u64> {
-    // Every blocking wait asks this.
-    start_census();
     #[cfg(feature = "tokio")]
     return (BLOCKS.get() == Blocks::Polled).then(thread_id);
     #[cfg(not(feature = "tokio"))]

@@ -30,6 +30,7 @@ impl SendingEnd {
     /// The task is about to block in the select of this number, in which it may send.
     pub(crate) fn waits_in(&self, seen: Seen, select: u64) {
         static SEND: Site = Site::primitive(Kind::ChanSend, &["chan", "select", "thread"]);
+        task::start_census();
         seen.record(&SEND, &(self.0.id(seen), select, task::blocks()));
     }
 
@@ -56,6 +57,7 @@ impl ReceivingEnd {
     /// The task is about to block in the select of this number, in which it may receive.
     pub(crate) fn waits_in(&self, seen: Seen, select: u64) {
         static RECV: Site = Site::primitive(Kind::ChanRecv, &["chan", "select", "thread"]);
+        task::start_census();
         seen.record(&RECV, &(self.0.id(seen), select, task::blocks()));
     }
 

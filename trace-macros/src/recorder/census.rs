@@ -25,6 +25,9 @@ const INTERVAL: Duration = Duration::from_millis(100);
 /// Bounds the overhead in processes with many threads.
 const INTERVAL_PER_THREAD: Duration = Duration::from_millis(2);
 
+/// The free address space that starting the thread requires, in bytes.
+const ADDRESS_SPACE: usize = 128 << 20;
+
 static TRIED: AtomicBool = AtomicBool::new(false);
 static RUNS: AtomicBool = AtomicBool::new(false);
 
@@ -41,6 +44,10 @@ pub(crate) fn ensure() -> bool {
 fn start() {
     let Some(recorder) = started() else { return };
     if TRIED.swap(true, Ordering::Relaxed) || std::env::var_os(VARIABLE).is_some_and(|value| value == "off") {
+        return;
+    }
+    // A thread that cannot map its stacks aborts the process.
+    if memmap2::MmapMut::map_anon(ADDRESS_SPACE).is_err() {
         return;
     }
     let store = |words: &[u64]| _ = super::busy(|| recorder.file.store_census(words));

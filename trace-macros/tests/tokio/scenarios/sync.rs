@@ -41,6 +41,7 @@ fn permits_are_taken_waited_for_and_given_back() {
             "sem.acquire sem=1 n=2",
             "sem.acquire sem=1 n=2 outcome=busy",
             "sem.release sem=1 n=2",
+            "sem.release sem=1 n=0",
             "sem.release sem=1 n=1",
             "sem.release sem=1 n=1",
         ]
