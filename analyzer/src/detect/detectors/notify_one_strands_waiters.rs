@@ -227,7 +227,9 @@ mod tests {
               gate.rs:7 task 3 changes `ready`
               gate.rs:8 task 3 notifies one who waits
               gate.rs:3 task 1 wakes, and goes on
-             clean stuck-task",
+             info stuck-task: task 2 still waited when the program ended: it waits for a notify of condition `gate`
+               gate.rs:3 task 2 waits for a notify of condition `gate`
+               because of notify-one-strands-waiters",
         );
     }
 

@@ -106,6 +106,8 @@ impl Objects {
             WaitOn::Semaphore(_) if given.is_pool && !given.permits_move && given.holders.iter().all(stays) => {
                 given.holders.keys().copied().collect()
             }
+            // A task that waits for the group is no member, so the members were guessed wrongly.
+            WaitOn::Group(_) if given.users[1].contains(&Some(self.first[&on].task)) => return None,
             WaitOn::Group(_) if given.left[0] == given.users[1].len() as i64 => {
                 given.users[1].iter().copied().collect::<Option<_>>()?
             }
