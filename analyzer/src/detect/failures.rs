@@ -70,6 +70,8 @@ fn timed_out(trace: &Trace) -> Option<Failure<'_>> {
     let message = trace.sources().iter().find_map(|source| match source.header.stopped()?.why {
         StopReason::TimeLimit => Some("it was stopped at its time limit"),
         StopReason::Stall => Some("it was stopped because it made no progress"),
+        // The events that would show the hang may be missing.
+        StopReason::Hang if source.lost_events > 0 => Some("it was stopped because it hung"),
         _ => None,
     })?;
     let event = EventId(trace.len().checked_sub(1)? as u32);

@@ -5,6 +5,7 @@
 //! that what is written within others does not matter either, no more than a suspicion.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
 
 use crate::detect::blind::{self, missing_parts};
 use crate::detect::chains::finish;
@@ -12,7 +13,7 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::lock_orders::{LockOrders, Pattern};
 use crate::detect::registry::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::words::{Words, enumerate};
-use crate::facts::Facts;
+use crate::facts::{Facts, Outlook};
 use crate::model::{EventId, LockId};
 use crate::reorder::{Firm, Ignored, Meeting, NEAR, Reorder, windows};
 
@@ -75,9 +76,14 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     if circles.is_empty() && is_whole {
         return Outcome::new(Vec::new(), gaps);
     }
+    // A deadlock that happened needs no prediction.
+    let graph = facts.wait_graph();
+    let waits = graph.cycles().iter().flat_map(|cycle| &cycle.steps).map(|step| step.wait);
+    let hung = waits.filter(|wait| facts.outlook(graph, wait.task) == Outlook::Hung);
+    let reported: FxHashSet<&str> = hung.filter_map(|wait| facts.trace().event(wait.begin).src()).collect();
+    let told_elsewhere = !reported.is_empty();
     let reorder = Reorder::new(facts);
-    let mut search =
-        Search { facts, orders: &orders, firm: reorder.firm(false), reorder, found: Vec::new(), reported: Vec::new() };
+    let mut search = Search { facts, orders: &orders, firm: reorder.firm(false), reorder, found: Vec::new(), reported };
     // Short cycles first, since their fix often covers the long ones; then those whose requests came closest to meeting.
     circles.sort_by_cached_key(|cycle| {
         let requests = || cycle.iter().map(|place| orders.patterns[*place].example().0);
@@ -95,7 +101,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         let further = if most > WORK.default as usize { "" } else { "; `--predict` looks further" };
         gaps.push(Gap::everywhere(format!("there are more orders of locks than could be looked at{further}")));
     }
-    Outcome::new(search.findings(), gaps)
+    Outcome { told_elsewhere, ..Outcome::new(search.findings(), gaps) }
 }
 
 /// In which runs it looks for a circle.
@@ -117,7 +123,7 @@ struct Search<'f, 't> {
     /// What has been found, by the locks of its circle.
     found: Vec<(Vec<LockId>, Finding)>,
     /// The source lines of the requests in those findings.
-    reported: Vec<&'t str>,
+    reported: FxHashSet<&'t str>,
 }
 
 impl<'t> Search<'_, 't> {
@@ -126,7 +132,7 @@ impl<'t> Search<'_, 't> {
     }
 
     fn is_reported(&self, pattern: &Pattern) -> bool {
-        self.src(pattern).is_some_and(|src| self.reported.contains(&src))
+        self.src(pattern).is_some_and(|src| self.reported.contains(src))
     }
 
     /// Looks for a run in which the circle closes. `false` if it gave up.
@@ -445,6 +451,20 @@ mod tests {
             let classes: Vec<_> = outcome.findings.iter().map(|finding| finding.class).collect();
             assert_eq!((classes, outcome.gaps), (vec![super::Class::Predicted], vec![]), "{accounts} accounts");
         }
+    }
+
+    #[test]
+    fn a_deadlock_that_happened_is_not_predicted_as_well() {
+        let (one, other) = (takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "a"]));
+        check(&format!(
+            r#"{one}{other}
+            {{"ts":30,"task":1,"kind":"lock.acquire","lock":"a","seq":30,"src":"1.rs:0"}}
+            {{"ts":31,"task":2,"kind":"lock.acquire","lock":"b","seq":31,"src":"2.rs:0"}}
+            {{"ts":32,"task":1,"kind":"lock.wait","lock":"b","src":"1.rs:1"}}
+            {{"ts":33,"task":2,"kind":"lock.wait","lock":"a","src":"2.rs:1"}}
+            {END}
+            told elsewhere lock-order-inversion"#
+        ));
     }
 
     #[test]
