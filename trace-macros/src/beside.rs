@@ -25,6 +25,11 @@ pub fn panic_message() -> String {
     crate::test_scope::panic_message()
 }
 
+/// Ends `test` at the source line where it began, because the caller's line is not in the user's code.
+pub fn end_test(mut test: crate::Test, verdict: Result<(), &str>) {
+    test.finish(verdict, test.begun_at);
+}
+
 static AT_END: OnceLock<fn(Option<i32>)> = OnceLock::new();
 
 /// Has `hook` called when the process has written its last word, with its exit status where that is known. The first hook stays.

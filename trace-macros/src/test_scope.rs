@@ -69,7 +69,7 @@ pub(crate) fn runs() -> MutexGuard<'static, Runs> {
 pub struct Test {
     scope: Arc<Scope>,
     name: String,
-    begun_at: &'static Location<'static>,
+    pub(crate) begun_at: &'static Location<'static>,
     ended: bool,
     guard: Option<Entered>,
 }
@@ -107,7 +107,7 @@ impl Test {
         self.finish(verdict, Location::caller());
     }
 
-    fn finish(&mut self, verdict: Result<(), &str>, caller: &'static Location<'static>) {
+    pub(crate) fn finish(&mut self, verdict: Result<(), &str>, caller: &'static Location<'static>) {
         static SITE: Site = Site::primitive(Kind::TestEnd, &["name", "verdict", "why"]);
         self.ended = true;
         if let Some(recorder) = recorder() {

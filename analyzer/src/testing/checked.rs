@@ -172,7 +172,11 @@ impl Checks {
             Some(name) if name != "main" => name.to_owned(),
             _ => format!("{}:{}", caller.file(), caller.line()),
         };
-        let begun = recording::start(&name).and_then(|trace| Run::begin(self, name, caller, &trace));
+        // A closure would hide the caller's location.
+        let begun = match recording::start(&name) {
+            Ok(trace) => Run::begin(self, name, caller, &trace),
+            Err(why) => Err(why),
+        };
         let (run, test) = begun.unwrap_or_else(|why| panic!("this test cannot be checked: {why}"));
         let run = Arc::new(run);
         watch::begin(&run);
@@ -236,7 +240,7 @@ impl Checked {
                 (failure.clone().or(Some(why)), Some(story))
             }
         };
-        test.end(verdict.as_deref().map_or(Ok(()), Err));
+        beside::end_test(test, verdict.as_deref().map_or(Ok(()), Err));
         let Some(story) = story else { return };
         // By the macro, so that the harness shows it with the test.
         eprint!("{story}");

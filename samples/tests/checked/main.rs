@@ -136,6 +136,7 @@ fn the_kept_trace_and_the_whole_one_have_the_failure_message() {
         assert!(ended.has_failed_in_order(), "{ended}");
         for trace in [ended.read(&ended.files[0]), peerscope_analyzer::read::read(&[whole]).expect("a trace").0] {
             let ends = trace.events().filter(|event| event.kind_name() == "test.end");
+            let ends = ends.filter(|event| event.src().is_some_and(|src| src.contains("suites.rs")));
             let ends: Vec<_> = ends.map(|event| format!("{:?}", event.body())).collect();
             assert!(matches!(&ends[..], [end] if end.contains("\"fail\"") && end.contains(message)), "{ends:?}");
         }
