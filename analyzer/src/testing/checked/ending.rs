@@ -44,10 +44,13 @@ impl Ending<'_> {
         for definition in [Definition::Shape(shape_id, shape), Definition::Context(context_id, context)] {
             image.tables.define(definition, usize::MAX).expect("the id is unused");
         }
+        // An aborted test ends right after its last event: a later event would make the last census look outdated.
+        let records = image.chunks.iter().flat_map(|chunk| image.records(chunk).map_while(Result::ok));
+        let base_ticks = self.stop.and_then(|_| records.map(|record| record.ticks + 1).max()).unwrap_or(self.at);
         let mut payload = Vec::new();
         put_context(&mut payload, context_id, None);
         put_head(&mut payload, shape_id, 0);
-        image.chunks.push(EventChunk { offset: 0, base_ticks: self.at, payload: payload.into() });
+        image.chunks.push(EventChunk { offset: 0, base_ticks, payload: payload.into() });
         image
     }
 }
