@@ -3,52 +3,27 @@
 //! A detector sees only the facts and its thresholds: no files, clocks, globals, and no other detector. It says what it
 //! found and where it was blind; it is *clean* if it says neither. [`linker`] then derives which finding causes which.
 
-pub(crate) mod allowed;
-pub(crate) mod blind;
 pub(crate) mod chains;
-pub(crate) mod changes;
-pub(crate) mod compared;
-pub(crate) mod conditions;
+pub(crate) mod detector;
+#[doc(hidden)]
 pub mod detectors;
-pub(crate) mod disks;
-pub(crate) mod elections;
-pub(crate) mod encounters;
-pub(crate) mod exchanges;
-pub(crate) mod failures;
-pub(crate) mod filtered;
 pub mod finding;
-pub(crate) mod groups;
-pub(crate) mod histories;
-pub(crate) mod inferred_uses;
-pub(crate) mod invariants;
-pub(crate) mod kept_locks;
+pub(crate) mod gaps;
 pub mod linker;
-pub(crate) mod lock_orders;
-pub(crate) mod looks;
-pub(crate) mod members;
-pub(crate) mod message_replies;
-pub(crate) mod operations;
-pub(crate) mod panics;
-pub(crate) mod predicted_races;
-pub(crate) mod promises;
-pub(crate) mod protocol;
-pub(crate) mod quorums;
 pub mod registry;
-pub(crate) mod stalls;
-pub(crate) mod steps;
+pub(crate) mod suppress;
 #[cfg(test)]
-mod stories;
-pub(crate) mod versions;
-pub(crate) mod words;
+mod tests;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use self::allowed::Allowed;
+use self::detector::{Detector, Need, Thresholds};
 use self::finding::Gap;
+use self::gaps::filtered;
 use self::linker::{Linked, Raised};
-use self::registry::{DETECTORS, Detector, Need, Thresholds};
+use self::registry::DETECTORS;
+use self::suppress::Allowed;
 use crate::facts::Facts;
-pub(crate) use crate::facts::stops;
 
 /// What all detectors together say of a trace.
 #[derive(Clone, Debug, Default)]
@@ -156,29 +131,4 @@ fn side_by_side<T: Sync, R: Send>(
     });
     done.sort_by_key(|(place, _)| *place);
     (done.len() == items.len()).then(|| done.into_iter().map(|(_, result)| result).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::testing::trace_from_jsonl;
-
-    #[test]
-    fn whoever_is_stopped_begins_nothing_more_and_has_no_verdict() {
-        let trace = trace_from_jsonl(r#"{"ts":1,"peer":0,"kind":"log","msg":"x"}"#);
-        let facts = Facts::new(&trace, &[]);
-        let asked = AtomicUsize::new(0);
-        let all = run_unless(&facts, &Thresholds::default(), |_| true, &|| {
-            asked.fetch_add(1, Ordering::Relaxed);
-            false
-        });
-        assert!(all.is_some_and(|verdict| verdict.idle.len() + verdict.clean.len() + verdict.gaps.len() > 0));
-        let steps = asked.load(Ordering::Relaxed);
-        assert!(steps > DETECTORS.len(), "asked {steps} times: before each fact and each detector");
-        for last in 0..steps {
-            let asked = AtomicUsize::new(0);
-            let stops = || asked.fetch_add(1, Ordering::Relaxed) >= last;
-            assert!(run_unless(&facts, &Thresholds::default(), |_| true, &stops).is_none(), "stopped after {last}");
-        }
-    }
 }

@@ -1,54 +1,46 @@
 //! What several detectors ask of a trace, each computed once, when it is first asked for.
 
-mod accounts;
-mod advances;
-mod ballots;
-mod configs;
-mod coverage;
-mod guesses;
-mod holds;
-mod list;
-mod lives;
-mod logs;
-mod losses;
-mod packed;
-mod roles;
-pub(crate) mod rounds;
-mod rpcs;
-mod states;
-pub(crate) mod stops;
+pub(crate) mod raft;
+pub(crate) mod rpc;
+pub(crate) mod state;
+pub(crate) mod store;
+pub(crate) mod sync;
 #[cfg(test)]
 mod tests;
-mod updates;
-mod wait_graph;
-mod waits;
+pub(crate) mod trace;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
 use peerscope_format::value::Value;
 use rustc_hash::FxHashMap;
 
-pub use self::accounts::Accounts;
-use self::advances::Advances;
-pub use self::advances::{Advance, Mark, Step as Advanced};
-pub use self::ballots::{Ballot, Ballots};
-pub(crate) use self::ballots::{Voted, vote_term};
-pub use self::configs::{Config, Configs};
-pub use self::coverage::{Coverage, PeerCoverage};
-pub use self::guesses::Guesses;
-pub use self::holds::{Hold, Holds, Mode, Policy};
-pub use self::list::{List, Store};
-pub use self::logs::{Digest, Entry, Log, Logs, Rewrite, Slot};
-use self::losses::Losses;
-pub use self::roles::{Claim, Role, Roles};
-pub use self::rpcs::{Rpc, Rpcs};
-pub(crate) use self::states::{Link, PeerState, PeerStates, STATE_KINDS};
-use self::stops::Stops;
-pub use self::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
-pub(crate) use self::wait_graph::{Unpolled, blocked_thread, doubts, wanted};
-pub use self::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};
-use crate::model::{EventId, PeerId, PeerScope, Trace};
+pub use self::raft::accounts::Accounts;
+use self::raft::advances::Advances;
+pub use self::raft::advances::{Advance, Mark, Step as Advanced};
+pub use self::raft::ballots::{Ballot, Ballots};
+pub(crate) use self::raft::ballots::{Voted, vote_term};
+use self::raft::changes::Changes;
+pub use self::raft::configs::{Config, Configs};
+use self::raft::histories::Commitments;
+pub use self::raft::logs::{Digest, Entry, Log, Logs, Rewrite, Slot};
+pub use self::raft::roles::{Claim, Role, Roles};
+pub(crate) use self::raft::states::{Link, PeerState, PeerStates, STATE_KINDS};
+pub use self::rpc::guesses::Guesses;
+pub use self::rpc::rpcs::{Rpc, Rpcs};
+use self::state::invariants;
+pub use self::store::list::{List, Store};
+use self::sync::conditions::Notified;
+use self::sync::groups;
+pub use self::sync::holds::{Hold, Holds, Mode, Policy};
+pub use self::sync::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
+pub(crate) use self::sync::wait_graph::{Unpolled, blocked_thread, doubts, wanted};
+pub use self::sync::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};
+pub use self::trace::coverage::{Coverage, PeerCoverage};
+use self::trace::losses::Losses;
+use self::trace::stops::Stops;
+use self::trace::{failures, panics};
+use crate::model::{ConditionId, EventId, GroupId, PeerId, PeerScope, Trace};
 use crate::order::Order;
 use crate::read::Problem;
 
@@ -56,6 +48,12 @@ use crate::read::Problem;
 pub struct Facts<'t> {
     trace: &'t Trace,
     problems: &'t [Problem],
+    cache: Cache<'t>,
+}
+
+/// The facts that have been computed so far.
+#[derive(Default)]
+struct Cache<'t> {
     stops: OnceLock<Stops>,
     losses: OnceLock<Losses>,
     order: OnceLock<Order<'t>>,
@@ -63,7 +61,7 @@ pub struct Facts<'t> {
     waits: OnceLock<Waits<'t>>,
     wait_graph: OnceLock<WaitGraph>,
     roles: OnceLock<Roles>,
-    rounds: OnceLock<rounds::Rounds>,
+    rounds: OnceLock<raft::rounds::Rounds>,
     rpcs: OnceLock<Rpcs<'t>>,
     coverage: OnceLock<Coverage>,
     accounts: OnceLock<Accounts>,
@@ -72,6 +70,13 @@ pub struct Facts<'t> {
     logs: OnceLock<Logs>,
     advances: OnceLock<Advances>,
     uncounted_updates: OnceLock<bool>,
+    changes: OnceLock<Changes>,
+    commitments: OnceLock<Commitments>,
+    wait_groups: OnceLock<BTreeMap<GroupId, groups::Group>>,
+    notified: OnceLock<FxHashMap<ConditionId, Notified>>,
+    panics: OnceLock<Vec<panics::Panic<'t>>>,
+    failures: OnceLock<Vec<failures::Failure<'t>>>,
+    broken_invariants: OnceLock<Vec<invariants::Broken<'t>>>,
 }
 
 /// The key of a header's `meta` that says what makes a leader unique: `term`, as in Raft, or `term,peer` where a term
@@ -81,26 +86,7 @@ pub const LEADER_ID: &str = "leader-id";
 impl<'t> Facts<'t> {
     /// The facts of `trace`, none computed yet; `problems` are what reading it said.
     pub fn new(trace: &'t Trace, problems: &'t [Problem]) -> Self {
-        Facts {
-            trace,
-            problems,
-            stops: OnceLock::new(),
-            losses: OnceLock::new(),
-            order: OnceLock::new(),
-            holds: OnceLock::new(),
-            waits: OnceLock::new(),
-            wait_graph: OnceLock::new(),
-            roles: OnceLock::new(),
-            rounds: OnceLock::new(),
-            rpcs: OnceLock::new(),
-            coverage: OnceLock::new(),
-            accounts: OnceLock::new(),
-            configs: OnceLock::new(),
-            ballots: OnceLock::new(),
-            logs: OnceLock::new(),
-            advances: OnceLock::new(),
-            uncounted_updates: OnceLock::new(),
-        }
+        Facts { trace, problems, cache: Cache::default() }
     }
 
     /// Computes what a picture of the trace shows (all but the order), on three threads.
@@ -145,27 +131,62 @@ impl<'t> Facts<'t> {
 
     /// Where events are missing, and whose.
     pub(crate) fn losses(&self) -> &Losses {
-        self.losses.get_or_init(|| Losses::new(self.trace, self.problems))
+        self.cache.losses.get_or_init(|| Losses::new(self.trace, self.problems))
     }
 
     /// When peers were killed.
     pub(crate) fn stops(&self) -> &Stops {
-        self.stops.get_or_init(|| Stops::new(self.trace))
+        self.cache.stops.get_or_init(|| Stops::new(self.trace))
+    }
+
+    /// Each peer's changes of term, role and vote.
+    pub(crate) fn changes(&self) -> &Changes {
+        self.cache.changes.get_or_init(|| Changes::new(self.trace))
+    }
+
+    /// What each cluster has committed.
+    pub(crate) fn commitments(&self) -> &Commitments {
+        self.cache.commitments.get_or_init(|| Commitments::new(self))
+    }
+
+    /// The changes of each wait group.
+    pub(crate) fn wait_groups(&self) -> &BTreeMap<GroupId, groups::Group> {
+        self.cache.wait_groups.get_or_init(|| groups::all(self))
+    }
+
+    /// The notifications of each condition variable.
+    pub(crate) fn notified(&self) -> &FxHashMap<ConditionId, Notified> {
+        self.cache.notified.get_or_init(|| Notified::of(self))
+    }
+
+    /// The panics that ended a task.
+    pub(crate) fn panics(&self) -> &[panics::Panic<'t>] {
+        self.cache.panics.get_or_init(|| panics::panics(self))
+    }
+
+    /// The tests that failed.
+    pub(crate) fn failures(&self) -> &[failures::Failure<'t>] {
+        self.cache.failures.get_or_init(|| failures::failures(self.trace))
+    }
+
+    /// The program's own invariants that did not hold.
+    pub(crate) fn broken_invariants(&self) -> &[invariants::Broken<'t>] {
+        self.cache.broken_invariants.get_or_init(|| invariants::broken(self))
     }
 
     /// Happens-before.
     pub fn order(&self) -> &Order<'t> {
-        self.order.get_or_init(|| Order::new(self.trace))
+        self.cache.order.get_or_init(|| Order::new(self.trace))
     }
 
     /// Who held which lock, from when to when; and whose the locks are.
     pub fn holds(&self) -> &Holds<'t> {
-        self.holds.get_or_init(|| Holds::new(self.trace, self.losses()))
+        self.cache.holds.get_or_init(|| Holds::new(self.trace, self.losses()))
     }
 
     /// Who waited for what, from when to when.
     pub fn waits(&self) -> &Waits<'t> {
-        self.waits.get_or_init(|| Waits::new(self.trace, self.losses(), self.rpcs()))
+        self.cache.waits.get_or_init(|| Waits::new(self.trace, self.losses(), self.rpcs()))
     }
 
     /// How sure it is that `wait` is one. In a circle it is: its task can do nothing else, whatever other calls from the
@@ -180,47 +201,49 @@ impl<'t> Facts<'t> {
 
     /// Who waits for whom at the end of the trace.
     pub fn wait_graph(&self) -> &WaitGraph {
-        self.wait_graph.get_or_init(|| WaitGraph::at_end(self))
+        self.cache.wait_graph.get_or_init(|| WaitGraph::at_end(self))
     }
 
     /// Who had which role, and who claimed to lead which term.
     pub fn roles(&self) -> &Roles {
-        self.roles.get_or_init(|| Roles::new(self.trace))
+        self.cache.roles.get_or_init(|| Roles::new(self.trace))
     }
 
     /// The completed Raft round trips.
-    pub(crate) fn rounds(&self) -> &rounds::Rounds {
-        self.rounds.get_or_init(|| rounds::Rounds::new(self))
+    pub(crate) fn rounds(&self) -> &raft::rounds::Rounds {
+        self.cache.rounds.get_or_init(|| raft::rounds::Rounds::new(self))
     }
 
     /// Each RPC with its fate.
     pub fn rpcs(&self) -> &Rpcs<'t> {
-        self.rpcs.get_or_init(|| Rpcs::new(self.trace))
+        self.cache.rpcs.get_or_init(|| Rpcs::new(self.trace))
     }
 
     /// What the trace does not show.
     pub fn coverage(&self) -> &Coverage {
-        self.coverage.get_or_init(|| Coverage::new(self.trace, self.problems))
+        self.cache.coverage.get_or_init(|| Coverage::new(self.trace, self.problems))
     }
 
     /// From which term on the trace shows all that a peer did.
     pub fn accounts(&self) -> &Accounts {
-        self.accounts.get_or_init(|| Accounts::new(self.trace, self.coverage()))
+        self.cache.accounts.get_or_init(|| Accounts::new(self.trace, self.coverage()))
     }
 
     /// Who votes, in whose view.
     pub fn configs(&self) -> &Configs {
-        self.configs.get_or_init(|| Configs::new(self.trace, self.losses()))
+        self.cache.configs.get_or_init(|| Configs::new(self.trace, self.losses()))
     }
 
     /// Who voted for whom.
     pub fn ballots(&self) -> &Ballots {
-        self.ballots.get_or_init(|| Ballots::new(self.trace))
+        self.cache.ballots.get_or_init(|| Ballots::new(self.trace))
     }
 
     /// Which entry stood where in whose log.
     pub fn logs(&self) -> &Logs {
-        self.logs.get_or_init(|| Logs::new(self.trace, self.coverage(), self.accounts(), self.losses(), self.stops()))
+        self.cache
+            .logs
+            .get_or_init(|| Logs::new(self.trace, self.coverage(), self.accounts(), self.losses(), self.stops()))
     }
 
     /// The steps of commit and apply indexes and of snapshots, in the trace's order.
@@ -234,12 +257,12 @@ impl<'t> Facts<'t> {
     }
 
     fn all_advances(&self) -> &Advances {
-        self.advances.get_or_init(|| advances::of(self.trace, self.losses()))
+        self.cache.advances.get_or_init(|| raft::advances::of(self.trace, self.losses()))
     }
 
     /// Whether a task writes what it has read before, and neither the trace's order nor a count says that nobody wrote in between.
     pub(crate) fn has_uncounted_updates(&self) -> bool {
-        *self.uncounted_updates.get_or_init(|| updates::may_be_stale(self))
+        *self.cache.uncounted_updates.get_or_init(|| state::updates::may_be_stale(self))
     }
 
     /// Whether `one` certainly came before `other`: by happens-before, or since one peer wrote them in two

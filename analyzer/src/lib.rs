@@ -15,6 +15,7 @@
 //! - [`testing`]: fixtures for tests of traces and detectors, and a guard that has any test judged by what it did.
 //! - [`vocabulary`], [`value`]: kinds of events, and what their fields hold, for those who show events.
 
+mod describe;
 pub mod detect;
 pub mod facts;
 pub mod linearizability;
@@ -24,7 +25,10 @@ pub mod read;
 pub(crate) mod reorder;
 pub mod report;
 pub mod settings;
+#[cfg(test)]
+mod test_support;
 pub mod testing;
+mod text;
 
 // Kinds of events, and a typed body of each ([`model::Event::body`]): part of what the model says.
 pub use peerscope_format::vocabulary;

@@ -27,11 +27,13 @@ use std::path::{Path, PathBuf};
 pub use self::groups::Group;
 pub use self::json::write as write_json;
 pub use self::style::Style;
+use crate::detect::detector::{Detector, Thresholds};
 use crate::detect::finding::{Class, Severity};
-use crate::detect::registry::{Detector, Thresholds};
+use crate::detect::registry;
 use crate::facts::Facts;
 use crate::model::{Accuracy, Source, Trace};
 use crate::read::{Problem, Progress};
+pub use crate::text::duration;
 
 /// Among what is denied: all findings of severity warning.
 pub const WARNING: &str = "warning";
@@ -39,9 +41,9 @@ pub const WARNING: &str = "warning";
 /// What to check, and how.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Detectors to run; empty = all.
+    /// Detectors or families to run; empty = all.
     pub only: Vec<String>,
-    /// Detectors to leave out.
+    /// Detectors or families to leave out.
     pub skip: Vec<String>,
     /// What fails a check beside errors: [`WARNING`], or detectors all of whose findings do.
     pub deny: Vec<String>,
@@ -58,11 +60,11 @@ pub struct Options {
 impl Options {
     /// Whether that detector runs.
     pub fn selects(&self, detector: &Detector) -> bool {
-        (self.only.is_empty() || self.only.iter().any(|name| name == detector.name)) && !self.skips(detector)
+        (self.only.is_empty() || self.only.iter().any(|name| detector.matches(name))) && !self.skips(detector)
     }
 
     fn skips(&self, detector: &Detector) -> bool {
-        self.skip.iter().any(|name| name == detector.name)
+        self.skip.iter().any(|name| detector.matches(name))
     }
 }
 
@@ -306,7 +308,11 @@ impl Report {
         self.findings.iter().find(|finding| match finding.severity {
             Severity::Error => true,
             Severity::Warning if is_denied(WARNING) => true,
-            _ => is_denied(finding.detector),
+            _ => {
+                is_denied(finding.detector)
+                    || registry::find(finding.detector)
+                        .is_some_and(|it| options.deny.iter().any(|name| it.matches(name)))
+            }
         })
     }
 

@@ -169,7 +169,7 @@ fn names(value: &Spanned<DeValue<'_>>, others: &[&str]) -> Result<Vec<String>, W
         return wrong(value.span(), "a list of names is wanted: [\"...\"]");
     };
     let name = |value: &Spanned<DeValue<'_>>| match value.get_ref().as_str() {
-        Some(name) if others.contains(&name) || registry::find(name).is_some() => Ok(name.to_owned()),
+        Some(name) if others.contains(&name) || registry::is_known(name) => Ok(name.to_owned()),
         Some(name) => wrong(value.span(), registry::unknown(name)),
         None => wrong(value.span(), "a detector's name in quotes is wanted"),
     };

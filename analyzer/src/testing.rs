@@ -13,10 +13,6 @@
 
 #[cfg(feature = "testing")]
 mod checked;
-#[cfg(test)]
-pub(crate) mod program;
-#[cfg(test)]
-pub(crate) mod raft;
 #[doc(hidden)]
 pub mod synthetic;
 #[doc(hidden)]

@@ -43,15 +43,7 @@ impl FromStr for Time {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let unknown = || format!("`{text}` is no span of time; give 5s, 300ms or 2min");
-        let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
-        let scale = match unit {
-            "ms" => 1e-3,
-            "s" => 1.0,
-            "min" => 60.0,
-            _ => return Err(unknown()),
-        };
-        let number: f64 = number.parse().map_err(|_| unknown())?;
-        let time = Duration::try_from_secs_f64(number * scale).map_err(|_| unknown())?;
+        let time = Duration::from_nanos(peerscope_analyzer::report::duration::parse(text).ok_or_else(unknown)?);
         if time < Duration::from_millis(1) { Err(unknown()) } else { Ok(Time(time)) }
     }
 }

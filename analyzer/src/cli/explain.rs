@@ -37,6 +37,9 @@ fn run(args: &mut lexopt::Parser) -> Result<Exit, Failure> {
         None if wants_example => return Err(Failure::Usage("--example wants the name of a detector".into())),
         None => explain::list(&mut out, output::style())?,
         Some(name) if name == "thresholds" => explain::thresholds(&mut out, output::style())?,
+        Some(name) if !wants_example && registry::is_known(&name) && registry::find(&name).is_none() => {
+            explain::family(&mut out, output::style(), &name)?
+        }
         Some(name) => {
             let detector = name.split('/').next().and_then(registry::find);
             let detector = detector.ok_or_else(|| Failure::Usage(registry::unknown(&name)))?;

@@ -90,7 +90,7 @@ fn read_settings(path: Option<PathBuf>) -> Result<Settings, Failure> {
 /// The value of the option that was just read: names of detectors.
 fn detectors(args: &mut lexopt::Parser) -> Result<Vec<String>, Failure> {
     let names = args::names(args)?;
-    match names.iter().find(|name| registry::find(name).is_none()) {
+    match names.iter().find(|name| !registry::is_known(name)) {
         Some(unknown) => Err(Failure::Usage(registry::unknown(unknown))),
         None => Ok(names),
     }
@@ -100,7 +100,7 @@ fn denied(args: &mut lexopt::Parser) -> Result<Vec<String>, Failure> {
     let known = |name: String| match &name[..] {
         "warnings" => Ok(WARNING.into()),
         WARNING => Ok(name),
-        other if registry::find(other).is_some() => Ok(name),
+        other if registry::is_known(other) => Ok(name),
         other => {
             Err(Failure::Usage(format!("`--deny {other}` is unknown; there is `--deny warning`, or a detector's name")))
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::finding::{Class, Finding, Object};
-use super::words::Words;
+use crate::describe::Words;
 pub(crate) use crate::facts::doubts::may_be_released_by_others;
 use crate::facts::{Blocker, Cycle, Facts, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn, doubts};
 use crate::model::{EventId, SourceId, TaskId};
@@ -262,4 +262,20 @@ pub(crate) fn hold(blocker: &Blocker) -> Option<Object> {
         Blocker::Holder { acquire, .. } => Some(Object::Hold(*acquire)),
         Blocker::Handler { .. } | Blocker::Child(_) | Blocker::Poller { .. } => None,
     }
+}
+
+/// The critical section that the event belongs to, for the linker: all that its task did from one moment without a lock
+/// to the next. Where no lock was held, nothing says what belongs together.
+pub(crate) fn section(facts: &Facts<'_>, event: EventId) -> Option<Object> {
+    let task = facts.trace().event(event).task()?;
+    let mut at = event;
+    let mut began = None;
+    // Holds may overlap hand over hand; the section began where none was held.
+    while let Some(earliest) = facts.holds().held_by_task_at(task, at).map(|hold| hold.acquire).min() {
+        if began == Some(earliest) {
+            break;
+        }
+        (began, at) = (Some(earliest), earliest);
+    }
+    began.map(Object::Section)
 }

@@ -1,210 +1,131 @@
 //! The detectors: data plus a function each, in one slice that the CLI, the documentation, the tests and the viewer read.
 
-use peerscope_format::vocabulary::Kind;
-
+pub use super::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use super::detectors;
-use super::finding::Outcome;
-use crate::facts::Facts;
 
-/// What a detector is.
-pub struct Detector {
-    /// The defect's name: "found `self-deadlock`" is a sentence.
-    pub name: &'static str,
-    /// One line for lists.
-    pub summary: &'static str,
-    /// The full explanation.
-    pub explain: Explain,
-    /// The facts that it reads; they are computed before it runs.
-    pub needs: &'static [Need],
-    /// The kinds of events that it judges by: where the recorder's filter left some out, it is blind.
-    pub judges_by: &'static [Kind],
-    /// The numbers that it compares with.
-    pub thresholds: &'static [Threshold],
-    /// What is missing, if there is nothing to look at in the trace: a clause like `no request is sent`.
-    pub idle: fn(&Facts<'_>) -> Option<&'static str>,
-    /// Scans the facts.
-    pub run: fn(&Facts<'_>, &Thresholds) -> Outcome,
+/// Declares [`DETECTORS`] from the detectors' module paths, which also give their families.
+macro_rules! registry {
+    ($($($part:ident)::+,)+) => {
+        /// All detectors, in alphabetical order.
+        pub const DETECTORS: &[Detector] = &[$(detectors::$($part)::+::DETECTOR),+];
+        /// Their paths, such as `/raft/state/apply_gap`.
+        const PATHS: &[&str] = &[$(concat!($("/", stringify!($part)),+)),+];
+    };
 }
 
-/// A detector's explanation; a student who never met the defect understands it.
-pub struct Explain {
-    /// The defect.
-    pub what_it_is: &'static str,
-    /// What it leads to.
-    pub why_it_matters: &'static str,
-    /// How it comes about.
-    pub example: &'static str,
-    /// What to change.
-    pub how_to_fix: &'static str,
-    /// A trace in which it happens, and the verdict on it: a fixture as [`crate::testing::verdict`] reads them.
-    pub trace: &'static str,
+registry! {
+    raft::state::answer_before_persist,
+    raft::state::apply_divergence,
+    raft::state::apply_gap,
+    raft::state::apply_repeated,
+    raft::liveness::apply_stalled,
+    races::atomicity_violation,
+    tasks::blocking_poll,
+    signaling::busy_wait,
+    signaling::channel_misuse,
+    signaling::channel_without_partner,
+    raft::replication::commit_beyond_log,
+    raft::replication::commit_of_older_term_by_counting,
+    raft::replication::commit_regression,
+    raft::liveness::commit_stalled,
+    raft::replication::commit_without_quorum,
+    raft::replication::committed_entry_lost,
+    raft::replication::confirmed_entry_lost,
+    races::data_race,
+    locks::deadlock_cycle,
+    raft::state::deposed_leader_serves,
+    distributed::distributed_deadlock,
+    raft::election::double_vote,
+    raft::liveness::election_livelock,
+    raft::liveness::follower_never_catches_up,
+    tasks::future_not_polled,
+    raft::liveness::higher_term_ignored,
+    races::invariant_broken_at_unlock,
+    races::invariant_violated,
+    raft::liveness::leader_churn,
+    raft::election::leader_misses_committed_entry,
+    raft::replication::leader_rewrote_own_log,
+    raft::election::leader_without_majority,
+    tasks::leaked_task,
+    locks::lock_held_across_await,
+    locks::lock_held_across_channel,
+    locks::lock_held_across_rpc,
+    locks::lock_held_across_sleep,
+    locks::lock_held_across_wait,
+    locks::lock_never_released,
+    locks::lock_order_inversion,
+    raft::replication::log_divergence,
+    locks::long_lock_hold,
+    races::lost_update,
+    tasks::lost_waker,
+    signaling::lost_wakeup,
+    distributed::not_linearizable,
+    signaling::notify_one_strands_waiters,
+    signaling::notify_without_lock,
+    raft::state::persisted_state_lost,
+    signaling::polling_sleep,
+    tasks::pool_exhausted,
+    raft::replication::premature_config_change,
+    raft::state::read_before_own_commit,
+    locks::recursive_read_lock,
+    locks::self_deadlock,
+    distributed::shared_loop_index,
+    raft::liveness::slow_log_backtracking,
+    raft::state::snapshot_regression,
+    raft::replication::stale_index_from_reply,
+    raft::election::stale_reply_acted_on,
+    distributed::starved_peer,
+    tasks::stuck_task,
+    tasks::task_never_polled_again,
+    tasks::task_outlives_kill,
+    tasks::task_panicked,
+    raft::election::term_regression,
+    tasks::test_failed,
+    raft::liveness::timer_reset_without_cause,
+    raft::election::two_leaders_in_term,
+    distributed::unanswered_rpc,
+    raft::state::uncommitted_entry_applied,
+    raft::election::vote_for_stale_log,
+    raft::liveness::vote_refused_without_cause,
+    raft::liveness::votes_without_leader,
+    signaling::wait_group_add_after_wait,
+    signaling::wait_group_misuse,
+    signaling::wait_group_never_done,
+    signaling::wait_without_recheck,
+    locks::writer_starvation,
 }
 
-/// A fact that detectors share; each is computed once, in this order: who takes longest comes first, and who stands on others
-/// last, so that no core waits for another.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Need {
-    /// Who held which lock from when to when.
-    Holds,
-    /// Requests with their fate.
-    Rpcs,
-    /// Who waited for what.
-    Waits,
-    /// Happens-before.
-    Order,
-    /// Which entry stood where in whose log.
-    Logs,
-    /// The steps of commit and apply indexes.
-    Advances,
-    /// Who voted for whom.
-    Ballots,
-    /// Who votes, in whose view.
-    Configs,
-    /// Roles and terms of the peers.
-    Roles,
-    /// Who waits for whom at the end.
-    WaitGraph,
-}
-
-/// A number that a detector compares with.
-pub struct Threshold {
-    /// Its name: that of the detector, a dot, and what it counts.
-    pub name: &'static str,
-    /// What it counts, in which unit: a clause like `how many requests show that it handles none`.
-    pub what: &'static str,
-    /// Its value unless the user says otherwise.
-    pub default: u64,
-    /// Why this value.
-    pub reason: &'static str,
-}
-
-/// The thresholds' values in one run.
-#[derive(Clone, Debug, Default)]
-pub struct Thresholds {
-    overrides: Vec<(&'static str, u64)>,
-    is_predicting: bool,
-}
-
-impl Thresholds {
-    /// As `check --predict` has them: predictions may take as long as all else together, and longer.
-    pub fn predicting() -> Self {
-        Thresholds { is_predicting: true, ..Thresholds::default() }
-    }
-
-    /// These, with or without `--predict`.
-    pub(crate) fn with_predictions(mut self, is_predicting: bool) -> Self {
-        self.is_predicting = is_predicting;
-        self
-    }
-
-    /// Replaces the default of `threshold`.
-    pub fn set(&mut self, threshold: &Threshold, value: u64) {
-        self.overrides.retain(|(other, _)| *other != threshold.name);
-        self.overrides.push((threshold.name, value));
-    }
-
-    /// These, but for what `others` set.
-    pub(crate) fn under(mut self, others: &Thresholds) -> Self {
-        self.overrides.retain(|(name, _)| others.overrides.iter().all(|(other, _)| other != name));
-        self.overrides.extend_from_slice(&others.overrides);
-        self
-    }
-
-    /// The value of `threshold`.
-    pub fn value(&self, threshold: &Threshold) -> u64 {
-        let set = self.overrides.iter().find(|(name, _)| *name == threshold.name);
-        set.map_or(threshold.default, |(_, value)| *value)
-    }
-
-    /// What a search may take: `usual` steps, and no fewer than `predicting` if predictions were asked for.
-    pub(super) fn work(&self, usual: &Threshold, predicting: &Threshold) -> usize {
-        let least = if self.is_predicting { self.value(predicting) } else { 0 };
-        usize::try_from(self.value(usual).max(least)).unwrap_or(usize::MAX)
-    }
-}
-
-/// All detectors, in alphabetical order.
-pub const DETECTORS: &[Detector] = &[
-    detectors::answer_before_persist::DETECTOR,
-    detectors::apply_divergence::DETECTOR,
-    detectors::apply_gap::DETECTOR,
-    detectors::apply_repeated::DETECTOR,
-    detectors::apply_stalled::DETECTOR,
-    detectors::atomicity_violation::DETECTOR,
-    detectors::blocking_poll::DETECTOR,
-    detectors::busy_wait::DETECTOR,
-    detectors::channel_misuse::DETECTOR,
-    detectors::channel_without_partner::DETECTOR,
-    detectors::commit_beyond_log::DETECTOR,
-    detectors::commit_of_older_term_by_counting::DETECTOR,
-    detectors::commit_regression::DETECTOR,
-    detectors::commit_stalled::DETECTOR,
-    detectors::commit_without_quorum::DETECTOR,
-    detectors::committed_entry_lost::DETECTOR,
-    detectors::confirmed_entry_lost::DETECTOR,
-    detectors::data_race::DETECTOR,
-    detectors::deadlock_cycle::DETECTOR,
-    detectors::deposed_leader_serves::DETECTOR,
-    detectors::distributed_deadlock::DETECTOR,
-    detectors::double_vote::DETECTOR,
-    detectors::election_livelock::DETECTOR,
-    detectors::follower_never_catches_up::DETECTOR,
-    detectors::future_not_polled::DETECTOR,
-    detectors::higher_term_ignored::DETECTOR,
-    detectors::invariant_broken_at_unlock::DETECTOR,
-    detectors::invariant_violated::DETECTOR,
-    detectors::leader_churn::DETECTOR,
-    detectors::leader_misses_committed_entry::DETECTOR,
-    detectors::leader_rewrote_own_log::DETECTOR,
-    detectors::leader_without_majority::DETECTOR,
-    detectors::leaked_task::DETECTOR,
-    detectors::lock_held_across_await::DETECTOR,
-    detectors::lock_held_across_channel::DETECTOR,
-    detectors::lock_held_across_rpc::DETECTOR,
-    detectors::lock_held_across_sleep::DETECTOR,
-    detectors::lock_held_across_wait::DETECTOR,
-    detectors::lock_never_released::DETECTOR,
-    detectors::lock_order_inversion::DETECTOR,
-    detectors::log_divergence::DETECTOR,
-    detectors::long_lock_hold::DETECTOR,
-    detectors::lost_update::DETECTOR,
-    detectors::lost_waker::DETECTOR,
-    detectors::lost_wakeup::DETECTOR,
-    detectors::not_linearizable::DETECTOR,
-    detectors::notify_one_strands_waiters::DETECTOR,
-    detectors::notify_without_lock::DETECTOR,
-    detectors::persisted_state_lost::DETECTOR,
-    detectors::polling_sleep::DETECTOR,
-    detectors::pool_exhausted::DETECTOR,
-    detectors::premature_config_change::DETECTOR,
-    detectors::read_before_own_commit::DETECTOR,
-    detectors::recursive_read_lock::DETECTOR,
-    detectors::self_deadlock::DETECTOR,
-    detectors::shared_loop_index::DETECTOR,
-    detectors::slow_log_backtracking::DETECTOR,
-    detectors::snapshot_regression::DETECTOR,
-    detectors::stale_index_from_reply::DETECTOR,
-    detectors::stale_reply_acted_on::DETECTOR,
-    detectors::starved_peer::DETECTOR,
-    detectors::stuck_task::DETECTOR,
-    detectors::task_never_polled_again::DETECTOR,
-    detectors::task_outlives_kill::DETECTOR,
-    detectors::task_panicked::DETECTOR,
-    detectors::term_regression::DETECTOR,
-    detectors::test_failed::DETECTOR,
-    detectors::timer_reset_without_cause::DETECTOR,
-    detectors::two_leaders_in_term::DETECTOR,
-    detectors::unanswered_rpc::DETECTOR,
-    detectors::uncommitted_entry_applied::DETECTOR,
-    detectors::vote_for_stale_log::DETECTOR,
-    detectors::vote_refused_without_cause::DETECTOR,
-    detectors::votes_without_leader::DETECTOR,
-    detectors::wait_group_add_after_wait::DETECTOR,
-    detectors::wait_group_misuse::DETECTOR,
-    detectors::wait_group_never_done::DETECTOR,
-    detectors::wait_without_recheck::DETECTOR,
-    detectors::writer_starvation::DETECTOR,
+/// The families of detectors, each with its name and subject.
+pub const FAMILIES: &[(&str, &str)] = &[
+    ("raft/election", "Raft elections: terms, votes and leaders"),
+    ("raft/replication", "Raft log replication and the commit rule"),
+    ("raft/state", "Raft persistence, snapshots, the state machine and client reads"),
+    ("raft/liveness", "Raft clusters that stop making progress"),
+    ("locks", "Deadlocks and misuse of locks"),
+    ("signaling", "Channels, condition variables, wait groups and polling"),
+    ("races", "Data races, atomicity and invariants"),
+    ("tasks", "Threads, async tasks and tests that hang, leak or fail"),
+    ("distributed", "RPCs and client histories of any protocol"),
 ];
+
+impl Detector {
+    /// The name of its row in [`FAMILIES`]; empty for a detector that is not registered.
+    pub fn family(&self) -> &'static str {
+        let index = DETECTORS.binary_search_by_key(&self.name, |detector| detector.name).ok();
+        index.and_then(|index| PATHS[index][1..].rsplit_once('/')).map_or("", |(family, _)| family)
+    }
+
+    /// Whether `name` selects it: its own name, its family (`raft/election`) or that family's parent (`raft`).
+    pub fn matches(&self, name: &str) -> bool {
+        let family = self.family();
+        name == self.name || name == family || family.split('/').next() == Some(name)
+    }
+}
+
+/// Whether `name` is a detector or a family.
+pub fn is_known(name: &str) -> bool {
+    DETECTORS.iter().any(|detector| detector.matches(name))
+}
 
 /// The threshold called `name`.
 pub fn threshold(name: &str) -> Option<&'static Threshold> {
@@ -230,6 +151,14 @@ pub fn unknown(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_family_selects_its_detectors() {
+        assert!(DETECTORS.iter().all(|detector| FAMILIES.iter().any(|(name, _)| *name == detector.family())));
+        let double_vote = find("double-vote").unwrap();
+        let names = ["double-vote", "raft", "raft/election", "raft/state", "locks", "ra", ""];
+        assert_eq!(names.map(|name| double_vote.matches(name)), [true, true, true, false, false, false, false]);
+    }
 
     #[test]
     fn the_registry_is_in_order_and_complete() {

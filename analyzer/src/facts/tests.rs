@@ -188,7 +188,7 @@ fn locks_of_one_name_are_told_apart() {
         {"ts":3,"peer":1,"task":2,"kind":"lock.acquire","lock":3}
     "#;
     check(story, |facts| {
-        let words = crate::detect::words::Words(facts.trace());
+        let words = crate::describe::Words(facts.trace());
         let [zero, one] = [0, 1].map(|index| facts.holds().owner(LockId(index)));
         assert_eq!(words.lock(facts, LockId(0), zero), "lock `state`");
         assert_eq!(words.lock(facts, LockId(0), one), "lock `state` of peer 0");

@@ -8,7 +8,7 @@ use super::models::{
     KeyValue, KeyValueOperation, Lock, LockOperation, Queue, QueueOperation, Register, RegisterOperation,
 };
 use super::{Budget, Call, Model, Verdict, check, explain};
-use crate::testing::program::cases;
+use crate::test_support::program::cases;
 
 /// Whether `one` has to come before `other`, by the words of [`Call`].
 fn is_before<O>(one: &Call<O>, other: &Call<O>) -> bool {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::*;
-use crate::testing::program::{cases, programs, run, schedules};
+use crate::test_support::program::{cases, programs, run, schedules};
 use crate::testing::trace_from_jsonl;
 
 fn order_of(story: &str, pairs: &[(u32, u32, bool)]) {

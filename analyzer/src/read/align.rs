@@ -19,8 +19,8 @@ use self::fit::{Fitted, Link, Span, Unsteady, fit};
 use self::settle::settle;
 use super::clocks::moment;
 use super::runs::enumerate;
-use crate::detect::words::ms;
 use crate::model::{Accuracy, Correction, Dense, Draft, EventId, Source, SourceId, Trace};
+use crate::text::duration::ms;
 
 /// More clocks than this are left as they are: they would have too many pairs.
 const MOST_CLOCKS: usize = 128;

@@ -173,10 +173,10 @@ impl Names {
             }
         }
         for peer in trace.peers().ids() {
-            let (peers, words) = (trace.peers(), crate::detect::words::Words(trace));
-            // The words have its name, and where it has none its id.
-            let (id, name, full) = (peers.id(peer).to_string(), peers.name(peer).into_owned(), words.full_name(peer));
-            let key = format!("{id}{}", full.strip_prefix(&name).unwrap_or_default());
+            let (peers, scope) = (trace.peers(), trace.peers().scope(peer));
+            let (id, name) = (peers.id(peer).to_string(), peers.name(peer).into_owned());
+            let cluster = scope.cluster.map(|cluster| trace.clusters().name(cluster));
+            let key = format!("{id:?} {cluster:?} {:?}", scope.test.map(|test| trace.tests().name(test)));
             if name != id {
                 self.peers.insert(key, name);
             } else if let Some(name) = self.peers.get(&key) {

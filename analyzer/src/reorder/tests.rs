@@ -9,11 +9,12 @@ use std::collections::{BTreeSet, VecDeque};
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 
+use crate::detect::detector::Thresholds;
 use crate::detect::finding::{Class, Finding};
-use crate::detect::registry::{self, Thresholds};
+use crate::detect::registry;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, Trace};
-use crate::testing::program::{Program, Run, nesting_programs, run, run_by, schedules, talking_programs};
+use crate::test_support::program::{Program, Run, nesting_programs, run, run_by, schedules, talking_programs};
 use crate::testing::trace_from_jsonl;
 
 /// The machine's number of the task of an event.

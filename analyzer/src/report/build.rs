@@ -6,9 +6,10 @@ use peerscope_format::vocabulary::{Body, Kind};
 
 use super::excerpt::Excerpts;
 use super::{ClockNote, FindingNote, GapNote, Options, ProblemNote, Report, TraceNote, WitnessNote, unseen};
+use crate::detect::detector::Detector;
 use crate::detect::finding::Witness;
 use crate::detect::linker::Linked;
-use crate::detect::registry::{DETECTORS, Detector};
+use crate::detect::registry::DETECTORS;
 use crate::detect::{self, Verdict};
 use crate::facts::Facts;
 use crate::model::{Dense, EventId, PeerId, Source, TestId, Trace};

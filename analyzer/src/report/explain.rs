@@ -6,18 +6,27 @@ use peerscope_format::json;
 
 use super::style::{Ink, Pen, Style};
 use super::{Options, text};
-use crate::detect::registry::{DETECTORS, Detector, Threshold};
+use crate::detect::detector::{Detector, Threshold};
+use crate::detect::registry::{DETECTORS, FAMILIES};
 use crate::read;
 
 const WIDTH: usize = 100;
 
-/// All detectors, one a line.
+/// Lists all detectors by family, one per line.
 pub fn list(out: &mut dyn Write, style: Style) -> io::Result<()> {
+    FAMILIES.iter().try_for_each(|(name, _)| family(out, style, name))
+}
+
+/// Lists the detectors of the family `name`, one per line.
+pub fn family(out: &mut dyn Write, style: Style, name: &str) -> io::Result<()> {
     let mut pen = Pen::new(out, style);
     let width = DETECTORS.iter().map(|detector| detector.name.len()).max().unwrap_or(0);
-    for Detector { name, summary, .. } in DETECTORS {
-        pen.put(Ink::Strong, format_args!("{name:width$}"))?;
-        pen.line(Ink::Plain, format_args!("  {summary}"))?;
+    let mut detectors: Vec<_> = DETECTORS.iter().filter(|detector| detector.matches(name)).collect();
+    detectors.sort_by_key(|detector| detector.family());
+    for detector in detectors {
+        pen.put(Ink::Strong, format_args!("{:width$}", detector.name))?;
+        pen.put(Ink::Faint, format_args!("  {:16}", detector.family()))?;
+        pen.line(Ink::Plain, format_args!("  {}", detector.summary))?;
     }
     Ok(())
 }

@@ -7,14 +7,14 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 use serde::Serialize;
 
-use super::build;
 use super::panics::{self, PanicNote};
-use super::style::{Ink, Pen, Style, count};
-use super::{ClockNote, TraceNote};
-use crate::detect::words::ms;
+use super::style::{Ink, Pen, Style};
+use super::{ClockNote, TraceNote, build};
 use crate::facts::{Facts, Hold, WaitOn};
 use crate::model::{Dense, PeerId, TaskId, Trace};
 use crate::read::Problem;
+use crate::text::count;
+use crate::text::duration::ms;
 
 /// A summary of a trace.
 #[derive(Clone, Debug)]

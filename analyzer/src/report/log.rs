@@ -13,11 +13,13 @@ use peerscope_format::vocabulary::{Body, Kind};
 use serde::Serialize;
 
 use super::escape::{clip, escape};
-use super::style::{Ink, Pen, Style, wrap};
+use super::style::{Ink, Pen, Style};
 use super::template;
-use crate::detect::words::{Words, ms};
+use crate::describe::Words;
 use crate::facts::Guesses;
 use crate::model::{Accuracy, Dense, Event, EventId, PeerId, Table, TaskId, Trace};
+use crate::text::duration::ms;
+use crate::text::wrap;
 
 /// Which events, and in what form.
 #[derive(Clone, Debug, Default)]

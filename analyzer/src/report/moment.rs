@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use crate::model::{EventId, Trace};
+use crate::text::duration;
 
 /// A moment of a trace, as `--at` names it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,26 +25,12 @@ impl FromStr for Moment {
         let unknown = || format!("`{text}` is no moment; give event:N or time:T (time:12.5ms)");
         match text.split_once(':') {
             Some(("event", number)) => number.parse().map(Moment::Event).map_err(|_| unknown()),
-            Some(("time", time)) => nanoseconds(time).map(Moment::Time).ok_or_else(unknown),
+            Some(("time", time)) => {
+                time.parse().ok().or_else(|| duration::parse(time)).map(Moment::Time).ok_or_else(unknown)
+            }
             _ => Err(unknown()),
         }
     }
-}
-
-/// A time with its unit, in ns; one without a unit is in ns already, and so a whole number: whoever gives a fraction has
-/// copied it from a place that says ms.
-fn nanoseconds(text: &str) -> Option<u64> {
-    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
-    let scale = match unit {
-        "" if number.contains('.') => return None,
-        "" | "ns" => 1.0,
-        "us" => 1e3,
-        "ms" => 1e6,
-        "s" => 1e9,
-        _ => return None,
-    };
-    let number: f64 = number.parse().ok()?;
-    Some((number * scale).round() as u64)
 }
 
 impl Moment {

@@ -8,9 +8,11 @@ use peerscope_format::vocabulary::{Body, Kind};
 use serde::Serialize;
 
 use super::style::{Ink, Pen};
-use crate::detect::words::{Words, enumerate, ms};
+use crate::describe::Words;
 use crate::facts::Facts;
 use crate::model::EventId;
+use crate::text::duration::ms;
+use crate::text::enumerate;
 
 /// How many are told in text; the rest is counted.
 const MAX_TOLD: usize = 10;

@@ -20,13 +20,15 @@ use self::helpers::LastDeeds;
 pub use self::stalls::Stalls;
 use self::stalls::cause;
 use super::panics::{self, PanicNote};
-use super::style::{Ink, Pen, Style, count};
+use super::style::{Ink, Pen, Style};
+use crate::describe::Words;
 use crate::detect::chains;
-use crate::detect::filtered;
-use crate::detect::words::{Words, enumerate, lasting, ms};
+use crate::detect::gaps::filtered;
 use crate::facts::{Facts, Hold, Outlook, Root, Stuck, WAITING_KINDS, WaitGraph};
 use crate::model::{Dense, Event, EventId, PeerId, Source, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
+use crate::text::duration::{lasting, ms};
+use crate::text::{count, enumerate};
 
 /// Where lines of text are broken, unless somebody knows better.
 pub const WIDTH: usize = 120;

@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal, Write};
 
 use super::escape::Escaped;
 use crate::detect::finding::Severity;
+use crate::text::wrap;
 
 /// Whether colours are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,26 +114,6 @@ impl<'o> Pen<'o> {
         }
         Ok(())
     }
-}
-
-/// `text` in lines of at most `width` characters, broken at blanks; a longer word has a line of its own.
-pub(crate) fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ').filter(|word| !word.is_empty()) {
-        match lines.last_mut() {
-            Some(line) if line.chars().count() + 1 + word.chars().count() <= width => {
-                line.push(' ');
-                line.push_str(word);
-            }
-            _ => lines.push(word.to_owned()),
-        }
-    }
-    lines
-}
-
-/// `n things`, or `1 thing`.
-pub(crate) fn count(n: usize, thing: &str) -> String {
-    format!("{n} {thing}{}", if n == 1 { "" } else { "s" })
 }
 
 #[cfg(test)]

@@ -7,11 +7,12 @@ mod lanes;
 use std::io::{self, Write};
 
 use super::escape::clip;
-use super::style::{Ink, Pen, Style, count};
+use super::style::{Ink, Pen, Style};
 use super::{Detail, Format, Group, Report};
-use crate::detect::blind::CUT_OFF;
 use crate::detect::finding::Severity;
+use crate::detect::gaps::CUT_OFF;
 use crate::detect::linker::TEST_FAILED;
+use crate::text::count;
 
 /// Where lines of running text are broken.
 const WIDTH: usize = 110;

@@ -186,7 +186,7 @@ impl Checks {
 
 #[track_caller]
 fn known(detector: &str) -> String {
-    assert!(registry::find(detector).is_some(), "{}", registry::unknown(detector));
+    assert!(registry::is_known(detector), "{}", registry::unknown(detector));
     detector.to_owned()
 }
 

@@ -17,8 +17,8 @@
 use std::fmt::Write;
 
 use super::trace_from_jsonl;
-use crate::detect::registry::{self, Thresholds};
-use crate::detect::{self, Verdict};
+use crate::detect::detector::Thresholds;
+use crate::detect::{self, Verdict, registry};
 use crate::facts::Facts;
 use crate::model::Trace;
 use crate::read::{Problem, ProblemKind};

@@ -6,30 +6,7 @@ use crate::clock::Clock;
 /// say it. What does not fit is cut off, not rounded, so that 999.9999 µs never read as 1000 µs.
 pub fn duration(ns: i64) -> String {
     let sign = if ns < 0 { "-" } else { "" };
-    let ns = ns.unsigned_abs();
-    let text = match ns {
-        0..1_000 => format!("{ns} ns"),
-        1_000..1_000_000 => format!("{} µs", decimal(ns, 1_000)),
-        1_000_000..1_000_000_000 => format!("{} ms", decimal(ns, 1_000_000)),
-        1_000_000_000..60_000_000_000 => format!("{} s", decimal(ns, 1_000_000_000)),
-        _ => {
-            let seconds = ns / 1_000_000_000;
-            let (minutes, hours) = (seconds / 60, seconds / 3600);
-            match hours {
-                0 => format!("{minutes} m {:02} s", seconds % 60),
-                1..24 => format!("{hours} h {:02} m", minutes % 60),
-                _ => format!("{} d {:02} h", hours / 24, hours % 24),
-            }
-        }
-    };
-    format!("{sign}{text}")
-}
-
-/// `ns / unit` to the thousandth, without zeros at the end.
-fn decimal(ns: u64, unit: u64) -> String {
-    let (whole, thousandths) = (ns / unit, ns % unit * 1000 / unit);
-    let text = format!("{whole}.{thousandths:03}");
-    text.trim_end_matches('0').trim_end_matches('.').to_owned()
+    format!("{sign}{}", peerscope_analyzer::report::duration::format(ns.unsigned_abs()))
 }
 
 /// A moment as reports say it, to the µs: "0.802 ms".

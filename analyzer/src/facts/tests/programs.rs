@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use peerscope_format::vocabulary::Body;
 use proptest::prelude::*;
 
+use crate::detect::detector::Thresholds;
 use crate::detect::finding::{Class, Nature, Object};
-use crate::detect::registry::Thresholds;
 use crate::detect::{self, Verdict};
 use crate::facts::Facts;
 use crate::model::{Event, TaskId, Trace};
 use crate::order::Order;
 use crate::read::{Problem, ProblemKind};
-use crate::testing::program::{Program, Run, cases, programs, run, schedules};
+use crate::test_support::program::{Program, Run, cases, programs, run, schedules};
 use crate::testing::trace_from_jsonl;
 
 fn run_by(program: &Program, schedule: &[u8]) -> Run {

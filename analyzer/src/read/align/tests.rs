@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use crate::model::{Accuracy, Trace};
 use crate::read::ProblemKind;
-use crate::testing::program::cases;
+use crate::test_support::program::cases;
 use crate::testing::trace_and_problems;
 
 /// A clock that was `offset_ns` ahead when the run began, and gains `ppm`.

@@ -10,7 +10,7 @@ use super::predicted;
 use super::reference::Small;
 use crate::detect::finding::Finding;
 use crate::model::Trace;
-use crate::testing::program::{crossing_programs, run, schedules};
+use crate::test_support::program::{crossing_programs, run, schedules};
 use crate::testing::trace_from_jsonl;
 
 /// The locks that the tasks of a finding take.

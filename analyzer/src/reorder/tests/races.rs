@@ -6,9 +6,9 @@ use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 
 use super::{steps, task};
-use crate::detect::predicted_races::{PredictedRace, predict};
+use crate::detect::detectors::races::predicted_races::{PredictedRace, predict};
 use crate::facts::Facts;
-use crate::testing::program::{Program, programs, run, run_by, schedules, sharing_programs};
+use crate::test_support::program::{Program, programs, run, run_by, schedules, sharing_programs};
 use crate::testing::trace_from_jsonl;
 
 /// More than small programs need.

@@ -11,7 +11,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use super::races::all_races;
 use crate::facts::Facts;
 use crate::model::{Dense, Event, EventId, LineId, Trace};
-use crate::testing::program::{crossing_programs, run, schedules, sharing_programs};
+use crate::test_support::program::{crossing_programs, run, schedules, sharing_programs};
 use crate::testing::trace_from_jsonl;
 
 /// A variable and the two lines of the source that access it.
@@ -230,7 +230,7 @@ fn it_finds_all_races_of_this_order_and_none_that_no_order_has() {
         programs += 1;
         let name = |variable| trace.tables().variables.id(variable).to_string();
         let src = |event: EventId| trace.event(event).src().unwrap_or_default().to_owned();
-        let place = |race: &crate::detect::predicted_races::PredictedRace| {
+        let place = |race: &crate::detect::detectors::races::predicted_races::PredictedRace| {
             let [one, other] = race.accesses.map(src);
             (name(race.variable), one.clone().min(other.clone()), one.max(other))
         };

@@ -6,8 +6,8 @@ use std::hash::Hash;
 use rustc_hash::FxHashMap;
 
 use super::TaskNote;
+use crate::describe::Words;
 use crate::detect::finding::Severity;
-use crate::detect::words::Words;
 use crate::facts::{Facts, Outlook, Root, WaitGraph};
 use crate::model::{Dense, PeerId, TaskId, Trace};
 use crate::report::style::Ink;

@@ -4,9 +4,10 @@
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
-use crate::detect::words::{Words, ms};
+use crate::describe::Words;
 use crate::facts::{WaitGraph, WaitOn};
 use crate::model::{Event, EventId, Trace};
+use crate::text::duration::ms;
 
 /// By what is waited for: the last deed that ended such a wait, or would have.
 pub(super) struct LastDeeds(FxHashMap<WaitOn, Option<EventId>>);

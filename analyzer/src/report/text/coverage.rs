@@ -3,11 +3,11 @@
 use std::io;
 
 use super::{MAX_TITLE, WIDTH};
-use crate::detect::words::either;
 use crate::read::ProblemKind;
 use crate::report::escape::clip;
-use crate::report::style::{Ink, Pen, count};
+use crate::report::style::{Ink, Pen};
 use crate::report::{GapNote, Report};
+use crate::text::{count, either};
 
 /// How many lines the coverage takes by default.
 const MAX_LINES: usize = 3;

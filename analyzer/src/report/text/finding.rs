@@ -5,10 +5,11 @@ use std::io;
 
 use super::lanes::Lanes;
 use super::{MAX_TITLE, WIDTH};
-use crate::detect::words::ms;
 use crate::report::escape::clip;
-use crate::report::style::{Ink, Pen, wrap};
+use crate::report::style::{Ink, Pen};
 use crate::report::{FindingNote, Group, Report, WitnessNote};
+use crate::text::duration::ms;
+use crate::text::wrap;
 
 /// Where witnesses end, with their source lines.
 const WITNESS_WIDTH: usize = 120;

@@ -117,7 +117,8 @@ impl Raft {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::detect::{self, registry::Thresholds};
+    use crate::detect;
+    use crate::detect::detector::Thresholds;
     use crate::facts::Facts;
     use crate::read;
 

@@ -1,0 +1,50 @@
+//! Raft state changes and log entries in words.
+
+use peerscope_format::vocabulary::{Body, Kind};
+
+use super::Words;
+use crate::facts::{Entry, Facts, Mark, Voted};
+use crate::model::{EventId, PeerId, Trace};
+
+/// The change in words: `peer 0 becomes follower in term 2`.
+pub(crate) fn tell(trace: &Trace, event: EventId) -> String {
+    let words = Words(trace);
+    let view = trace.event(event);
+    let who = words.actor(event);
+    let term = view.term().map_or_else(String::new, |term| format!(" in term {term}"));
+    match view.body() {
+        Body::Role(body) => format!("{who} becomes {}{term}", body.role.unwrap_or("something")),
+        Body::Vote(_) if Voted::of(view) == Voted::Nobody => format!("{who} has no vote{term}"),
+        Body::Vote(body) => match body.candidate.map(|id| (id, trace.peer_of(view, id))) {
+            Some((_, Some(peer))) if Some(peer) == view.peer() => format!("{who} votes for itself{term}"),
+            Some((_, Some(peer))) => format!("{who} votes for {}{term}", words.peer(peer)),
+            Some((id, None)) => format!("{who} votes for {id}{term}"),
+            None => format!("{who} votes{term}"),
+        },
+        Body::TermChange(_) => {
+            view.term().map_or_else(|| format!("{who} changes its term"), |term| format!("{who} moves to term {term}"))
+        }
+        _ => format!("{who}: {}{term}", view.kind_name()),
+    }
+}
+
+/// `peer 1 commits up to index 8 in term 2`.
+pub(crate) fn committing(facts: &Facts<'_>, peer: PeerId, at: Mark) -> String {
+    let trace = facts.trace();
+    let term = trace.event(at.event).term().map_or_else(String::new, |term| format!(" in term {term}"));
+    format!("{} commits up to index {}{term}", Words(trace).peer(peer), at.index)
+}
+
+/// `entry 5 of term 2`.
+pub(crate) fn name(entry: &Entry) -> String {
+    let term = entry.term.map_or_else(String::new, |term| format!(" of term {term}"));
+    format!("entry {}{term}", entry.index)
+}
+
+/// `peer 0 writes entry 5 of term 2`.
+pub(crate) fn writing(words: Words<'_>, entry: &Entry) -> String {
+    if words.0.event(entry.event).kind() == Some(Kind::Snapshot) {
+        return format!("{} has a snapshot up to {}", words.peer(entry.peer), name(entry));
+    }
+    format!("{} writes {}", words.peer(entry.peer), name(entry))
+}

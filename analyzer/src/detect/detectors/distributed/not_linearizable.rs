@@ -1,0 +1,358 @@
+//! Clients were told what no order of their operations explains.
+//!
+//! [`crate::linearizability`] looks for an order; here its verdict becomes a finding. Where any operation may be missing in the trace,
+//! what clients read may come from it, so that nothing is judged.
+
+use peerscope_format::vocabulary::{Body, Kind};
+
+use super::operations::judge::{Judged, Violated, judge};
+use super::operations::{Object, Operations, RealTime, words};
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::finding::{self, Class, Finding, Gap, Nature, Outcome};
+use crate::detect::gaps::{self, filtered, missing_parts};
+use crate::facts::{Facts, PeerCoverage};
+use crate::linearizability::Budget;
+use crate::model::Dense;
+
+const STEPS: Threshold = Threshold {
+    name: "not-linearizable.steps",
+    what: "how often an operation is tried in a state, for all objects together",
+    default: 50_000_000,
+    reason: "about a second; histories of tests take a few thousand, and what takes this long would rarely end soon after",
+};
+
+const MEMORY: Threshold = Threshold {
+    name: "not-linearizable.memory",
+    what: "how many MiB the search for one object may take",
+    default: 256,
+    reason: "what a laptop can spare; the steps are used up before, unless states are large",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "not-linearizable",
+    summary: "clients were told what no order of their operations explains",
+    explain: Explain {
+        what_it_is: "\
+A store that is copied to several servers shall look like one: each operation takes effect at one moment between its call and \
+its return, and whoever asks later sees it. Here there is no such order: however one puts the operations of the clients one \
+after the other, somebody was told something else.",
+        why_it_matters: "\
+Clients act on what they are told. A read that misses a finished write, a lock that two have, a request that is done twice: \
+to the program it looks as if its data changed by themselves. It is also the surest sign that the servers disagree, \
+whatever their logs say.",
+        example: "\
+A leader that was cut off answers reads from its own memory:
+  client 1: write 4 ... done            by the new leader
+  client 2:              read -> 3      by the old one, which has not heard of 4",
+        how_to_fix: "\
+Look at who answered the operation that fits nowhere, and at what that server had applied. Reads go through the log as \
+writes do, or the leader asks a majority whether it still leads before it answers. A request that a client sends again \
+carries the same number, and is applied once.",
+        trace: include_str!("examples/not_linearizable.txt"),
+    },
+    needs: &[Need::Order],
+    judges_by: &[Kind::OpCall, Kind::OpReturn],
+    thresholds: &[STEPS, MEMORY],
+    idle: |facts| (!gaps::written(facts, &[Kind::OpCall, Kind::OpReturn])).then_some("no client operation is recorded"),
+    run,
+};
+
+/// Of the operations that contradict each other, so many are told: those that returned last.
+const MOST_TOLD: usize = 6;
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
+    if !gaps::written(facts, &[Kind::OpCall, Kind::OpReturn]) || may_miss_any(facts) {
+        return outcome;
+    }
+    let Operations { mut objects, unreadable } = Operations::new(facts.trace());
+    outcome.gaps.extend(unreadable.into_iter().map(Gap::everywhere));
+    let time = RealTime::new(facts.trace());
+    let mut steps = thresholds.value(&STEPS);
+    let bytes = usize::try_from(thresholds.value(&MEMORY)).unwrap_or(usize::MAX).saturating_mul(1 << 20);
+    let (mut unknown, mut before, mut held_before) = (Vec::new(), Vec::new(), None);
+    // Small ones first: what they leave is for the others.
+    objects.sort_by_key(|object| object.operations.len());
+    for (object, left) in objects.iter().zip((1..=objects.len() as u64).rev()) {
+        let mut budget = Budget { steps: steps / left, bytes };
+        steps -= budget.steps;
+        match judge(object, &time, &mut budget) {
+            Judged::Fits => {}
+            Judged::Violated(_) if *held_before.get_or_insert_with(|| may_hold_more(facts)) => {
+                before.push(words::object(object))
+            }
+            Judged::Violated(violated) => outcome.findings.push(tell(facts, object, &violated)),
+            Judged::Unknown => unknown.push(words::object(object)),
+        }
+        steps += budget.steps;
+    }
+    outcome.gaps.extend(given_up(&unknown));
+    if let Some(first) = before.first() {
+        let why = format!(
+            "no order explains what clients were told of {first}, unless it held something before the trace begins"
+        );
+        outcome.gaps.push(Gap::everywhere(why).advise("record the run from the first start of its servers on"));
+    }
+    outcome
+}
+
+/// Whether operations may be missing, or what the objects held before the trace began is unknown.
+fn may_miss_any(facts: &Facts<'_>) -> bool {
+    let coverage = facts.coverage();
+    let mut peers = facts.trace().peers().ids().map(|peer| coverage.peer(peer));
+    let misses = |peer: &PeerCoverage| peer.attached || peer.lost && peer.writes(Kind::OpCall);
+    coverage.damaged
+        || coverage.lost_for_all
+        || peers.any(misses)
+        || !filtered::gaps(facts, &[Kind::OpCall, Kind::OpReturn]).is_empty()
+}
+
+/// Whether servers go on with what was written before the trace begins.
+fn may_hold_more(facts: &Facts<'_>) -> bool {
+    let trace = facts.trace();
+    let mut seen = vec![false; trace.peers().len()];
+    let begins = [Kind::PeerStart, Kind::Commit, Kind::Apply, Kind::LogAppend, Kind::Snapshot];
+    trace.events_of(&begins).any(|event| {
+        if event.peer().is_none_or(|peer| std::mem::replace(&mut seen[peer.index()], true)) {
+            return false;
+        }
+        let first = match event.body() {
+            Body::PeerStart(body) => return body.how == Some("restarted"),
+            Body::Commit(body) => body.index,
+            Body::Apply(body) => body.index,
+            Body::LogAppend(body) => body.first,
+            _ => None,
+        };
+        event.restored() || first.is_some_and(|first| first.0 > 1)
+    })
+}
+
+fn given_up(unknown: &[String]) -> Option<Gap> {
+    let first = unknown.first()?;
+    let others = match unknown.len() - 1 {
+        0 => String::new(),
+        others => format!(" and {others} more"),
+    };
+    let why =
+        format!("whether an order explains all operations on {first}{others} is unknown: there are too many to try");
+    Some(Gap::everywhere(why).advise("fewer clients at once on one key make it easy to judge"))
+}
+
+fn tell(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding {
+    let trace = facts.trace();
+    let last = &object.operations[violated.operation];
+    let name = words::object(object);
+    let why = match &violated.states[..] {
+        [] | [_, _, _, _, ..] => ", which no order of the operations explains".into(),
+        [first, others @ ..] => {
+            let others = others.iter().map(|state| format!(" or {}", state.strip_prefix("held ").unwrap_or(state)));
+            format!(", which can only have {first}{} by then", others.collect::<String>())
+        }
+    };
+    let title = format!("{} {}{why}", words::client(trace, last), words::deed(last, &name));
+    let fix = "look at who answered, and at what it had applied by then: reads go through the log as writes do, or the leader \
+               asks a majority whether it still leads; and a request that comes again is done once";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, last.returned.unwrap_or(last.call), title, fix);
+    for place in violated.core.iter().rev().take(MOST_TOLD) {
+        let operation = &object.operations[*place];
+        let client = words::client(trace, operation);
+        finding.witness(operation.call, format!("{client} {} ({name})", words::call(operation)));
+        let Some(returned) = operation.returned else { continue };
+        let event = trace.event(returned);
+        let server = match event.body() {
+            Body::OpReturn(body) => body.server,
+            _ => None,
+        };
+        finding.peers.extend(server.and_then(|server| trace.peer_of(event, server)));
+        let by = server.map_or_else(String::new, |server| format!(" by {server}"));
+        let fitted = if *place == violated.operation { fitted(violated.fitted) } else { String::new() };
+        finding.witness(returned, format!("{client} {}{by}{fitted}", words::answer(operation)));
+        finding.suffers.push((finding::Object::Answer(returned), returned));
+    }
+    finding.order_witnesses();
+    finding
+}
+
+/// How much is right.
+fn fitted(count: usize) -> String {
+    match count {
+        0 => String::new(),
+        1 => "; the one that returned before fits".into(),
+        _ => format!("; the {count} that returned before fit into an order"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":999,"kind":"process.end","how":"exit 0"}"#;
+
+    #[test]
+    fn who_asks_while_a_write_is_under_way_may_see_either() {
+        check(&format!(
+            r#"
+            {{"ts":10,"kind":"op.call","client":1,"model":"register","op":"write","key":"x","args":3}}
+            {{"ts":20,"kind":"op.return","client":1,"outcome":"ok"}}
+            {{"ts":30,"kind":"op.call","client":1,"model":"register","op":"write","key":"x","args":4}}
+            {{"ts":40,"kind":"op.call","client":2,"model":"register","op":"read","key":"x"}}
+            {{"ts":50,"kind":"op.return","client":2,"outcome":"ok","result":3}}
+            {{"ts":51,"kind":"op.call","client":3,"model":"register","op":"read","key":"x"}}
+            {{"ts":52,"kind":"op.return","client":3,"outcome":"ok","result":"4"}}
+            {{"ts":60,"kind":"op.return","client":1,"outcome":"ok"}}
+            {{"ts":61,"kind":"op.call","client":1,"model":"register","op":"cas","key":"x","args":[3,5]}}
+            {{"ts":62,"kind":"op.return","client":1,"outcome":"ok","result":false}}
+            {{"ts":63,"kind":"op.call","client":1,"model":"register","op":"read","key":"y"}}
+            {{"ts":64,"kind":"op.return","client":1,"outcome":"ok","result":null}}
+            {END}
+
+            clean not-linearizable
+            "#
+        ));
+    }
+
+    #[test]
+    fn an_unknown_outcome_may_show_at_any_later_time_and_a_failure_never() {
+        let history = |outcome: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":10,"kind":"op.call","client":1,"model":"kv","op":"put","key":"x","args":"a"}}
+                {{"ts":20,"kind":"op.return","client":1,"outcome":"{outcome}"}}
+                {{"ts":30,"kind":"op.call","client":2,"model":"kv","op":"get","key":"x"}}
+                {{"ts":40,"kind":"op.return","client":2,"outcome":"ok","result":""}}
+                {{"ts":50,"kind":"op.call","client":2,"model":"kv","op":"get","key":"x"}}
+                {{"ts":60,"kind":"op.return","client":2,"outcome":"ok","result":"a"}}
+                {END}
+
+                {verdict}
+                "#
+            ));
+        };
+        history("unknown", "clean not-linearizable");
+        history(
+            "fail",
+            "error not-linearizable: client 2 reads \"a\" from key `x`, which can only have held \"\" by then
+             op.call client 2 asks what is there (key `x`)
+             op.return client 2 is told that \"a\" is there; the one that returned before fits",
+        );
+    }
+
+    #[test]
+    fn a_request_that_is_applied_twice_shows() {
+        check(&format!(
+            r#"
+            {{"ts":10,"kind":"op.call","client":1,"model":"kv","op":"append","key":"x","args":"a"}}
+            {{"ts":20,"kind":"op.return","client":1,"outcome":"ok"}}
+            {{"ts":30,"kind":"op.call","client":1,"model":"kv","op":"append","key":"x","args":"b"}}
+            {{"ts":40,"kind":"op.return","client":1,"outcome":"ok"}}
+            {{"ts":50,"kind":"op.call","client":1,"model":"kv","op":"get","key":"x"}}
+            {{"ts":60,"kind":"op.return","client":1,"outcome":"ok","result":"abb"}}
+            {END}
+
+            error not-linearizable: client 1 reads "abb" from key `x`, which can only have held "ab" by then
+              op.call client 1 asks what is there (key `x`)
+              op.return client 1 is told that "abb" is there; the 2 that returned before fit into an order
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_lock_that_two_have() {
+        check(&format!(
+            r#"
+            {{"ts":10,"kind":"op.call","client":1,"model":"lock","op":"lock","key":"m"}}
+            {{"ts":20,"kind":"op.return","client":1,"outcome":"ok"}}
+            {{"ts":30,"kind":"op.call","client":2,"model":"lock","op":"lock","key":"m"}}
+            {{"ts":40,"kind":"op.return","client":2,"outcome":"ok"}}
+            {{"ts":50,"kind":"op.call","client":1,"model":"lock","op":"unlock","key":"m"}}
+            {{"ts":60,"kind":"op.return","client":1,"outcome":"ok"}}
+            {END}
+
+            error not-linearizable: client 2 gets lock `m`, which can only have been held by then
+              op.call client 1 asks for the lock (lock `m`)
+              op.return client 1 has the lock
+              op.call client 2 asks for the lock (lock `m`)
+              op.return client 2 has the lock; the one that returned before fits
+            "#
+        ));
+    }
+
+    #[test]
+    fn transactions_see_all_keys_at_one_moment() {
+        let history = |second: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":10,"kind":"op.call","client":1,"model":"kv","op":"txn","args":[["put","x","1"],["put","y","1"]]}}
+                {{"ts":20,"kind":"op.return","client":1,"outcome":"ok","result":[null,null]}}
+                {{"ts":30,"kind":"op.call","client":1,"model":"kv","op":"txn","args":[["put","x","2"],["put","y","2"]]}}
+                {{"ts":31,"kind":"op.call","client":2,"model":"kv","op":"txn","args":[["get","x"],["get","y"]]}}
+                {{"ts":32,"kind":"op.return","client":2,"outcome":"ok","result":["2","{second}"]}}
+                {{"ts":40,"kind":"op.return","client":1,"outcome":"ok"}}
+                {END}
+
+                {verdict}
+                "#
+            ));
+        };
+        history("2", "clean not-linearizable");
+        history(
+            "1",
+            "error not-linearizable: client 2 has the answer to `txn` on keys `x`, `y`, which can only have held 1, 1 or 2, 2 by then
+             op.call client 2 asks for `txn` (keys `x`, `y`)
+             op.return client 2 has its answer; the one that returned before fits",
+        );
+    }
+
+    #[test]
+    fn where_operations_may_be_missing_nothing_is_judged() {
+        let read = r#"
+            {"ts":30,"kind":"op.call","client":2,"model":"register","op":"read","key":"x"}
+            {"ts":40,"kind":"op.return","client":2,"outcome":"ok","result":3}"#;
+        check(&format!(
+            r#"
+            {read}
+            {{"ts":50,"kind":"lost","events":2}}
+            {END}
+
+            gap not-linearizable: events were lost while recording, and nothing says whose; what they said is unknown
+            "#
+        ));
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"kind":"peer.start","how":"attached"}}
+            {read}
+            {END}
+
+            gap not-linearizable: the trace joined peer 0 in mid-life; what came before is unknown (0)
+            "#
+        ));
+        check(&format!(
+            r#"
+            {{"ts":20,"kind":"op.return","client":1,"outcome":"ok"}}
+            {read}
+            {END}
+
+            gap not-linearizable: 1 `op.call` or `op.return` without a client or a call: what was done is unknown
+            "#
+        ));
+        check(&format!(
+            r#"
+            {{"ts":20,"kind":"op.call","client":1,"model":"register","op":"double","key":"x"}}
+            {read}
+            {{"ts":50,"kind":"op.call","client":1,"model":"counter","op":"add","key":"x"}}
+            {END}
+
+            gap not-linearizable: an operation `double` of model `register` cannot be read
+            gap not-linearizable: no model is called `counter`
+            "#
+        ));
+        check(
+            r#"
+            {"ts":30,"kind":"op.call","client":2,"model":"register","op":"read","key":"x"}
+
+            gap not-linearizable: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

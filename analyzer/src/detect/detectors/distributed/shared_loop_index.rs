@@ -1,0 +1,354 @@
+//! Tasks that were started in a loop to ask one peer each all ask the same one.
+//!
+//! What proves it is the variable: the loop changes it between two starts, and the tasks read it when the loop is over, and ask the peer of
+//! that number. So does a peer that does not exist, which nobody asks on purpose. Without either, tasks may have been started to ask one peer on purpose
+//! (many clients, one leader); then it is reported as `info`, and only if there is one task per peer and the sender never calls another
+//! peer from that line.
+//!
+//! A fan-out is what a loop starts in one go. Whoever sleeps, waits or is answered between two starts does something else: he tries again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use peerscope_format::vocabulary::{Body, Kind, Waiting};
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::Facts;
+use crate::facts::trace::members::{Group, voters};
+use crate::model::{EventId, PeerId, TaskId, Trace, VariableId};
+
+const TASKS: Threshold = Threshold {
+    name: "shared-loop-index.tasks",
+    what: "how many tasks are a fan-out",
+    default: 3,
+    reason: "two requests to one peer may be a request and its repetition",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "shared-loop-index",
+    summary: "tasks that were started in a loop, one for each peer, all ask the same peer",
+    explain: Explain {
+        what_it_is: "\
+A loop starts a task for each peer, and the task uses the loop's variable instead of a copy of its own. When it comes to send its request, \
+the loop has gone on: all tasks see the last value. So one peer is asked several times, or one that does not exist, and the others not at \
+all.",
+        why_it_matters: "\
+Votes and entries never reach most peers: an election is lost, or won by one peer's vote that is counted several times. It depends on how \
+soon each task begins, so that a run now and then looks all right.",
+        example: "\
+In Go before 1.22, where all turns share one `i` (in Rust it takes an `Arc<AtomicUsize>` or the like):
+  for i := 0; i < len(peers); i++ {
+      go func() { sendRequestVote(i) }()        // prints 4 5 5 5 5
+  }",
+        how_to_fix: "\
+Give each task a value of its own: `let peer = i;` before the closure, or an argument of the function that it runs. In Rust let the closure \
+`move` a plain number; only what is shared on purpose belongs into an `Arc`.",
+        trace: include_str!("examples/shared_loop_index.txt"),
+    },
+    needs: &[Need::Rpcs],
+    judges_by: &[Kind::TaskSpawn, Kind::RpcSend],
+    thresholds: &[TASKS],
+    idle: |facts| match (gaps::written(facts, &[Kind::RpcSend]), gaps::written(facts, &[Kind::TaskSpawn])) {
+        (false, _) => Some("no request is sent"),
+        (true, false) => Some("no task is started"),
+        (true, true) => None,
+    },
+    run,
+};
+
+/// Tasks that one line starts in one go.
+struct FanOut<'t> {
+    src: &'t str,
+    spawns: Vec<EventId>,
+    children: Vec<TaskId>,
+}
+
+/// The first request of a task.
+struct Request {
+    event: EventId,
+    to: PeerId,
+    /// The variable of the loop from which its task had read whom to ask, and where.
+    index: Option<(VariableId, EventId)>,
+}
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::taskless(facts, &[Kind::RpcSend]));
+    let least = usize::try_from(thresholds.value(&TASKS)).unwrap_or(usize::MAX);
+    let members = voters(facts.trace());
+    let fan_outs = fan_outs(facts.trace(), least);
+    let mut findings: Vec<_> = fan_outs.iter().filter_map(|fan_out| judge(facts, fan_out, &members, least)).collect();
+    if findings.iter().any(|finding| finding.class == Class::Suspected) {
+        let site = |send: EventId| (facts.trace().event(send).peer(), facts.trace().event(send).src());
+        let mut callees: FxHashMap<_, BTreeSet<PeerId>> = FxHashMap::default();
+        for (send, callee) in facts.rpcs().all().filter_map(|rpc| rpc.send.zip(rpc.callee)) {
+            callees.entry(site(send)).or_default().insert(callee);
+        }
+        let calls_others = |send: EventId| callees.get(&site(send)).is_some_and(|callees| callees.len() > 1);
+        findings.retain(|finding| finding.class != Class::Suspected || !calls_others(finding.deed));
+    }
+    Outcome::new(findings, gaps)
+}
+
+/// All fan-outs of at least so many tasks.
+fn fan_outs(trace: &Trace, least: usize) -> Vec<FanOut<'_>> {
+    let mut open: FxHashMap<TaskId, FanOut<'_>> = FxHashMap::default();
+    let mut done = Vec::new();
+    let is_one = |fan_out: &FanOut<'_>| fan_out.children.len() >= least;
+    for spawn in trace.events_of(&[Kind::TaskSpawn]) {
+        let Body::TaskSpawn(body) = spawn.body() else { continue };
+        let child = body.child.and_then(|id| trace.task_of(spawn, id));
+        let (Some(parent), Some(child), Some(src)) = (spawn.task(), child, spawn.src()) else { continue };
+        let last = open.get(&parent).filter(|last| last.src == src).and_then(|last| last.spawns.last().copied());
+        if last.is_none_or(|last| !in_one_go(trace, parent, last, spawn.id())) {
+            let new = FanOut { src, spawns: Vec::new(), children: Vec::new() };
+            done.extend(open.insert(parent, new).filter(is_one));
+        }
+        if let Some(fan_out) = open.get_mut(&parent) {
+            fan_out.spawns.push(spawn.id());
+            fan_out.children.push(child);
+        }
+    }
+    done.extend(open.into_values().filter(is_one));
+    done.sort_by_key(|fan_out| fan_out.spawns[0]);
+    done
+}
+
+/// Whether the task did nothing between the two starts that a loop over peers has no need to do.
+fn in_one_go(trace: &Trace, parent: TaskId, last: EventId, next: EventId) -> bool {
+    /// What a turn writes is little.
+    const MOST: usize = 16;
+    let between = trace.task_events(parent).after(last).before(next);
+    let waits = |event: EventId| {
+        let kind = trace.event(event).kind();
+        kind.is_none_or(|kind| kind.waiting() == Waiting::Begins || matches!(kind, Kind::RpcReturn | Kind::TaskJoined))
+    };
+    between.len() <= MOST && !between.iter().any(waits)
+}
+
+fn judge(
+    facts: &Facts<'_>,
+    fan_out: &FanOut<'_>,
+    members: &BTreeMap<Group, BTreeSet<PeerId>>,
+    least: usize,
+) -> Option<Finding> {
+    let trace = facts.trace();
+    let changed = changed(trace, fan_out);
+    let requests = fan_out.children.iter().filter_map(|child| first_request(trace, *child, &changed));
+    let requests: Vec<Request> = requests.collect();
+    // By line and peer: 4 5 5 5 5.
+    let mut by_peer: BTreeMap<(Option<&str>, PeerId), Vec<&Request>> = BTreeMap::new();
+    for request in &requests {
+        by_peer.entry((trace.event(request.event).src(), request.to)).or_default().push(request);
+    }
+    let ((_, to), same) = by_peer.iter().rev().max_by_key(|(_, same)| same.len())?;
+    if same.len() < least || same.len() * 2 <= fan_out.children.len() {
+        return None;
+    }
+    let sender = trace.event(same[0].event);
+    let none = BTreeSet::new();
+    let group = members.get(&(sender.test(), sender.cluster())).unwrap_or(&none);
+    let asked: BTreeSet<PeerId> = requests.iter().map(|request| request.to).collect();
+    let left_out = group.iter().copied().filter(|peer| Some(*peer) != sender.peer() && !asked.contains(peer));
+    let left_out: Vec<PeerId> = left_out.collect();
+    let is_nobody = !group.is_empty() && !group.contains(to) && facts.coverage().peer(*to).events == 0;
+    let shares = same.iter().filter(|request| request.index.is_some()).count() >= least;
+    // One task for each peer, with or without the one who asks.
+    let is_for_all = [group.len(), group.len() + 1].contains(&(fan_out.children.len() + 1));
+    let class = match (shares || is_nobody, is_for_all && asked.len() == 1 && !left_out.is_empty()) {
+        (true, _) => Class::Happened,
+        (false, true) => Class::Suspected,
+        (false, false) => return None,
+    };
+    Some(tell(facts, fan_out, &Same { to: *to, requests: same, left_out, is_nobody, class }))
+}
+
+/// Variables that the loop changes between the starts, each with the last change.
+fn changed(trace: &Trace, fan_out: &FanOut<'_>) -> FxHashMap<VariableId, EventId> {
+    let (Some(first), Some(last)) = (fan_out.spawns.first(), fan_out.spawns.last()) else {
+        return FxHashMap::default();
+    };
+    let parent = trace.event(*first).task();
+    let between = parent.map(|parent| trace.task_events(parent).after(*first).before(*last));
+    let writes = between.into_iter().flat_map(|events| events.iter()).filter_map(|event| {
+        let event = trace.event(event);
+        let Body::VarWrite(body) = event.body() else { return None };
+        Some((trace.tables().variables.get(event.source(), body.var?)?, event.id()))
+    });
+    writes.collect()
+}
+
+/// The first request of a task, and where it had read whom to ask.
+fn first_request(trace: &Trace, task: TaskId, changed: &FxHashMap<VariableId, EventId>) -> Option<Request> {
+    /// Whoever was started to ask somebody does so soon.
+    const SOON: usize = 64;
+    let mut reads = Vec::new();
+    for event in trace.task_events(task).iter().take(SOON).map(|event| trace.event(event)) {
+        match event.body() {
+            Body::VarRead(body) => {
+                let variable = body.var.and_then(|id| trace.tables().variables.get(event.source(), id));
+                // Who read it before the loop went on has his own value.
+                let late = variable.filter(|variable| changed.get(variable).is_some_and(|last| *last < event.id()));
+                reads.extend(late.zip(body.value).map(|(variable, value)| (variable, event.id(), value.to_string())));
+            }
+            Body::RpcSend(body) => {
+                let to = body.to?;
+                let index = reads.into_iter().rev().find(|(_, _, value)| *value == to.to_string());
+                let index = index.map(|(variable, read, _)| (variable, read));
+                return Some(Request { event: event.id(), to: trace.peer_of(event, to)?, index });
+            }
+            _ => {}
+        }
+    }
+    None
+}
+
+/// Requests of one fan-out to the same peer.
+struct Same<'r> {
+    to: PeerId,
+    requests: &'r [&'r Request],
+    /// Whom no task of the fan-out asks.
+    left_out: Vec<PeerId>,
+    /// The peer does not exist.
+    is_nobody: bool,
+    class: Class,
+}
+
+fn tell(facts: &Facts<'_>, fan_out: &FanOut<'_>, same: &Same<'_>) -> Finding {
+    /// How many of the tasks tell their part.
+    const MOST: usize = 3;
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let parent = words.author(fan_out.spawns[0]);
+    let (count, all) = (same.requests.len(), fan_out.children.len());
+    let who = if count == all { format!("all {all}") } else { format!("{count} of {all}") };
+    let variable = same.requests.iter().find_map(|request| request.index).map(|(variable, _)| variable);
+    let index = variable.map(|variable| format!("`{}`", trace.tables().variables.name(variable)));
+    let why = index.as_ref().map_or_else(String::new, |index| format!(", as {index} says when the loop is over"));
+    let is_nobody = if same.is_nobody { ", which does not exist" } else { "" };
+    let left_out = match &same.left_out[..] {
+        [] => String::new(),
+        peers => format!("; nobody asks {}", words.peers(peers)),
+    };
+    let title =
+        format!("{who} tasks that {parent} starts in a loop ask {}{is_nobody}{why}{left_out}", words.peer(same.to));
+    let fix = "give each task a copy of the loop's variable, made before it starts";
+    let mut finding = Finding::new(same.class, Nature::Habit, same.requests[0].event, title, fix);
+    finding.witness(fan_out.spawns[0], format!("{parent} starts the first of the tasks"));
+    if let Some((variable, index)) = variable.zip(index) {
+        let last = changed(trace, fan_out).get(&variable).copied();
+        last.into_iter().for_each(|write| finding.witness(write, format!("{parent} changes {index} for the next one")));
+    }
+    for request in same.requests.iter().take(MOST) {
+        let who = words.author(request.event);
+        if let Some((variable, read)) = request.index {
+            finding.witness(read, format!("{who} reads `{}`", trace.tables().variables.name(variable)));
+        }
+        finding.witness(request.event, format!("{who} asks {}", words.peer(same.to)));
+    }
+    finish(facts, &mut finding);
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fmt::Write;
+
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"task":1,"kind":"process.end","how":"exit 0"}"#;
+    const CLEAN: &str = "clean shared-loop-index";
+
+    /// Task 1 of peer 0, one of four, starts a task for each of `asked`, does `between` after each start, and changes `i` for the next;
+    /// when the loop is over, each does `before` and asks its peer.
+    fn fan_out(asked: &[u32], between: &str, before: &str, end: &str, verdict: &str) {
+        let mut story = r#"{"ts":1,"peer":0,"task":1,"kind":"peer.start","members":[0,1,2,3]}"#.to_owned();
+        let mut say = |line: String| _ = write!(story, "\n{line}");
+        for child in (0..asked.len()).map(|place| 10 + place) {
+            say(format!(r#"{{"ts":2,"peer":0,"task":1,"kind":"task.spawn","child":{child},"src":"raft.rs:5"}}"#));
+            say(between.to_owned());
+            say(r#"{"ts":2,"peer":0,"task":1,"kind":"var.write","var":"i","src":"raft.rs:4"}"#.to_owned());
+        }
+        for (place, to) in asked.iter().enumerate() {
+            let of = format!(r#"{{"ts":3,"peer":0,"task":{}"#, 10 + place);
+            if !before.is_empty() {
+                say(format!(r#"{of},"kind":"var.read","var":"i","value":{before},"src":"raft.rs:6"}}"#));
+            }
+            say(format!(
+                r#"{of},"kind":"rpc.send","rpc":{place},"method":"RequestVote","to":{to},"src":"raft.rs:7"}}"#
+            ));
+        }
+        check(&format!("{story}\n{end}\n\n{verdict}"));
+    }
+
+    const PROVED: &str = "warning shared-loop-index: all 3 tasks that task 1 of peer 0 starts in a loop ask peer 3, as `i` says when the loop is over; nobody asks peers 1 and 2
+          raft.rs:5 task 1 of peer 0 starts the first of the tasks
+          raft.rs:4 task 1 of peer 0 changes `i` for the next one
+          raft.rs:6 task 10 of peer 0 reads `i`
+          raft.rs:7 task 10 of peer 0 asks peer 3
+          raft.rs:6 task 11 of peer 0 reads `i`
+          raft.rs:7 task 11 of peer 0 asks peer 3
+          raft.rs:6 task 12 of peer 0 reads `i`
+          raft.rs:7 task 12 of peer 0 asks peer 3";
+
+    #[test]
+    fn all_tasks_see_the_last_index() {
+        fan_out(&[3, 3, 3], "", "3", END, PROVED);
+        let cut = "gap shared-loop-index: the trace is cut off; what came after its end is unknown";
+        fan_out(&[3, 3, 3], "", "3", "", &format!("{PROVED}\n{cut}"));
+        fan_out(&[1, 2, 3], "", "", "", cut);
+    }
+
+    #[test]
+    fn a_peer_that_does_not_exist_is_asked_by_nobody_on_purpose() {
+        fan_out(
+            &[3, 4, 4, 4],
+            "",
+            "",
+            END,
+            "warning shared-loop-index: 3 of 4 tasks that task 1 of peer 0 starts in a loop ask peer 4, which does not exist; nobody asks peers 1 and 2
+              raft.rs:5 task 1 of peer 0 starts the first of the tasks
+              raft.rs:7 task 11 of peer 0 asks peer 4
+              raft.rs:7 task 12 of peer 0 asks peer 4
+              raft.rs:7 task 13 of peer 0 asks peer 4",
+        );
+    }
+
+    #[test]
+    fn one_task_for_each_peer_and_one_peer_for_all_is_suspicious() {
+        fan_out(
+            &[1, 1, 1],
+            "",
+            "",
+            END,
+            "info shared-loop-index: all 3 tasks that task 1 of peer 0 starts in a loop ask peer 1; nobody asks peers 2 and 3
+              raft.rs:5 task 1 of peer 0 starts the first of the tasks
+              raft.rs:7 task 10 of peer 0 asks peer 1
+              raft.rs:7 task 11 of peer 0 asks peer 1
+              raft.rs:7 task 12 of peer 0 asks peer 1",
+        );
+    }
+
+    #[test]
+    fn who_asks_on_purpose_is_left_alone() {
+        // One each; one twice; many clients of one leader, who read how many there are.
+        fan_out(&[1, 2, 3], "", "", END, CLEAN);
+        fan_out(&[1, 2, 2], "", "", END, CLEAN);
+        fan_out(&[1; 7], "", "7", END, CLEAN);
+        // The same line reaches another peer later, so these were retries.
+        let other = r#"{"ts":4,"peer":0,"task":10,"kind":"rpc.send","rpc":9,"to":2,"src":"raft.rs:7"}"#;
+        fan_out(&[1, 1, 1], "", "", &format!("{other}\n{END}"), CLEAN);
+        // It tries again after a while.
+        let sleeps = r#"{"ts":2,"peer":0,"task":1,"kind":"sleep","for":1000}"#;
+        fan_out(&[1, 1, 1], sleeps, "", END, CLEAN);
+    }
+
+    #[test]
+    fn without_tasks_and_requests_there_is_nothing_to_look_at() {
+        check(&format!("{END}\n\nidle shared-loop-index: no request is sent"));
+    }
+}

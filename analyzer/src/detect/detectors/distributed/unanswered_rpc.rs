@@ -1,0 +1,270 @@
+//! A peer took a request and can never answer it any more.
+//!
+//! A request or an answer that the network lost is no mistake of the peer: only one counts that reached a handler. Who
+//! else might still answer, the others of the same method show: if the tasks that took them answered them, this one had
+//! to as well.
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Facts, Rpc};
+use crate::model::{EventId, TaskId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "unanswered-rpc",
+    summary: "a peer took a request, and its handler ended without an answer",
+    explain: Explain {
+        what_it_is: "\
+A request reached its peer, a task began to handle it, and ended without an answer, though the peer answers other \
+requests of this method. (What the network lost on its way is not meant, nor what a peer had in its hands when it was \
+killed.)",
+        why_it_matters: "\
+The caller cannot know that. It waits until its time-out, if it has one, else for ever, with all that it holds; and \
+since the same request may end the same way again, a retry does not help. Seen from the caller it looks like a bad \
+network.",
+        example: "\
+A way out of the handler that forgets to reply:
+  fn handle(&self, request: Request, reply: Sender<Reply>) {
+      if request.term < self.term {
+          return;               // dropped, where it should say: my term is newer
+      }
+      reply.send(...);
+  }",
+        how_to_fix: "\
+Answer on every way out, refusals and errors included. Let the handler return the answer, so that the compiler sees to \
+it, and let one place send it.",
+        trace: include_str!("examples/unanswered_rpc.txt"),
+    },
+    needs: &[Need::Rpcs],
+    judges_by: &[Kind::RpcSend, Kind::RpcRecv, Kind::RpcReply, Kind::RpcReturn, Kind::TaskEnd],
+    thresholds: &[],
+    idle: |facts| {
+        if !gaps::written(facts, &[Kind::RpcRecv]) {
+            return Some("no request is received");
+        }
+        (!gaps::written(facts, &[Kind::RpcReply])).then_some("no request is answered, so that nobody is known to do so")
+    },
+    run,
+};
+
+/// How the requests of a method are answered.
+#[derive(Clone, Copy, Default)]
+struct Habit {
+    by_who_took_it: bool,
+    by_others: bool,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut findings = Vec::new();
+    if gaps::written(facts, &[Kind::RpcReply]) {
+        let lost: Vec<_> = facts.rpcs().all().filter_map(|rpc| Some((rpc, dropped_by(facts, &rpc)?))).collect();
+        if !lost.is_empty() {
+            let habits = habits(facts);
+            let stops = facts.stops();
+            let killed = |event, end| stops.killed(facts.trace().event(event), end);
+            let answers = |rpc: &Rpc<'_>| habits.get(&rpc.method).is_some_and(|it| it.by_who_took_it && !it.by_others);
+            let lost = lost.iter().filter(|(rpc, (_, recv, end))| {
+                // Nor can anybody answer a caller who is gone.
+                answers(rpc) && !killed(*recv, *end) && !rpc.send.is_some_and(|send| killed(send, *end))
+            });
+            findings.extend(lost.map(|(rpc, (task, recv, end))| judge(facts, rpc, *task, *recv, *end)));
+        }
+    }
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::unpaired_rpcs(facts));
+    gaps.extend(gaps::taskless(facts, &[Kind::RpcRecv]));
+    Outcome::new(findings, gaps)
+}
+
+/// The handler that had the request last and ended without an answer, its `rpc.recv` and its end; if nobody else has
+/// it, and the caller was not told otherwise.
+fn dropped_by(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Option<(TaskId, EventId, EventId)> {
+    let is_open = rpc.replies.is_empty() && !rpc.ambiguous && matches!(rpc.outcome, None | Some("timeout"));
+    let trace = facts.trace();
+    let mut last = None;
+    for &recv in rpc.recvs.iter().filter(|_| is_open) {
+        let task = trace.event(recv).task()?;
+        last = Some((task, recv, trace.task(task).end.filter(|end| *end > recv && is_own_end(facts, *end))?));
+    }
+    // The answer may be among the events that are missing.
+    last.filter(|(_, recv, end)| !facts.losses().may_hide_own(trace.event(*recv), *end))
+}
+
+/// Whether a task ended by itself. A server drops the handler of a call whose caller has given up: no way out of it forgot
+/// the answer.
+fn is_own_end(facts: &Facts<'_>, end: EventId) -> bool {
+    !matches!(facts.trace().event(end).body(), Body::TaskEnd(body) if matches!(body.how, Some("cancelled" | "killed")))
+}
+
+/// By method: who answers its requests.
+fn habits<'f>(facts: &'f Facts<'_>) -> FxHashMap<Option<&'f str>, Habit> {
+    let trace = facts.trace();
+    let mut habits: FxHashMap<Option<&str>, Habit> = FxHashMap::default();
+    for rpc in facts.rpcs().all().filter(|rpc| !rpc.ambiguous && !rpc.recvs.is_empty()) {
+        for reply in rpc.replies {
+            let task = trace.event(*reply).task();
+            // A handler may refuse by itself, and leave it to others to answer what it takes.
+            let refuses = match trace.event(*reply).body() {
+                Body::RpcReply(body) => body.success.or(body.granted) == Some(false),
+                _ => false,
+            };
+            let is_own = rpc.recvs.iter().any(|recv| trace.event(*recv).task() == task);
+            let habit = habits.entry(rpc.method).or_default();
+            habit.by_who_took_it |= is_own && !refuses;
+            habit.by_others |= !is_own;
+        }
+    }
+    habits
+}
+
+fn judge(facts: &Facts<'_>, rpc: &Rpc<'_>, task: TaskId, recv: EventId, end: EventId) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let method = rpc.method.unwrap_or("call");
+    let caller = rpc.caller.map_or_else(|| "its caller".into(), |caller| words.peer(caller));
+    let cost = if rpc.outcome.is_some() { "which gives up in the end" } else { "which never has an outcome" };
+    let title = format!("{} never answers the {method} of {caller}, {cost}: its handler has ended", words.actor(recv));
+    let fix = format!("answer {method} on every way out of its handler");
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, end, title, fix);
+    if let Some(send) = rpc.send {
+        finding.witness(send, format!("{} sends the request", words.author(send)));
+    }
+    finding.witness(recv, format!("{} begins to handle it", words.author(recv)));
+    finding.witness(end, format!("{} ends without an answer", words.author(end)));
+    if let Some(back) = rpc.return_ {
+        finding.witness(back, format!("{} gives up", words.author(back)));
+    }
+    finish(facts, &mut finding);
+    finding.peers = trace.event(recv).peer().into_iter().collect();
+    finding.suffers = vec![(Object::Task(task), end)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 1 answers a first request; then a second one comes.
+    fn after_an_answer(then: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1,"src":"raft.rs:10"}}
+            {{"ts":2,"peer":1,"task":2,"kind":"rpc.recv","rpc":1,"src":"raft.rs:80"}}
+            {{"ts":3,"peer":1,"task":2,"kind":"rpc.reply","rpc":1}}
+            {{"ts":4,"peer":1,"task":2,"kind":"task.end","how":"ok"}}
+            {{"ts":5,"peer":0,"task":1,"kind":"rpc.return","rpc":1}}
+            {{"ts":6,"peer":0,"task":1,"kind":"rpc.send","rpc":2,"method":"Append","to":1,"src":"raft.rs:10"}}
+            {then}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    const TAKEN: &str = r#"{"ts":7,"peer":1,"task":3,"kind":"rpc.recv","rpc":2,"src":"raft.rs:80"}"#;
+
+    #[test]
+    fn a_handler_ends_and_has_not_answered() {
+        after_an_answer(
+            &format!(
+                r#"{TAKEN}
+                {{"ts":8,"peer":1,"task":3,"kind":"task.end","how":"ok","src":"raft.rs:99"}}
+                {{"ts":50,"peer":0,"task":1,"kind":"rpc.return","rpc":2,"outcome":"timeout","src":"raft.rs:10"}}
+                {END}"#
+            ),
+            "error unanswered-rpc: peer 1 never answers the Append of peer 0, which gives up in the end: its handler has ended
+               raft.rs:10 task 1 of peer 0 sends the request
+               raft.rs:80 task 3 of peer 1 begins to handle it
+               raft.rs:99 task 3 of peer 1 ends without an answer
+               raft.rs:10 task 1 of peer 0 gives up",
+        );
+    }
+
+    #[test]
+    fn a_panic_is_why() {
+        after_an_answer(
+            &format!(
+                r#"{TAKEN}
+                {{"ts":8,"peer":1,"task":3,"kind":"task.end","how":"panic: no entry 7","src":"raft.rs:99"}}
+                {END}"#
+            ),
+            "error unanswered-rpc: peer 1 never answers the Append of peer 0, which never has an outcome: its handler has ended
+               raft.rs:10 task 1 of peer 0 sends the request
+               raft.rs:80 task 3 of peer 1 begins to handle it
+               raft.rs:99 task 3 of peer 1 ends without an answer
+               because of task-panicked",
+        );
+    }
+
+    #[test]
+    fn what_the_network_loses_no_handler_can_answer() {
+        let gives_up = r#"{"ts":50,"peer":0,"task":1,"kind":"rpc.return","rpc":2,"outcome":"timeout"}"#;
+        after_an_answer(&format!("{gives_up}\n{END}"), "clean unanswered-rpc");
+        let answered = r#"
+            {"ts":8,"peer":1,"task":3,"kind":"rpc.reply","rpc":2}
+            {"ts":9,"peer":1,"task":3,"kind":"task.end","how":"ok"}"#;
+        after_an_answer(&format!("{TAKEN}\n{answered}\n{gives_up}\n{END}"), "clean unanswered-rpc");
+    }
+
+    #[test]
+    fn a_peer_that_was_killed_answers_nothing() {
+        let killed = r#"
+            {"ts":8,"peer":1,"task":9,"kind":"peer.stop","how":"killed"}
+            {"ts":9,"peer":1,"task":3,"kind":"task.end","how":"killed"}"#;
+        after_an_answer(&format!("{TAKEN}\n{killed}\n{END}"), "clean unanswered-rpc");
+    }
+
+    #[test]
+    fn a_handler_that_was_cancelled_had_no_way_out() {
+        let cancelled = r#"
+            {"ts":8,"peer":1,"task":3,"kind":"task.end","how":"cancelled"}
+            {"ts":9,"peer":0,"task":1,"kind":"rpc.return","rpc":2,"outcome":"timeout"}"#;
+        after_an_answer(&format!("{TAKEN}\n{cancelled}\n{END}"), "clean unanswered-rpc");
+    }
+
+    #[test]
+    fn where_others_answer_such_requests_the_handler_may_end() {
+        let by_another = r#"
+            {"ts":8,"peer":1,"task":3,"kind":"task.end","how":"ok"}
+            {"ts":9,"peer":1,"task":4,"kind":"rpc.reply","rpc":2}
+            {"ts":10,"peer":0,"task":1,"kind":"rpc.send","rpc":3,"method":"Append","to":1}
+            {"ts":11,"peer":1,"task":5,"kind":"rpc.recv","rpc":3}
+            {"ts":12,"peer":1,"task":5,"kind":"task.end","how":"ok"}"#;
+        after_an_answer(&format!("{TAKEN}\n{by_another}\n{END}"), "clean unanswered-rpc");
+    }
+
+    #[test]
+    fn after_the_cut_the_answer_may_have_come() {
+        after_an_answer(TAKEN, "gap unanswered-rpc: the trace is cut off; what came after its end is unknown");
+    }
+
+    #[test]
+    fn to_a_caller_who_was_killed_nobody_can_answer() {
+        let killed = r#"
+            {"ts":8,"peer":0,"task":9,"kind":"peer.stop","how":"killed"}
+            {"ts":9,"peer":1,"task":3,"kind":"task.end","how":"ok"}"#;
+        after_an_answer(&format!("{TAKEN}\n{killed}\n{END}"), "clean unanswered-rpc");
+    }
+
+    #[test]
+    fn what_was_forgotten_before_the_peers_were_killed_was_forgotten() {
+        let ends = r#"
+            {"ts":8,"peer":1,"task":3,"kind":"task.end","how":"ok","src":"raft.rs:99"}
+            {"ts":50,"peer":0,"task":9,"kind":"peer.stop","how":"killed"}
+            {"ts":51,"peer":1,"task":9,"kind":"peer.stop","how":"killed"}"#;
+        after_an_answer(
+            &format!("{TAKEN}\n{ends}\n{END}"),
+            "error unanswered-rpc: peer 1 never answers the Append of peer 0, which never has an outcome: its handler has ended
+               raft.rs:10 task 1 of peer 0 sends the request
+               raft.rs:80 task 3 of peer 1 begins to handle it
+               raft.rs:99 task 3 of peer 1 ends without an answer",
+        );
+    }
+}

@@ -1,0 +1,172 @@
+//! Tasks of one process wait for each other in a circle.
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
+
+use crate::describe::Words;
+use crate::detect::chains::{self, LONGEST_STORY, finish, hold, tell};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Cycle, Facts, Wait, WaitOn};
+use crate::text::enumerate;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "deadlock-cycle",
+    summary: "tasks of one process wait for each other in a circle",
+    explain: Explain {
+        what_it_is: "\
+Two or more tasks of which each waits for something that only the next can bring about, and the last for the first: for \
+a lock that the next holds, for its end, or on a channel that only the next serves. None of them can ever go on. (A circle that runs over several peers is a \
+`distributed-deadlock`, a task that waits for its own lock a `self-deadlock`, and where one keeps another from being polled, that is \
+a `blocking-poll`.)",
+        why_it_matters: "\
+All tasks of the circle hang for good, with whatever else they hold, and sooner or later everybody who needs that. It \
+takes an unlucky moment for the circle to close, so that it may show once in a thousand runs.",
+        example: "\
+Two transfers lock the same two accounts, each its own first:
+  task 1: lock a, then lock b
+  task 2: lock b, then lock a",
+        how_to_fix: "\
+Give the locks one order in which everybody takes them (by address, by account number), or let go of the first before \
+waiting for the second. Join no task while holding a lock that it may need.",
+        trace: include_str!("examples/deadlock_cycle.txt"),
+    },
+    needs: &[Need::WaitGraph, Need::Holds],
+    judges_by: &[Kind::LockWait, Kind::LockAcquire, Kind::LockRelease, Kind::TaskJoin, Kind::ChanSend, Kind::ChanRecv],
+    thresholds: &[],
+    idle: |facts| {
+        let waits = |on: &WaitOn| {
+            matches!(on, WaitOn::Lock(_) | WaitOn::Join(_) | WaitOn::Channel { .. } | WaitOn::Condition(_))
+        };
+        (!facts.waits().all().iter().any(|wait| waits(&wait.on))).then_some("no task waits for another")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let ours = facts.wait_graph().cycles().iter().filter(|cycle| is_ours(facts, cycle));
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
+    let mut outcome = Outcome::new(ours.map(|cycle| judge(facts, cycle)).collect(), gaps);
+    let causes = facts.wait_graph().causes();
+    let unpolled: FxHashSet<_> = causes.unpolled.iter().map(|unpolled| unpolled.future.task).collect();
+    // Cycles through locks, permits and polls have more specific detectors.
+    let is_plain = |wait: &Wait| {
+        !matches!(wait.on, WaitOn::Lock(_) | WaitOn::Semaphore(_) | WaitOn::Poll) && !unpolled.contains(&wait.task)
+    };
+    let knots = causes.knots.iter().filter(|knot| knot.len() > 1 && knot.iter().all(is_plain));
+    outcome.findings.extend(knots.map(|knot| over_channels(facts, knot)));
+    outcome.told_elsewhere = facts.wait_graph().cycles().iter().any(chains::blocks_polls);
+    outcome
+}
+
+/// Circles within one process, of more than one task or without a lock, in which none blocks the polls of another.
+fn is_ours(facts: &Facts<'_>, cycle: &Cycle) -> bool {
+    let alone = cycle.steps.len() == 1 && chains::own_hold(facts, &cycle.steps[0].wait).is_some();
+    !alone && !chains::crosses_peers(facts, cycle) && !chains::blocks_polls(cycle)
+}
+
+fn judge(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
+    let deed = chains::closed_at(cycle);
+    let title = title(facts, &cycle.steps.iter().map(|step| step.wait).collect::<Vec<_>>());
+    let fix = "let all tasks take these locks in one order, or release the one before waiting for the other";
+    let doubt = chains::doubt(facts, cycle);
+    let title = format!("{title}{}", chains::but(doubt));
+    let mut finding = Finding::new(chains::class(doubt), Nature::Violation, deed, title, fix);
+    for step in cycle.steps.iter().take(LONGEST_STORY) {
+        tell(facts, &step.wait, Some(step.blocker), &mut finding);
+    }
+    let holds = cycle.steps.iter().filter_map(|step| Some((hold(&step.blocker)?, step.wait.begin)));
+    finding.suffers = holds.collect();
+    finish(facts, &mut finding);
+    finding.acts = chains::tasks(cycle).into_iter().map(Object::Task).collect();
+    finding
+}
+
+fn title(facts: &Facts<'_>, waits: &[Wait]) -> String {
+    let words = Words(facts.trace());
+    let tasks: Vec<_> = waits.iter().map(|wait| words.waiter(wait)).collect();
+    let mut parts: Vec<_> = waits.iter().map(|wait| words.waiting(facts, wait)).collect();
+    match parts.len() {
+        1 => format!("{}: it can never go on, as it waits for itself", parts[0]),
+        2 => format!("{} wait for each other: {}", enumerate(&tasks), enumerate(&parts)),
+        all => {
+            if all > LONGEST_STORY {
+                parts.truncate(LONGEST_STORY);
+                parts.push(format!("{} more", all - LONGEST_STORY));
+            }
+            format!("{all} tasks wait for each other in a circle: {}", enumerate(&parts))
+        }
+    }
+}
+
+/// A cycle through the tasks that use the other ends of channels or conditions.
+fn over_channels(facts: &Facts<'_>, waits: &[Wait]) -> Finding {
+    let fix = match waits.iter().any(|wait| matches!(wait.on, WaitOn::Channel { sends: true, .. })) {
+        true => {
+            "keep receiving while sending or joining, or make one send of the cycle non-blocking; more capacity only delays the hang"
+        }
+        false => {
+            "do not wait for a task that may be waiting for this one: close its channel before joining it, or keep serving requests"
+        }
+    };
+    let mut finding =
+        Finding::new(Class::Happened, Nature::Violation, waits[waits.len() - 1].begin, title(facts, waits), fix);
+    waits.iter().take(LONGEST_STORY).for_each(|wait| tell(facts, wait, None, &mut finding));
+    finish(facts, &mut finding);
+    finding.acts = waits.iter().map(|wait| Object::Task(wait.task)).collect();
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    #[test]
+    fn a_joined_task_that_needs_the_lock_of_who_joins_it() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:1"}
+            {"ts":11,"task":2,"kind":"lock.wait","lock":"state","src":"worker.rs:1"}
+            {"ts":12,"task":1,"kind":"task.join","child":2,"src":"main.rs:2"}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
+
+            error deadlock-cycle: task 2 and task 1 wait for each other: task 2 waits for lock `state` and task 1 waits for the end of task 2
+              main.rs:1 task 1 takes lock `state`
+              worker.rs:1 task 2 waits for lock `state`
+              main.rs:2 task 1 waits for the end of task 2
+            "#,
+        );
+    }
+
+    #[test]
+    fn one_order_for_all_closes_no_circle() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"lock.acquire","lock":"a","seq":1}
+            {"ts":11,"task":2,"kind":"lock.wait","lock":"a"}
+            {"ts":12,"task":1,"kind":"lock.acquire","lock":"b","seq":1}
+            {"ts":13,"task":1,"kind":"lock.release","lock":"b","seq":1}
+            {"ts":14,"task":1,"kind":"lock.release","lock":"a","seq":1}
+            {"ts":15,"task":2,"kind":"lock.acquire","lock":"a","seq":2}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 0"}
+
+            clean deadlock-cycle
+            "#,
+        );
+    }
+
+    #[test]
+    fn after_the_cut_nothing_is_known() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"lock.acquire","lock":"a","seq":1}
+            {"ts":11,"task":2,"kind":"lock.wait","lock":"a"}
+
+            gap deadlock-cycle: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

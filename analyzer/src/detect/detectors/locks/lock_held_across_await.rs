@@ -1,0 +1,268 @@
+//! An async task pends with a lock in its hands that blocks the thread of whoever wants it.
+//!
+//! Which locks do, their `lock.new` says (`awaited` is not said of them), or a wait for one that blocked a thread in the midst of a poll. A
+//! lock that is awaited may be held across an `await`: whoever waits for it gives the thread back.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
+use super::kept_locks::{Kept, by_place, finish, kept, worst};
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Facts, Hold, blocked_thread};
+use crate::model::{EventId, LockId, TaskId, Trace};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "lock-held-across-await",
+    summary: "an async task awaits with a lock in hand that blocks the threads of those who want it",
+    explain: Explain {
+        what_it_is: "\
+An async task takes an exclusive lock of `std` or `parking_lot` and awaits something while it has it. Another async task wants the same \
+lock. It cannot give its thread back while it waits for such a lock: the thread is blocked, and polls nobody. A lock that is itself \
+awaited (`tokio::sync::Mutex`) is made for this and not meant, nor is a lock that no other async task takes.",
+        why_it_matters: "\
+The task that has the lock must be polled again to release it, and the thread that would do so may be the very one that is blocked. Then \
+all tasks of that thread stand still for ever. With more threads it takes more such tasks, and comes later.",
+        example: "  async fn add(room: &Room, line: String) {
+      let mut history = room.history.lock().unwrap();       // std::sync::Mutex
+      history.push(line);
+      room.tell_all().await;                                // the guard lives
+  }",
+        how_to_fix: "\
+Let the guard go before the `await`: a block around what needs the lock, or a function that is not async. Where the lock must be held \
+across it, take one that is awaited. clippy's `await_holding_lock` finds many of them as they are written.",
+        trace: include_str!("examples/lock_held_across_await.txt"),
+    },
+    needs: &[Need::Holds, Need::Waits],
+    judges_by: &[Kind::TaskPoll, Kind::TaskPend, Kind::LockNew, Kind::LockWait, Kind::LockAcquire, Kind::LockRelease],
+    thresholds: &[],
+    idle: |facts| match (gaps::written(facts, &[Kind::TaskPend]), gaps::written(facts, &[Kind::LockAcquire])) {
+        (false, _) => Some("no async task awaits anything"),
+        (true, false) => Some("no lock is taken"),
+        (true, true) => None,
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut gaps = missing_parts(facts);
+    let pends = pends(facts);
+    if pends.is_empty() {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    let blocking = blocking(facts.trace());
+    if pends.values().any(|(hold, _)| !blocking.contains_key(&hold.lock)) {
+        let why = "nothing says of some locks whether async tasks await them";
+        gaps.push(Gap::everywhere(why).advise("say `awaited` in `lock.new`"));
+    }
+    let blocks = pends.into_values().filter(|(hold, _)| blocking.get(&hold.lock) == Some(&true));
+    let cases = blocks.flat_map(|(hold, pend)| {
+        let task = hold.task.into_iter();
+        task.flat_map(move |task| kept(facts, task, (pend, polled_last(facts.trace(), task, (&hold, pend))), ()))
+            .filter(move |case| case.hold.acquire == hold.acquire)
+    });
+    let findings = by_place(facts, cases).into_iter().filter_map(|cases| judge(facts, cases)).collect();
+    Outcome::new(findings, gaps)
+}
+
+/// By the acquire: the holds in which a task pended, and when it first did.
+fn pends(facts: &Facts<'_>) -> BTreeMap<EventId, (Hold, EventId)> {
+    let mut pends = BTreeMap::new();
+    for event in facts.trace().events_of(&[Kind::TaskPend]) {
+        // Most tasks never take a lock, and pend all the time.
+        let Some(task) = event.task().filter(|task| facts.holds().of_task(*task).len() > 0) else { continue };
+        for hold in facts.holds().held_by_task_at(task, event.id()) {
+            pends.entry(hold.acquire).or_insert((hold, event.id()));
+        }
+    }
+    pends
+}
+
+/// By lock: whether it blocks the thread of an async task that waits for it, where that is known.
+fn blocking(trace: &Trace) -> FxHashMap<LockId, bool> {
+    let mut blocking = FxHashMap::default();
+    let is_told = trace.can_say(Kind::LockNew, "awaited");
+    for event in trace.events_of(&[Kind::LockNew, Kind::LockWait]) {
+        let (lock, blocks) = match event.body() {
+            Body::LockNew(body) if is_told => (body.lock, body.awaited != Some(true)),
+            Body::LockWait(body) if blocked_thread(event).is_some() => (body.lock, true),
+            _ => continue,
+        };
+        let lock = lock.and_then(|id| trace.lock_of(event, id));
+        blocking.extend(lock.map(|lock| (lock, blocks)));
+    }
+    blocking
+}
+
+/// When the task was last polled in the course of the hold, in which it had pended; `None` if the trace ends before it lets go.
+fn polled_last(trace: &Trace, task: TaskId, (hold, pend): (&Hold, EventId)) -> Option<EventId> {
+    let before = trace.task_events(task).before(hold.release?);
+    let mut since = before.iter().rev().take_while(|event| *event > pend);
+    Some(since.find(|event| trace.event(*event).kind() == Some(Kind::TaskPoll)).unwrap_or(pend))
+}
+
+fn judge(facts: &Facts<'_>, mut cases: Vec<Kept<()>>) -> Option<Finding> {
+    if cases.iter().any(|case| case.queue.tasks > 0) {
+        cases.retain(|case| case.queue.tasks > 0);
+        return Some(tell(facts, &cases, worst(&cases)?, None));
+    }
+    let (case, other) = cases.iter().find_map(|case| Some((case, who_could_come(facts, case)?)))?;
+    Some(tell(facts, &cases, case, Some(other)))
+}
+
+/// The acquire of another async task that takes the lock at another time, and was there to be polled.
+fn who_could_come(facts: &Facts<'_>, case: &Kept<()>) -> Option<EventId> {
+    let trace = facts.trace();
+    let lives = |task: TaskId| {
+        let life = trace.task(task);
+        let is_there = life.spawn.or(life.first).is_some_and(|begin| case.end.is_none_or(|end| begin < end));
+        is_there && life.end.is_none_or(|end| end > case.begin)
+    };
+    let mut others = facts.holds().of_lock(case.hold.lock).filter(|hold| !hold.gives_up(trace));
+    let other = others.find(|hold| {
+        hold.task.is_some_and(|task| Some(task) != case.hold.task && facts.coverage().is_polled(task) && lives(task))
+    });
+    other.map(|hold| hold.acquire)
+}
+
+fn tell(facts: &Facts<'_>, cases: &[Kept<()>], shown: &Kept<()>, other: Option<EventId>) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let lock = words.lock(facts, shown.hold.lock, trace.event(shown.begin).peer());
+    let who = words.author(shown.begin);
+    let cost = match other {
+        None => shown.queue.cost(words),
+        Some(other) => format!("; {} takes it as well, and would block its thread", words.author(other)),
+    };
+    let title = format!("{who} keeps {lock}, which is not awaited, across an `await`{cost}");
+    let fix = format!("release {lock} before the `await`, or take a lock that is awaited");
+    let deed = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
+    let mut finding = Finding::new(Class::Happened, Nature::Habit, deed, title, fix);
+    finding.witness(shown.hold.acquire, words.taking(facts, shown.hold.acquire));
+    finding.witness(shown.begin, format!("{who} pends, and still holds {lock}"));
+    if let Some(other) = other {
+        finding.witness(other, words.taking(facts, other));
+    }
+    finish(facts, &mut finding, cases, shown);
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 0"}"#;
+    const CLEAN: &str = "clean lock-held-across-await";
+
+    /// Task 1 pends after `before`; task 2 is polled meanwhile, and does this.
+    fn awaits(awaited: &str, before: &str, meanwhile: &str, end: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":9,"kind":"lock.new","lock":"state"{awaited}}}
+            {{"ts":2,"task":9,"kind":"task.spawn","child":1}}
+            {{"ts":3,"task":9,"kind":"task.spawn","child":2}}
+            {{"ts":10,"task":1,"kind":"task.poll","by":7,"seq":1}}
+            {{"ts":11,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:5"}}
+            {before}
+            {{"ts":13,"task":1,"kind":"task.pend"}}
+            {{"ts":14,"task":2,"kind":"task.poll","by":8,"seq":1}}
+            {meanwhile}
+            {{"ts":20,"task":1,"kind":"task.poll","by":7,"seq":2}}
+            {{"ts":21,"task":1,"kind":"lock.release","lock":"state","seq":1}}
+            {{"ts":22,"task":2,"kind":"lock.acquire","lock":"state","seq":2,"src":"main.rs:9"}}
+            {{"ts":23,"task":2,"kind":"lock.release","lock":"state","seq":2}}
+            {end}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    const BLOCKS: &str = r#","awaited":false"#;
+    const WAITS: &str = r#"{"ts":15,"task":2,"kind":"lock.wait","lock":"state","thread":8,"src":"main.rs:9"}"#;
+
+    #[test]
+    fn another_task_blocks_its_thread_meanwhile() {
+        let verdict = "warning lock-held-across-await: task 1 keeps lock `state`, which is not awaited, across an `await`; meanwhile task 2 waits 5 ns for it
+              main.rs:5 task 1 takes lock `state`
+              task.pend task 1 pends, and still holds lock `state`
+              main.rs:9 task 2 waits for lock `state`";
+        awaits(BLOCKS, "", WAITS, END, verdict);
+        // The wait itself shows what sort of lock it is.
+        awaits("", "", WAITS, END, verdict);
+        let cut = "gap lock-held-across-await: the trace is cut off; what came after its end is unknown";
+        awaits(BLOCKS, "", WAITS, "", &format!("{verdict}\n{cut}"));
+    }
+
+    #[test]
+    fn another_task_takes_the_lock_and_was_lucky() {
+        awaits(
+            BLOCKS,
+            "",
+            "",
+            END,
+            "warning lock-held-across-await: task 1 keeps lock `state`, which is not awaited, across an `await`; task 2 takes it as well, and would block its thread
+              main.rs:5 task 1 takes lock `state`
+              task.pend task 1 pends, and still holds lock `state`
+              main.rs:9 task 2 takes lock `state`",
+        );
+    }
+
+    #[test]
+    fn a_lock_that_is_awaited_may_be_held_across_an_await() {
+        let awaited = WAITS.replace(r#","thread":8"#, "");
+        awaits(r#","awaited":true"#, "", &awaited, END, CLEAN);
+    }
+
+    #[test]
+    fn who_lets_go_before_it_pends_blocks_nobody() {
+        let lets_go = r#"{"ts":12,"task":1,"kind":"lock.release","lock":"state","seq":1}"#;
+        check(&format!(
+            r#"
+            {{"ts":1,"task":9,"kind":"lock.new","lock":"state"{BLOCKS}}}
+            {{"ts":10,"task":1,"kind":"task.poll","by":7,"seq":1}}
+            {{"ts":11,"task":1,"kind":"lock.acquire","lock":"state","seq":1}}
+            {lets_go}
+            {{"ts":13,"task":1,"kind":"task.pend"}}
+            {{"ts":14,"task":2,"kind":"task.poll","by":8,"seq":1}}
+            {{"ts":22,"task":2,"kind":"lock.acquire","lock":"state","seq":2}}
+            {{"ts":23,"task":2,"kind":"lock.release","lock":"state","seq":2}}
+            {END}
+
+            {CLEAN}
+            "#
+        ));
+    }
+
+    #[test]
+    fn who_is_started_afterwards_never_comes_too_early() {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":9,"kind":"lock.new","lock":"state"{BLOCKS}}}
+            {{"ts":10,"task":1,"kind":"task.poll","by":7,"seq":1}}
+            {{"ts":11,"task":1,"kind":"lock.acquire","lock":"state","seq":1}}
+            {{"ts":13,"task":1,"kind":"task.pend"}}
+            {{"ts":14,"task":1,"kind":"task.poll","by":7,"seq":2}}
+            {{"ts":15,"task":1,"kind":"lock.release","lock":"state","seq":1}}
+            {{"ts":16,"task":1,"kind":"task.spawn","child":2}}
+            {{"ts":17,"task":2,"kind":"task.poll","by":8,"seq":1}}
+            {{"ts":18,"task":2,"kind":"lock.acquire","lock":"state","seq":2}}
+            {{"ts":19,"task":2,"kind":"lock.release","lock":"state","seq":2}}
+            {END}
+
+            {CLEAN}
+            "#
+        ));
+    }
+
+    #[test]
+    fn where_nothing_says_what_sort_of_lock_it_is_nobody_knows() {
+        let why = "nothing says of some locks whether async tasks await them";
+        awaits("", "", "", END, &format!("gap lock-held-across-await: {why}"));
+        check(&format!("{END}\n\nidle lock-held-across-await: no async task awaits anything"));
+    }
+}

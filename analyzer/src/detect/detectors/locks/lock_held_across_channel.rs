@@ -1,0 +1,361 @@
+//! A task waits on a channel with a lock in its hands that its partner takes as well.
+//!
+//! All went well in this run, as the partner had the lock before, or will have it later. There is harm if another run of the same deeds
+//! brings the partner to the lock right then: it waits for the lock, the other one for it, and nobody else has anything to do with
+//! that end of the channel. Where the partner never takes the lock, others may have to wait for a while, but nobody for ever; that is
+//! not told here. Nor is a channel on which the run did hang.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::encounters::{Encounter, Encounters};
+use crate::describe::Words;
+use crate::detect::chains;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Facts, Hold, Wait, WaitOn};
+use crate::model::{ChannelId, Event, EventId, LineId, TaskId, granted};
+use crate::text::enumerate;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "lock-held-across-channel",
+    summary: "a task waits on a channel while it keeps a lock that its partner there takes as well",
+    explain: Explain {
+        what_it_is: "\
+A task takes a lock, and has to wait until somebody receives what it sends, or sends what it wants to receive. Whoever does so takes the \
+same lock now and then. In this run he did not want it at that moment. But the trace proves that he could have: there is an order of the \
+same deeds in which he asks for the lock while the other one waits for him. (What tasks read within this lock is taken not to decide \
+whether they go to the channel.)",
+        why_it_matters: "\
+Then the one waits for the lock and the other for the channel, for ever. No tool for locks sees it coming, as there is only one lock; and \
+it works as long as the receiver is quick or the channel has room.",
+        example:
+            "  task 1: let state = state.lock();  events.send(1);                    // waits until somebody receives
+  task 2: for event in events { state.lock().apply(event) }             // has received one, and wants the lock",
+        how_to_fix: "\
+Let go of the lock before sending or receiving: copy what is to be sent, release the lock, then send. A channel with more room makes it \
+rarer, and no less possible.",
+        trace: include_str!("examples/lock_held_across_channel.txt"),
+    },
+    needs: &[Need::Holds, Need::Waits],
+    judges_by: &[
+        Kind::ChanSend,
+        Kind::ChanSent,
+        Kind::ChanRecv,
+        Kind::ChanReceived,
+        Kind::LockAcquire,
+        Kind::LockRelease,
+    ],
+    thresholds: &[],
+    idle: |facts| match gaps::written(facts, &[Kind::ChanSend, Kind::ChanRecv]) {
+        false => Some("no task waits on a channel"),
+        true => (!gaps::written(facts, &[Kind::LockAcquire])).then_some("no lock is taken"),
+    },
+    run,
+};
+
+/// A wait on a channel with a lock in hand.
+#[derive(Clone, Copy)]
+struct Case {
+    hold: Hold,
+    wait: Wait,
+    channel: ChannelId,
+    sends: bool,
+}
+
+/// A case in which the partners could have wanted the lock, and how.
+struct Met<'c> {
+    case: &'c Case,
+    encounter: Encounter,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
+    let (places, are_async) = places(facts);
+    if are_async {
+        let why =
+            "async tasks wait on channels with a lock in hand; which of those tasks can run side by side is unknown";
+        gaps.push(Gap::everywhere(why));
+    }
+    let ends = Ends::new(facts, places.values().flatten().map(|case| case.channel).collect());
+    let mut encounters = Encounters::new(facts);
+    let mut found = Vec::new();
+    for cases in places.values() {
+        // Of a loop, the first turns stand for all.
+        const MOST: usize = 8;
+        let meet = |case| ends.meet(&mut encounters, case).map(|encounter| Met { case, encounter });
+        found.extend(cases.iter().take(MOST).find_map(meet).map(|met| tell(facts, met, cases.len())));
+    }
+    gaps.extend(encounters.gap());
+    Outcome::new(found, gaps)
+}
+
+/// A channel, the line that waits there, and whether it wants to send.
+type Place<'t> = (ChannelId, Option<&'t str>, bool);
+
+/// The waits on channels with a lock in hand, by place; and whether some were those of async tasks.
+fn places<'t>(facts: &Facts<'t>) -> (BTreeMap<Place<'t>, Vec<Case>>, bool) {
+    let mut places: BTreeMap<_, Vec<Case>> = BTreeMap::new();
+    let (mut hang, mut are_async) = (FxHashSet::default(), false);
+    for event in facts.trace().events_of(&[Kind::ChanSend, Kind::ChanRecv]) {
+        let Some(wait) = facts.waits().began_at(event.id()) else { continue };
+        let WaitOn::Channel { channel, sends } = wait.on else { continue };
+        if may_end_otherwise(event) {
+            continue;
+        }
+        for hold in facts.holds().held_by_task_at(wait.task, wait.begin) {
+            if facts.holds().released_by_others(hold.lock) {
+                continue;
+            }
+            if facts.coverage().is_polled(wait.task) {
+                are_async = true;
+                continue;
+            }
+            if wait.end.is_none() {
+                hang.insert(channel);
+            }
+            places.entry((channel, event.src(), sends)).or_default().push(Case { hold, wait, channel, sends });
+        }
+    }
+    places.retain(|(channel, ..), _| !hang.contains(channel));
+    (places, are_async)
+}
+
+/// Whether the wait has a limit, or is one of several cases.
+fn may_end_otherwise(event: Event<'_>) -> bool {
+    match event.body() {
+        Body::ChanSend(body) => body.limit.is_some() || body.select.is_some(),
+        Body::ChanRecv(body) => body.limit.is_some() || body.select.is_some(),
+        _ => true,
+    }
+}
+
+/// What was done at the ends of channels.
+struct Ends<'f, 't> {
+    facts: &'f Facts<'t>,
+    of: FxHashMap<ChannelId, Vec<Deed>>,
+    /// Of those that have room for some values, and no more.
+    capacities: FxHashMap<ChannelId, u64>,
+}
+
+/// One of them.
+#[derive(Clone, Copy)]
+struct Deed {
+    event: EventId,
+    task: TaskId,
+    line: LineId,
+    /// `None` = it closed the channel.
+    sends: Option<bool>,
+    /// Whether a value was sent or received, and not merely tried.
+    is_done: bool,
+}
+
+impl<'f, 't> Ends<'f, 't> {
+    fn new(facts: &'f Facts<'t>, channels: FxHashSet<ChannelId>) -> Self {
+        let mut ends = Ends { facts, of: FxHashMap::default(), capacities: FxHashMap::default() };
+        if channels.is_empty() {
+            return ends;
+        }
+        let kinds =
+            [Kind::ChanNew, Kind::ChanSend, Kind::ChanSent, Kind::ChanRecv, Kind::ChanReceived, Kind::ChanClose];
+        for event in facts.trace().events_of(&kinds) {
+            let channel = |id| facts.trace().tables().channels.get(event.source(), id);
+            let (id, sends, is_done) = match event.body() {
+                Body::ChanNew(body) => {
+                    ends.capacities.extend(body.chan.and_then(channel).zip(body.capacity));
+                    continue;
+                }
+                Body::ChanSend(body) => (body.chan, Some(true), false),
+                Body::ChanRecv(body) => (body.chan, Some(false), false),
+                Body::ChanSent(body) => (body.chan, Some(true), granted(body.outcome)),
+                Body::ChanReceived(body) => (body.chan, Some(false), granted(body.outcome)),
+                Body::ChanClose(body) => (body.chan, None, true),
+                _ => continue,
+            };
+            if let (Some(channel), Some(task), Some(line)) = (id.and_then(channel), event.task(), event.line())
+                && channels.contains(&channel)
+            {
+                ends.of.entry(channel).or_default().push(Deed { event: event.id(), task, line, sends, is_done });
+            }
+        }
+        ends
+    }
+
+    /// A run in which all who could end the wait want the lock.
+    fn meet(&self, encounters: &mut Encounters<'_, '_>, case: &Case) -> Option<Encounter> {
+        let deeds = self.of.get(&case.channel)?;
+        let partners = deeds.iter().filter(|deed| deed.task != case.wait.task && deed.sends != Some(case.sends));
+        let partners: BTreeSet<TaskId> = partners.map(|deed| deed.task).collect();
+        let requests = encounters.requests(&case.hold);
+        let requests: Option<Vec<&[EventId]>> =
+            partners.iter().map(|task| requests.get(task).map(|requests| &requests[..])).collect();
+        let requests = requests.filter(|requests| !requests.is_empty())?;
+        let encounter = encounters.meet(&case.hold, case.wait.begin, &requests)?;
+        self.must_wait(case, &encounter.last).then_some(encounter)
+    }
+
+    /// Whether there is no room, or nothing to receive, after all events up to `last`.
+    fn must_wait(&self, case: &Case, last: &[EventId]) -> bool {
+        let trace = self.facts.trace();
+        let until: FxHashMap<Option<LineId>, EventId> =
+            last.iter().map(|last| (trace.event(*last).line(), *last)).collect();
+        let is_kept = |deed: &&Deed| until.get(&Some(deed.line)).is_some_and(|until| deed.event <= *until);
+        let (mut sent, mut received) = (0_u64, 0_u64);
+        for deed in self.of.get(&case.channel).into_iter().flatten().filter(|deed| deed.is_done).filter(is_kept) {
+            match deed.sends {
+                Some(true) => sent += 1,
+                Some(false) => received += 1,
+                None => return false,
+            }
+        }
+        let left = sent.saturating_sub(received);
+        match self.capacities.get(&case.channel) {
+            _ if !case.sends => left == 0,
+            Some(capacity) => left >= *capacity,
+            None => false,
+        }
+    }
+}
+
+fn tell(facts: &Facts<'_>, met: Met<'_>, times: usize) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let Met { case, encounter } = met;
+    let lock = words.lock(facts, case.hold.lock, trace.event(case.wait.begin).peer());
+    let partners: Vec<String> = encounter.requests.iter().map(|request| words.author(*request)).collect();
+    let (waits, partners) = (words.waiting(facts, &case.wait), enumerate(&partners));
+    let does = if case.sends { "receives there" } else { "sends there" };
+    let (he_takes, asked) = match encounter.requests.len() {
+        1 => (format!("{partners}, who {does}, takes as well"), "had he asked for it then, both would wait"),
+        _ => {
+            (format!("all who could end that ({partners}) take as well"), "had they asked for it then, all would wait")
+        }
+    };
+    let title = format!("{waits} while it holds {lock}, which {he_takes}: {asked} for ever");
+    let fix = format!("release {lock} before waiting on the channel");
+    let mut finding = Finding::new(Class::Predicted, Nature::Violation, case.wait.begin, title, fix);
+    finding.witness(case.hold.acquire, words.taking(facts, case.hold.acquire));
+    finding.witness(case.wait.begin, waits);
+    for request in &encounter.requests {
+        finding.witness(*request, format!("{} asks for {lock}", words.author(*request)));
+    }
+    chains::finish(facts, &mut finding);
+    finding.count = times;
+    finding.schedule = encounter.last;
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Task 1 sends two values with the lock in its hands; task 2 receives each, and then does `then`.
+    fn sends_twice(capacity: u32, then: [&str; 2], end: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"chan.new","chan":"events","capacity":{capacity},"src":"main.rs:1"}}
+            {{"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:2"}}
+            {{"ts":11,"task":1,"kind":"chan.send","chan":"events","item":1,"src":"main.rs:3"}}
+            {{"ts":12,"task":2,"kind":"chan.received","chan":"events","seq":1,"item":1,"src":"main.rs:7"}}
+            {{"ts":13,"task":1,"kind":"chan.sent","chan":"events","item":1,"src":"main.rs:3"}}
+            {{"ts":14,"task":1,"kind":"lock.release","lock":"state","seq":1}}
+            {}
+            {{"ts":20,"task":1,"kind":"lock.acquire","lock":"state","seq":3,"src":"main.rs:2"}}
+            {{"ts":21,"task":1,"kind":"chan.send","chan":"events","item":2,"src":"main.rs:3"}}
+            {{"ts":22,"task":2,"kind":"chan.received","chan":"events","seq":2,"item":2,"src":"main.rs:7"}}
+            {{"ts":23,"task":1,"kind":"chan.sent","chan":"events","item":2,"src":"main.rs:3"}}
+            {{"ts":24,"task":1,"kind":"lock.release","lock":"state","seq":3}}
+            {}
+            {end}
+
+            {verdict}
+            "#,
+            then[0], then[1],
+        ));
+    }
+
+    const APPLIES: [&str; 2] = [
+        r#"{"ts":15,"task":2,"kind":"lock.acquire","lock":"state","seq":2,"src":"main.rs:8"}
+           {"ts":16,"task":2,"kind":"lock.release","lock":"state","seq":2}"#,
+        r#"{"ts":25,"task":2,"kind":"lock.acquire","lock":"state","seq":4,"src":"main.rs:8"}
+           {"ts":26,"task":2,"kind":"lock.release","lock":"state","seq":4}"#,
+    ];
+    const CLEAN: &str = "clean lock-held-across-channel";
+
+    #[test]
+    fn the_receiver_wants_the_lock_before_it_comes_back() {
+        let verdict = "warning lock-held-across-channel x2: task 1 waits to send on channel `events` while it holds lock `state`, which task 2, who receives there, takes as well: had he asked for it then, both would wait for ever
+              main.rs:8 task 2 asks for lock `state`
+              main.rs:2 task 1 takes lock `state`
+              main.rs:3 task 1 waits to send on channel `events`";
+        sends_twice(0, APPLIES, END, verdict);
+        let cut = "gap lock-held-across-channel: the trace is cut off; what came after its end is unknown";
+        sends_twice(0, APPLIES, "", &format!("{verdict}\n{cut}"));
+        sends_twice(0, ["", ""], "", cut);
+    }
+
+    #[test]
+    fn a_receiver_who_never_wants_the_lock_always_comes() {
+        sends_twice(0, ["", ""], END, CLEAN);
+        // Somebody else does.
+        let others = APPLIES.map(|deeds| deeds.replace("\"task\":2", "\"task\":3"));
+        sends_twice(0, [&others[0], &others[1]], END, CLEAN);
+        // It only tries.
+        let tries = APPLIES.map(|deeds| deeds.replace("\"lock.acquire\"", "\"lock.acquire\",\"for\":0"));
+        sends_twice(0, [&tries[0], &tries[1]], END, CLEAN);
+    }
+
+    #[test]
+    fn where_there_is_room_nobody_waits() {
+        // Both values have room, whatever the first wait was for.
+        sends_twice(2, APPLIES, END, CLEAN);
+    }
+
+    #[test]
+    fn who_answers_before_it_wants_the_lock_is_in_no_danger() {
+        // Task 1 waits for an answer with the lock in its hands, and task 2 takes the lock only when it has answered all.
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"chan.new","chan":"answers","capacity":1}}
+            {{"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1}}
+            {{"ts":11,"task":1,"kind":"chan.recv","chan":"answers"}}
+            {{"ts":12,"task":2,"kind":"chan.sent","chan":"answers","item":1}}
+            {{"ts":13,"task":1,"kind":"chan.received","chan":"answers","seq":1,"item":1}}
+            {{"ts":14,"task":1,"kind":"lock.release","lock":"state","seq":1}}
+            {{"ts":15,"task":2,"kind":"lock.acquire","lock":"state","seq":2}}
+            {{"ts":16,"task":2,"kind":"lock.release","lock":"state","seq":2}}
+            {END}
+
+            {CLEAN}
+            "#
+        ));
+    }
+
+    #[test]
+    fn the_sender_takes_the_lock_before_it_sends() {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"chan.new","chan":"answers","capacity":1}}
+            {{"ts":5,"task":2,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:8"}}
+            {{"ts":6,"task":2,"kind":"lock.release","lock":"state","seq":1}}
+            {{"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":2,"src":"main.rs:2"}}
+            {{"ts":11,"task":1,"kind":"chan.recv","chan":"answers","src":"main.rs:3"}}
+            {{"ts":12,"task":2,"kind":"chan.sent","chan":"answers","item":1}}
+            {{"ts":13,"task":1,"kind":"chan.received","chan":"answers","seq":1,"item":1}}
+            {{"ts":14,"task":1,"kind":"lock.release","lock":"state","seq":2}}
+            {END}
+
+            warning lock-held-across-channel: task 1 waits to receive from channel `answers` while it holds lock `state`, which task 2, who sends there, takes as well: had he asked for it then, both would wait for ever
+              main.rs:8 task 2 asks for lock `state`
+              main.rs:2 task 1 takes lock `state`
+              main.rs:3 task 1 waits to receive from channel `answers`
+            "#
+        ));
+    }
+}

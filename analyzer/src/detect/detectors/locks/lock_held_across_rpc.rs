@@ -1,0 +1,362 @@
+//! A task keeps a lock while it waits for another peer's answer.
+//!
+//! What proves it: the `rpc.return` in the same task, with the lock still held. Where the trace ends first, the last that
+//! is known of the task is that it sent a request under the lock, and a message that nobody waits for looks the same.
+//! Then it is still proved in two cases:
+//!
+//! - Calls from the same place were waited for elsewhere in the trace, so this one is waited for as well. That holds
+//!   wherever the trace was cut: the lock was held when the call began, and only its end can be followed by a release.
+//! - The program ended by itself, and another task had asked for the lock and never got it: the task did nothing more and
+//!   the lock was not released, in as much time as the program wanted to give them. Behind a cut that
+//!   shows nothing: between a send and the release that follows it there is always room for a waiter and a `kill -9`.
+//!
+//! Otherwise it is suspected, and no more. (A send that the trace itself shows not to be waited for is not even that; see
+//! `facts/waits.rs`.)
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
+
+use super::kept_locks::{Kept, by_place, finish, kept, worst};
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Certainty, Facts, Rpc};
+use crate::model::{Event, PeerId, RpcId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "lock-held-across-rpc",
+    summary: "a task keeps an exclusive lock while it waits for a remote call's answer",
+    explain: Explain {
+        what_it_is: "\
+A task takes an exclusive lock, sends a request to another peer, and still holds the lock when the answer comes (or has \
+not come when the trace ends). A message that is sent under a lock without waiting for its answer is not meant. A task \
+that keeps its lock while another one, which it waits for, makes the call does the same harm, but is not looked for.",
+        why_it_matters: "\
+How long the lock is held is now up to the network and to the other peer. Whatever else needs the lock waits as well: \
+handlers of other requests, heartbeats, timers. If the other peer's handler needs a lock whose holder waits for us in \
+turn, nobody ever goes on.",
+        example: "\
+One guard lives through the whole loop:
+  let raft = self.raft.lock();
+  for peer in &self.peers {
+      let reply = peer.request_vote(raft.term, raft.me);    // 50 ms on a slow network, lock held
+      ...
+  }
+A heartbeat that arrives meanwhile waits for `raft`; with a delay of 50 ms a call, the peer handles nothing else.",
+        how_to_fix: "\
+Copy what the request needs into local values, release the lock, call, then take the lock again. Between the two the \
+world has moved: check that term and role are still those of the request before acting on the answer.",
+        trace: include_str!("examples/lock_held_across_rpc.txt"),
+    },
+    needs: &[Need::Holds, Need::Waits, Need::Rpcs],
+    judges_by: &[
+        Kind::RpcSend,
+        Kind::RpcRecv,
+        Kind::RpcReply,
+        Kind::RpcReturn,
+        Kind::LockWait,
+        Kind::LockAcquire,
+        Kind::LockRelease,
+    ],
+    thresholds: &[],
+    idle: |facts| (!gaps::written(facts, &[Kind::RpcSend])).then_some("no request is sent"),
+    run,
+};
+
+/// What is known of a call under a lock.
+#[derive(Clone, Copy)]
+struct Call {
+    rpc: RpcId,
+    /// Whether the task waits.
+    certainty: Certainty,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let rpcs = facts.rpcs().all().filter(|rpc| !rpc.ambiguous);
+    let cases = by_place(facts, rpcs.flat_map(|rpc| cases(facts, &rpc)));
+    let findings = cases.into_iter().filter_map(|cases| tell(facts, cases)).collect();
+    let mut gaps = missing_parts(facts);
+    gaps.extend(locks_unseen(facts));
+    gaps.extend(gaps::unpaired_rpcs(facts));
+    gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::RpcSend]));
+    Outcome::new(findings, gaps)
+}
+
+/// The exclusive holds under which the call was sent and which lasted until its answer was there.
+fn cases(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Vec<Kept<Call>> {
+    let trace = facts.trace();
+    let Some((send, task)) = rpc.send.and_then(|send| Some((send, trace.event(send).task()?))) else {
+        return Vec::new();
+    };
+    // Most calls are sent without a lock, and nothing more need be asked about them.
+    if facts.holds().held_by_task_at(task, send).next().is_none() {
+        return Vec::new();
+    }
+    let wait = facts.waits().began_at(send);
+    let (is_over, certainty) = match (rpc.return_, wait) {
+        (Some(back), _) => (trace.event(back).task() == Some(task), Certainty::Certain),
+        (None, Some(wait)) => (wait.is_open(), facts.certainty(&wait)),
+        (None, None) => return Vec::new(),
+    };
+    // Tasks went on after such calls elsewhere in the trace, and nothing shows that this one did not.
+    if !is_over || certainty == Certainty::Doubtful {
+        return Vec::new();
+    }
+    kept(facts, task, (send, rpc.return_), Call { rpc: rpc.id, certainty }).collect()
+}
+
+fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
+    let trace = facts.trace();
+    let words = Words(trace);
+    // Where one call proves it, those that are merely likely are no part of the proof.
+    let sure =
+        |case: &Kept<Call>| case.what.certainty == Certainty::Certain || case.queue.blocks && !facts.coverage().cut_off;
+    let proved = cases.iter().any(sure);
+    cases.retain(|case| sure(case) == proved);
+    cases.sort_by_key(|case| case.begin);
+    let deed = cases.first()?.begin;
+    let worst = worst(&cases)?;
+    let lock = words.lock(facts, worst.hold.lock, trace.event(worst.begin).peer());
+    let reply = words.reply(facts, worst.what.rpc);
+    let (holder, cost) = (words.actor(worst.begin), worst.queue.cost(words));
+    let class = if proved { Class::Happened } else { Class::Suspected };
+    let title = if proved {
+        format!("{holder} keeps {lock} while it waits for {reply}{cost}")
+    } else {
+        format!("{holder} keeps {lock}, and perhaps waits for {reply}, where the trace ends{cost}")
+    };
+    let fix = format!(
+        "copy what the request needs, release {lock} before the call, take it again afterwards, and check that term \
+         and role are still those of the request"
+    );
+    let mut finding = Finding::new(class, Nature::Habit, deed, title, fix);
+    finding.witness(worst.hold.acquire, words.taking(facts, worst.hold.acquire));
+    let asks = if proved { "asks, and waits" } else { "asks, and does nothing more: perhaps it waits" };
+    finding.witness(worst.begin, format!("{} {asks} for {reply}", words.author(worst.begin)));
+    if let Some(back) = worst.end {
+        finding.witness(back, format!("{} has {reply}, and still holds {lock}", words.author(back)));
+    }
+    finish(facts, &mut finding, &cases, worst);
+    Some(finding)
+}
+
+/// Peers that call others and never show a lock: whether they hold one meanwhile is unknown. Locks that a calling task took
+/// in nobody's name are shown as well.
+fn locks_unseen(facts: &Facts<'_>) -> Option<Gap> {
+    let (trace, coverage) = (facts.trace(), facts.coverage());
+    let blind = |peer: &PeerId| {
+        let covered = coverage.peer(*peer);
+        covered.writes(Kind::RpcSend) && !covered.writes(Kind::LockAcquire)
+    };
+    let mut peers: Vec<_> = trace.peers().ids().filter(blind).collect();
+    if !peers.is_empty() && coverage.writes(Kind::LockAcquire) {
+        let locks = |task| facts.holds().of_task(task).next().is_some();
+        let sends = trace.events_of(&[Kind::RpcSend]).filter(|event| event.task().is_some_and(locks));
+        let seen: FxHashSet<_> = sends.filter_map(Event::peer).collect();
+        peers.retain(|peer| !seen.contains(peer));
+    }
+    let gap = gaps::of_peers(facts, peers, |one| {
+        let (sends, shows) = if one { ("sends", "shows") } else { ("send", "show") };
+        format!("{sends} requests and {shows} no lock")
+    })?;
+    Some(gap.advise("use the tracked locks"))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    #[test]
+    fn one_place_in_the_program_is_one_finding() {
+        check(
+            r#"
+            {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1,"src":"raft.rs:40"}
+            {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1,"src":"raft.rs:52"}
+            {"ts":30,"peer":0,"task":1,"kind":"rpc.return","rpc":1,"from":1,"outcome":"timeout"}
+            {"ts":40,"peer":0,"task":1,"kind":"rpc.send","rpc":2,"method":"Append","to":2,"src":"raft.rs:52"}
+            {"ts":50,"peer":0,"task":1,"kind":"rpc.return","rpc":2,"from":2}
+            {"ts":60,"peer":0,"task":1,"kind":"lock.release","lock":1,"seq":1}
+            {"ts":99,"kind":"process.end","how":"exit 0"}
+
+            warning lock-held-across-rpc x2: peer 0 keeps lock `1` while it waits for the reply of Append to peer 1
+              raft.rs:40 task 1 of peer 0 takes lock `1`
+              raft.rs:52 task 1 of peer 0 asks, and waits for the reply of Append to peer 1
+              rpc.return task 1 of peer 0 has the reply of Append to peer 1, and still holds lock `1`
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_lock_released_before_the_answer_is_not_held_across_the_call() {
+        check(
+            r#"
+            {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
+            {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}
+            {"ts":21,"peer":0,"task":1,"kind":"lock.release","lock":1,"seq":1}
+            {"ts":30,"peer":0,"task":1,"kind":"rpc.return","rpc":1,"from":1}
+            {"ts":99,"kind":"process.end","how":"exit 0"}
+
+            clean lock-held-across-rpc
+            "#,
+        );
+    }
+
+    #[test]
+    fn the_answer_never_comes() {
+        check(
+            r#"
+            {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1,"src":"raft.rs:40"}
+            {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1,"src":"raft.rs:52"}
+            {"ts":30,"peer":0,"task":2,"kind":"lock.wait","lock":1,"src":"raft.rs:90"}
+            {"ts":35,"peer":0,"task":3,"kind":"lock.wait","lock":1,"src":"raft.rs:91"}
+            {"ts":3000040,"task":9,"kind":"process.end","how":"exit 1"}
+
+            warning lock-held-across-rpc: peer 0 keeps lock `1` while it waits for the reply of Append to peer 1; meanwhile 2 tasks wait for it, the longest (task 2 of peer 0) 3.000 ms
+              raft.rs:40 task 1 of peer 0 takes lock `1`
+              raft.rs:52 task 1 of peer 0 asks, and waits for the reply of Append to peer 1
+              raft.rs:90 task 2 of peer 0 waits for lock `1`
+            "#,
+        );
+    }
+
+    /// A trace that ends with a request sent under a lock, and somebody who has asked for the lock since.
+    fn unanswered(before: &str, end: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {before}
+            {{"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1,"src":"raft.rs:40"}}
+            {{"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1,"src":"raft.rs:52"}}
+            {{"ts":21,"peer":0,"task":1,"kind":"log","msg":"sent","args":{{}}}}
+            {{"ts":30,"peer":0,"task":2,"kind":"lock.wait","lock":1,"src":"raft.rs:90"}}
+            {end}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    const CUT: &str = "gap lock-held-across-rpc: the trace is cut off; what came after its end is unknown";
+
+    #[test]
+    fn behind_a_cut_an_unanswered_request_is_a_suspicion() {
+        let verdict = "\
+info lock-held-across-rpc: peer 0 keeps lock `1`, and perhaps waits for the reply of Append to peer 1, where the trace ends; meanwhile task 2 of peer 0 waits 0 ns for it
+raft.rs:40 task 1 of peer 0 takes lock `1`
+raft.rs:52 task 1 of peer 0 asks, and does nothing more: perhaps it waits for the reply of Append to peer 1
+raft.rs:90 task 2 of peer 0 waits for lock `1`";
+        unanswered("", "", &format!("{verdict}\n{CUT}"));
+    }
+
+    #[test]
+    fn where_calls_from_there_were_waited_for_a_cut_changes_nothing() {
+        let before = r#"
+            {"ts":1,"peer":0,"task":5,"kind":"rpc.send","rpc":7,"method":"Append","to":1,"src":"raft.rs:52"}
+            {"ts":2,"peer":0,"task":5,"kind":"log","msg":"sent","args":{}}
+            {"ts":3,"peer":0,"task":5,"kind":"rpc.return","rpc":7,"from":1,"src":"raft.rs:52"}"#;
+        let verdict = "\
+warning lock-held-across-rpc: peer 0 keeps lock `1` while it waits for the reply of Append to peer 1; meanwhile task 2 of peer 0 waits 0 ns for it
+raft.rs:40 task 1 of peer 0 takes lock `1`
+raft.rs:52 task 1 of peer 0 asks, and waits for the reply of Append to peer 1
+raft.rs:90 task 2 of peer 0 waits for lock `1`";
+        unanswered(before, "", &format!("{verdict}\n{CUT}"));
+    }
+
+    #[test]
+    fn where_calls_from_there_were_not_waited_for_this_is_none() {
+        let before = r#"
+            {"ts":1,"peer":0,"task":5,"kind":"rpc.send","rpc":7,"method":"Append","to":1,"src":"raft.rs:52"}
+            {"ts":2,"peer":0,"task":5,"kind":"lock.acquire","lock":2,"seq":1}
+            {"ts":3,"peer":0,"task":6,"kind":"rpc.return","rpc":7,"from":1}"#;
+        unanswered(before, "", CUT);
+        let end = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+        unanswered(before, end, "clean lock-held-across-rpc");
+    }
+
+    #[test]
+    fn nobody_waits_so_an_unanswered_request_proves_nothing() {
+        check(
+            r#"
+            {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
+            {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}
+            {"ts":99,"kind":"process.end","how":"exit 0"}
+
+            info lock-held-across-rpc: peer 0 keeps lock `1`, and perhaps waits for the reply of Append to peer 1, where the trace ends
+              lock.acquire task 1 of peer 0 takes lock `1`
+              rpc.send task 1 of peer 0 asks, and does nothing more: perhaps it waits for the reply of Append to peer 1
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_lock_that_became_shared_before_the_call_shuts_no_reader_out() {
+        for (change, verdict) in [
+            (r#""lock.downgrade","mode":"shared""#, "clean lock-held-across-rpc"),
+            (
+                r#""lock.upgrade","mode":"exclusive""#,
+                "warning lock-held-across-rpc: peer 0 keeps lock `1` while it waits for the reply of Append to peer 1\n\
+                 lock.acquire task 1 of peer 0 takes lock `1`\n\
+                 rpc.send task 1 of peer 0 asks, and waits for the reply of Append to peer 1\n\
+                 rpc.return task 1 of peer 0 has the reply of Append to peer 1, and still holds lock `1`",
+            ),
+        ] {
+            let mode = if verdict.starts_with("clean") { "exclusive" } else { "upgradable" };
+            check(&format!(
+                r#"
+                {{"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"mode":"{mode}","seq":1}}
+                {{"ts":15,"peer":0,"task":1,"kind":{change},"lock":1,"seq":2}}
+                {{"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}}
+                {{"ts":30,"peer":0,"task":1,"kind":"rpc.return","rpc":1,"from":1}}
+                {{"ts":40,"peer":0,"task":1,"kind":"lock.release","lock":1,"seq":2}}
+                {{"ts":99,"kind":"process.end","how":"exit 0"}}
+
+                {verdict}
+                "#
+            ));
+        }
+    }
+
+    #[test]
+    fn readers_do_not_shut_each_other_out() {
+        check(
+            r#"
+            {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"mode":"shared","seq":1}
+            {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}
+            {"ts":30,"peer":0,"task":1,"kind":"rpc.return","rpc":1,"from":1}
+            {"ts":40,"peer":0,"task":1,"kind":"lock.release","lock":1,"mode":"shared","seq":1}
+            {"ts":99,"kind":"process.end","how":"exit 0"}
+
+            clean lock-held-across-rpc
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_message_that_nobody_waits_for_does_not_count() {
+        check(
+            r#"
+            {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
+            {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}
+            {"ts":30,"peer":0,"task":2,"kind":"rpc.return","rpc":1,"from":1}
+            {"ts":40,"peer":0,"task":1,"kind":"lock.release","lock":1,"seq":1}
+            {"ts":99,"kind":"process.end","how":"exit 0"}
+
+            clean lock-held-across-rpc
+            "#,
+        );
+    }
+
+    #[test]
+    fn without_locks_in_the_trace_nobody_knows() {
+        check(
+            r#"
+            {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}
+            {"ts":30,"peer":0,"task":1,"kind":"rpc.return","rpc":1,"from":1}
+
+            gap lock-held-across-rpc: the trace is cut off; what came after its end is unknown
+            gap lock-held-across-rpc: peer 0 sends requests and shows no lock (0)
+            "#,
+        );
+    }
+}

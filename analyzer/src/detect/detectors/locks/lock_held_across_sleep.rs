@@ -1,0 +1,230 @@
+//! A task sleeps with a lock in its hands that others want.
+//!
+//! Who waited for the lock meanwhile proves it. Where nobody did, it is by luck, if there is a run of the same deeds in which somebody
+//! asks for the lock right when the other is about to sleep; what that costs is time, so it is no more than a suspicion.
+
+use peerscope_format::vocabulary::{Body, Kind};
+
+use super::encounters::Encounters;
+use super::kept_locks::{Kept, by_place, finish, kept, worst};
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::Facts;
+use crate::model::{Event, EventId};
+use crate::text::duration::lasting;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "lock-held-across-sleep",
+    summary: "a task sleeps while it keeps a lock that others need",
+    explain: Explain {
+        what_it_is: "\
+A task takes an exclusive lock and sleeps with it in its hands, while others wait for the lock. If nobody happened to wait in this run, \
+but the trace proves that somebody could have, it is told as a suspicion. A sleep under a lock that nobody else ever takes is not meant, \
+nor is a wait for a condition variable, which gives the lock up.",
+        why_it_matters: "\
+For as long as the task sleeps nobody gets anything done that needs the lock: no handler, no heartbeat, no timer. The sleep is nobody's \
+work, so all that time is lost.",
+        example: "\
+The guard lives to the end of the loop's body:
+  loop {
+      let mut raft = raft.lock();
+      raft.tick();
+      thread::sleep(HEARTBEAT);         // a vote that arrives now is not handled before this is over
+  }",
+        how_to_fix: "\
+Let the guard go before the sleep (`drop(raft)`, or a block around what needs the lock). If the task sleeps until something has changed, \
+wait with a condition variable and a time-out instead: that releases the lock, and wakes at the change.",
+        trace: include_str!("examples/lock_held_across_sleep.txt"),
+    },
+    needs: &[Need::Holds, Need::Waits],
+    judges_by: &[Kind::Sleep, Kind::LockWait, Kind::LockAcquire, Kind::LockRelease],
+    thresholds: &[],
+    idle: |facts| match (gaps::written(facts, &[Kind::Sleep]), gaps::written(facts, &[Kind::LockAcquire])) {
+        (false, _) => Some("no task sleeps"),
+        (true, false) => Some("no lock is taken"),
+        (true, true) => None,
+    },
+    run,
+};
+
+/// A sleep, and how long it was meant to be.
+type Sleep = Kept<Option<u64>>;
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let sleeps = facts.trace().events_of(&[Kind::Sleep]);
+    let mut encounters = Encounters::new(facts);
+    let cases = by_place(facts, sleeps.flat_map(|sleep| cases(facts, sleep)));
+    let findings = cases.into_iter().filter_map(|cases| judge(facts, &mut encounters, cases)).collect();
+    let mut gaps = missing_parts(facts);
+    gaps.extend(encounters.gap());
+    gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
+    gaps.extend(taskless_sleeps(facts));
+    Outcome::new(findings, gaps)
+}
+
+/// The locks that the task keeps while it sleeps. To sleep for no time is to let others go first.
+fn cases(facts: &Facts<'_>, sleep: Event<'_>) -> Vec<Sleep> {
+    let wait = sleep.task().and_then(|_| facts.waits().began_at(sleep.id()));
+    let Body::Sleep(body) = sleep.body() else { return Vec::new() };
+    match wait.filter(|wait| body.duration != Some(0) && wait.lost.is_none()) {
+        Some(wait) => kept(facts, wait.task, (wait.begin, wait.end), body.duration).collect(),
+        None => Vec::new(),
+    }
+}
+
+fn judge(facts: &Facts<'_>, encounters: &mut Encounters<'_, '_>, mut cases: Vec<Sleep>) -> Option<Finding> {
+    if cases.iter().any(|case| case.queue.tasks > 0) {
+        cases.retain(|case| case.queue.tasks > 0);
+        return Some(tell(facts, &cases, worst(&cases)?, None));
+    }
+    // Of a loop, the first turns stand for all.
+    const MOST: usize = 4;
+    let met = cases.iter().take(MOST).find_map(|case| Some((case, who_could_wait(encounters, case)?)));
+    met.map(|(case, request)| tell(facts, &cases, case, Some(request)))
+}
+
+/// By which event somebody else could have asked for the lock when its holder is about to sleep.
+fn who_could_wait(encounters: &mut Encounters<'_, '_>, case: &Sleep) -> Option<EventId> {
+    let others = encounters.requests(&case.hold);
+    let met = others.values().find_map(|requests| encounters.meet(&case.hold, case.begin, &[requests]));
+    met.and_then(|met| met.requests.first().copied())
+}
+
+fn tell(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<EventId>) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let lock = words.lock(facts, shown.hold.lock, trace.event(shown.begin).peer());
+    let (who, holder) = (words.author(shown.begin), words.actor(shown.begin));
+    let time = shown.what.map_or_else(String::new, |ns| format!(" for {}", lasting(ns)));
+    let (class, cost) = match request {
+        None => (Class::Happened, shown.queue.cost(words)),
+        Some(request) => {
+            (Class::Suspected, format!("; nobody waits for it in this run, but {} could have", words.author(request)))
+        }
+    };
+    let title = format!("{holder} keeps {lock} while it sleeps{time}{cost}");
+    let fix =
+        format!("release {lock} before the sleep; to sleep until something changes, wait for a condition variable");
+    let deed = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
+    let mut finding = Finding::new(class, Nature::Habit, deed, title, fix);
+    finding.witness(shown.hold.acquire, words.taking(facts, shown.hold.acquire));
+    finding.witness(shown.begin, format!("{who} sleeps, and still holds {lock}"));
+    if let Some(request) = request {
+        finding.witness(request, format!("{} asks for {lock} as well", words.author(request)));
+    }
+    finish(facts, &mut finding, cases, shown);
+    finding
+}
+
+/// Who sleeps without a name may do so with any lock in his hands.
+fn taskless_sleeps(facts: &Facts<'_>) -> Option<Gap> {
+    let is_blind = facts.coverage().writes_without_task(Kind::Sleep);
+    is_blind.then(|| Gap::everywhere("`sleep` without a task: what whoever sleeps holds is unknown"))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99000000,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Task 1 sleeps with the lock in its hands, and this happens meanwhile.
+    fn sleeps(meanwhile: &str) -> String {
+        format!(
+            r#"
+            {{"ts":1000000,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1,"src":"raft.rs:40"}}
+            {{"ts":2000000,"peer":0,"task":1,"kind":"sleep","for":50000000,"src":"raft.rs:42"}}
+            {meanwhile}
+            {{"ts":52000000,"peer":0,"task":1,"kind":"sleep.end","src":"raft.rs:42"}}
+            {{"ts":52100000,"peer":0,"task":1,"kind":"lock.release","lock":"raft","seq":1,"src":"raft.rs:40"}}"#
+        )
+    }
+
+    #[test]
+    fn others_wait_until_it_wakes() {
+        let sleeps = sleeps(r#"{"ts":3000000,"peer":0,"task":2,"kind":"lock.wait","lock":"raft","src":"raft.rs:90"}"#);
+        let gets_it = r#"{"ts":52200000,"peer":0,"task":2,"kind":"lock.acquire","lock":"raft","seq":2}
+            {"ts":52300000,"peer":0,"task":2,"kind":"lock.release","lock":"raft","seq":2}"#;
+        let verdict = "warning lock-held-across-sleep: peer 0 keeps lock `raft` while it sleeps for 50 ms; meanwhile task 2 of peer 0 waits 49.000 ms for it
+              raft.rs:40 task 1 of peer 0 takes lock `raft`
+              raft.rs:42 task 1 of peer 0 sleeps, and still holds lock `raft`
+              raft.rs:90 task 2 of peer 0 waits for lock `raft`";
+        check(&format!("{sleeps}\n{gets_it}\n{END}\n\n{verdict}"));
+        // It is proved, wherever the trace ends.
+        let cut = "gap lock-held-across-sleep: the trace is cut off; what came after its end is unknown";
+        check(&format!("{sleeps}\n{gets_it}\n\n{verdict}\n{cut}"));
+    }
+
+    /// Task 2 takes the lock as well, when it is free.
+    fn comes_later(how: &str, before: &str, verdict: &str) {
+        let sleeps = sleeps("");
+        check(&format!(
+            r#"{sleeps}
+            {before}
+            {{"ts":60000000,"peer":0,"task":2,"kind":"lock.acquire","lock":"raft","seq":2{how},"src":"raft.rs:90"}}
+            {{"ts":60100000,"peer":0,"task":2,"kind":"lock.release","lock":"raft","seq":2}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn nobody_waits_by_mere_luck() {
+        comes_later(
+            "",
+            "",
+            "info lock-held-across-sleep: peer 0 keeps lock `raft` while it sleeps for 50 ms; nobody waits for it in this run, but task 2 of peer 0 could have
+               raft.rs:40 task 1 of peer 0 takes lock `raft`
+               raft.rs:42 task 1 of peer 0 sleeps, and still holds lock `raft`
+               raft.rs:90 task 2 of peer 0 asks for lock `raft` as well",
+        );
+    }
+
+    #[test]
+    fn who_never_comes_at_that_time_does_not_wait() {
+        let clean = "clean lock-held-across-sleep";
+        // It is started afterwards; it does not insist.
+        let starts = r#"{"ts":55000000,"peer":0,"task":1,"kind":"task.spawn","child":2}
+            {"ts":55100000,"peer":0,"task":2,"kind":"task.begin"}"#;
+        comes_later("", starts, clean);
+        comes_later(r#","for":0"#, "", clean);
+        // Nobody else takes it.
+        check(&format!("{}\n{END}\n\n{clean}", sleeps("")));
+    }
+
+    #[test]
+    fn who_lets_go_first_keeps_nobody_waiting() {
+        check(&format!(
+            r#"
+            {{"ts":10,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}}
+            {{"ts":11,"task":2,"kind":"lock.wait","lock":"raft"}}
+            {{"ts":12,"task":1,"kind":"lock.release","lock":"raft","seq":1}}
+            {{"ts":13,"task":1,"kind":"sleep","for":50000000}}
+            {{"ts":14,"task":2,"kind":"lock.acquire","lock":"raft","seq":2}}
+            {{"ts":15,"task":2,"kind":"lock.release","lock":"raft","seq":2}}
+            {{"ts":50000013,"task":1,"kind":"sleep.end"}}
+            {END}
+
+            clean lock-held-across-sleep
+            "#
+        ));
+    }
+
+    #[test]
+    fn without_sleeps_and_names_there_is_little_to_say() {
+        check(&format!("{END}\n\nidle lock-held-across-sleep: no task sleeps"));
+        check(&format!(
+            r#"
+            {{"ts":10,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}}
+            {{"ts":13,"kind":"sleep","for":50000000}}
+            {END}
+
+            gap lock-held-across-sleep: `sleep` without a task: what whoever sleeps holds is unknown
+            "#
+        ));
+    }
+}

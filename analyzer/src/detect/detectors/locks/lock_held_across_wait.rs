@@ -1,0 +1,174 @@
+//! A task waits for somebody else's deed, with a lock in its hands that others need to come there.
+//!
+//! That nobody will do it follows from a standstill alone: whoever could is among those who wait, and some of them wait for
+//! this very lock. While somebody is awake, he may do it, and there is nothing to say.
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe::Words;
+use crate::detect::chains::{self, LONGEST_STORY, class_if_hung, finish, shows_all, tell};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Facts, Stuck, WAITING_KINDS};
+use crate::model::EventId;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "lock-held-across-wait",
+    summary: "a task waits for a value or a signal while it holds a lock that others need",
+    explain: Explain {
+        what_it_is: "\
+A task takes a lock, and then waits for something that another task has to do: to receive or send on a channel, to notify, \
+to be done. But others wait for the lock, and nobody else is left: whoever would do it cannot come there. (If the trace does \
+not say that it shows all tasks, somebody else may still do it, and it is a suspicion.)",
+        why_it_matters: "\
+It is a deadlock that no tool for locks sees, as one half of it is a channel. Where the channel has room or the other side is \
+quick, all goes well; it hangs when the two come in the other order.",
+        example: "  task 1: let state = state.lock();  events.send(1);      // waits until somebody receives
+  task 2: let state = state.lock();  events.recv();       // waits for the lock",
+        how_to_fix: "\
+Release the lock before waiting: copy what is to be sent, let the guard go, then send. Where the wait belongs to the locked \
+state, wait with a condition variable, which gives up the lock meanwhile.",
+        trace: include_str!("examples/lock_held_across_wait.txt"),
+    },
+    needs: &[Need::WaitGraph, Need::Holds],
+    judges_by: WAITING_KINDS,
+    thresholds: &[],
+    idle: |facts| {
+        let waits = [Kind::ChanSend, Kind::ChanRecv, Kind::CondWait, Kind::GroupWait, Kind::SemWait];
+        match (gaps::written(facts, &[Kind::LockAcquire]), gaps::written(facts, &waits)) {
+            (false, _) => Some("no lock is taken"),
+            (true, false) => Some("no task waits for a value or a signal"),
+            (true, true) => None,
+        }
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let kept = chains::kept_from_others(facts);
+    let findings = kept.iter().filter_map(|(acquire, behind)| judge(facts, *acquire, behind));
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
+    Outcome::new(findings.collect(), gaps)
+}
+
+fn judge(facts: &Facts<'_>, acquire: EventId, behind: &[&Stuck]) -> Option<Finding> {
+    let words = Words(facts.trace());
+    let hold = facts.holds().began_at(acquire)?;
+    let sleeper = facts.wait_graph().of(hold.task?)?;
+    let lock = words.lock(facts, hold.lock, facts.trace().event(sleeper.wait.begin).peer());
+    let first = words.author(behind[0].wait.begin);
+    let who = match behind.len() {
+        1 => format!("{first} waits"),
+        all => format!("{first} and {} more wait", all - 1),
+    };
+    let left = if shows_all(facts, sleeper) { "nobody else is left" } else { "the trace shows nobody else" };
+    let waits = words.waiting(facts, &sleeper.wait);
+    let title = format!("{waits} while it holds {lock}, for which {who}; {left} who could end that");
+    let fix = format!("release {lock} before waiting: whoever would end the wait may need it");
+    let deed = behind.iter().map(|stuck| stuck.wait.begin).min().unwrap_or(acquire).max(sleeper.wait.begin);
+    let mut finding = Finding::new(class_if_hung(facts, sleeper), Nature::Violation, deed, title, fix);
+    finding.witness(acquire, words.taking(facts, acquire));
+    tell(facts, &sleeper.wait, None, &mut finding);
+    behind.iter().take(LONGEST_STORY).for_each(|stuck| tell(facts, &stuck.wait, None, &mut finding));
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(sleeper.wait.task), Object::Hold(acquire)];
+    Some(finding)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const ALL: &str = r#"{"peerscope":1,"unit":"ns","meta":{"tasks":"all"}}"#;
+
+    /// Task 1 sends with the lock in its hands; task 2 wants the lock before it receives.
+    const STORY: &str = r#"
+        {"ts":9,"task":1,"kind":"chan.new","chan":"events","capacity":0,"src":"main.rs:1"}
+        {"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:2"}
+        {"ts":11,"task":1,"kind":"chan.send","chan":"events","src":"main.rs:3"}
+        {"ts":12,"task":2,"kind":"lock.wait","lock":"state","src":"main.rs:7"}"#;
+
+    #[test]
+    fn the_receiver_needs_the_lock_of_the_sender() {
+        check(&format!(
+            r#"{ALL}
+            {STORY}
+
+            error lock-held-across-wait: task 1 waits to send on channel `events` while it holds lock `state`, for which task 2 waits; nobody else is left who could end that
+              main.rs:2 task 1 takes lock `state`
+              main.rs:3 task 1 waits to send on channel `events`
+              main.rs:7 task 2 waits for lock `state`
+            error channel-without-partner: task 1 waits to send on channel `events`, from which nobody else has ever received, and nobody is left who could
+              main.rs:1 task 1 makes channel `events`
+              main.rs:3 task 1 waits to send on channel `events`
+              because of lock-held-across-wait
+            gap channel-without-partner: the trace is cut off; what came after its end is unknown
+            gap lock-held-across-wait: the trace is cut off; what came after its end is unknown
+            "#
+        ));
+        // Somebody whom the trace does not show may receive.
+        check(&format!(
+            r#"{STORY}
+
+            error lock-held-across-wait: task 1 waits to send on channel `events` while it holds lock `state`, for which task 2 waits; the trace shows nobody else who could end that
+              main.rs:2 task 1 takes lock `state`
+              main.rs:3 task 1 waits to send on channel `events`
+              main.rs:7 task 2 waits for lock `state`
+            gap lock-held-across-wait: the trace is cut off; what came after its end is unknown
+            "#
+        ));
+    }
+
+    #[test]
+    fn somebody_who_is_awake_may_receive() {
+        check(&format!(
+            r#"{ALL}
+            {STORY}
+            {{"ts":13,"task":3,"kind":"log","msg":"lives"}}
+
+            gap lock-held-across-wait: the trace is cut off; what came after its end is unknown
+            "#
+        ));
+        check(&format!(
+            r#"{ALL}
+            {STORY}
+            {{"ts":13,"task":3,"kind":"chan.received","chan":"events","seq":1}}
+            {{"ts":14,"task":1,"kind":"chan.sent","chan":"events","seq":1}}
+            {{"ts":15,"task":1,"kind":"lock.release","lock":"state","seq":1}}
+            {{"ts":16,"task":2,"kind":"lock.acquire","lock":"state","seq":2}}
+            {{"ts":17,"task":3,"kind":"process.end","how":"exit 0"}}
+
+            clean lock-held-across-wait
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_condition_variable_gives_up_its_own_lock_and_no_other() {
+        let waits = |also: &str, verdict: &str| {
+            check(&format!(
+                r#"{ALL}
+                {also}
+                {{"ts":11,"task":1,"kind":"lock.acquire","lock":"queue","seq":1}}
+                {{"ts":12,"task":1,"kind":"cond.wait","cond":"filled","lock":"queue","src":"main.rs:3"}}
+                {{"ts":13,"task":1,"kind":"lock.release","lock":"queue","seq":1}}
+                {{"ts":14,"task":2,"kind":"lock.wait","lock":"state","src":"main.rs:7"}}
+
+                {verdict}
+                gap lock-held-across-wait: the trace is cut off; what came after its end is unknown
+                "#
+            ));
+        };
+        waits(
+            r#"{"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:1"}"#,
+            "error lock-held-across-wait: task 1 waits for a notify of condition `filled` while it holds lock `state`, for which task 2 waits; nobody else is left who could end that
+              main.rs:1 task 1 takes lock `state`
+              main.rs:3 task 1 waits for a notify of condition `filled`
+              main.rs:7 task 2 waits for lock `state`",
+        );
+        waits("", "");
+    }
+}

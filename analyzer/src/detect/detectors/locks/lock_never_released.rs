@@ -1,0 +1,305 @@
+//! A task ended while it held a lock.
+//!
+//! The lock of a task that has ended may be meant to stay locked for ever (a program's instance lock), so it counts
+//! only where somebody wanted it afterwards, or had used it before. And a guard of an async lock can move to another
+//! task and be dropped there: of such a lock it is a suspicion.
+
+use peerscope_format::vocabulary::{Kind, LockAcquire};
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::chains::{finish, may_be_released_by_others};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Facts, Hold, Mode, Outlook, Wait, WaitOn, wanted as wanted_mode};
+use crate::model::{EventId, LockId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "lock-never-released",
+    summary: "a task ended while it held a lock that others need",
+    explain: Explain {
+        what_it_is: "\
+A task took a lock and ended without giving it back. Nobody else can: a lock belongs to whoever took it, and he is \
+gone. (Where guards may be handed to other tasks, as with async locks, it is only suspected: another one may release \
+it yet.)",
+        why_it_matters: "\
+Whoever asks for the lock from now on waits for ever, and so do all who wait for him. The task that is to blame does \
+not show in any list of what runs, so the hang seems to come from nowhere.",
+        example: "\
+An early return between lock and unlock:
+  raw.lock();
+  if queue.is_empty() {
+      return;               // still locked
+  }
+  unsafe { raw.unlock() };
+With guards it takes more: `mem::forget(guard)`, a guard that was leaked, a thread that was cancelled.",
+        how_to_fix: "\
+Let a guard hold the lock, and let it be dropped on every way out: at returns, at errors, at panics. Never forget or \
+leak one.",
+        trace: include_str!("examples/lock_never_released.txt"),
+    },
+    needs: &[Need::Holds, Need::Waits, Need::WaitGraph],
+    judges_by: &[Kind::LockAcquire, Kind::LockRelease, Kind::LockWait, Kind::TaskEnd],
+    thresholds: &[],
+    idle: |facts| {
+        if !gaps::written(facts, &[Kind::LockAcquire]) {
+            return Some("no lock is taken");
+        }
+        (!gaps::written(facts, &[Kind::TaskEnd])).then_some("no task ends")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut kept = kept(facts);
+    let stops = facts.stops();
+    // A peer that was killed needs its locks no more.
+    let end = |hold: &Hold| hold.task.and_then(|task| facts.trace().task(task).end);
+    kept.retain(|hold| !end(hold).is_some_and(|end| stops.killed(facts.trace().event(hold.acquire), end)));
+    let mut wanted = if kept.is_empty() { FxHashMap::default() } else { wanted(facts, &kept) };
+    let findings = kept.iter().filter_map(|hold| judge(facts, hold, wanted.remove(&hold.lock))).collect();
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
+    Outcome::new(findings, gaps)
+}
+
+/// The holds whose tasks have ended in the course of them. One lock can have several that share it: the first counts.
+fn kept(facts: &Facts<'_>) -> Vec<Hold> {
+    let (trace, holds) = (facts.trace(), facts.holds());
+    let ended = |hold: &Hold| hold.task.and_then(|task| trace.task(task).end).is_some_and(|end| end > hold.acquire);
+    let mut kept: Vec<Hold> =
+        trace.locks().ids().filter_map(|lock| holds.still_held(lock).filter(ended).last()).collect();
+    kept.sort_by_key(|hold| hold.acquire);
+    kept
+}
+
+/// Who wanted a lock after its holder had ended.
+enum Wanted {
+    /// He waits for it where the trace ends.
+    Waits(Wait),
+    /// He tried, and had to give up.
+    InVain(EventId),
+}
+
+/// By lock: the first who wanted it in vain.
+fn wanted(facts: &Facts<'_>, kept: &[Hold]) -> FxHashMap<LockId, Wanted> {
+    let trace = facts.trace();
+    let ends: FxHashMap<LockId, (EventId, Hold)> =
+        kept.iter().filter_map(|hold| Some((hold.lock, (trace.task(hold.task?).end?, *hold)))).collect();
+    let mut wanted = FxHashMap::default();
+    for wait in facts.waits().unfinished() {
+        if let WaitOn::Lock(lock) = wait.on
+            && let Some((_, hold)) = ends.get(&lock)
+            && keeps_out(facts, hold, &wait)
+        {
+            wanted.entry(lock).or_insert(Wanted::Waits(wait));
+        }
+    }
+    for event in trace.events_saying(&[Kind::LockAcquire], "outcome") {
+        let Some(body) = event.typed::<LockAcquire<'_>>() else { continue };
+        let in_vain = matches!(body.outcome, Some("busy" | "timeout"));
+        if let Some(lock) = body.lock.filter(|_| in_vain).and_then(|id| trace.lock_of(event, id))
+            && ends.get(&lock).is_some_and(|(end, _)| *end < event.id())
+        {
+            wanted.entry(lock).or_insert(Wanted::InVain(event.id()));
+        }
+    }
+    wanted
+}
+
+/// Whether the one who waits cannot have the lock because of `hold`: readers keep nobody from reading, unless a writer waits in between.
+fn keeps_out(facts: &Facts<'_>, hold: &Hold, wait: &Wait) -> bool {
+    let reads_beside =
+        wanted_mode(facts, wait).is_some_and(|mode| facts.holds().mode_at(hold, wait.begin).goes_with(mode));
+    !reads_beside || facts.wait_graph().writer_before(facts, wait, hold.lock).is_some()
+}
+
+fn judge(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Finding> {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let holder = hold.task?;
+    let end = trace.task(holder).end?;
+    let hangs = |wait: &Wait| facts.outlook(facts.wait_graph(), wait.task) == Outlook::Hung;
+    let may_move =
+        may_be_released_by_others(facts, hold) && !matches!(&wanted, Some(Wanted::Waits(wait)) if hangs(wait));
+    let others = facts.holds().of_lock(hold.lock).any(|other| other.task != Some(holder));
+    if wanted.is_none() && (may_move || !others) {
+        return None;
+    }
+    let class = if wanted.is_some() && !may_move { Class::Happened } else { Class::Suspected };
+    let who = words.author(hold.acquire);
+    let lock = words.lock(facts, hold.lock, trace.event(hold.acquire).peer());
+    let cost = match &wanted {
+        Some(Wanted::Waits(wait)) => format!("; {} waits for it", words.author(wait.begin)),
+        Some(Wanted::InVain(tried)) => format!("; {} tried to take it in vain", words.author(*tried)),
+        None => "; others have used it before".into(),
+    };
+    let doubt = if may_move { " (perhaps another task will release it: such guards can move)" } else { "" };
+    let title = format!("{who} ended without releasing {lock}{cost}{doubt}");
+    let fix = format!("release {lock} on every way out of the task; in Rust, let a guard do it");
+    let mut finding = Finding::new(class, Nature::Violation, end, title, fix);
+    let reads = if facts.holds().mode_at(hold, end) == Mode::Exclusive { "" } else { " for reading" };
+    finding.witness(hold.acquire, format!("{}{reads}", words.taking(facts, hold.acquire)));
+    finding.witness(end, format!("{who} ends, and still holds it"));
+    match wanted {
+        Some(Wanted::Waits(wait)) => finding.witness(wait.begin, words.waiting(facts, &wait)),
+        Some(Wanted::InVain(tried)) => finding.witness(tried, format!("{} does not get it", words.author(tried))),
+        None => {}
+    }
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Hold(hold.acquire)];
+    finding.suffers = vec![(Object::Task(holder), end)];
+    Some(finding)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Task 2 uses the lock; then task 1 takes it, and ends.
+    const KEPT: &str = r#"
+        {"ts":1,"task":2,"kind":"lock.acquire","lock":"queue","seq":1}
+        {"ts":2,"task":2,"kind":"lock.release","lock":"queue","seq":1}
+        {"ts":10,"task":1,"kind":"lock.acquire","lock":"queue","seq":2,"src":"queue.rs:40"}
+        {"ts":12,"task":1,"kind":"task.end","how":"ok","src":"main.rs:7"}"#;
+
+    #[test]
+    fn whoever_comes_next_waits_for_ever() {
+        check(&format!(
+            r#"
+            {KEPT}
+            {{"ts":15,"task":2,"kind":"lock.wait","lock":"queue","src":"queue.rs:90"}}
+            {END}
+
+            error lock-never-released: task 1 ended without releasing lock `queue`; task 2 waits for it
+              queue.rs:40 task 1 takes lock `queue`
+              main.rs:7 task 1 ends, and still holds it
+              queue.rs:90 task 2 waits for lock `queue`
+            error stuck-task: task 2 can never go on: it waits for lock `queue`, held by task 1, which has ended without releasing it
+              queue.rs:40 task 1 takes lock `queue`
+              main.rs:7 task 1 ends without having released it
+              queue.rs:90 task 2 waits for lock `queue`
+              because of lock-never-released
+            "#
+        ));
+    }
+
+    #[test]
+    fn where_nobody_has_asked_since_it_is_a_suspicion() {
+        check(&format!(
+            r#"
+            {KEPT}
+            {END}
+
+            info lock-never-released: task 1 ended without releasing lock `queue`; others have used it before
+              queue.rs:40 task 1 takes lock `queue`
+              main.rs:7 task 1 ends, and still holds it
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_lock_that_nobody_else_ever_wanted_may_stay_locked() {
+        check(&format!(
+            r#"
+            {{"ts":10,"task":1,"kind":"lock.acquire","lock":"instance","seq":1}}
+            {{"ts":12,"task":1,"kind":"task.end","how":"ok"}}
+            {END}
+
+            clean lock-never-released
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_peer_that_was_killed_needs_its_locks_no_more() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"task":2,"kind":"lock.acquire","lock":"raft","seq":1}}
+            {{"ts":2,"peer":0,"task":2,"kind":"lock.release","lock":"raft","seq":1}}
+            {{"ts":3,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":2}}
+            {{"ts":4,"peer":0,"task":2,"kind":"lock.wait","lock":"raft"}}
+            {{"ts":5,"peer":0,"kind":"peer.stop","how":"killed"}}
+            {{"ts":6,"peer":0,"task":1,"kind":"task.end","how":"killed"}}
+            {END}
+
+            clean lock-never-released
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_guard_that_moved_to_another_task_is_released_there() {
+        check(&format!(
+            r#"
+            {KEPT}
+            {{"ts":13,"task":3,"kind":"lock.release","lock":"queue","seq":2}}
+            {END}
+
+            clean lock-never-released
+            "#
+        ));
+        // It may still be on its way where the trace ends.
+        let polled = r#"{"ts":0,"task":1,"kind":"task.poll","seq":1}"#;
+        check(&format!(
+            r#"
+            {polled}
+            {KEPT}
+            {END}
+
+            clean lock-never-released
+            "#
+        ));
+        check(&format!(
+            r#"
+            {polled}
+            {KEPT}
+            {{"ts":15,"task":2,"kind":"lock.wait","lock":"queue","src":"queue.rs:90"}}
+            {END}
+
+            info lock-never-released: task 1 ended without releasing lock `queue`; task 2 waits for it (perhaps another task will release it: such guards can move)
+              queue.rs:40 task 1 takes lock `queue`
+              main.rs:7 task 1 ends, and still holds it
+              queue.rs:90 task 2 waits for lock `queue`
+            "#
+        ));
+    }
+
+    #[test]
+    fn after_the_cut_it_may_have_been_released() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"lock.acquire","lock":"queue","seq":1}
+            {"ts":12,"task":2,"kind":"task.end","how":"ok"}
+
+            gap lock-never-released: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+
+    #[test]
+    fn what_was_kept_before_the_peer_was_killed_was_in_the_way() {
+        check(&format!(
+            r#"
+            {{"ts":3,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":2,"src":"raft.rs:40"}}
+            {{"ts":4,"peer":0,"task":1,"kind":"task.end","how":"ok","src":"raft.rs:50"}}
+            {{"ts":5,"peer":0,"task":2,"kind":"lock.wait","lock":"raft","src":"raft.rs:90"}}
+            {{"ts":90,"peer":0,"task":9,"kind":"peer.stop","how":"killed"}}
+            {END}
+
+            error lock-never-released: task 1 of peer 0 ended without releasing lock `raft`; task 2 of peer 0 waits for it
+              raft.rs:40 task 1 of peer 0 takes lock `raft`
+              raft.rs:50 task 1 of peer 0 ends, and still holds it
+              raft.rs:90 task 2 of peer 0 waits for lock `raft`
+            error stuck-task: task 2 of peer 0 can never go on: it waits for lock `raft`, held by task 1 of peer 0, which has ended without releasing it
+              raft.rs:40 task 1 of peer 0 takes lock `raft`
+              raft.rs:50 task 1 of peer 0 ends without having released it
+              raft.rs:90 task 2 of peer 0 waits for lock `raft`
+              because of lock-never-released
+            "#
+        ));
+    }
+}

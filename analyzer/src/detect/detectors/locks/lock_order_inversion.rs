@@ -1,0 +1,477 @@
+//! Tasks take the same locks in opposite orders, and could have met.
+//!
+//! Nothing hung in this run. [`Reorder`] looks for another one, of the same deeds, in which each task has its first lock and asks for that
+//! of the next. Where there is one if nothing matters that is written within the locks themselves, it is a prediction; if it takes
+//! that what is written within others does not matter either, no more than a suspicion.
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
+
+use super::lock_orders::{LockOrders, Pattern};
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Facts, Outlook};
+use crate::model::{EventId, LockId};
+use crate::reorder::{Firm, Ignored, Meeting, NEAR, Reorder, windows};
+use crate::text::enumerate;
+
+const WORK: Threshold = Threshold {
+    name: "lock-order-inversion.work",
+    what: "how many steps it searches for each event of the trace",
+    default: 4,
+    reason: "so many that a check takes no longer than its trace is long",
+};
+
+const PREDICT_WORK: Threshold = Threshold {
+    name: "lock-order-inversion.predict-work",
+    what: "the same with --predict",
+    default: 100,
+    reason: "whoever asks for predictions has the time; a million events take about a second",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "lock-order-inversion",
+    summary: "tasks take the same locks in opposite orders: with bad luck each waits for the other",
+    explain: Explain {
+        what_it_is: "\
+One task takes lock a and then lock b, another takes b and then a (or three do so in a circle). In this run they did not meet. But the \
+trace proves that they could have: there is an order of the same deeds in which each has its first lock and waits for the other's. \
+Orders that something rules out are not told: a third lock around both, one task that starts the other, a message between them. (What a \
+task reads within these very locks is taken not to decide whether it asks for the next.)",
+        why_it_matters: "\
+It works in every test, and hangs one day: a deadlock that takes two tasks within the same microsecond. Then both wait for ever, and \
+so does everybody who needs one of the locks.",
+        example: "\
+Two transfers between the same accounts:
+  task 1: let from = a.lock();  let to = b.lock();
+  task 2: let from = b.lock();  let to = a.lock();",
+        how_to_fix: "\
+Give the locks one order in which everybody takes them (by account number, by address), or let go of the first before taking the \
+second. Where the order cannot be known, take the second by `try_lock` and let go of both if it is held.",
+        trace: include_str!("examples/lock_order_inversion.txt"),
+    },
+    needs: &[Need::Holds],
+    judges_by: &[Kind::LockAcquire, Kind::LockRelease],
+    thresholds: &[WORK, PREDICT_WORK],
+    idle: |facts| (!gaps::written(facts, &[Kind::LockAcquire])).then_some("no lock is taken"),
+    run,
+};
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let orders = LockOrders::new(facts);
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
+    if orders.are_async {
+        let why = "async tasks take several locks at once; which of those tasks can run side by side is unknown";
+        gaps.push(Gap::everywhere(why));
+    }
+    // What little trace there is must not be the reason to give up.
+    const LEAST: usize = 100_000;
+    let most = thresholds.work(&WORK, &PREDICT_WORK);
+    let mut work = facts.trace().len().saturating_mul(most).max(LEAST);
+    let (mut circles, mut is_whole) = orders.cycles(work.max(4 * LEAST));
+    if circles.is_empty() && is_whole {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    // A deadlock that happened needs no prediction.
+    let graph = facts.wait_graph();
+    let waits = graph.cycles().iter().flat_map(|cycle| &cycle.steps).map(|step| step.wait);
+    let hung = waits.filter(|wait| facts.outlook(graph, wait.task) == Outlook::Hung);
+    let reported: FxHashSet<&str> = hung.filter_map(|wait| facts.trace().event(wait.begin).src()).collect();
+    let told_elsewhere = !reported.is_empty();
+    let reorder = Reorder::new(facts);
+    let mut search = Search { facts, orders: &orders, firm: reorder.firm(false), reorder, found: Vec::new(), reported };
+    // Short cycles first, since their fix often covers the long ones; then those whose requests came closest to meeting.
+    circles.sort_by_cached_key(|cycle| {
+        let requests = || cycle.iter().map(|place| orders.patterns[*place].example().0);
+        (cycle.len(), requests().max().zip(requests().min()).map(|(last, first)| last - first))
+    });
+    for look in [Look::Near, Look::Anywhere, Look::Doubtful] {
+        if look == Look::Near && facts.trace().len() <= NEAR {
+            continue;
+        }
+        for circle in &circles {
+            is_whole &= search.judge(circle, look, &mut work);
+        }
+    }
+    if !is_whole && !orders.patterns.iter().all(|pattern| search.is_reported(pattern)) {
+        let further = if most > WORK.default as usize { "" } else { "; `--predict` looks further" };
+        gaps.push(Gap::everywhere(format!("there are more orders of locks than could be looked at{further}")));
+    }
+    Outcome { told_elsewhere, ..Outcome::new(search.findings(), gaps) }
+}
+
+/// In which runs it looks for a circle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Look {
+    /// In those whose requests stand near each other in the trace: that is quick, and finds most.
+    Near,
+    /// In all.
+    Anywhere,
+    /// In those also in which what is read within other locks would be something else.
+    Doubtful,
+}
+
+struct Search<'f, 't> {
+    facts: &'f Facts<'t>,
+    orders: &'f LockOrders<'t>,
+    firm: Firm<'t>,
+    reorder: Reorder<'f, 't>,
+    /// What has been found, by the locks of its circle.
+    found: Vec<(Vec<LockId>, Finding)>,
+    /// The source lines of the requests in those findings.
+    reported: FxHashSet<&'t str>,
+}
+
+impl<'t> Search<'_, 't> {
+    fn src(&self, pattern: &Pattern) -> Option<&'t str> {
+        self.facts.trace().event(pattern.example()).src()
+    }
+
+    fn is_reported(&self, pattern: &Pattern) -> bool {
+        self.src(pattern).is_some_and(|src| self.reported.contains(src))
+    }
+
+    /// Looks for a run in which the circle closes. `false` if it gave up.
+    fn judge(&mut self, circle: &[usize], look: Look, work: &mut usize) -> bool {
+        let patterns: Vec<&Pattern> = circle.iter().map(|place| &self.orders.patterns[*place]).collect();
+        // The same lines with other locks are the same bug.
+        if patterns.iter().all(|pattern| self.is_reported(pattern)) {
+            return true;
+        }
+        let mut locks: Vec<LockId> = patterns.iter().map(|pattern| pattern.wants.0).collect();
+        locks.sort_unstable();
+        *work = work.saturating_sub(1 + self.found.len());
+        if *work == 0 {
+            return false;
+        }
+        if self.found.iter().any(|(told, _)| is_part(told, &locks)) {
+            return true;
+        }
+        // Where one line takes locks in both orders, all its locks are of one kind, like the accounts of a bank. Their contents
+        // decide no more than those of the cycle's own.
+        let lines: Vec<Option<&str>> = patterns.iter().map(|pattern| self.src(pattern)).collect();
+        let only_line = lines[0].filter(|_| lines.iter().all(|line| *line == lines[0]));
+        let alike = only_line.and_then(|line| self.orders.locks_at.get(line)).unwrap_or(&locks);
+        let (ignored, class) = match look {
+            Look::Near | Look::Anywhere => (Ignored::In(alike), Class::Predicted),
+            Look::Doubtful => (Ignored::All, Class::Suspected),
+        };
+        match self.meet(&patterns, &mut Vec::new(), (look, ignored), work) {
+            Meeting::Possible { next, last } => {
+                let finding = self.tell(&patterns, &next, last, class);
+                self.found.push((locks, finding));
+                self.reported.extend(lines.into_iter().flatten());
+                true
+            }
+            Meeting::Impossible => true,
+            Meeting::Unknown => false,
+        }
+    }
+
+    /// Tries all tasks that could make the requests, each another one.
+    fn meet<'p>(
+        &self,
+        patterns: &[&'p Pattern],
+        chosen: &mut Vec<&'p [EventId]>,
+        how: (Look, Ignored<'_>),
+        work: &mut usize,
+    ) -> Meeting {
+        let Some(pattern) = patterns.get(chosen.len()) else { return self.meet_at(chosen, how, work) };
+        for requests in pattern.requests.values() {
+            let trace = self.facts.trace();
+            let line = |requests: &[EventId]| requests.first().and_then(|first| trace.event(*first).line());
+            *work = work.saturating_sub(1 + chosen.iter().map(|other| other.len() + requests.len()).sum::<usize>());
+            if *work == 0 {
+                return Meeting::Unknown;
+            }
+            let may_meet = |other: &&[EventId]| line(other) != line(requests) && self.firm.may_meet(other, requests);
+            if !chosen.iter().all(may_meet) {
+                continue;
+            }
+            chosen.push(requests);
+            let met = self.meet(patterns, chosen, how, work);
+            chosen.pop();
+            if met != Meeting::Impossible {
+                return met;
+            }
+        }
+        Meeting::Impossible
+    }
+
+    /// Whether one request of each row can meet the others.
+    fn meet_at(&self, rows: &[&[EventId]], (look, ignored): (Look, Ignored<'_>), work: &mut usize) -> Meeting {
+        if look != Look::Near {
+            return self.reorder.meet(rows, ignored, work);
+        }
+        let mut met = windows(rows).map(|(begin, rows)| self.reorder.meet_since(begin, &rows, ignored, work));
+        met.find(|met| *met != Meeting::Impossible).unwrap_or(Meeting::Impossible)
+    }
+
+    /// What was found, but for long circles that run through the locks of a short one.
+    fn findings(self) -> Vec<Finding> {
+        let all: Vec<Vec<LockId>> = self.found.iter().map(|(locks, _)| locks.clone()).collect();
+        let is_least = |locks: &[LockId]| !all.iter().any(|other| other.len() < locks.len() && is_part(other, locks));
+        self.found.into_iter().filter(|(locks, _)| is_least(locks)).map(|(_, finding)| finding).collect()
+    }
+
+    fn tell(&self, patterns: &[&Pattern], next: &[EventId], last: Vec<EventId>, class: Class) -> Finding {
+        let (facts, words) = (self.facts, Words(self.facts.trace()));
+        let tasks: Vec<String> = next.iter().map(|event| words.author(*event)).collect();
+        let lock = |(pattern, event): (&&Pattern, &EventId)| {
+            words.lock(facts, pattern.wants.0, facts.trace().event(*event).peer())
+        };
+        let locks: Vec<String> = patterns.iter().zip(next).map(lock).collect();
+        let orders = if next.len() == 2 { "in opposite orders" } else { "in orders that make a circle" };
+        let doubt = match class {
+            Class::Suspected => ", unless what they read within other locks keeps them apart",
+            _ => "",
+        };
+        let title = format!(
+            "{} take {} {orders}: had they met, each would wait for the next for ever{doubt}",
+            enumerate(&tasks),
+            enumerate(&locks)
+        );
+        let fix = format!("let all tasks take {} in one order", enumerate(&locks));
+        let deed = next.iter().copied().max().unwrap_or(EventId(0));
+        let mut finding = Finding::new(class, Nature::Violation, deed, title, fix);
+        for (place, request) in next.iter().enumerate() {
+            // What the one before it wants.
+            let wanted = patterns[(place + patterns.len() - 1) % patterns.len()].wants.0;
+            let line = facts.trace().event(*request).line();
+            let mut held = line.into_iter().flat_map(|line| facts.holds().held_by_line_at(line, *request));
+            if let Some(hold) = held.find(|hold| hold.lock == wanted && hold.acquire < *request) {
+                finding.witness(hold.acquire, words.taking(facts, hold.acquire));
+            }
+            finding.witness(*request, format!("{} asks for {} as well", tasks[place], locks[place]));
+        }
+        finish(facts, &mut finding);
+        finding.schedule = last;
+        finding
+    }
+}
+
+/// Whether all `locks` stand among `others`, which are sorted.
+fn is_part(locks: &[LockId], others: &[LockId]) -> bool {
+    locks.iter().all(|lock| others.binary_search(lock).is_ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 0"}"#;
+
+    /// The task takes these locks one within the other.
+    fn takes(task: u32, begin: usize, locks: &[&str]) -> String {
+        let event = |ts: usize, kind: &str, place: usize| {
+            let rest = format!(r#""lock":"{}","seq":{},"src":"{task}.rs:{place}""#, locks[place], begin + place);
+            format!(r#"{{"ts":{ts},"task":{task},"kind":"lock.{kind}",{rest}}}"#) + "\n"
+        };
+        let (all, end) = (locks.len(), begin + 2 * locks.len() - 1);
+        let begins = (0..all).map(|place| event(begin + place, "acquire", place));
+        begins.chain((0..all).rev().map(|place| event(end - place, "release", place))).collect()
+    }
+
+    const CLEAN: &str = "clean lock-order-inversion";
+
+    #[test]
+    fn two_tasks_that_did_not_meet() {
+        let (one, other) = (takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "a"]));
+        check(&format!(
+            r#"
+            {one}{other}{END}
+
+            warning lock-order-inversion: task 1 and task 2 take lock `b` and lock `a` in opposite orders: had they met, each would wait for the next for ever
+              1.rs:0 task 1 takes lock `a`
+              1.rs:1 task 1 asks for lock `b` as well
+              2.rs:0 task 2 takes lock `b`
+              2.rs:1 task 2 asks for lock `a` as well
+            "#
+        ));
+        check(&format!(
+            "{one}{other}\n\nwarning lock-order-inversion: task 1 and task 2 take lock `b` and lock `a` in opposite orders: had they met, each would wait for the next for ever\n  1.rs:0 task 1 takes lock `a`\n  1.rs:1 task 1 asks for lock `b` as well\n  2.rs:0 task 2 takes lock `b`\n  2.rs:1 task 2 asks for lock `a` as well\ngap lock-order-inversion: the trace is cut off; what came after its end is unknown"
+        ));
+    }
+
+    #[test]
+    fn a_circle_of_three() {
+        let story = [takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "c"]), takes(3, 30, &["c", "a"])].concat();
+        check(&format!(
+            r#"
+            {story}{END}
+
+            warning lock-order-inversion: task 1, task 2 and task 3 take lock `b`, lock `c` and lock `a` in orders that make a circle: had they met, each would wait for the next for ever
+              1.rs:0 task 1 takes lock `a`
+              1.rs:1 task 1 asks for lock `b` as well
+              2.rs:0 task 2 takes lock `b`
+              2.rs:1 task 2 asks for lock `c` as well
+              3.rs:0 task 3 takes lock `c`
+              3.rs:1 task 3 asks for lock `a` as well
+            "#
+        ));
+    }
+
+    #[test]
+    fn what_keeps_tasks_apart_keeps_it_silent() {
+        let (one, other) = (takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "a"]));
+        // A gate around both.
+        let gate = [takes(1, 10, &["gate", "a", "b"]), takes(2, 20, &["gate", "b", "a"])].concat();
+        // One and the same task.
+        let alone = [takes(1, 10, &["a", "b"]), takes(1, 20, &["b", "a"])].concat();
+        // The first starts the second afterwards; the second waits for the end of the first; the first tells the second.
+        let starts = r#"{"ts":15,"task":1,"kind":"task.spawn","child":2}
+            {"ts":16,"task":2,"kind":"task.begin"}
+            "#;
+        let joins = r#"{"ts":15,"task":1,"kind":"task.end"}
+            {"ts":16,"task":2,"kind":"task.joined","child":1}
+            "#;
+        let tells = r#"{"ts":15,"task":1,"kind":"msg.send","msg":1,"to":2}
+            {"ts":16,"task":2,"kind":"msg.recv","msg":1,"from":1}
+            "#;
+        for story in [
+            gate,
+            alone,
+            [&one, starts, &other].concat(),
+            [&one, joins, &other].concat(),
+            [&one, tells, &other].concat(),
+        ] {
+            check(&format!("{story}{END}\n\n{CLEAN}"));
+        }
+        // Whoever gives up by himself waits for nobody for ever.
+        let tries = other.replacen(r#""lock.acquire","lock":"a""#, r#""lock.acquire","for":0,"lock":"a""#, 1);
+        check(&format!("{one}{tries}{END}\n\n{CLEAN}"));
+    }
+
+    #[test]
+    fn what_else_keeps_tasks_apart_keeps_it_silent() {
+        let (one, other) = (takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "a"]));
+        // What the first does before and after, and the second before.
+        let apart = [
+            // A channel with room for one token, as a lock.
+            [
+                r#"{"ts":1,"task":1,"kind":"chan.new","chan":"token","capacity":1}
+                {"ts":2,"task":1,"kind":"chan.sent","chan":"token","seq":1}"#,
+                r#"{"ts":15,"task":1,"kind":"chan.received","chan":"token","seq":1}"#,
+                r#"{"ts":16,"task":2,"kind":"chan.sent","chan":"token","seq":2}"#,
+            ],
+            // A semaphore, as a lock.
+            [
+                r#"{"ts":1,"task":1,"kind":"sem.new","sem":"one","permits":1}
+                {"ts":2,"task":1,"kind":"sem.acquire","sem":"one","n":1}"#,
+                r#"{"ts":15,"task":1,"kind":"sem.release","sem":"one","n":1}"#,
+                r#"{"ts":16,"task":2,"kind":"sem.acquire","sem":"one","n":1}"#,
+            ],
+            // The second sees that the first is done: by an atomic flag, by a plain one, by a group that has come to zero.
+            [
+                "",
+                r#"{"ts":15,"task":1,"kind":"var.write","var":"done","value":true,"atomic":"release"}"#,
+                r#"{"ts":16,"task":2,"kind":"var.read","var":"done","value":true,"atomic":"acquire"}"#,
+            ],
+            [
+                "",
+                r#"{"ts":15,"task":1,"kind":"var.write","var":"done","version":1}"#,
+                r#"{"ts":16,"task":2,"kind":"var.read","var":"done","version":1}"#,
+            ],
+            [
+                r#"{"ts":1,"task":1,"kind":"group.add","group":"started","n":1,"now":1}"#,
+                r#"{"ts":15,"task":1,"kind":"group.done","group":"started","n":1,"now":0}"#,
+                r#"{"ts":16,"task":2,"kind":"group.pass","group":"started","now":0}"#,
+            ],
+        ];
+        for [before, after, then] in apart {
+            check(&format!("{before}\n{one}{after}\n{then}\n{other}{END}\n\n{CLEAN}"));
+        }
+    }
+
+    #[test]
+    fn hand_over_hand_is_one_order() {
+        let event = |ts: u32, task: u32, kind: &str, lock: u32| {
+            format!(r#"{{"ts":{ts},"task":{task},"kind":"lock.{kind}","lock":"node {lock}","seq":{task}}}"#) + "\n"
+        };
+        let walk = |task: u32| {
+            let ts = task * 20;
+            let steps =
+                [("acquire", 1), ("acquire", 2), ("release", 1), ("acquire", 3), ("release", 2), ("release", 3)];
+            (ts..).zip(steps).map(|(ts, (kind, lock))| event(ts, task, kind, lock)).collect::<String>()
+        };
+        check(&format!("{}{}{END}\n\n{CLEAN}", walk(1), walk(2)));
+    }
+
+    #[test]
+    fn what_is_read_within_a_third_lock_may_keep_them_apart() {
+        let story =
+            [takes(1, 10, &["a", "b"]), takes(1, 14, &["done"]), takes(2, 16, &["done"]), takes(2, 20, &["b", "a"])];
+        check(&format!(
+            r#"
+            {}{END}
+
+            info lock-order-inversion: task 1 and task 2 take lock `b` and lock `a` in opposite orders: had they met, each would wait for the next for ever, unless what they read within other locks keeps them apart
+              1.rs:0 task 1 takes lock `a`
+              1.rs:1 task 1 asks for lock `b` as well
+              2.rs:0 task 2 takes lock `b`
+              2.rs:1 task 2 asks for lock `a` as well
+            "#,
+            story.concat()
+        ));
+    }
+
+    #[test]
+    fn where_there_are_too_many_orders_it_says_so() {
+        // Each takes two of many locks, in any order: more circles than anybody can look at.
+        let lock = |number: usize| format!("lock {}", number % 40);
+        let pair = |task: usize| takes(task as u32, task * 4, &[&lock(task), &lock(task + 1 + task / 40)]);
+        let story: String = (1..1500).map(pair).collect();
+        let trace = crate::testing::trace_from_jsonl(&story);
+        let facts = crate::facts::Facts::new(&trace, &[]);
+        let outcome = super::run(&facts, &super::Thresholds::default());
+        assert!(!outcome.findings.is_empty());
+        let whys: Vec<_> = outcome.gaps.iter().map(|gap| &*gap.why).collect();
+        assert_eq!(whys, ["there are more orders of locks than could be looked at; `--predict` looks further"]);
+    }
+
+    #[test]
+    fn transfers_between_many_accounts_are_one_warning() {
+        for (accounts, transfers) in [(10, 200), (1_000, 5_000)] {
+            let mut state = 1_u64;
+            let mut below = |limit: u64| {
+                state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+                (state >> 33) % limit
+            };
+            let transfer = |number: usize| {
+                let (task, from) = (number as u32 % 4, below(accounts));
+                let to = (from + 1 + below(accounts - 1)) % accounts;
+                takes(task, number * 4, &[&from.to_string(), &to.to_string()]).replace(&format!("{task}.rs"), "bank.rs")
+            };
+            let trace = crate::testing::trace_from_jsonl(&(0..transfers).map(transfer).collect::<String>());
+            let outcome = super::run(&crate::facts::Facts::new(&trace, &[]), &super::Thresholds::default());
+            let classes: Vec<_> = outcome.findings.iter().map(|finding| finding.class).collect();
+            assert_eq!((classes, outcome.gaps), (vec![super::Class::Predicted], vec![]), "{accounts} accounts");
+        }
+    }
+
+    #[test]
+    fn a_deadlock_that_happened_is_not_predicted_as_well() {
+        let (one, other) = (takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "a"]));
+        check(&format!(
+            r#"{one}{other}
+            {{"ts":30,"task":1,"kind":"lock.acquire","lock":"a","seq":30,"src":"1.rs:0"}}
+            {{"ts":31,"task":2,"kind":"lock.acquire","lock":"b","seq":31,"src":"2.rs:0"}}
+            {{"ts":32,"task":1,"kind":"lock.wait","lock":"b","src":"1.rs:1"}}
+            {{"ts":33,"task":2,"kind":"lock.wait","lock":"a","src":"2.rs:1"}}
+            {END}
+            told elsewhere lock-order-inversion"#
+        ));
+    }
+
+    #[test]
+    fn readers_shut_nobody_out_but_writers() {
+        let reads = |story: String| story.replace(r#""seq""#, r#""mode":"shared","seq""#);
+        let (one, other) = (reads(takes(1, 10, &["a", "b"])), reads(takes(2, 20, &["b", "a"])));
+        check(&format!("{one}{other}{END}\n\n{CLEAN}"));
+    }
+}

@@ -1,0 +1,282 @@
+//! Several tasks spend most of their time waiting for one lock, which others work under.
+//!
+//! How long a hold takes, a trace shows; whether that is too long, nobody knows but those who wait. So they are asked, and by what is usual:
+//! of all waits of a task the one in the middle stands for each. A machine that pauses now and then makes some waits long, and not most;
+//! one that is slow throughout makes all else slow as well.
+//!
+//! Holds in which the holder waits for something himself are left out: then the lock is kept across that, or tasks take turns at a
+//! channel behind it, and whoever waits has nothing to do.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Facts, Hold, Wait, WaitOn};
+use crate::model::{LockId, TaskId};
+use crate::text::duration::span;
+
+const TASKS: Threshold = Threshold {
+    name: "long-lock-hold.tasks",
+    what: "how many tasks make a queue",
+    default: 2,
+    reason: "one task that waits for another may be their way to work together; two that wait for a third stand in a queue",
+};
+
+const WAITS: Threshold = Threshold {
+    name: "long-lock-hold.waits",
+    what: "how often each of them has to wait",
+    default: 5,
+    reason: "what is usual shows in several waits only: one or two may be long because the machine paused",
+};
+
+const SHARE: Threshold = Threshold {
+    name: "long-lock-hold.share",
+    what: "which part of its time each of them waits, in percent",
+    default: 50,
+    reason: "who waits for one lock more than he does anything else would be faster without it",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "long-lock-hold",
+    summary: "several tasks spend most of their time waiting for a lock that another one works under",
+    explain: Explain {
+        what_it_is: "\
+A task does much while it holds a lock. Others come for the lock again and again, and each time they have to wait until it is done, so long \
+that they spend more than half of their time on it. That is no mistake by itself, and told as a suspicion: perhaps all that work needs \
+the lock. A hold that lasts because its task sleeps, or waits for an answer, is another matter and not meant.",
+        why_it_matters: "\
+Tasks that stand in a queue are one task: more threads make nothing faster. What is urgent (a heartbeat, a vote) waits behind what is not.",
+        example: "  loop {
+      let mut state = state.lock();
+      let snapshot = encode(&state);        // takes long, and needs the lock only for a copy
+      disk.write(snapshot);
+  }",
+        how_to_fix: "\
+Do under the lock what needs it: copy or take out the data, release the lock, then work on the copy. Where most only read, use a read-write \
+lock; where the parts are independent, give each a lock of its own.",
+        trace: include_str!("examples/long_lock_hold.txt"),
+    },
+    needs: &[Need::Holds, Need::Waits],
+    judges_by: &[Kind::LockWait, Kind::LockAcquire, Kind::LockRelease],
+    thresholds: &[TASKS, WAITS, SHARE],
+    idle: |facts| (!gaps::written(facts, &[Kind::LockWait])).then_some("no task waits for a lock"),
+    run,
+};
+
+/// A task that waits for a lock most of its time.
+struct Waiter {
+    task: TaskId,
+    /// All its waits for the lock that have ended, the shortest first.
+    waits: Vec<(u64, Wait)>,
+    life_ns: u64,
+}
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let least = usize::try_from(thresholds.value(&TASKS)).unwrap_or(usize::MAX);
+    let queues = queues(facts, thresholds);
+    let findings = queues.into_iter().filter(|(_, waiters)| waiters.len() >= least);
+    let findings = findings.filter_map(|(lock, waiters)| judge(facts, lock, waiters)).collect();
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
+    Outcome::new(findings, gaps)
+}
+
+fn ns(facts: &Facts<'_>, wait: &Wait) -> Option<u64> {
+    let ts = |event| facts.trace().event(event).ts();
+    Some(ts(wait.end?).saturating_sub(ts(wait.begin)))
+}
+
+/// By lock: who waits for it most of the time.
+fn queues(facts: &Facts<'_>, thresholds: &Thresholds) -> BTreeMap<LockId, Vec<Waiter>> {
+    let [least, share] = [&WAITS, &SHARE].map(|threshold| thresholds.value(threshold));
+    let waits = || {
+        facts.waits().all().iter().filter_map(|wait| match wait.on {
+            WaitOn::Lock(lock) => Some((lock, wait, ns(facts, &wait)?)),
+            _ => None,
+        })
+    };
+    let is_most = |part: u64, life: u64| u128::from(part) * 100 >= u128::from(life) * u128::from(share);
+    let life_ns = |task: TaskId| {
+        let life = facts.trace().task(task);
+        let ts = |event| facts.trace().event(event).ts();
+        life.first.zip(life.last).map_or(0, |(first, last)| ts(last).saturating_sub(ts(first)))
+    };
+    // Of most tasks, the sum of their waits says that they are not meant.
+    let mut sums: FxHashMap<(LockId, TaskId), (u64, u64)> = FxHashMap::default();
+    for (lock, wait, ns) in waits() {
+        let (count, sum) = sums.entry((lock, wait.task)).or_default();
+        (*count, *sum) = (*count + 1, sum.saturating_add(ns));
+    }
+    sums.retain(|(_, task), (count, sum)| *count >= least && is_most(*sum, life_ns(*task)));
+    let mut waiters: BTreeMap<(LockId, TaskId), Vec<(u64, Wait)>> = BTreeMap::new();
+    if !sums.is_empty() {
+        for (lock, wait, ns) in waits().filter(|(lock, wait, _)| sums.contains_key(&(*lock, wait.task))) {
+            waiters.entry((lock, wait.task)).or_default().push((ns, wait));
+        }
+    }
+    let mut queues: BTreeMap<LockId, Vec<Waiter>> = BTreeMap::new();
+    for ((lock, task), mut waits) in waiters {
+        waits.sort_by_key(|(ns, wait)| (*ns, wait.begin));
+        let waiter = Waiter { task, waits, life_ns: life_ns(task) };
+        if is_most(waiter.usual().0.saturating_mul(waiter.waits.len() as u64), waiter.life_ns) {
+            queues.entry(lock).or_default().push(waiter);
+        }
+    }
+    queues
+}
+
+impl Waiter {
+    /// The wait in the middle.
+    fn usual(&self) -> (u64, Wait) {
+        self.waits[self.waits.len() / 2]
+    }
+
+    fn all_ns(&self) -> u64 {
+        self.waits.iter().map(|(ns, _)| ns).sum()
+    }
+}
+
+/// Finds the line that keeps them waiting most often.
+fn judge(facts: &Facts<'_>, lock: LockId, waiters: Vec<Waiter>) -> Option<Finding> {
+    /// So many of the longest waits of each are looked at.
+    const MOST: usize = 64;
+    let trace = facts.trace();
+    let mut lines: BTreeMap<Option<&str>, Vec<Hold>> = BTreeMap::new();
+    let (mut all, mut at_work) = (0, 0);
+    for (_, wait) in waiters.iter().flat_map(|waiter| waiter.waits.iter().rev().take(MOST)) {
+        let Some(hold) = facts.holds().holders_at(lock, wait.begin).next() else { continue };
+        all += 1;
+        if !waits_within(facts, &hold) {
+            at_work += 1;
+            lines.entry(trace.event(hold.acquire).src()).or_default().push(hold);
+        }
+    }
+    let holds = lines.into_values().rev().max_by_key(Vec::len)?;
+    (at_work * 2 > all).then(|| tell(facts, &waiters, &holds))
+}
+
+/// Whether the holder waits for something himself.
+fn waits_within(facts: &Facts<'_>, hold: &Hold) -> bool {
+    /// Whoever does more than that with the lock in his hands is at work.
+    const SOON: usize = 64;
+    let Some(task) = hold.task else { return false };
+    let within = facts.trace().task_events(task).after(hold.acquire);
+    let mut within = within.iter().take(SOON).take_while(|event| hold.covers(*event));
+    within.any(|event| facts.waits().began_at(event).is_some())
+}
+
+fn tell(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    // The one that shows best what it costs.
+    let length = |hold: &&Hold| {
+        let ts = |event| trace.event(event).ts();
+        hold.release.map(|release| ts(release).saturating_sub(ts(hold.acquire)))
+    };
+    let mut by_length: Vec<&Hold> = holds.iter().collect();
+    by_length.sort_by_key(|hold| (length(hold), hold.acquire));
+    let usual = by_length[by_length.len() / 2];
+    let lock = words.lock(facts, usual.lock, trace.event(usual.acquire).peer());
+    let tasks: Vec<TaskId> = waiters.iter().map(|waiter| waiter.task).collect();
+    let title = format!(
+        "{} spend most of their time waiting for {lock}, under which {} works",
+        words.tasks(&tasks),
+        words.author(usual.acquire)
+    );
+    let fix = format!("do under {lock} only what needs it: copy what you need, release it, then work on the copy");
+    let mut finding = Finding::new(Class::Suspected, Nature::Habit, usual.acquire, title, fix);
+    let lasts = length(&usual).map_or_else(String::new, |ns| format!(" for {}", span(ns)));
+    finding.witness(usual.acquire, format!("{}{lasts}", words.taking(facts, usual.acquire)));
+    /// Who else waits is named in the title.
+    const MOST: usize = 4;
+    for waiter in waiters.iter().take(MOST) {
+        let (ns, wait) = waiter.usual();
+        let (times, all, life) = (waiter.waits.len(), span(waiter.all_ns()), span(waiter.life_ns));
+        let sum = format!("one of {times} times, {all} of its {life}");
+        finding.witness(wait.begin, format!("{} ({}; {sum})", words.waiting(facts, &wait), span(ns)));
+    }
+    finish(facts, &mut finding);
+    finding.acts = holds.iter().map(|hold| Object::Hold(hold.acquire)).collect();
+    finding.acts.sort_unstable();
+    finding.acts.dedup();
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fmt::Write;
+
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":9999999,"task":9,"kind":"process.end","how":"exit 0"}"#;
+    const CLEAN: &str = "clean long-lock-hold";
+
+    /// In each turn task 1 works under the lock for so long, in ns, and does `within`; tasks 2 and 3 want the lock meanwhile, and have
+    /// something else to do for 100 ns.
+    fn queue(turns: &[u64], within: &str, end: &str, verdict: &str) {
+        let (mut story, mut now, mut seq) = (String::new(), 0, 0);
+        let mut say = |ts: u64, task: u32, kind: &str, seq: u64| {
+            let line = if task == 1 { 5 } else { 9 };
+            let _ = writeln!(
+                story,
+                r#"{{"ts":{ts},"task":{task},"kind":"lock.{kind}","lock":"state","seq":{seq},"src":"main.rs:{line}"}}"#
+            );
+        };
+        for ns in turns {
+            say(now, 1, "acquire", seq + 1);
+            say(now + 1, 2, "wait", 0);
+            say(now + 2, 3, "wait", 0);
+            if !within.is_empty() {
+                say(now + 3, 1, within, 0);
+            }
+            now += ns;
+            for task in 1..=3 {
+                seq += 1;
+                if task > 1 {
+                    say(now, task, "acquire", seq);
+                }
+                say(now, task, "release", seq);
+            }
+            now += 100;
+        }
+        let story = story.replace(r#""lock.recv","lock":"state""#, r#""chan.recv","chan":"jobs""#);
+        check(&format!("{}\n{end}\n\n{verdict}", story.replace(r#""seq":0,"#, "")));
+    }
+
+    const TOLD: &str =
+        "info long-lock-hold: tasks 2 and 3 spend most of their time waiting for lock `state`, under which task 1 works
+          main.rs:5 task 1 takes lock `state` for 1.000 us
+          main.rs:9 task 2 waits for lock `state` (999 ns; one of 6 times, 5.994 us of its 6.499 us)
+          main.rs:9 task 3 waits for lock `state` (998 ns; one of 6 times, 5.988 us of its 6.498 us)";
+
+    #[test]
+    fn two_tasks_stand_in_a_queue_again_and_again() {
+        queue(&[1000; 6], "", END, TOLD);
+        let cut = "gap long-lock-hold: the trace is cut off; what came after its end is unknown";
+        queue(&[1000; 6], "", "", &format!("{TOLD}\n{cut}"));
+        queue(&[10; 6], "", "", cut);
+    }
+
+    #[test]
+    fn a_machine_that_pauses_makes_no_queue() {
+        queue(&[10, 10, 900_000, 10, 10, 700_000, 10], "", END, CLEAN);
+        // Too seldom to know what is usual.
+        queue(&[1000; 4], "", END, CLEAN);
+    }
+
+    #[test]
+    fn who_takes_turns_at_a_channel_has_nothing_else_to_do() {
+        queue(&[1000; 6], "recv", END, CLEAN);
+    }
+
+    #[test]
+    fn without_waits_there_is_nothing_to_look_at() {
+        check(&format!("{END}\n\nidle long-lock-hold: no task waits for a lock"));
+    }
+}

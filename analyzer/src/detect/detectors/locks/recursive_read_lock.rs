@@ -1,0 +1,199 @@
+//! A task reads a lock again that it is reading, while others write it at other times.
+//!
+//! That a writer came in between and all hang is a self-deadlock, and found as such. Here nobody came; but nested reads
+//! and writes alternate, so one day somebody will. Where all writes came before the first nested read or after the
+//! last, they may be those of a program that sets the lock up, and then only reads.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::{Kind, LockAcquire};
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Facts, Hold, Mode, Policy};
+use crate::model::{EventId, LockId, granted};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "recursive-read-lock",
+    summary: "a task reads a lock twice at once; a writer between the two would stop both",
+    explain: Explain {
+        what_it_is: "\
+A task reads a read-write lock and, before it has released it, reads it again, mostly in a function that it calls. \
+Readers do not shut each other out, so that works. But most such locks let no reader pass a writer that waits: if \
+somebody asks to write between the two, he waits for the first read to end, and the second read waits for him. (An \
+attempt that does not wait, `try_read`, is safe, and so is parking_lot's `read_recursive`; the trace does not tell \
+them apart.)",
+        why_it_matters: "\
+It works in every test, and hangs one day under load, when a write falls into the gap of a microsecond. Then the task, \
+the writer, and everybody who comes later wait for ever.",
+        example: "  fn total(&self) -> u64 {
+      let accounts = self.accounts.read().unwrap();
+      accounts.keys().map(|name| self.balance(name)).sum()
+  }
+  fn balance(&self, name: &str) -> u64 {
+      self.accounts.read().unwrap()[name]       // a second read of the same lock
+  }",
+        how_to_fix: "\
+Take the lock in the outermost function only, and hand the data to those that it calls: `fn balance(accounts: &Accounts, name)`.",
+        trace: include_str!("examples/recursive_read_lock.txt"),
+    },
+    needs: &[Need::Holds],
+    judges_by: &[Kind::LockAcquire, Kind::LockRelease],
+    thresholds: &[],
+    idle: |facts| {
+        let reads = facts.trace().events_saying(&[Kind::LockAcquire], "mode").next();
+        reads.is_none().then_some("no lock is read")
+    },
+    run,
+};
+
+/// The nested reads of one lock.
+struct Nested {
+    count: usize,
+    /// The first: the read around it, and its own acquire.
+    first: (Hold, EventId),
+    last: EventId,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let trace = facts.trace();
+    let mut nested: BTreeMap<LockId, Nested> = BTreeMap::new();
+    for event in trace.events_saying(&[Kind::LockAcquire], "mode") {
+        let body = event.typed::<LockAcquire<'_>>().filter(|body| body.mode == Some("shared") && granted(body.outcome));
+        let lock = body.and_then(|body| trace.lock_of(event, body.lock?));
+        let Some((lock, task)) = lock.zip(event.task()) else { continue };
+        let mut around = facts.holds().held_by_task_at(task, event.id());
+        let Some(around) = around.find(|hold| hold.lock == lock && hold.acquire < event.id()) else { continue };
+        let found = Nested { count: 0, first: (around, event.id()), last: event.id() };
+        let nested = nested.entry(lock).or_insert(found);
+        (nested.count, nested.last) = (nested.count + 1, event.id());
+    }
+    let findings = nested.iter().filter_map(|(lock, nested)| judge(facts, *lock, nested)).collect();
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
+    Outcome::new(findings, gaps)
+}
+
+fn judge(facts: &Facts<'_>, lock: LockId, nested: &Nested) -> Option<Finding> {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let (around, again) = &nested.first;
+    let class = match facts.holds().policy(lock) {
+        Some(Policy::ReaderFirst) => return None,
+        Some(Policy::WriterFirst | Policy::Fair) => Class::Happened,
+        None => Class::Suspected,
+    };
+    let writes = |hold: &Hold| hold.mode == Mode::Exclusive && hold.task != around.task;
+    let mut between = facts.holds().of_lock(lock).skip_while(|hold| hold.acquire < *again);
+    let writer = between.by_ref().take_while(|hold| hold.acquire < nested.last).find(writes)?;
+    let who = words.author(*again);
+    let name = words.lock(facts, lock, trace.event(*again).peer());
+    let title = format!(
+        "{who} reads {name} again while it reads it: if {} asked to write in between, both would wait for ever",
+        words.author(writer.acquire)
+    );
+    let fix = format!("read {name} in the outermost function only, and hand the data to those that it calls");
+    let mut finding = Finding::new(class, Nature::Habit, *again, title, fix);
+    finding.witness(around.acquire, format!("{who} reads {name}"));
+    finding.witness(*again, format!("{who} reads it again"));
+    finding.witness(writer.acquire, format!("{} writes it another time", words.author(writer.acquire)));
+    finish(facts, &mut finding);
+    finding.count = nested.count;
+    Some(finding)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Task 1 reads the lock twice at once.
+    fn nested(ts: u32) -> String {
+        let event = |ts: u32, kind: &str, seq: u32, src: &str| {
+            let rest = format!(r#""lock":"accounts","mode":"shared","seq":{seq},"src":"{src}""#);
+            format!(r#"{{"ts":{ts},"task":1,"kind":"lock.{kind}",{rest}}}"#) + "\n"
+        };
+        [
+            event(ts, "acquire", ts, "bank.rs:2"),
+            event(ts + 1, "acquire", ts + 1, "bank.rs:6"),
+            event(ts + 2, "release", ts + 1, "bank.rs:7"),
+            event(ts + 3, "release", ts, "bank.rs:4"),
+        ]
+        .concat()
+    }
+
+    const NEW: &str = r#"{"ts":1,"task":1,"kind":"lock.new","lock":"accounts","rw":true,"policy":"writer-first"}"#;
+
+    fn writes(ts: u32) -> String {
+        format!(
+            r#"
+            {{"ts":{ts},"task":2,"kind":"lock.acquire","lock":"accounts","seq":{ts},"src":"bank.rs:20"}}
+            {{"ts":{ts},"task":2,"kind":"lock.release","lock":"accounts","seq":{ts}}}
+            "#
+        )
+    }
+
+    #[test]
+    fn a_writer_may_come_in_between() {
+        let (first, write, second) = (nested(10), writes(20), nested(30));
+        check(&format!(
+            r#"
+            {NEW}
+            {first}{write}{second}
+            {END}
+
+            warning recursive-read-lock x2: task 1 reads lock `accounts` again while it reads it: if task 2 asked to write in between, both would wait for ever
+              bank.rs:2 task 1 reads lock `accounts`
+              bank.rs:6 task 1 reads it again
+              bank.rs:20 task 2 writes it another time
+            "#
+        ));
+        let unknown = NEW.replace("writer-first", "unknown");
+        check(&format!(
+            r#"
+            {unknown}
+            {first}{write}{second}
+            {END}
+
+            info recursive-read-lock x2: task 1 reads lock `accounts` again while it reads it: if task 2 asked to write in between, both would wait for ever
+              bank.rs:2 task 1 reads lock `accounts`
+              bank.rs:6 task 1 reads it again
+              bank.rs:20 task 2 writes it another time
+            "#
+        ));
+        let readers_pass = NEW.replace("writer-first", "reader-first");
+        check(&format!("{readers_pass}\n{first}{write}{second}{END}\n\nclean recursive-read-lock"));
+    }
+
+    #[test]
+    fn what_is_written_once_and_then_read_harms_nobody() {
+        let (write, first, second) = (writes(5), nested(10), nested(30));
+        check(&format!("{NEW}\n{write}{first}{second}{END}\n\nclean recursive-read-lock"));
+    }
+
+    #[test]
+    fn one_read_after_the_other_is_not_nested() {
+        let read = |ts: u32| {
+            format!(
+                r#"
+                {{"ts":{ts},"task":1,"kind":"lock.acquire","lock":"accounts","mode":"shared","seq":{ts}}}
+                {{"ts":{ts},"task":1,"kind":"lock.release","lock":"accounts","mode":"shared","seq":{ts}}}
+                "#
+            )
+        };
+        let (first, second, write, third) = (read(10), read(11), writes(12), read(13));
+        check(&format!("{NEW}\n{first}{second}{write}{third}{END}\n\nclean recursive-read-lock"));
+    }
+
+    #[test]
+    fn a_cut_may_hide_the_writer() {
+        let first = nested(10);
+        check(&format!(
+            "{NEW}\n{first}\n\ngap recursive-read-lock: the trace is cut off; what came after its end is unknown"
+        ));
+    }
+}

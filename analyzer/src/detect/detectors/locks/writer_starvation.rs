@@ -1,0 +1,231 @@
+//! A task waits to write, while reader after reader is let in before it.
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Facts, Mode, Wait, WaitOn, wanted};
+use crate::model::{EventId, LockId};
+use crate::text::duration::span;
+
+const READERS: Threshold = Threshold {
+    name: "writer-starvation.readers",
+    what: "how many readers show that the lock does not let the writer in",
+    default: 100,
+    reason: "some readers are always on their way in when a writer asks; a hundred came after him",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "writer-starvation",
+    summary: "a task waits to write a lock, while reader after reader is let in before it",
+    explain: Explain {
+        what_it_is: "\
+A read-write lock that is being read lets further readers in, and a writer only when no reader is left. If readers \
+come so often that there is always one, the writer waits as long as they like. Locks that let no reader pass a waiting \
+writer do not have this; this one let many pass.",
+        why_it_matters: "\
+What the writer brings comes late or never: a new configuration, a new leader, the flag that shall stop the readers. \
+It depends on load, so that the program stands still just when there is most to do.",
+        example: "\
+Eight threads that do nothing but read:
+  loop { let table = self.table.read(); look_up(&table); }
+  self.table.write()            // waits for the moment in which none of them reads",
+        how_to_fix: "\
+Use a lock that is fair or prefers writers, or a mutex if reads are short. Or let readers take a copy of an `Arc` \
+under the lock and read without it.",
+        trace: include_str!("examples/writer_starvation.txt"),
+    },
+    needs: &[Need::Holds, Need::Waits],
+    judges_by: &[Kind::LockWait, Kind::LockAcquire],
+    thresholds: &[READERS],
+    idle: |facts| {
+        let reads = facts.trace().events_saying(&[Kind::LockAcquire], "mode").next();
+        reads.is_none().then_some("no lock is read")
+    },
+    run,
+};
+
+/// Who was let in to read a lock, in the trace's order.
+struct Readers {
+    acquires: Vec<EventId>,
+    /// When each of them had asked for it, in the order of that.
+    asked: Vec<EventId>,
+}
+
+impl Readers {
+    fn of(facts: &Facts<'_>, lock: LockId) -> Readers {
+        let reads = facts.holds().of_lock(lock).filter(|hold| hold.mode == Mode::Shared);
+        let (acquires, mut asked): (Vec<_>, Vec<_>) =
+            reads.map(|hold| (hold.acquire, hold.wait.unwrap_or(hold.acquire))).unzip();
+        asked.sort_unstable();
+        Readers { acquires, asked }
+    }
+
+    /// How many were let in during `wait` though they had asked later, and the last of them.
+    fn passed(&self, wait: &Wait) -> (usize, Option<EventId>) {
+        let let_in = self.acquires.partition_point(|acquire| wait.end.is_none_or(|end| *acquire < end));
+        let came_before = self.asked.partition_point(|asked| *asked <= wait.begin);
+        (let_in.saturating_sub(came_before), let_in.checked_sub(1).map(|last| self.acquires[last]))
+    }
+}
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let trace = facts.trace();
+    let least = usize::try_from(thresholds.value(&READERS)).unwrap_or(usize::MAX).max(1);
+    let mut readers: FxHashMap<LockId, Readers> = FxHashMap::default();
+    let is_read = trace.events_saying(&[Kind::LockAcquire], "mode").next().is_some();
+    let waits = is_read.then(|| facts.waits().all());
+    // Where events are missing in the course of a wait, nobody knows how long it went on.
+    let waits = waits.iter().flat_map(|waits| waits.iter()).filter(|wait| wait.lost.is_none());
+    let findings = waits.filter_map(|wait| {
+        let WaitOn::Lock(lock) = wait.on else { return None };
+        if wanted(facts, &wait) != Some(Mode::Exclusive) {
+            return None;
+        }
+        let readers = readers.entry(lock).or_insert_with(|| Readers::of(facts, lock));
+        let (passed, last) = readers.passed(&wait);
+        last.filter(|_| passed >= least).map(|last| judge(facts, &wait, lock, passed, last))
+    });
+    let findings = findings.collect();
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
+    Outcome::new(findings, gaps)
+}
+
+fn judge(facts: &Facts<'_>, wait: &Wait, lock: LockId, passed: usize, last: EventId) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let who = words.author(wait.begin);
+    let lock = words.lock(facts, lock, trace.event(wait.begin).peer());
+    let waited = trace.event(wait.end.unwrap_or(last)).ts().saturating_sub(trace.event(wait.begin).ts());
+    let title = match wait.end {
+        Some(_) => {
+            format!("{who} waits {} to write {lock}, while {passed} readers who came later are let in", span(waited))
+        }
+        None => format!("{who} waits in vain to write {lock}, while {passed} readers who came later are let in"),
+    };
+    let fix = format!("let {lock} prefer writers or be fair, or hold it shorter for reading");
+    let mut finding = Finding::new(Class::Happened, Nature::Habit, wait.begin, title, fix);
+    finding.witness(wait.begin, format!("{who} waits to write {lock}"));
+    finding.witness(last, format!("{} reads it, the last who is let in", words.author(last)));
+    if let Some(end) = wait.end {
+        finding.witness(end, format!("{who} waits no more"));
+    }
+    finish(facts, &mut finding);
+    finding.peers = trace.event(wait.begin).peer().into_iter().collect();
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99999,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Task 1 waits to write; so many readers come; then comes `then`.
+    fn readers(count: u32, then: &str, verdict: &str) {
+        let read = |reader: u32| {
+            let (ts, seq) = (10 + reader, 2 + reader);
+            format!(
+                r#"
+                {{"ts":{ts},"task":{},"kind":"lock.acquire","lock":"table","mode":"shared","seq":{seq},"src":"a.rs:5"}}
+                {{"ts":{ts},"task":{},"kind":"lock.release","lock":"table","mode":"shared","seq":{}}}"#,
+                2 + reader % 2,
+                3 - reader % 2,
+                seq - 1,
+            )
+        };
+        let reads: String = (0..count).map(read).collect();
+        check(&format!(
+            r#"
+            {{"ts":1,"task":3,"kind":"lock.acquire","lock":"table","mode":"shared","seq":1,"src":"a.rs:5"}}
+            {{"ts":2,"task":1,"kind":"lock.wait","lock":"table","src":"a.rs:9"}}
+            {reads}
+            {then}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn there_is_always_one_who_reads() {
+        let gets_it =
+            format!(r#"{{"ts":5002,"task":1,"kind":"lock.acquire","lock":"table","seq":900,"src":"a.rs:9"}}{}"#, "\n");
+        readers(
+            150,
+            &format!("{gets_it}{END}"),
+            "warning writer-starvation: task 1 waits 5.000 us to write lock `table`, while 150 readers who came later are let in
+               a.rs:9 task 1 waits to write lock `table`
+               a.rs:5 task 3 reads it, the last who is let in
+               a.rs:9 task 1 waits no more",
+        );
+        readers(
+            150,
+            END,
+            "warning writer-starvation: task 1 waits in vain to write lock `table`, while 150 readers who came later are let in
+               a.rs:9 task 1 waits to write lock `table`
+               a.rs:5 task 3 reads it, the last who is let in",
+        );
+    }
+
+    #[test]
+    fn some_readers_were_on_their_way() {
+        readers(20, END, "clean writer-starvation");
+    }
+
+    #[test]
+    fn a_cut_may_hide_the_readers() {
+        readers(20, "", "gap writer-starvation: the trace is cut off; what came after its end is unknown");
+    }
+
+    #[test]
+    fn who_stands_behind_many_readers_in_a_queue_is_not_passed_by() {
+        // All of them asked while task 9 wrote, and before task 1 did; the lock lets them in in that order.
+        let each = |event: &str| -> String {
+            (100..250).map(|reader| event.replace("READER", &reader.to_string()) + "\n").collect()
+        };
+        let asks = each(r#"{"ts":2,"task":READER,"kind":"lock.wait","lock":"table","mode":"shared"}"#);
+        let reads = each(r#"{"ts":5,"task":READER,"kind":"lock.acquire","lock":"table","mode":"shared","seq":READER}"#);
+        let leaves =
+            each(r#"{"ts":6,"task":READER,"kind":"lock.release","lock":"table","mode":"shared","seq":READER}"#);
+        check(&format!(
+            r#"
+            {{"ts":1,"task":9,"kind":"lock.acquire","lock":"table","seq":1}}
+            {asks}
+            {{"ts":3,"task":1,"kind":"lock.wait","lock":"table"}}
+            {{"ts":4,"task":9,"kind":"lock.release","lock":"table","seq":1}}
+            {reads}{leaves}
+            {{"ts":7,"task":1,"kind":"lock.acquire","lock":"table","seq":900}}
+            {END}
+
+            clean writer-starvation
+            "#
+        ));
+    }
+
+    #[test]
+    fn who_has_given_up_waits_for_nothing() {
+        let gives_up = r#"{"ts":3,"task":1,"kind":"log","msg":"without it, then"}"#;
+        check(&format!(
+            r#"
+            {{"ts":1,"task":3,"kind":"lock.acquire","lock":"table","mode":"shared","seq":1}}
+            {{"ts":2,"task":1,"kind":"lock.wait","lock":"table"}}
+            {gives_up}
+            {}
+            {END}
+
+            clean writer-starvation
+            "#,
+            (10..200)
+                .map(|seq| format!(
+                    r#"{{"ts":{seq},"task":2,"kind":"lock.acquire","lock":"table","mode":"shared","seq":{seq}}}"#
+                ) + "\n")
+                .collect::<String>()
+        ));
+    }
+}

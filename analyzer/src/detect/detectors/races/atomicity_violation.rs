@@ -1,0 +1,298 @@
+//! A task decides by what it read under a lock, and writes when it has the lock again; meanwhile another has changed it.
+//!
+//! Versions prove what was read, changed and overwritten. That the write was made of the read, no trace shows; unless the same line
+//! of the program does so again and again, and always adds the same to what it had read.
+
+use peerscope_format::value::Value;
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::chains::{finish, section};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::Facts;
+use crate::facts::state::versions::{self, accessed, value};
+use crate::model::{Event, EventId, LineId, LockId, VariableId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "atomicity-violation",
+    summary: "a task writes under a lock what it decided by a value from before it released it",
+    explain: Explain {
+        what_it_is: "\
+A task takes the lock, reads a variable and releases the lock. It thinks, or asks somebody, and takes the lock again to write the variable: without \
+reading it once more. In between another task has changed it. No access was without the lock, and still the change is gone. That the write has \
+to do with the read is certain only if the program does the same sum there each time; else this is a suspicion.",
+        why_it_matters: "\
+What was true under the lock is true only as long as one has the lock. A withdrawal is booked twice from one balance, a candidate makes itself \
+leader though it has become a follower.",
+        example: "  task 1: lock; seen = balance (100); unlock                                       lock; balance = seen - 10; unlock
+  task 2:                                      lock; balance = 50; unlock",
+        how_to_fix: "\
+Read, decide and write under one hold of the lock. Where the lock must be released in between, read the variable again when it is taken, and go on only \
+if it is still what the decision was made of.",
+        trace: include_str!("examples/atomicity_violation.txt"),
+    },
+    needs: &[Need::Order, Need::Holds],
+    judges_by: &[Kind::VarRead, Kind::VarWrite, Kind::LockAcquire, Kind::LockRelease],
+    thresholds: &[],
+    idle: |facts| {
+        let all = [Kind::VarRead, Kind::VarWrite, Kind::LockAcquire].iter().all(|kind| gaps::written(facts, &[*kind]));
+        (!all).then_some("no variable is read and written under a lock")
+    },
+    run,
+};
+
+/// A write by a task that had read the variable before others changed it, and not since.
+struct Late {
+    variable: VariableId,
+    read: EventId,
+    write: EventId,
+    /// The number of the write that it replaced.
+    replaced: u64,
+    lock: LockId,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::unknown_versions(facts));
+    let late = late_writes(facts);
+    let replaced = versions::writes(facts, late.iter().map(|late| (late.variable, late.replaced)));
+    let sums = if late.is_empty() { Sums::default() } else { Sums::of(facts) };
+    let judge = |late: &Late| {
+        let other = *replaced.get(&(late.variable, late.replaced))?;
+        tell(facts, late, other, sums.are_made(facts, late))
+    };
+    Outcome::new(late.iter().filter_map(judge).collect(), gaps)
+}
+
+/// By whom and of what: the last read, if the task has not written since.
+type Reads = FxHashMap<(LineId, VariableId), (u64, EventId)>;
+
+/// All pairs of a read and the task's next write of the same variable.
+fn pairs(facts: &Facts<'_>, mut take: impl FnMut(VariableId, (u64, EventId), (u64, EventId))) {
+    let mut reads = Reads::default();
+    for event in facts.trace().events_of(&[Kind::VarRead, Kind::VarWrite]) {
+        let (Some(line), Some((variable, version))) = (event.line(), accessed(event)) else { continue };
+        if event.kind() == Some(Kind::VarRead) {
+            reads.insert((line, variable), (version, event.id()));
+        } else if let Some(read) = reads.remove(&(line, variable)) {
+            take(variable, read, (version, event.id()));
+        }
+    }
+}
+
+fn late_writes(facts: &Facts<'_>) -> Vec<Late> {
+    let trace = facts.trace();
+    let mut found = Vec::new();
+    pairs(facts, |variable, (seen, read), (version, write)| {
+        if version <= seen.saturating_add(1) || facts.losses().may_hide_own(trace.event(read), write) {
+            return;
+        }
+        if let Some(lock) = released_between(facts, read, write) {
+            found.push(Late { variable, read, write, replaced: version - 1, lock });
+        }
+    });
+    found
+}
+
+/// The lock under which both were done, but not under one hold.
+fn released_between(facts: &Facts<'_>, read: EventId, write: EventId) -> Option<LockId> {
+    let line = facts.trace().event(write).line()?;
+    let before: Vec<_> = facts.holds().held_by_line_at(line, read).collect();
+    let mut after = facts.holds().held_by_line_at(line, write);
+    let again = after.find(|hold| before.iter().any(|before| before.lock == hold.lock))?;
+    before.iter().all(|before| before.acquire != again.acquire).then_some(again.lock)
+}
+
+/// What lines of the program add to what their task had read.
+#[derive(Default)]
+struct Sums<'t>(FxHashMap<(&'t str, VariableId), Sum>);
+
+/// One line's sum: the first number that it was made of, what was added, and whether another number came to the same sum.
+struct Sum {
+    read: i128,
+    added: i128,
+    is_proved: bool,
+}
+
+impl<'t> Sums<'t> {
+    fn of(facts: &Facts<'t>) -> Sums<'t> {
+        let mut sums: FxHashMap<_, Sum> = FxHashMap::default();
+        pairs(facts, |variable, (_, read), (_, write)| {
+            let [read, write] = [read, write].map(|event| facts.trace().event(event));
+            let (Some(src), Some(was), Some(is)) = (write.src(), number(read), number(write)) else { return };
+            let sum = sums.entry((src, variable)).or_insert(Sum { read: was, added: is - was, is_proved: false });
+            if sum.added != is - was {
+                // A line that does one thing and then another proves nothing.
+                sum.added = 0;
+            }
+            sum.is_proved |= sum.read != was;
+        });
+        Sums(sums)
+    }
+
+    /// Whether the write was made of the read.
+    fn are_made(&self, facts: &Facts<'_>, late: &Late) -> bool {
+        let sum = facts.trace().event(late.write).src().and_then(|src| self.0.get(&(src, late.variable)));
+        sum.is_some_and(|sum| sum.is_proved && sum.added != 0)
+    }
+}
+
+fn number(access: Event<'_>) -> Option<i128> {
+    match value(access)? {
+        Value::U64(number) => Some(number.into()),
+        Value::I64(number) => Some(number.into()),
+        _ => None,
+    }
+}
+
+/// The finding, if the `other` write is gone by it.
+fn tell(facts: &Facts<'_>, late: &Late, other: EventId, is_made: bool) -> Option<Finding> {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let is_ordered = facts.order().before(late.read, other) && facts.order().before(other, late.write);
+    let [was, now, new] = [late.read, other, late.write].map(|event| value(trace.event(event)));
+    // What is again as it was read, or is already as it is to be, is not lost.
+    let is_kept = now.is_some() && (now == was || now == new && !is_made);
+    if !is_ordered || is_kept {
+        return None;
+    }
+    let name = trace.tables().variables.name(late.variable);
+    let (who, whose) = (words.author(late.write), words.author(other));
+    let lock = words.lock(facts, late.lock, trace.event(late.write).peer());
+    let (class, title) = if is_made {
+        let title = format!(
+            "{who} writes `{name}` as it makes it of a value from before it released {lock}: the change by {whose} is lost"
+        );
+        (Class::Happened, title)
+    } else {
+        let title = format!(
+            "{who} writes `{name}`, and has not looked at it since it released {lock}: {whose} has changed it \
+             (unless the write has nothing to do with what it saw)"
+        );
+        (Class::Suspected, title)
+    };
+    let fix = format!("read `{name}` again when {lock} is taken again, or hold it from the read to the write");
+    let mut finding = Finding::new(class, Nature::Violation, late.write, title, fix);
+    finding.witness(late.read, format!("{who} reads `{name}` under {lock}"));
+    finding.witness(other, words.changing(other));
+    finding.witness(late.write, format!("{who} has {lock} again, and writes `{name}`"));
+    finish(facts, &mut finding);
+    finding.acts = section(facts, late.write).into_iter().collect();
+    Some(finding)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Task 1 reads a balance of 100 under the lock; task 2 changes it to 50; task 1 takes the lock again, does what `then` says,
+    /// and writes this.
+    fn withdrawal(then: &str, written: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":11,"task":1,"kind":"lock.acquire","lock":"bank","seq":4}}
+            {{"ts":12,"task":1,"kind":"var.read","var":"balance","value":100,"version":3,"src":"bank.rs:2"}}
+            {{"ts":13,"task":1,"kind":"lock.release","lock":"bank","seq":4}}
+            {{"ts":14,"task":2,"kind":"lock.acquire","lock":"bank","seq":5}}
+            {{"ts":15,"task":2,"kind":"var.write","var":"balance","value":50,"version":4,"src":"bank.rs:9"}}
+            {{"ts":16,"task":2,"kind":"lock.release","lock":"bank","seq":5}}
+            {{"ts":17,"task":1,"kind":"lock.acquire","lock":"bank","seq":6}}
+            {then}
+            {{"ts":19,"task":1,"kind":"var.write","var":"balance","value":{written},"version":5,"src":"bank.rs:5"}}
+            {{"ts":20,"task":1,"kind":"lock.release","lock":"bank","seq":6}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_decision_from_before_the_lock_was_released() {
+        withdrawal(
+            "",
+            "90",
+            "info atomicity-violation: task 1 writes `balance`, and has not looked at it since it released lock `bank`: task 2 has changed it (unless the write has nothing to do with what it saw)
+              bank.rs:2 task 1 reads `balance` under lock `bank`
+              bank.rs:9 task 2 changes `balance`
+              bank.rs:5 task 1 has lock `bank` again, and writes `balance`
+             clean lost-update",
+        );
+    }
+
+    #[test]
+    fn a_line_that_does_the_same_sum_each_time_makes_it_certain() {
+        // Task 1 has withdrawn 10 before, at the same line.
+        let before = r#"
+            {"ts":1,"task":1,"kind":"var.read","var":"balance","value":120,"version":1}
+            {"ts":2,"task":1,"kind":"var.write","var":"balance","value":110,"version":2,"src":"bank.rs:5"}"#;
+        let later = r#"
+            {"ts":11,"task":1,"kind":"lock.acquire","lock":"bank","seq":4}
+            {"ts":12,"task":1,"kind":"var.read","var":"balance","value":100,"version":3,"src":"bank.rs:2"}
+            {"ts":13,"task":1,"kind":"lock.release","lock":"bank","seq":4}
+            {"ts":14,"task":2,"kind":"lock.acquire","lock":"bank","seq":5}
+            {"ts":15,"task":2,"kind":"var.write","var":"balance","value":90,"version":4,"src":"bank.rs:9"}
+            {"ts":16,"task":2,"kind":"lock.release","lock":"bank","seq":5}
+            {"ts":17,"task":1,"kind":"lock.acquire","lock":"bank","seq":6}
+            {"ts":19,"task":1,"kind":"var.write","var":"balance","value":90,"version":5,"src":"bank.rs:5"}
+            {"ts":20,"task":1,"kind":"lock.release","lock":"bank","seq":6}"#;
+        let verdict = "
+            error atomicity-violation: task 1 writes `balance` as it makes it of a value from before it released lock `bank`: the change by task 2 is lost
+              bank.rs:2 task 1 reads `balance` under lock `bank`
+              bank.rs:9 task 2 changes `balance`
+              bank.rs:5 task 1 has lock `bank` again, and writes `balance`";
+        check(&format!("{before}{later}\n{END}\n{verdict}"));
+        // Else what is already there is not lost.
+        check(&format!("{later}\n{END}\n\nclean atomicity-violation"));
+    }
+
+    #[test]
+    fn who_looks_again_knows_the_change() {
+        let again = r#"{"ts":18,"task":1,"kind":"var.read","var":"balance","value":50,"version":4}"#;
+        withdrawal(again, "40", "clean atomicity-violation");
+    }
+
+    #[test]
+    fn under_one_hold_nobody_comes_between() {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"lock.acquire","lock":"bank","seq":1}}
+            {{"ts":2,"task":1,"kind":"var.read","var":"balance","value":100,"version":3}}
+            {{"ts":3,"task":1,"kind":"var.write","var":"balance","value":90,"version":4}}
+            {{"ts":4,"task":1,"kind":"lock.release","lock":"bank","seq":1}}
+            {{"ts":5,"task":2,"kind":"lock.acquire","lock":"bank","seq":2}}
+            {{"ts":6,"task":2,"kind":"var.write","var":"balance","value":50,"version":5}}
+            {{"ts":7,"task":2,"kind":"lock.release","lock":"bank","seq":2}}
+            {{"ts":8,"task":1,"kind":"lock.acquire","lock":"bank","seq":3}}
+            {{"ts":9,"task":1,"kind":"var.write","var":"balance","value":0,"version":6}}
+            {END}
+
+            clean atomicity-violation
+            "#
+        ));
+    }
+
+    #[test]
+    fn what_is_missing_is_a_gap() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"lock.acquire","lock":"bank","seq":1}
+            {"ts":2,"task":1,"kind":"var.read","var":"balance","version":3}
+            {"ts":3,"task":1,"kind":"var.write","var":"balance","version":4}
+
+            gap atomicity-violation: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+        withdrawal(
+            r#"{"ts":18,"task":1,"kind":"lost","events":1}"#,
+            "90",
+            "gap atomicity-violation: events were lost while recording, and nothing says whose; what they said is unknown",
+        );
+        check(&format!("{END}\nidle atomicity-violation: no variable is read and written under a lock"));
+    }
+}

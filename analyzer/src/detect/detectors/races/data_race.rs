@@ -1,0 +1,498 @@
+//! Two tasks access a plain variable, one of them writes, and nothing orders the two.
+//!
+//! Found as FastTrack does it (Flanagan and Freund 2009): of each variable only the last write is kept, and the last read of each
+//! task since. Who writes next is compared with these, who reads with the write alone; so the first race of each variable is found,
+//! and the cost of an access does not grow with their number. What FastTrack asks of vector clocks, the trace's order answers here.
+//! Where a variable has a race, a second look tells all places that do, so that it does not matter which the run put last.
+//!
+//! Races that did not happen, as the tasks took their locks in a lucky order, [`predicted_races`] finds if it is asked to.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::predicted_races::{self, Place, PredictedRace};
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::detect::gaps::{self, filtered, missing_parts};
+use crate::facts::Facts;
+use crate::model::{Event, EventId, LineId, TaskId, VariableId};
+use crate::text::enumerate;
+
+const WORK: Threshold = Threshold {
+    name: "data-race.work",
+    what: "how many steps it searches, for each event of the trace, for races that did not happen",
+    default: 0,
+    reason: "such a search takes longer than all other detectors together",
+};
+
+const PREDICT_WORK: Threshold = Threshold {
+    name: "data-race.predict-work",
+    what: "the same with --predict",
+    default: 200,
+    reason: "enough for nearly all pairs of accesses that are near each other; a million events take about a second",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "data-race",
+    summary: "two tasks access a variable, one of them writes, and nothing orders the two",
+    explain: Explain {
+        what_it_is: "\
+A task writes a plain variable, and another one reads or writes it, without a lock that both take, a message, a join or anything else \
+by which one would come after the other. It happened to go one way here; nothing keeps it from going the other way. A lock \
+that only one of them takes helps nothing. (In Rust such a variable is a `Shared`, which stands for the plain one of other languages. \
+Only what is tracked orders: a lock or channel that the trace does not show is as good as none.) With `--predict` it also tells of accesses that came one after the other by luck: where the trace proves that another order of the same deeds has both at once.",
+        why_it_matters: "\
+A compiler may assume that nobody else touches the variable: it may read it once and never again, so that a loop which waits for a \
+flag never ends. What is read may be old, or half of a new value. It works in a hundred test runs, and not in the next.",
+        example: "  task 1: while !done.get() { work(); }
+  task 2: done.set(true);                  // without the lock, or with it if task 1 takes none",
+        how_to_fix: "\
+Take the same lock around all accesses, reads as well as writes. For a single flag or counter an atomic variable will do, with `Release` \
+where it is written and `Acquire` where it is read.",
+        trace: include_str!("examples/data_race.txt"),
+    },
+    needs: &[Need::Order, Need::Holds],
+    judges_by: ORDERING,
+    thresholds: &[WORK, PREDICT_WORK],
+    idle: |facts| {
+        let accesses = gaps::written(facts, &[Kind::VarRead, Kind::VarWrite]);
+        (!accesses).then_some("no shared variable is tracked")
+    },
+    run,
+};
+
+/// What is accessed, and what may order it: who lacks some of these would take the rest for races.
+const ORDERING: &[Kind] = &[
+    Kind::VarRead,
+    Kind::VarWrite,
+    Kind::LockAcquire,
+    Kind::LockRelease,
+    Kind::ChanSend,
+    Kind::ChanSent,
+    Kind::ChanReceived,
+    Kind::ChanClose,
+    Kind::CondNotify,
+    Kind::CondWake,
+    Kind::GroupDone,
+    Kind::GroupPass,
+    Kind::OnceEnd,
+    Kind::OncePass,
+    Kind::TaskSpawn,
+    Kind::TaskBegin,
+    Kind::TaskEnd,
+    Kind::TaskJoined,
+    Kind::TaskWake,
+    Kind::TaskPoll,
+    Kind::RpcSend,
+    Kind::RpcRecv,
+    Kind::RpcReply,
+    Kind::RpcReturn,
+    Kind::MsgSend,
+    Kind::MsgRecv,
+];
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let mut gaps = missing_parts(facts);
+    let coverage = facts.coverage();
+    // What orders the two may stand in what is missing.
+    let has_holes = coverage.lost || coverage.damaged || !filtered::gaps(facts, ORDERING).is_empty();
+    if has_holes || !gaps::written(facts, &[Kind::VarWrite]) {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    let threads = Threads::of(facts);
+    let mut races = Races::default();
+    let mut variables: FxHashMap<VariableId, Accesses> = FxHashMap::default();
+    for access in accesses(facts) {
+        variables.entry(access.variable).or_default().take_in(facts, &access, |other| {
+            if !threads.are_one(facts, other, access.event.id()) {
+                races.add(facts, &access, other);
+            }
+        });
+    }
+    if !races.0.is_empty() {
+        let racing = races.0.keys().map(|(variable, ..)| *variable).collect();
+        races = all_places(facts, &threads, &racing).unwrap_or(races);
+    }
+    let work = facts.trace().len().saturating_mul(thresholds.work(&WORK, &PREDICT_WORK));
+    let mut predicted = Vec::new();
+    if work > 0 {
+        // What little trace there is must not be the reason to give up.
+        const LEAST: usize = 1_000_000;
+        let are_one = |one, other| threads.are_one(facts, one, other);
+        let (races, is_whole) = predicted_races::predict(facts, races.0.keys().copied(), are_one, work.max(LEAST));
+        predicted = races.iter().map(|race| tell_predicted(facts, race)).collect();
+        if !is_whole {
+            gaps.push(Gap::everywhere("there are more accesses that might race than could be looked at"));
+        }
+    }
+    Outcome::new(races.one_for_each_place().map(|race| race.tell(facts)).chain(predicted).collect(), gaps)
+}
+
+/// An access of a plain variable. Whose access names nobody, nothing orders, and it is no race.
+struct Access<'t> {
+    variable: VariableId,
+    line: LineId,
+    event: Event<'t>,
+    writes: bool,
+}
+
+fn accesses<'t>(facts: &Facts<'t>) -> impl Iterator<Item = Access<'t>> {
+    let trace = facts.trace();
+    trace.events_of(&[Kind::VarRead, Kind::VarWrite]).filter_map(|event| {
+        let (id, atomic, writes) = match event.body() {
+            Body::VarRead(body) => (body.var, body.atomic, false),
+            Body::VarWrite(body) => (body.var, body.atomic, true),
+            _ => return None,
+        };
+        let variable = trace.tables().variables.get(event.source(), id?)?;
+        atomic.is_none().then_some(Access { variable, line: event.line()?, event, writes })
+    })
+}
+
+/// All places that race, of variables of which some do. That some do, the latest accesses tell; which ones, they tell only as the run
+/// happened to put them. `None` if that would take too long.
+fn all_places<'t>(facts: &Facts<'t>, threads: &Threads, racing: &FxHashSet<VariableId>) -> Option<Races<'t>> {
+    /// So many comparisons are made for each event, and a million in any case.
+    const STEPS: usize = 16;
+    let mut steps = facts.trace().len().saturating_mul(STEPS).max(1_000_000);
+    let mut races = Races::default();
+    // By variable: the last access of each task at each place. Whatever follows an earlier one of them follows none later.
+    let mut last: FxHashMap<VariableId, Vec<Access<'t>>> = FxHashMap::default();
+    for access in accesses(facts).filter(|access| racing.contains(&access.variable)) {
+        let known = last.entry(access.variable).or_default();
+        steps = steps.checked_sub(known.len())?;
+        let mut same = None;
+        for (place, other) in known.iter().enumerate() {
+            if other.line == access.line {
+                let is_same = (other.writes, other.event.src()) == (access.writes, access.event.src());
+                same = same.or(is_same.then_some(place));
+            } else if (other.writes || access.writes)
+                && !facts.order().before(other.event.id(), access.event.id())
+                && !threads.are_one(facts, other.event.id(), access.event.id())
+            {
+                races.add(facts, &access, other.event.id());
+            }
+        }
+        match same {
+            Some(place) => known[place] = access,
+            None => known.push(access),
+        }
+    }
+    Some(races)
+}
+
+/// By async task: the only thread that polls it, if there is only one. Two tasks of one thread take turns, whatever orders them.
+struct Threads(FxHashMap<TaskId, TaskId>);
+
+impl Threads {
+    fn of(facts: &Facts<'_>) -> Threads {
+        let spawns = facts.trace().events_saying(&[Kind::TaskSpawn], "thread");
+        let thread = |spawn: Event<'_>| match spawn.body() {
+            Body::TaskSpawn(body) => {
+                let of = |id| spawn.trace().task_of(spawn, id);
+                Some((body.child.and_then(of)?, body.thread.and_then(of)?))
+            }
+            _ => None,
+        };
+        Threads(spawns.filter_map(thread).collect())
+    }
+
+    fn are_one(&self, facts: &Facts<'_>, one: EventId, other: EventId) -> bool {
+        let [one, other] = [one, other].map(|event| {
+            let task = facts.trace().event(event).task()?;
+            Some(self.0.get(&task).copied().unwrap_or(task))
+        });
+        one.is_some() && one == other
+    }
+}
+
+/// The latest accesses of one variable: all others came before one of these.
+#[derive(Default)]
+struct Accesses {
+    write: Option<(LineId, EventId)>,
+    /// By line, the last read since.
+    reads: FxHashMap<LineId, EventId>,
+}
+
+impl Accesses {
+    /// One more access; `races` is told of each of these that it races with.
+    fn take_in(&mut self, facts: &Facts<'_>, access: &Access<'_>, mut races: impl FnMut(EventId)) {
+        let (line, event) = (access.line, access.event.id());
+        let races_with = |other: &EventId| !facts.order().before(*other, event);
+        // Who has written or read it since has been compared with the last write.
+        let is_new = |(writer, _): &(LineId, EventId)| *writer != line && !self.reads.contains_key(&line);
+        let write = self.write.filter(is_new).map(|(_, write)| write);
+        write.filter(races_with).into_iter().for_each(&mut races);
+        if access.writes {
+            let others = self.reads.drain().filter(|(reader, _)| *reader != line);
+            let mut reads: Vec<EventId> = others.map(|(_, read)| read).filter(races_with).collect();
+            reads.sort_unstable();
+            reads.into_iter().for_each(races);
+            self.write = Some((line, event));
+        } else {
+            self.reads.insert(line, event);
+        }
+    }
+}
+
+/// Races, by the variable and the lines of the source that race.
+#[derive(Default)]
+struct Races<'t>(BTreeMap<Place<'t>, Race>);
+
+/// Two accesses that race, and how many accesses of those lines raced with an earlier one; `latest` is the last of these.
+struct Race {
+    variable: VariableId,
+    first: EventId,
+    second: EventId,
+    times: usize,
+    latest: EventId,
+}
+
+impl<'t> Races<'t> {
+    /// `access` races with `first`, which came earlier.
+    fn add(&mut self, facts: &Facts<'t>, access: &Access<'t>, first: EventId) {
+        let (variable, second) = (access.variable, access.event.id());
+        let lines = [facts.trace().event(first).src(), access.event.src()];
+        // Whichever came first.
+        let (one, other) = (lines[0].min(lines[1]), lines[0].max(lines[1]));
+        let new = Race { variable, first, second, times: 1, latest: second };
+        let race = self.0.entry((variable, one, other)).or_insert(new);
+        race.times += usize::from(std::mem::replace(&mut race.latest, second) != second);
+    }
+
+    /// So many that each place stands in one of them: where many race with each other, their pairs would fill the report.
+    fn one_for_each_place(self) -> impl Iterator<Item = Race> {
+        let mut told = FxHashSet::default();
+        self.0.into_iter().filter_map(move |((variable, one, other), race)| {
+            let news = [one, other].map(|place| told.insert((variable, place)));
+            news.contains(&true).then_some(race)
+        })
+    }
+}
+
+impl Race {
+    fn tell(&self, facts: &Facts<'_>) -> Finding {
+        let name = facts.trace().tables().variables.name(self.variable);
+        let [first, second] = [self.first, self.second].map(|event| does(facts, event));
+        let locks = [self.first, self.second].map(|event| under(facts, event));
+        let title = format!("{first} `{name}` {}, and {second} it {}: nothing orders the two", locks[0], locks[1]);
+        let fix = format!("take one and the same lock around all accesses of `{name}`; or make it an atomic variable");
+        let mut finding = Finding::new(Class::Happened, Nature::Violation, self.second, title, fix);
+        finding.witness(self.first, format!("{first} `{name}` {}", locks[0]));
+        finding.witness(self.second, format!("{second} `{name}` {}", locks[1]));
+        finish(facts, &mut finding);
+        finding.acts = vec![Object::Variable(self.variable)];
+        finding.count = self.times;
+        finding
+    }
+}
+
+fn tell_predicted(facts: &Facts<'_>, race: &PredictedRace) -> Finding {
+    let words = Words(facts.trace());
+    let name = facts.trace().tables().variables.name(race.variable);
+    let [first, second] = race.accesses.map(|event| does(facts, event));
+    let locks = race.accesses.map(|event| under(facts, event));
+    let turns = race.turns(facts);
+    let luck = match turns {
+        Some([before, _]) => format!("their turns at {}", words.lock(facts, before.lock, None)),
+        None => "the order in which tasks took their locks".into(),
+    };
+    let title =
+        format!("{first} `{name}` {}, and {second} it {}: nothing but {luck} kept the two apart", locks[0], locks[1]);
+    let fix = format!("take one and the same lock around all accesses of `{name}`; or make it an atomic variable");
+    let mut finding = Finding::new(Class::Predicted, Nature::Violation, race.accesses[1], title, fix);
+    finding.witness(race.accesses[0], format!("{first} `{name}` {}", locks[0]));
+    if let Some([before, after]) = turns {
+        finding.witness(before.acquire, words.taking(facts, before.acquire));
+        finding.witness(after.acquire, words.taking(facts, after.acquire));
+    }
+    finding.witness(race.accesses[1], format!("{second} `{name}` {}", locks[1]));
+    finish(facts, &mut finding);
+    finding.schedule.clone_from(&race.last);
+    finding
+}
+
+/// Who does what: `task 1 writes`.
+fn does(facts: &Facts<'_>, event: EventId) -> String {
+    let does = if facts.trace().event(event).kind() == Some(Kind::VarWrite) { "writes" } else { "reads" };
+    format!("{} {does}", Words(facts.trace()).author(event))
+}
+
+/// Which locks are held there: ``under lock `mu` ``.
+fn under(facts: &Facts<'_>, event: EventId) -> String {
+    let view = facts.trace().event(event);
+    let holds = view.line().into_iter().flat_map(|line| facts.holds().held_by_line_at(line, event));
+    let mut locks: Vec<String> = holds.map(|hold| Words(facts.trace()).lock(facts, hold.lock, view.peer())).collect();
+    locks.reverse();
+    if locks.is_empty() { "without a lock".into() } else { format!("under {}", enumerate(&locks)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Task 1 writes a flag; something happens; task 2 reads it.
+    fn flag(header: &str, between: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"peerscope":1,"unit":"ns"{header}}}
+            {{"ts":1,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}}
+            {{"ts":2,"task":1,"kind":"var.write","var":"done","value":true,"version":1,"src":"main.rs:3"}}
+            {{"ts":3,"task":1,"kind":"lock.release","lock":"mu","seq":1}}
+            {between}
+            {{"ts":20,"task":2,"kind":"var.read","var":"done","value":true,"version":1,"src":"main.rs:7"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_flag_that_is_read_without_the_lock() {
+        flag(
+            "",
+            "",
+            "error data-race: task 1 writes `done` under lock `mu`, and task 2 reads it without a lock: nothing orders the two
+              main.rs:3 task 1 writes `done` under lock `mu`
+              main.rs:7 task 2 reads `done` without a lock",
+        );
+        // Nor does another lock help.
+        flag(
+            "",
+            r#"{"ts":10,"task":2,"kind":"lock.acquire","lock":"other","seq":1}"#,
+            "error data-race: task 1 writes `done` under lock `mu`, and task 2 reads it under lock `other`: nothing orders the two
+              main.rs:3 task 1 writes `done` under lock `mu`
+              main.rs:7 task 2 reads `done` under lock `other`",
+        );
+    }
+
+    #[test]
+    fn whatever_orders_the_two_is_enough() {
+        for between in [
+            r#"{"ts":10,"task":2,"kind":"lock.acquire","lock":"mu","seq":2}"#,
+            r#"{"ts":10,"task":1,"kind":"task.spawn","child":2}
+               {"ts":11,"task":2,"kind":"task.begin"}"#,
+            r#"{"ts":10,"task":1,"kind":"chan.sent","chan":"c","seq":1}
+               {"ts":11,"task":2,"kind":"chan.received","chan":"c","seq":1}"#,
+            r#"{"ts":10,"task":1,"kind":"var.write","var":"ready","value":true,"atomic":"release"}
+               {"ts":11,"task":2,"kind":"var.read","var":"ready","value":true,"atomic":"acquire"}"#,
+            // Over a third task.
+            r#"{"ts":10,"task":1,"kind":"task.end","how":"ok"}
+               {"ts":11,"task":3,"kind":"task.joined","child":1}
+               {"ts":12,"task":3,"kind":"task.spawn","child":2}
+               {"ts":13,"task":2,"kind":"task.begin"}"#,
+        ] {
+            flag("", between, "clean data-race");
+        }
+    }
+
+    #[test]
+    fn readers_do_not_race_and_a_writer_races_with_each_of_them() {
+        let reads = r#"
+            {"ts":1,"task":1,"kind":"var.read","var":"x","src":"main.rs:1"}
+            {"ts":2,"task":2,"kind":"var.read","var":"x","src":"main.rs:2"}"#;
+        let written = |task: u32, verdict: &str| {
+            check(&format!(
+                r#"{reads}
+                {{"ts":3,"task":{task},"kind":"var.write","var":"x","src":"main.rs:3"}}
+                {END}
+
+                {verdict}"#
+            ));
+        };
+        written(
+            3,
+            "error data-race: task 1 reads `x` without a lock, and task 3 writes it without a lock: nothing orders the two
+              main.rs:1 task 1 reads `x` without a lock
+              main.rs:3 task 3 writes `x` without a lock
+             error data-race: task 2 reads `x` without a lock, and task 3 writes it without a lock: nothing orders the two
+              main.rs:2 task 2 reads `x` without a lock
+              main.rs:3 task 3 writes `x` without a lock",
+        );
+        written(
+            2,
+            "error data-race: task 1 reads `x` without a lock, and task 2 writes it without a lock: nothing orders the two
+              main.rs:1 task 1 reads `x` without a lock
+              main.rs:3 task 2 writes `x` without a lock",
+        );
+        check(&format!(
+            "{reads}\n{{\"ts\":3,\"task\":3,\"kind\":\"var.write\",\"var\":\"y\"}}\n{END}\n\nclean data-race"
+        ));
+    }
+
+    #[test]
+    fn tasks_of_one_thread_take_turns() {
+        let tasks = |thread: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":1,"task":9,"kind":"task.spawn","child":1{thread}}}
+                {{"ts":2,"task":9,"kind":"task.spawn","child":2{thread}}}
+                {{"ts":3,"task":1,"kind":"var.write","var":"x","src":"main.rs:1"}}
+                {{"ts":4,"task":2,"kind":"var.write","var":"x","src":"main.rs:2"}}
+                {{"ts":5,"task":9,"kind":"var.write","var":"x","src":"main.rs:3"}}
+                {END}
+
+                {verdict}
+                "#
+            ));
+        };
+        tasks(r#","thread":9"#, "clean data-race");
+        tasks(
+            "",
+            "error data-race: task 1 writes `x` without a lock, and task 2 writes it without a lock: nothing orders the two
+              main.rs:1 task 1 writes `x` without a lock
+              main.rs:2 task 2 writes `x` without a lock
+             error data-race: task 1 writes `x` without a lock, and task 9 writes it without a lock: nothing orders the two
+              main.rs:1 task 1 writes `x` without a lock
+              main.rs:3 task 9 writes `x` without a lock",
+        );
+    }
+
+    #[test]
+    fn lines_that_race_again_and_again_are_one_finding() {
+        let rounds: String = (0..3).map(|round| {
+            let write = |task: u32| {
+                let (ts, line) = (10 * round + task, task);
+                format!("{{\"ts\":{ts},\"task\":{task},\"kind\":\"var.write\",\"var\":\"x\",\"src\":\"main.rs:{line}\"}}\n")
+            };
+            write(1) + &write(2)
+        }).collect();
+        check(&format!(
+            "{rounds}{END}
+
+            error data-race x5: task 1 writes `x` without a lock, and task 2 writes it without a lock: nothing orders the two
+              main.rs:1 task 1 writes `x` without a lock
+              main.rs:2 task 2 writes `x` without a lock"
+        ));
+    }
+
+    #[test]
+    fn what_is_missing_may_have_ordered_them() {
+        flag(
+            r#","meta":{"filter":"lock=off"}"#,
+            "",
+            "gap data-race: lock events were switched off by PEERSCOPE=lock=off",
+        );
+        flag(
+            "",
+            r#"{"ts":5,"kind":"lost","events":3}"#,
+            "gap data-race: events were lost while recording, and nothing says whose; what they said is unknown",
+        );
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"var.write","var":"x"}
+
+            gap data-race: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+        check(&format!("{END}\nidle data-race: no shared variable is tracked"));
+    }
+}

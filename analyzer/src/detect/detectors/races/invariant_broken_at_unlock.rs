@@ -1,0 +1,220 @@
+//! A lock is released while the invariant that it protects does not hold.
+//!
+//! Nobody sees that at the release itself, unless the program looks there. But whoever takes the lock next and looks before he
+//! changes anything sees what was left.
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
+
+use crate::describe::Words;
+use crate::detect::chains::{finish, section};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::detect::gaps::missing_parts;
+use crate::facts::state::invariants::{Broken, Place};
+use crate::facts::{Facts, Hold, Mode};
+use crate::model::EventId;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "invariant-broken-at-unlock",
+    summary: "a lock is released while an invariant that it protects does not hold",
+    explain: Explain {
+        what_it_is: "\
+A change has several steps, and between them an invariant does not hold: the money has left one account and has not come to the other. \
+A task takes the lock for each step, and releases it in between. No variable is ever touched without the lock, and still another task that \
+takes the lock at this moment sees half of a change. The program says itself what must hold, with `invariant!`.",
+        why_it_matters: "\
+Locks protect invariants, not variables. Whoever takes the lock relies on what holds while nobody changes anything, and decides on the ground \
+of a state that there should never be: an audit misses money, a peer counts a log that is half written.",
+        example: "  task 1: lock; alice -= 1; unlock                                    lock; bob += 1; unlock
+  task 2:                            lock; alice + bob == 199; unlock",
+        how_to_fix: "\
+Hold the lock from the first step of the change to the last, so that the invariant holds again whenever the lock is released. That is one large \
+critical section instead of several small ones.",
+        trace: include_str!("examples/invariant_broken_at_unlock.txt"),
+    },
+    needs: &[Need::Order, Need::Holds],
+    judges_by: &[Kind::Invariant, Kind::LockAcquire, Kind::LockRelease],
+    thresholds: &[],
+    idle: gaps::no_invariants,
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
+    // Several may see what one release has left; the first tells it.
+    let mut told: FxHashSet<(EventId, &str)> = FxHashSet::default();
+    for broken in facts.broken_invariants() {
+        match broken.place {
+            Place::Released { hold, release, write } if told.insert((release, broken.name)) => {
+                outcome.findings.push(tell(facts, broken, hold, release, write));
+            }
+            Place::Released { .. } => {}
+            Place::Quiet { .. } | Place::Amid(_) => outcome.told_elsewhere = true,
+        }
+    }
+    outcome
+}
+
+fn tell(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, write: Option<EventId>) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let (name, sees) = (broken.name, broken.sees());
+    let (who, looker) = (words.author(release), words.author(broken.look));
+    let lock = words.lock(facts, hold.lock, trace.event(release).peer());
+    // Where the lock itself has the state, nothing shows who changed it: he who looked, or who had the lock before.
+    let before = write.is_none().then(|| last_change(facts, &hold)).flatten();
+    let title = match (write, before) {
+        (Some(_), _) if hold.covers(broken.look) => {
+            format!("{who} releases {lock} while `{name}` does not hold: it {sees} itself")
+        }
+        (Some(_), _) => format!("{who} releases {lock} while `{name}` does not hold: {looker} {sees}"),
+        (None, Some(before)) => {
+            let before = words.author(before);
+            format!("{lock} is released while `{name}` does not hold: {looker}, who has it after {before}, {sees}")
+        }
+        (None, None) => format!("{lock} is released while `{name}` does not hold: {looker} {sees}"),
+    };
+    let fix = format!("hold {lock} until `{name}` holds again: one critical section for the whole change");
+    // What is missing may have mended it, or have been the change.
+    let is_sure = !facts.losses().may_hide(trace.event(hold.acquire), release.max(broken.look));
+    let class = if is_sure { Class::Happened } else { Class::Suspected };
+    let mut finding = Finding::new(class, Nature::Violation, release, title, fix);
+    if let Some(write) = write {
+        finding.witness(write, words.changing(write));
+    }
+    if let Some(before) = before {
+        finding.witness(before, format!("{} releases {lock}", words.author(before)));
+    }
+    finding.witness(release, format!("{who} releases {lock}"));
+    finding.witness(broken.look, format!("{looker} {sees}"));
+    finish(facts, &mut finding);
+    let change = write.unwrap_or(broken.look);
+    let variables = broken.variables.iter().map(|variable| Object::Variable(*variable));
+    finding.suffers = variables.chain(section(facts, change)).map(|object| (object, change)).collect();
+    finding
+}
+
+/// The release of the last who had the lock before, and could change something.
+fn last_change(facts: &Facts<'_>, hold: &Hold) -> Option<EventId> {
+    /// So many readers in between are passed over.
+    const FARTHEST: usize = 1024;
+    let mut before = facts.holds().of_lock_until(hold.lock, hold.acquire).skip(1).take(FARTHEST);
+    before.find(|before| before.mode != Mode::Shared)?.release
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Task 1 takes a coin from alice; `between` it and giving it to bob; then task 2 has looked.
+    fn transfer(between: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"lock.acquire","lock":"bank","seq":1,"src":"bank.rs:1"}}
+            {{"ts":2,"task":1,"kind":"var.write","var":"alice","value":99,"version":1,"src":"bank.rs:2"}}
+            {between}
+            {{"ts":20,"task":1,"kind":"var.write","var":"bob","value":101,"version":1,"src":"bank.rs:20"}}
+            {{"ts":21,"task":1,"kind":"lock.release","lock":"bank","src":"bank.rs:21"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    const SPLIT: &str = r#"
+        {"ts":3,"task":1,"kind":"lock.release","lock":"bank","seq":1,"src":"bank.rs:3"}
+        {"ts":4,"task":2,"kind":"lock.acquire","lock":"bank","seq":2,"src":"audit.rs:4"}
+        {"ts":5,"task":2,"kind":"var.read","var":"alice","value":99,"version":1}
+        {"ts":6,"task":2,"kind":"var.read","var":"bob","value":100,"version":0}
+        {"ts":7,"task":2,"kind":"invariant","name":"total","holds":false,"values":{"alice":99,"bob":100},"src":"audit.rs:7"}
+        {"ts":8,"task":2,"kind":"lock.release","lock":"bank","seq":2}
+        {"ts":9,"task":1,"kind":"lock.acquire","lock":"bank","seq":3}"#;
+
+    #[test]
+    fn an_audit_between_the_halves_of_a_transfer() {
+        let verdict = "error invariant-broken-at-unlock: task 1 releases lock `bank` while `total` does not hold: task 2 finds alice = 99, bob = 100
+              bank.rs:2 task 1 changes `alice`
+              bank.rs:3 task 1 releases lock `bank`
+              audit.rs:7 task 2 finds alice = 99, bob = 100
+            told elsewhere invariant-violated";
+        transfer(SPLIT, verdict);
+        // However many see it, it is one release.
+        let again = r#"{"ts":8,"task":2,"kind":"invariant","name":"total","holds":false,"src":"audit.rs:9"}"#;
+        let twice = SPLIT.replace(r#"{"ts":8,"#, &format!("{again}\n{{\"ts\":8,"));
+        transfer(&twice, verdict);
+    }
+
+    #[test]
+    fn who_has_the_lock_may_break_it_for_a_while() {
+        let own = |holds: bool, ts: u32| {
+            format!(r#"{{"ts":{ts},"task":1,"kind":"invariant","name":"total","holds":{holds},"src":"bank.rs:{ts}"}}"#)
+        };
+        transfer(&own(false, 3), "clean invariant-broken-at-unlock\nclean invariant-violated");
+        // Unless it was his last look, and his last change.
+        let ends = r#"
+            {"ts":4,"task":1,"kind":"lock.release","lock":"bank","seq":1,"src":"bank.rs:4"}
+            {"ts":9,"task":1,"kind":"lock.acquire","lock":"bank","seq":2}"#;
+        transfer(
+            &(own(false, 3) + ends),
+            "error invariant-broken-at-unlock: task 1 releases lock `bank` while `total` does not hold: it finds it so itself
+              bank.rs:2 task 1 changes `alice`
+              bank.rs:3 task 1 finds it so
+              bank.rs:4 task 1 releases lock `bank`",
+        );
+    }
+
+    /// The state lies within the lock: no variable is tracked.
+    fn within_lock(later: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"lock.acquire","lock":"bank","seq":1}}
+            {{"ts":2,"task":1,"kind":"lock.release","lock":"bank","seq":1,"src":"bank.rs:2"}}
+            {{"ts":3,"task":2,"kind":"lock.acquire","lock":"bank","seq":2}}
+            {{"ts":4,"task":2,"kind":"invariant","name":"total","holds":false,"values":{{"sum":199}},"src":"audit.rs:4"}}
+            {later}
+            {{"ts":6,"task":2,"kind":"lock.release","lock":"bank","seq":2,"src":"audit.rs:6"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn where_the_lock_has_the_state_who_had_it_before_is_named() {
+        within_lock(
+            "",
+            "error invariant-broken-at-unlock: lock `bank` is released while `total` does not hold: task 2, who has it after task 1, finds sum = 199
+              bank.rs:2 task 1 releases lock `bank`
+              audit.rs:4 task 2 finds sum = 199
+              audit.rs:6 task 2 releases lock `bank`",
+        );
+        let mends = r#"{"ts":5,"task":2,"kind":"invariant","name":"total","holds":true}"#;
+        within_lock(mends, "clean invariant-broken-at-unlock\nclean invariant-violated");
+    }
+
+    #[test]
+    fn what_is_missing_is_a_gap() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"invariant","name":"total","holds":true}
+
+            gap invariant-broken-at-unlock: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+        within_lock(
+            r#"{"ts":5,"task":2,"kind":"lost","events":2}"#,
+            "info invariant-broken-at-unlock: lock `bank` is released while `total` does not hold: task 2, who has it after task 1, finds sum = 199
+              bank.rs:2 task 1 releases lock `bank`
+              audit.rs:4 task 2 finds sum = 199
+              audit.rs:6 task 2 releases lock `bank`
+            gap invariant-broken-at-unlock: events were lost while recording, and nothing says whose; what they said is unknown",
+        );
+        check(&format!("{END}\nidle invariant-broken-at-unlock: the program evaluates no invariant of its own"));
+    }
+}

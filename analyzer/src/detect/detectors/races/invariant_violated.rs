@@ -1,0 +1,154 @@
+//! The program evaluates one of its own invariants, and it does not hold.
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe::Words;
+use crate::detect::chains::{finish, section};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::detect::gaps::{filtered, missing_parts};
+use crate::facts::Facts;
+use crate::facts::state::invariants::{Broken, Place};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "invariant-violated",
+    summary: "the program finds that one of its own invariants does not hold",
+    explain: Explain {
+        what_it_is: "\
+An invariant is what the program relies on at all times: the total of all accounts, one leader a term. With `invariant!` it says so, \
+and looks. Here it looked where nobody could have been in the midst of a change, and the invariant did not hold. (While a task has the \
+lock that protects an invariant, it may break it: whoever looks without that lock proves nothing, and is no more than suspected.)",
+        why_it_matters: "\
+All that the program does from here on stands on something that is not so. What one sees of it later (a wrong answer, a second leader, a \
+panic) is a consequence, and far from the cause.",
+        example: "  tasks 1 to 10: transfer money between accounts, and end
+  the test: invariant!(\"no money is made or lost\", alice + bob == 200, alice, bob)     // alice = 97, bob = 100",
+        how_to_fix: "\
+Look at the changes before it, the latest first: one of them left the invariant broken. Evaluate it in more places, at the end of each change, and \
+the first that fails is close to the cause. If it is evaluated without the lock that protects it, take that lock first.",
+        trace: include_str!("examples/invariant_violated.txt"),
+    },
+    needs: &[Need::Order, Need::Holds],
+    judges_by: &[Kind::Invariant],
+    thresholds: &[],
+    idle: gaps::no_invariants,
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
+    for broken in facts.broken_invariants() {
+        match broken.place {
+            Place::Released { .. } => outcome.told_elsewhere = true,
+            Place::Quiet { .. } | Place::Amid(_) => outcome.findings.push(tell(facts, broken)),
+        }
+    }
+    outcome
+}
+
+fn tell(facts: &Facts<'_>, broken: &Broken<'_>) -> Finding {
+    let words = Words(facts.trace());
+    let who = words.author(broken.look);
+    let lock = |lock| words.lock(facts, lock, facts.trace().event(broken.look).peer());
+    // Who has which lock, and so who is in the midst of what, may stand in what is missing.
+    let coverage = facts.coverage();
+    let is_sure = !coverage.lost && !coverage.damaged && filtered::gaps(facts, &[Kind::LockAcquire]).is_empty();
+    let (class, but) = match broken.place {
+        Place::Amid(id) => (Class::Suspected, format!(" (perhaps not for long: whoever has {} may mend it)", lock(id))),
+        _ if is_sure => (Class::Happened, String::new()),
+        _ => (Class::Suspected, " (perhaps not for long: whether it was amid a change is unknown)".to_owned()),
+    };
+    let sees = broken.sees();
+    let title = format!("`{}` does not hold: {who} {sees}{but}", broken.name);
+    let fix = format!("look at the changes before this: one of them has left `{}` broken", broken.name);
+    let mut finding = Finding::new(class, Nature::Violation, broken.look, title, fix);
+    if let Place::Quiet { write: Some(write) } = broken.place {
+        finding.witness(write, format!("{} without the lock", words.changing(write)));
+    }
+    finding.witness(broken.look, format!("{who} {sees}"));
+    finish(facts, &mut finding);
+    let variables = broken.variables.iter().map(|variable| Object::Variable(*variable));
+    finding.suffers = variables.chain(section(facts, broken.look)).map(|object| (object, broken.look)).collect();
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 0"}"#;
+
+    #[test]
+    fn who_changes_it_without_the_lock_is_a_cause() {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"var.write","var":"alice","value":97,"version":1,"src":"bank.rs:1"}}
+            {{"ts":2,"task":2,"kind":"lock.acquire","lock":"bank","seq":1}}
+            {{"ts":3,"task":2,"kind":"var.read","var":"alice","value":97,"version":1,"src":"bank.rs:3"}}
+            {{"ts":4,"task":2,"kind":"invariant","name":"total","holds":false,"src":"bank.rs:4"}}
+            {{"ts":5,"task":2,"kind":"lock.release","lock":"bank","seq":1}}
+            {END}
+
+            error invariant-violated: `total` does not hold: task 2 finds it so
+              bank.rs:1 task 1 changes `alice` without the lock
+              bank.rs:4 task 2 finds it so
+              because of data-race
+            "#
+        ));
+    }
+
+    #[test]
+    fn who_looks_without_the_lock_may_see_half_of_a_change() {
+        let look = |task: u32, holds: bool| {
+            format!(r#"{{"ts":5,"task":{task},"kind":"invariant","name":"total","holds":{holds},"src":"bank.rs:5"}}"#)
+        };
+        let amid = |look: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":1,"task":2,"kind":"lock.acquire","lock":"bank","seq":1}}
+                {{"ts":2,"task":2,"kind":"invariant","name":"total","holds":true}}
+                {{"ts":3,"task":2,"kind":"lock.release","lock":"bank","seq":1}}
+                {{"ts":4,"task":1,"kind":"lock.acquire","lock":"bank","seq":2}}
+                {look}
+                {{"ts":6,"task":1,"kind":"invariant","name":"total","holds":true}}
+                {{"ts":7,"task":1,"kind":"lock.release","lock":"bank","seq":2}}
+                {END}
+
+                {verdict}
+                "#
+            ));
+        };
+        amid(
+            &look(2, false),
+            "info invariant-violated: `total` does not hold: task 2 finds it so (perhaps not for long: whoever has lock `bank` may mend it)
+              bank.rs:5 task 2 finds it so",
+        );
+        // Who has the lock mends it in time.
+        amid(&look(1, false), "clean invariant-broken-at-unlock\nclean invariant-violated");
+        amid(&look(2, true), "clean invariant-violated");
+    }
+
+    #[test]
+    fn what_is_missing_is_a_gap() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"invariant","name":"total","holds":true}
+
+            gap invariant-violated: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+        check(&format!(
+            r#"
+            {{"peerscope":1,"unit":"ns","meta":{{"filter":"lock=off"}}}}
+            {{"ts":1,"task":1,"kind":"invariant","name":"total","holds":false,"src":"bank.rs:5"}}
+            {END}
+
+            info invariant-violated: `total` does not hold: task 1 finds it so (perhaps not for long: whether it was amid a change is unknown)
+              bank.rs:5 task 1 finds it so
+            "#
+        ));
+        check(&format!("{END}\nidle invariant-violated: the program evaluates no invariant of its own"));
+    }
+}

@@ -1,0 +1,252 @@
+//! A task writes what it has made of a value that is no longer there.
+//!
+//! Versions tell it: a read says which write it saw, and a write its own number. Who reads and then writes has made the one of the
+//! other if it did nothing else in between.
+
+use peerscope_format::value::Value;
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::Facts;
+use crate::facts::state::versions::{self, accessed, value};
+use crate::model::{Event, EventId, LineId, VariableId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "lost-update",
+    summary: "a task overwrites what another wrote since it had read the variable",
+    explain: Explain {
+        what_it_is: "\
+A task reads a variable and writes what it has made of that. In between another task has written as well, and that is gone: the second \
+one did not know of it. It looks like one step in the source (`votes += 1`), and is two.",
+        why_it_matters: "\
+Something that was done has not happened: a vote is not counted, money is missing. A thousand tasks that add 1 each come to 947, and to \
+another sum in each run.",
+        example: "  task 1: reads 5                writes 6
+  task 2:          reads 5                 writes 6     // two were added, one counts",
+        how_to_fix: "\
+Hold one lock from the read to the write, in all tasks that change the variable. For a number, an atomic variable and its `fetch_add` are enough; \
+a `load` and a `store` are not.",
+        trace: include_str!("examples/lost_update.txt"),
+    },
+    needs: &[Need::Order],
+    judges_by: &[Kind::VarRead, Kind::VarWrite],
+    thresholds: &[],
+    idle: |facts| {
+        let both = gaps::written(facts, &[Kind::VarRead]) && gaps::written(facts, &[Kind::VarWrite]);
+        (!both).then_some("no variable is read and written")
+    },
+    run,
+};
+
+/// A write that was made of an older value than the last.
+struct Stale {
+    variable: VariableId,
+    read: EventId,
+    write: EventId,
+    /// The number of the first write that it did not know.
+    unknown: u64,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut gaps = missing_parts(facts);
+    gaps.extend(gaps::unknown_versions(facts));
+    let stale = stale_writes(facts);
+    // The writes of which they did not know.
+    let overwritten = versions::writes(facts, stale.iter().map(|stale| (stale.variable, stale.unknown)));
+    let mut findings: Vec<Finding> = Vec::new();
+    // By the lines that wrote: one story, however often it happens.
+    let mut places: FxHashMap<_, usize> = FxHashMap::default();
+    for stale in &stale {
+        let Some(lost) = overwritten.get(&(stale.variable, stale.unknown)).copied() else { continue };
+        if !is_lost(facts, stale, lost) {
+            continue;
+        }
+        let lines = [lost, stale.write].map(|event| facts.trace().event(event).src());
+        let place = *places.entry((stale.variable, lines)).or_insert(findings.len());
+        match findings.get_mut(place) {
+            Some(finding) => finding.count += 1,
+            None => findings.push(judge(facts, stale, lost)),
+        }
+    }
+    Outcome::new(findings, gaps)
+}
+
+fn stale_writes(facts: &Facts<'_>) -> Vec<Stale> {
+    let trace = facts.trace();
+    // By line: its last read.
+    let mut reads: FxHashMap<LineId, (VariableId, u64, EventId)> = FxHashMap::default();
+    let mut found = Vec::new();
+    for event in trace.events_of(&[Kind::VarRead, Kind::VarWrite]) {
+        let (Some(line), Some((variable, version))) = (event.line(), accessed(event)) else { continue };
+        if event.kind() == Some(Kind::VarRead) {
+            reads.insert(line, (variable, version, event.id()));
+        } else if let Some((of, seen, read)) = reads.remove(&line)
+            && of == variable
+            && version > seen.saturating_add(1)
+            && trace.next_in_line(read) == Some(event.id())
+        {
+            found.push(Stale { variable, read, write: event.id(), unknown: seen + 1 });
+        }
+    }
+    found
+}
+
+/// Whether the write that was overwritten is gone by that: who sets a flag that is set already changes nothing. But two that have both
+/// counted on from one number have counted once.
+fn is_lost(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> bool {
+    let [lost, write] = [lost, stale.write].map(|event| facts.trace().event(event));
+    let is_number = |value: &Value| matches!(value, Value::U64(_) | Value::I64(_) | Value::F64(_));
+    match (value(lost), value(write)) {
+        _ if lost.line() == write.line() => false,
+        (Some(one), Some(other)) if one == other => is_number(&one) && read_before(lost).is_some(),
+        (Some(_), Some(_)) => true,
+        // What was not said may be the same.
+        _ => read_before(lost).is_some(),
+    }
+}
+
+/// The read of which the write was made, if it was.
+fn read_before(write: Event<'_>) -> Option<EventId> {
+    let before = write.trace().previous_in_line(write.id())?;
+    let read = write.trace().event(before);
+    let is_of_same = read.kind() == Some(Kind::VarRead) && accessed(read)?.0 == accessed(write)?.0;
+    is_of_same.then_some(before)
+}
+
+fn judge(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let name = trace.tables().variables.name(stale.variable);
+    let (who, whose) = (words.author(stale.write), words.author(lost));
+    let title =
+        format!("{who} overwrites `{name}` with what it has made of an older value: the update by {whose} is lost");
+    let fix = format!("hold one lock from the read of `{name}` to the write, in all tasks that change it");
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, stale.write, title, fix);
+    if let Some(read) = read_before(trace.event(lost)) {
+        finding.witness(read, format!("{whose} reads `{name}`"));
+    }
+    finding.witness(stale.read, format!("{who} reads `{name}`"));
+    finding.witness(lost, format!("{whose} writes `{name}`"));
+    finding.witness(stale.write, format!("{who} writes `{name}`, and knows nothing of that"));
+    finish(facts, &mut finding);
+    finding.suffers = vec![(Object::Variable(stale.variable), stale.write)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Two tasks read a variable, and each writes this; `first` is what task 2 does before it reads.
+    fn both_write(first: &str, [one, other]: [&str; 2], seen: u32, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"var.read","var":"votes","value":5,"version":7,"src":"main.rs:1"}}
+            {{"ts":2,"task":1,"kind":"var.write","var":"votes","value":{one},"version":8,"src":"main.rs:1"}}
+            {first}
+            {{"ts":4,"task":2,"kind":"var.read","var":"votes","value":5,"version":{seen},"src":"main.rs:2"}}
+            {{"ts":5,"task":2,"kind":"var.write","var":"votes","value":{other},"version":9,"src":"main.rs:2"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn two_count_on_from_the_same_number() {
+        both_write(
+            "",
+            ["6", "6"],
+            7,
+            "error lost-update: task 2 overwrites `votes` with what it has made of an older value: the update by task 1 is lost
+              main.rs:1 task 1 reads `votes`
+              main.rs:1 task 1 writes `votes`
+              main.rs:2 task 2 reads `votes`
+              main.rs:2 task 2 writes `votes`, and knows nothing of that
+              because of data-race",
+        );
+    }
+
+    #[test]
+    fn who_has_seen_the_other_write_loses_nothing() {
+        both_write("", ["6", "7"], 8, "clean lost-update");
+        // Nor does who sets what is set already.
+        both_write("", ["true", "true"], 7, "clean lost-update");
+    }
+
+    #[test]
+    fn a_write_that_was_not_made_of_the_read_overwrites_what_it_likes() {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"var.read","var":"x","value":5,"version":1}}
+            {{"ts":2,"task":2,"kind":"var.write","var":"x","value":6,"version":2}}
+            {{"ts":3,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}}
+            {{"ts":4,"task":1,"kind":"var.write","var":"x","value":0,"version":3}}
+            {END}
+
+            clean lost-update
+            "#
+        ));
+    }
+
+    #[test]
+    fn what_is_not_told_is_a_gap() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"var.read","var":"x","version":1}
+            {"ts":2,"task":1,"kind":"var.write","var":"x","version":2}
+
+            gap lost-update: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+        // Another task writes in between, or may have done so; and who nobody can disturb.
+        let update = |src: &str, between: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":1,"task":2,"kind":"var.write","var":"x","value":1,"atomic":"relaxed"}}
+                {{"ts":3,"task":1,"kind":"var.read","var":"x","value":1,"atomic":"relaxed","src":"main.rs:1"}}
+                {between}
+                {{"ts":5,"task":1,"kind":"var.write","var":"x","value":2,"atomic":"relaxed","src":"{src}"}}
+                {END}
+
+                {verdict}
+                "#
+            ));
+        };
+        let gap = "gap lost-update: nothing says which write a read has seen";
+        update("main.rs:2", "", gap);
+        // An atomic `fetch_add` loses nothing.
+        update("main.rs:1", "", "clean lost-update");
+        update("main.rs:1", r#"{"ts":4,"task":1,"kind":"log","topic":"x"}"#, gap);
+    }
+
+    #[test]
+    fn where_nobody_can_have_written_in_between_no_count_is_needed() {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":2,"kind":"lock.acquire","lock":"mu","seq":1}}
+            {{"ts":2,"task":2,"kind":"var.write","var":"x","value":1}}
+            {{"ts":3,"task":2,"kind":"lock.release","lock":"mu","seq":1}}
+            {{"ts":4,"task":1,"kind":"lock.acquire","lock":"mu","seq":2}}
+            {{"ts":5,"task":1,"kind":"var.read","var":"x","value":1}}
+            {{"ts":6,"task":1,"kind":"var.write","var":"x","value":2}}
+            {END}
+
+            clean lost-update
+            "#
+        ));
+    }
+
+    #[test]
+    fn where_nothing_is_tracked_there_is_nothing_to_judge() {
+        check(&format!("{END}\nidle lost-update: no variable is read and written"));
+    }
+}

@@ -1,0 +1,264 @@
+//! A peer votes for two candidates in one term.
+//!
+//! Order does not matter here: one term has room for one vote, whichever came first and however often the peer was
+//! restarted between. A vote that was read back from disk was given before. One that a crash took away before anybody was told of it
+//! was never given.
+
+use std::cell::OnceCell;
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
+use crate::describe;
+use crate::describe::Words;
+use crate::detect::chains::section;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::elections::remembers_leader;
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::raft::steps::{Section, last_of_section};
+use crate::facts::{Ballot, Facts, Voted};
+use crate::model::{EventId, PeerId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "double-vote",
+    summary: "a peer votes for two candidates in one term, perhaps with a restart between",
+    explain: Explain {
+        what_it_is: "\
+A peer gives its vote of a term to one candidate, and later the vote of the same term to another. Each peer has one \
+vote a term, for as long as its disk lasts: a restart gives it no new one. To say the same vote again, because the \
+request came twice, is right.",
+        why_it_matters: "\
+That two majorities always share a peer helps only if that peer does not vote in both. With a second vote two \
+candidates of one term can both win, and both then write entries of that term which differ.",
+        example: "  peer 2, term 3: votes for peer 0, answers, is killed before the vote is on its disk
+  peer 2, restarted in term 3: remembers no vote, and votes for peer 1",
+        how_to_fix: "\
+Keep the vote beside the term, clear it only where the term rises, and make both durable before the answer leaves. \
+After a restart, read both back before the first request is handled.",
+        trace: include_str!("examples/double_vote.txt"),
+    },
+    needs: &[Need::Order, Need::Ballots, Need::Holds],
+    judges_by: &[Kind::Vote],
+    thresholds: &[],
+    idle: |facts| (!gaps::written(facts, &[Kind::Vote])).then_some("no peer votes"),
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let words = Given { facts, by_peer: OnceCell::new() };
+    let findings = facts.ballots().by_term().filter_map(|ballots| judge(&words, ballots)).collect();
+    let mut gaps = protocol::gaps(facts, &[Kind::Vote]);
+    gaps.extend(gaps::termless(facts, |body| matches!(body, Body::Vote(_))));
+    let unnamed = facts
+        .trace()
+        .events_of(&[Kind::Vote])
+        .filter(|vote| vote.term().is_some())
+        .filter_map(|vote| vote.peer().filter(|_| Voted::of(vote) == Voted::Unrecorded));
+    gaps.extend(gaps::of_peers(facts, unnamed.collect(), |one| {
+        format!("{} without saying for whom", if one { "votes" } else { "vote" })
+    }));
+    Outcome::new(findings, gaps)
+}
+
+/// What makes a vote more than a thought: it is on the disk, or somebody was told of it.
+struct Given<'f, 't> {
+    facts: &'f Facts<'t>,
+    /// By peer: what it persisted and granted, and whom it asked to vote for it as it does itself. Only asked for where there are two votes.
+    by_peer: OnceCell<FxHashMap<PeerId, Vec<EventId>>>,
+}
+
+impl Given<'_, '_> {
+    fn by_peer(&self) -> &FxHashMap<PeerId, Vec<EventId>> {
+        self.by_peer.get_or_init(|| {
+            let mut by_peer: FxHashMap<PeerId, Vec<EventId>> = FxHashMap::default();
+            let trace = self.facts.trace();
+            for event in trace.events_of(&[Kind::Persist, Kind::RpcReply, Kind::RpcSend, Kind::MsgSend]) {
+                let tells = match event.body() {
+                    Body::RpcReply(body) => body.granted == Some(true),
+                    Body::MsgSend(body) => body.granted == Some(true) || body.last_index.is_some(),
+                    Body::RpcSend(body) => body.last_index.is_some(),
+                    _ => true,
+                };
+                event
+                    .peer()
+                    .filter(|_| tells && self.facts.stops().before(event).is_none())
+                    .into_iter()
+                    .for_each(|peer| by_peer.entry(peer).or_default().push(event.id()));
+            }
+            by_peer
+        })
+    }
+
+    /// Whether a crash took the vote away before anybody knew of it. Of whom nothing is known to be durable, all may be.
+    fn is_forgotten(&self, vote: &Ballot) -> bool {
+        let trace = self.facts.trace();
+        if self.facts.stops().before(trace.event(vote.event)).is_some() {
+            return true;
+        }
+        if vote.restored || !self.facts.coverage().peer(vote.voter).writes(Kind::Persist) {
+            return false;
+        }
+        let all = self.by_peer().get(&vote.voter).map_or(&[][..], |all| all);
+        let life = trace.event(vote.event).incarnation();
+        let mut later = all[all.partition_point(|event| *event <= vote.event)..].iter();
+        !later.any(|event| trace.event(*event).incarnation() == life && trace.event(*event).term() >= Some(vote.term))
+            && !self.facts.losses().are_in(trace.event(vote.event).source())
+    }
+}
+
+/// The votes of one peer in one term.
+fn judge(given: &Given<'_, '_>, ballots: &[Ballot]) -> Option<Finding> {
+    let (facts, peers) = (given.facts, given.facts.trace().peers());
+    let life = |ballot: &Ballot| facts.trace().event(ballot.event).incarnation();
+    let (mut kept, rest) = ballots.split_first()?;
+    for ballot in rest {
+        if ballot.candidate == kept.candidate {
+            // A vote that is repeated after a restart was not forgotten.
+            if life(kept) < life(ballot) && given.is_forgotten(kept) {
+                kept = ballot;
+            }
+            continue;
+        }
+        // Where a term may have several leaders, a later one is a larger one.
+        let is_larger = peers.id(ballot.candidate) > peers.id(kept.candidate);
+        let is_forgotten = || life(kept) < life(ballot) && given.is_forgotten(kept);
+        let is_leader =
+            |ballot: &Ballot| !ballot.restored && remembers_leader(facts, ballot.event, ballot.candidate, ballot.term);
+        // The term may still rise in this critical section.
+        let is_unfinished = || last_of_section(facts, ballot.event, &[]) == Section::Open;
+        if facts.has_many_leaders() && is_larger
+            || is_forgotten()
+            || is_leader(ballot)
+            || life(kept) < life(ballot) && is_leader(kept)
+        {
+            kept = ballot;
+        } else if !ballot.restored && !is_unfinished() {
+            return Some(tell(facts, kept, ballot));
+        }
+    }
+    None
+}
+
+fn tell(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let (voter, term) = (words.peer(first.voter), first.term);
+    let restarted = trace.event(first.event).incarnation() != trace.event(second.event).incarnation() || first.restored;
+    let after = if restarted { ", with a restart between" } else { "" };
+    let candidate = |ballot: &Ballot| {
+        if ballot.candidate == ballot.voter { "itself".into() } else { words.peer(ballot.candidate) }
+    };
+    let title = format!("{voter} votes for {} and for {} in term {term}{after}", candidate(first), candidate(second));
+    let fix = if restarted {
+        format!(
+            "{voter} must have its vote on its disk before it answers, and read it back before it handles a request"
+        )
+    } else {
+        "grant a vote only if there is none in this term yet, or the same; clear it only where the term rises".into()
+    };
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, second.event, title, fix);
+    finding.witness(first.event, describe::raft::tell(trace, first.event));
+    finding.witness(second.event, describe::raft::tell(trace, second.event));
+    finding.peers = vec![first.voter];
+    finding.term = Some(term);
+    finding.acts = vec![Object::Ballot(first.voter, term)];
+    finding.suffers =
+        vec![(Object::Ballot(first.voter, term), second.event), (Object::Term(first.voter, term), second.event)];
+    finding.suffers.extend(section(facts, second.event).map(|section| (section, second.event)));
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    #[test]
+    fn a_peer_votes_twice() {
+        check(&format!(
+            r#"
+            {{"ts":10,"peer":2,"term":3,"kind":"vote","for":0,"src":"raft.rs:83"}}
+            {{"ts":20,"peer":2,"term":3,"kind":"vote","for":0,"src":"raft.rs:83"}}
+            {{"ts":30,"peer":2,"term":3,"kind":"vote","for":1,"src":"raft.rs:83"}}
+            {END}
+
+            error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3
+              raft.rs:83 peer 2 votes for peer 0 in term 3
+              raft.rs:83 peer 2 votes for peer 1 in term 3
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_vote_said_again_or_read_back_is_one_vote() {
+        check(&format!(
+            r#"
+            {{"ts":10,"peer":2,"inc":0,"term":3,"kind":"vote","for":0}}
+            {{"ts":11,"peer":2,"inc":0,"term":3,"kind":"vote","for":0}}
+            {{"ts":20,"peer":2,"inc":1,"term":3,"kind":"vote","for":0,"restored":true}}
+            {{"ts":21,"peer":2,"inc":1,"term":3,"kind":"vote","for":0}}
+            {{"ts":22,"peer":2,"inc":1,"term":3,"kind":"vote","for":-1}}
+            {{"ts":30,"peer":2,"inc":1,"term":4,"kind":"vote","for":1}}
+            {{"ts":30,"peer":2,"inc":0,"term":4,"kind":"vote","for":0}}
+            {END}
+
+            clean double-vote
+            "#
+        ));
+    }
+
+    #[test]
+    fn tests_and_clusters_have_votes_of_their_own() {
+        check(&format!(
+            r#"
+            {{"ts":10,"test":"a","cluster":1,"peer":2,"term":3,"kind":"vote","for":0}}
+            {{"ts":11,"test":"a","cluster":2,"peer":2,"term":3,"kind":"vote","for":1}}
+            {{"ts":12,"test":"b","cluster":1,"peer":2,"term":3,"kind":"vote","for":1}}
+            {END}
+
+            clean double-vote
+            "#
+        ));
+    }
+
+    #[test]
+    fn where_a_term_has_many_leaders_the_larger_one_may_be_preferred() {
+        let votes = |first: u32, second: u32, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"peerscope":1,"unit":"ns","meta":{{"leader-id":"term,peer"}}}}
+                {{"ts":10,"peer":2,"term":3,"kind":"vote","for":{first}}}
+                {{"ts":20,"peer":2,"term":3,"kind":"vote","for":{second}}}
+                {END}
+
+                {verdict}
+                "#
+            ));
+        };
+        votes(0, 1, "clean double-vote");
+        votes(
+            1,
+            0,
+            "error double-vote: peer 2 votes for peer 1 and for peer 0 in term 3
+               vote peer 2 votes for peer 1 in term 3
+               vote peer 2 votes for peer 0 in term 3",
+        );
+    }
+
+    #[test]
+    fn what_came_after_the_cut_is_unknown() {
+        check(
+            r#"
+            {"ts":10,"peer":2,"term":3,"kind":"vote","for":0}
+            {"ts":11,"peer":1,"kind":"vote","for":0}
+
+            gap double-vote: the trace is cut off; what came after its end is unknown
+            gap double-vote: peer 1 writes `term`, `role` or `vote` without a readable term (1)
+            "#,
+        );
+    }
+}

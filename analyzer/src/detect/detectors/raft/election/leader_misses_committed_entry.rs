@@ -1,0 +1,237 @@
+//! A peer leads a term without an entry that was committed in an earlier one.
+//!
+//! It is enough to look at the farthest index that was committed before: by Log Matching, who has that entry has all
+//! before it. Whether the leader could have known of the commit does not matter.
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe;
+use crate::describe::Words;
+use crate::describe::raft::{committing, name, writing};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol::{self, Unsure};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::facts::raft::histories::{Commitment, committed_log};
+use crate::facts::{Claim, Entry, Facts, Slot};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "leader-misses-committed-entry",
+    summary: "a peer leads a term without an entry that was committed before",
+    explain: Explain {
+        what_it_is: "\
+An entry was committed in one term, and the log of a leader of a later term does not have it, or has another in its \
+place. Leader Completeness (section 5.4 of the paper) says that this cannot happen: who votes refuses those whose logs are behind, and a majority \
+of the voters has each committed entry.",
+        why_it_matters: "\
+The leader's log is law: its followers throw away what contradicts it. So a command that a client was told is done is \
+about to be forgotten, also by those who have applied it.",
+        example: "  term 1: peer 0 commits entry 7, which it and peer 1 have
+  term 2: peer 2, which was cut off and ends with entry 4, gets the vote of peer 1 and leads",
+        how_to_fix: "\
+Look at how the leader came to its votes, and at how the entry came to count as committed: a vote for a log that was \
+behind, votes counted from another term, an entry counted as stored before it was durable, or one of an older term \
+committed by counting.",
+        trace: include_str!("examples/leader_misses_committed_entry.txt"),
+    },
+    needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances],
+    judges_by: &[Kind::Role, Kind::Commit, Kind::LogAppend, Kind::LogTruncate, Kind::Snapshot],
+    thresholds: &[],
+    idle: |facts| {
+        if facts.logs().is_empty() {
+            return Some("no peer writes an entry");
+        }
+        facts.advances().is_empty().then_some("no peer commits an entry")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let gaps = protocol::log_gaps(facts, &[Kind::Role, Kind::Commit]);
+    if facts.logs().is_empty() || facts.advances().is_empty() {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    let commitments = facts.commitments();
+    let claims = facts.roles().claims().iter().filter(|claim| !facts.trace().event(claim.event).restored());
+    let mut unsure = Unsure::default();
+    let findings = claims
+        .filter_map(|claim| judge(facts, claim, commitments.before(claim.peer, claim.term)?, &mut unsure))
+        .collect();
+    let mut outcome = Outcome::new(findings, gaps);
+    outcome.gaps.extend(unsure.gaps(facts));
+    outcome
+}
+
+fn judge(facts: &Facts<'_>, claim: &Claim, committed: &Commitment, unsure: &mut Unsure) -> Option<Finding> {
+    let Some(log) = facts.logs().at(claim.peer, claim.event) else {
+        unsure.unknown.push(claim.peer);
+        return None;
+    };
+    let index = committed.at.index;
+    let of_committer = committed_log(facts, committed.peer, committed.at);
+    let entry = of_committer.and_then(|log| log.slot(index).entry());
+    let instead = match (log.slot(index), entry) {
+        (Slot::Absent, _) => None,
+        (Slot::Entry(has), Some(entry)) if has.differs(&entry) => Some(has),
+        (Slot::Entry(_), Some(_)) => return None,
+        (Slot::Unknown, _) if log.is_compacted(facts, index) => return None,
+        (Slot::Unknown, _) => {
+            unsure.unknown.push(claim.peer);
+            return None;
+        }
+        (Slot::Entry(_), None) => {
+            unsure.unknown.push(committed.peer);
+            return None;
+        }
+    };
+    if entry.is_some_and(|entry| !facts.logs().is_settled(facts, &entry, committed.at.event)) {
+        unsure.unordered.push(committed.peer);
+        return None;
+    }
+    // Who never had it, at no time, needs no order.
+    let never = entry.is_some_and(|entry| facts.logs().copies(&entry).all(|copy| copy.peer != claim.peer));
+    if !never && !log.is_ordered(facts, claim.event) {
+        unsure.unordered.push(claim.peer);
+        return None;
+    }
+    Some(tell(facts, claim, committed, entry, instead))
+}
+
+fn tell(
+    facts: &Facts<'_>,
+    claim: &Claim,
+    committed: &Commitment,
+    entry: Option<Entry>,
+    instead: Option<Entry>,
+) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let (leader, committer) = (words.peer(claim.peer), words.peer(committed.peer));
+    let what = entry.as_ref().map_or_else(|| format!("entry {}", committed.at.index), name);
+    let before = trace.event(committed.at.event).term().map_or_else(String::new, |term| format!(" in term {term}"));
+    let has = instead.as_ref().map_or_else(String::new, |instead| format!(": it has {}", name(instead)));
+    let title = format!("{leader} leads term {} without {what}, which {committer} committed{before}{has}", claim.term);
+    let fix = "vote only for candidates whose logs are not behind, and lead only with the votes of a majority";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, fix);
+    for entry in entry.iter().chain(&instead) {
+        finding.witness(entry.event, writing(words, entry));
+    }
+    finding.witness(committed.at.event, committing(facts, committed.peer, committed.at));
+    finding.witness(claim.event, describe::raft::tell(trace, claim.event));
+    finding.order_witnesses();
+    finding.peers = vec![claim.peer, committed.peer];
+    finding.term = Some(claim.term);
+    let scope = trace.peers().scope(claim.peer);
+    finding.acts = vec![Object::History(scope)];
+    finding.suffers = vec![(Object::History(scope), claim.event), (Object::Election(scope, claim.term), claim.event)];
+    finding.suffers.push((Object::History(scope), committed.at.event));
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 0 commits its second entry in term 1; then peer 1, which has these entries, leads a term.
+    fn leads(entries: &str, term: u32, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1,"digest":"a"}},{{"term":1,"digest":"b"}}],"src":"raft.rs:90"}}
+            {{"ts":2,"peer":1,"term":0,"kind":"role","role":"follower"}}
+            {{"ts":3,"peer":0,"term":1,"kind":"commit","index":2,"src":"raft.rs:95"}}
+            {{"ts":4,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{entries}],"src":"raft.rs:91"}}
+            {{"ts":5,"peer":1,"term":{term},"kind":"role","role":"leader","src":"raft.rs:65"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_leader_whose_log_ends_before_the_committed_entry() {
+        leads(
+            r#"{"term":1,"digest":"a"}"#,
+            2,
+            "error leader-misses-committed-entry: peer 1 leads term 2 without entry 2 of term 1, which peer 0 committed in term 1
+               raft.rs:90 peer 0 writes entry 2 of term 1
+               raft.rs:95 peer 0 commits up to index 2 in term 1
+               raft.rs:65 peer 1 becomes leader in term 2",
+        );
+    }
+
+    #[test]
+    fn a_leader_that_has_another_entry_there() {
+        leads(
+            r#"{"term":1,"digest":"a"},{"term":2,"digest":"c"}"#,
+            3,
+            "error leader-misses-committed-entry: peer 1 leads term 3 without entry 2 of term 1, which peer 0 committed in term 1: it has entry 2 of term 2
+               raft.rs:90 peer 0 writes entry 2 of term 1
+               raft.rs:95 peer 0 commits up to index 2 in term 1
+               raft.rs:91 peer 1 writes entry 2 of term 2
+               raft.rs:65 peer 1 becomes leader in term 3",
+        );
+    }
+
+    #[test]
+    fn who_has_it_may_lead_and_so_may_who_led_before() {
+        leads(
+            r#"{"term":1,"digest":"a"},{"term":1,"digest":"b"},{"term":1}"#,
+            2,
+            "clean leader-misses-committed-entry",
+        );
+        leads(r#"{"term":1,"digest":"a"},{"digest":"b"}"#, 2, "clean leader-misses-committed-entry");
+        leads(r#"{"term":1,"digest":"a"}"#, 1, "clean leader-misses-committed-entry");
+    }
+
+    #[test]
+    fn a_snapshot_has_all_that_it_covers() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}}]}}
+            {{"ts":2,"peer":1,"term":0,"kind":"role","role":"follower"}}
+            {{"ts":3,"peer":0,"term":1,"kind":"commit","index":2}}
+            {{"ts":4,"peer":1,"term":1,"kind":"snapshot","how":"installed","last_index":5,"last_term":1}}
+            {{"ts":4,"peer":1,"term":1,"kind":"log.append","first":6,"entries":[{{"term":1}}]}}
+            {{"ts":5,"peer":1,"term":2,"kind":"role","role":"leader"}}
+            {END}
+
+            clean leader-misses-committed-entry
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_restart_that_reads_its_snapshot_back_has_its_log_as_well() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}}]}}
+            {{"ts":2,"peer":0,"term":1,"kind":"commit","index":2}}
+            {{"ts":3,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}}]}}
+            {{"ts":4,"peer":1,"term":1,"kind":"persist","durable_term":1,"last_index":2}}
+            {{"ts":5,"peer":1,"inc":1,"term":1,"kind":"peer.start","how":"restarted"}}
+            {{"ts":6,"peer":1,"inc":1,"term":1,"kind":"snapshot","how":"installed","last_index":1,"last_term":1,"restored":true}}
+            {{"ts":7,"peer":1,"inc":1,"term":2,"kind":"role","role":"leader"}}
+            {END}
+
+            clean leader-misses-committed-entry
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_log_from_before_the_trace_may_have_it() {
+        check(
+            r#"
+            {"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]}
+            {"ts":3,"peer":0,"term":1,"kind":"commit","index":2}
+            {"ts":5,"peer":1,"term":2,"kind":"role","role":"leader"}
+
+            gap leader-misses-committed-entry: the trace is cut off; what came after its end is unknown
+            gap leader-misses-committed-entry: peer 1 never writes `log.append` (1)
+            "#,
+        );
+    }
+}

@@ -1,0 +1,268 @@
+//! A peer leads a term without the votes of a majority.
+//!
+//! That is proved by votes that were *not* given. So each voter counts as one who may have voted unless the trace shows
+//! all that it did in this term; and a vote counts unless it was certainly given after the claim.
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe;
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::elections::Past;
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::raft::quorums::{Minority, Quorum, Quorums};
+use crate::facts::{Claim, Facts};
+use crate::model::PeerId;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "leader-without-majority",
+    summary: "a peer leads a term in which no majority voted for it",
+    explain: Explain {
+        what_it_is: "\
+A peer makes itself leader, and fewer than half of the voters had given it their votes of that term by then. What \
+counts is the configuration that the peer itself goes by; while membership changes jointly, a majority of the old and \
+one of the new voters (sections 5.2 and 6 of the paper).",
+        why_it_matters: "\
+Only a majority guarantees that nobody else wins the same term, and that among the voters is one who has each \
+committed entry. Such a leader can stand beside another of its term, or overwrite what was committed.",
+        example: "\
+Five peers, two of them cut off:
+  peer 0, term 4: votes for itself, and gets the vote of peer 1
+  peer 0: counts an answer twice, since the request was sent again, and leads with two votes of five",
+        how_to_fix: "\
+Count voters and not answers: a set of peers that voted for this candidate in this term. Lead when it holds a majority \
+of the voters in force, and begin with an empty set whenever the term rises.",
+        trace: include_str!("examples/leader_without_majority.txt"),
+    },
+    needs: &[Need::Order, Need::Roles, Need::Ballots, Need::Configs, Need::Rpcs, Need::Holds],
+    judges_by: &[Kind::Role, Kind::Vote, Kind::PeerStart, Kind::Config],
+    thresholds: &[],
+    idle: |facts| {
+        if !gaps::written(facts, &[Kind::Vote]) {
+            return Some("no peer votes");
+        }
+        facts.roles().claims().is_empty().then_some("no peer leads")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    if !gaps::written(facts, &[Kind::Vote]) {
+        return Outcome::new(Vec::new(), protocol::gaps(facts, &[Kind::Role]));
+    }
+    let trace = facts.trace();
+    let mut quorums = Quorums::new(facts, |facts, peer| {
+        let is_readable = facts.ballots().unreadable().binary_search(&peer).is_err();
+        facts.accounts().since(peer).filter(|_| is_readable && facts.coverage().peer(peer).writes(Kind::Vote))
+    });
+    let mut found = Vec::new();
+    let (mut lonely, mut unsure) = (Vec::new(), Vec::new());
+    for claim in facts.roles().claims().iter().filter(|claim| !trace.event(claim.event).restored()) {
+        let only = || facts.configs().only(trace, claim.peer);
+        let Some(config) = facts.configs().at(claim.peer, claim.event).or_else(only) else {
+            lonely.push(claim.peer);
+            continue;
+        };
+        let event = trace.event(claim.event);
+        match quorums.judge(config, claim.term, event, &voters(facts, claim)) {
+            Quorum::Seen => {}
+            Quorum::Possible => unsure.push(claim.peer),
+            Quorum::Missing(minority) => found.push((claim, minority)),
+        }
+    }
+    let mut outcome = Outcome::new(Vec::new(), protocol::gaps(facts, &[Kind::Role, Kind::Vote]));
+    if !found.is_empty() {
+        let past = Past::new(facts);
+        outcome.findings = found.into_iter().map(|(claim, minority)| tell(&past, claim, minority)).collect();
+    }
+    let unknown = gaps::of_peers(facts, lonely, |one| {
+        format!(
+            "{} and never {} who the voters are",
+            if one { "leads" } else { "lead" },
+            if one { "says" } else { "say" }
+        )
+    });
+    outcome.gaps.extend(unknown.map(|gap| gap.advise("name the members where a peer starts, or write `config`")));
+    outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {
+        format!("{}, and not all voters show how they voted", if one { "leads" } else { "lead" })
+    }));
+    outcome
+}
+
+/// Who may have voted for the claimant before it claimed to lead. It has its own vote unless it gave that away: not
+/// everybody writes that down.
+fn voters(facts: &Facts<'_>, claim: &Claim) -> Vec<PeerId> {
+    let in_time = facts
+        .ballots()
+        .cast_for(claim.peer, claim.term)
+        .filter(|ballot| !facts.order().before(claim.event, ballot.event));
+    let mut voters: Vec<_> = in_time.map(|ballot| ballot.voter).collect();
+    if facts.ballots().of(claim.peer, claim.term).is_empty() {
+        voters.push(claim.peer);
+    }
+    voters.sort_unstable();
+    voters.dedup();
+    voters
+}
+
+fn tell(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
+    let facts = past.facts;
+    let trace = facts.trace();
+    let words = Words(trace);
+    let (leader, term) = (words.peer(claim.peer), claim.term);
+    let is_elected = trace.event(claim.event).kind() == Some(Kind::Role);
+    let (title, fix) = if is_elected {
+        let fix = "lead only when a majority of the voters has voted in the current term; count each voter once";
+        (format!("{leader} leads term {term}, for which {minority} gave it their vote"), fix)
+    } else {
+        let title = format!("{leader} leads on in term {term}, for which nobody has elected it");
+        (
+            title,
+            "whoever sees a term larger than its own takes it over and becomes follower in the same critical section",
+        )
+    };
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, fix);
+    let election = past.election(claim);
+    let began = election.candidacy.filter(|_| election.led.is_none()).or(election.led);
+    began.into_iter().for_each(|(began, _)| finding.witness(began, describe::raft::tell(trace, began)));
+    for (_, vote) in election.votes.iter().filter(|(_, vote)| trace.event(*vote).term() == Some(term)).take(MOST_VOTES)
+    {
+        finding.witness(*vote, describe::raft::tell(trace, *vote));
+    }
+    let text = if is_elected {
+        describe::raft::tell(trace, claim.event)
+    } else {
+        format!("{leader} acts as leader in term {term}")
+    };
+    finding.witness(claim.event, text);
+    finding.order_witnesses();
+    finding.peers = vec![claim.peer];
+    finding.term = Some(term);
+    let scope = trace.peers().scope(claim.peer);
+    finding.acts = vec![Object::Election(scope, term), Object::History(scope)];
+    finding.suffers = election.stands_on(facts);
+    finding.suffers.retain(|(object, _)| !matches!(object, Object::Election(..)));
+    finding
+}
+
+/// How many of its votes are told.
+const MOST_VOTES: usize = 6;
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peers 0 to 4 start anew.
+    fn five() -> String {
+        let start = |peer| {
+            format!(
+                "{{\"ts\":1,\"peer\":{peer},\"term\":0,\"kind\":\"peer.start\",\"how\":\"fresh\",\"members\":[0,1,2,3,4]}}\n\
+                 {{\"ts\":1,\"peer\":{peer},\"term\":0,\"kind\":\"role\",\"role\":\"follower\"}}\n"
+            )
+        };
+        (0..5).map(start).collect()
+    }
+
+    /// So many of the others vote for peer 0 in term 1, the rest for peer 4 in term 2; then peer 0 leads.
+    fn votes(count: u32) -> String {
+        let vote = |peer| {
+            let (term, candidate) = if peer <= count { (1, 0) } else { (2, 4) };
+            format!("{{\"ts\":{peer}0,\"peer\":{peer},\"term\":{term},\"kind\":\"vote\",\"for\":{candidate}}}\n")
+        };
+        let own = r#"{"ts":2,"peer":0,"term":1,"kind":"vote","for":0}"#;
+        let leads = r#"{"ts":60,"peer":0,"term":1,"kind":"role","role":"leader","src":"raft.rs:65"}"#;
+        format!("{own}\n{}{leads}", (1..5).map(vote).collect::<String>())
+    }
+
+    #[test]
+    fn three_of_five_do() {
+        check(&format!("{}{}\n{END}\n\nclean leader-without-majority", five(), votes(2)));
+    }
+
+    #[test]
+    fn who_never_says_how_it_votes_may_have_voted() {
+        // Peers 2 and 3 are not instrumented for it.
+        let unsaid =
+            votes(1).replace(r#""peer":2,"term":2,"kind":"vote","for":4"#, r#""peer":2,"term":2,"kind":"term""#);
+        let unsaid = unsaid.replace(r#""peer":3,"term":2,"kind":"vote","for":4"#, r#""peer":3,"term":2,"kind":"term""#);
+        let verdict = "gap leader-without-majority: peer 0 leads, and not all voters show how they voted (0)";
+        check(&format!("{}{unsaid}\n{END}\n\n{verdict}", five()));
+    }
+
+    #[test]
+    fn whoever_was_in_the_term_before_the_trace_may_have_voted_then() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":7,"kind":"peer.start","how":"attached","members":[0,1,2]}}
+            {{"ts":2,"peer":0,"term":7,"kind":"role","role":"leader"}}
+            {{"ts":3,"peer":1,"term":7,"kind":"role","role":"follower"}}
+            {{"ts":3,"peer":2,"term":7,"kind":"role","role":"follower"}}
+            {{"ts":4,"peer":1,"term":8,"kind":"vote","for":2}}
+            {{"ts":4,"peer":2,"term":8,"kind":"vote","for":2}}
+            {END}
+
+            gap leader-without-majority: the trace joined peer 0 in mid-life; what came before is unknown (0)
+            gap leader-without-majority: peer 0 leads, and not all voters show how they voted (0)
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_single_member_leads_by_its_own_vote() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":0,"kind":"peer.start","how":"fresh","members":[0]}}
+            {{"ts":2,"peer":0,"term":1,"kind":"vote","for":0}}
+            {{"ts":3,"peer":0,"term":1,"kind":"role","role":"leader"}}
+            {END}
+
+            clean leader-without-majority
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_joint_configuration_wants_both_majorities() {
+        let joint = |joint: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {}
+                {{"ts":1,"peer":0,"term":0,"kind":"config","voters":[0,1,2],"joint":[{joint}],"learners":[4]}}
+                {}
+                {END}
+
+                {verdict}
+                "#,
+                five(),
+                votes(1)
+            ));
+        };
+        joint("", "clean leader-without-majority");
+        joint("[0,1]", "clean leader-without-majority");
+        joint(
+            "[2,3,4]",
+            "error leader-without-majority: peer 0 leads term 1, for which 0 of 3 voters gave it their vote
+               vote peer 0 votes for itself in term 1
+               vote peer 1 votes for peer 0 in term 1
+               raft.rs:65 peer 0 becomes leader in term 1",
+        );
+    }
+
+    #[test]
+    fn without_members_there_is_no_majority_to_speak_of() {
+        check(
+            r#"
+            {"ts":2,"peer":0,"term":1,"kind":"vote","for":0}
+            {"ts":3,"peer":0,"term":1,"kind":"role","role":"leader"}
+
+            gap leader-without-majority: the trace is cut off; what came after its end is unknown
+            gap leader-without-majority: peer 0 leads and never says who the voters are (0)
+            "#,
+        );
+    }
+}

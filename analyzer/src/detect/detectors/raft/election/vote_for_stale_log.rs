@@ -1,0 +1,281 @@
+//! A peer votes for a candidate whose log is behind its own.
+//!
+//! The voter's log is taken as short as it may have been, the candidate's as long as it ever said in this term.
+
+use peerscope_format::value::{Id, LogIndex, Term};
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
+use crate::describe;
+use crate::describe::Words;
+use crate::describe::raft::{name, writing};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::elections::remembers_leader;
+use crate::detect::detectors::raft::protocol::{self, Unsure};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::{Ballot, Entry, Facts};
+use crate::model::{Event, EventId, PeerId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "vote-for-stale-log",
+    summary: "a peer votes for a candidate whose log is behind its own",
+    explain: Explain {
+        what_it_is: "\
+A peer grants its vote although its own log is more up-to-date than the candidate's. Of two logs the one whose last \
+entry has the larger term is more up-to-date; if the terms are the same, the longer one.",
+        why_it_matters: "\
+A committed entry is in a majority of the logs. That each new leader has it rests on this one check: every majority \
+contains a peer with the entry, and that peer refuses those who lack it. Without the check the entry is overwritten.",
+        example: "  peer 1 has entries up to 7, the last of term 2
+  peer 0 was cut off, has entries up to 9, all of term 1, and asks for votes
+  peer 1 compares lengths only, and grants its vote: entry 7 of term 2 will be lost",
+        how_to_fix: "\
+Compare the terms of the last entries first, and the indexes only if those are the same: grant if (last_term, \
+last_index) of the request is not smaller than one's own pair (section 5.4.1 of the paper).",
+        trace: include_str!("examples/vote_for_stale_log.txt"),
+    },
+    needs: &[Need::Order, Need::Ballots, Need::Logs, Need::Roles],
+    judges_by: &[Kind::Vote, Kind::LogAppend, Kind::LogTruncate, Kind::Snapshot],
+    thresholds: &[],
+    idle: |facts| {
+        if !gaps::written(facts, &[Kind::Vote]) {
+            return Some("no peer votes");
+        }
+        facts.logs().is_empty().then_some("no peer writes an entry")
+    },
+    run,
+};
+
+/// The last entry of a candidate's log, and where it said so: term first, as logs are compared.
+type Last = (Term, u64, EventId);
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let gaps = protocol::log_gaps(facts, &[Kind::Vote]);
+    if facts.logs().is_empty() || !gaps::written(facts, &[Kind::Vote]) {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    let said = said(facts);
+    let mut unsure = Unsure::default();
+    let given = facts.ballots().by_term().flat_map(first_for_each);
+    let findings = given.filter_map(|ballot| judge(facts, &said, ballot, &mut unsure)).collect();
+    let mut outcome = Outcome::new(findings, gaps);
+    outcome.gaps.extend(unsure.gaps(facts));
+    outcome
+}
+
+/// Of the votes of one peer in one term, the first for each other candidate. To say it again later, with a log that has
+/// grown since, is no new vote; nor is what was read back.
+fn first_for_each(ballots: &[Ballot]) -> impl Iterator<Item = &Ballot> {
+    let is_first = |place: &usize| {
+        let ballot = &ballots[*place];
+        let said = |earlier: &Ballot| earlier.candidate == ballot.candidate;
+        !ballot.restored && ballot.candidate != ballot.voter && !ballots[..*place].iter().take(MOST_SAID).any(said)
+    };
+    (0..ballots.len()).filter(is_first).map(|place| &ballots[place])
+}
+
+/// How many earlier votes of a term are looked at. Whoever gives more of them has other troubles.
+const MOST_SAID: usize = 64;
+
+/// By candidate and term: the most that it said of its log in a request of that term. Leaders say such things too, of
+/// their snapshots, which are not meant.
+fn said(facts: &Facts<'_>) -> FxHashMap<(PeerId, Term), Last> {
+    let trace = facts.trace();
+    let mut said: FxHashMap<(PeerId, Term), Last> = FxHashMap::default();
+    let kinds = [Kind::RpcSend, Kind::RpcRecv, Kind::MsgSend, Kind::MsgRecv];
+    for event in trace.events_saying(&kinds, "last_index").filter(|event| facts.roles().leading_at(*event).is_none()) {
+        let (sender, term, last) = match event.body() {
+            Body::RpcSend(body) => (event.peer(), body.msg_term, (body.last_term, body.last_index)),
+            Body::MsgSend(body) => (event.peer(), body.msg_term, (body.last_term, body.last_index)),
+            Body::RpcRecv(body) if !is_snapshot(body.method) => {
+                (peer(event, body.from), body.msg_term, (body.last_term, body.last_index))
+            }
+            Body::MsgRecv(body) if !is_snapshot(body.method) => {
+                (peer(event, body.from), body.msg_term, (body.last_term, body.last_index))
+            }
+            _ => continue,
+        };
+        let term = term.or_else(|| event.term().filter(|_| sender == event.peer()));
+        if let (Some(sender), Some(term), (Some(last_term), Some(LogIndex(last_index)))) = (sender, term, last) {
+            let last = (last_term, last_index, event.id());
+            let most = said.entry((sender, term)).or_insert(last);
+            if (most.0, most.1) < (last.0, last.1) {
+                *most = last;
+            }
+        }
+    }
+    said
+}
+
+fn is_snapshot(method: Option<&str>) -> bool {
+    method.is_some_and(|method| method.to_ascii_lowercase().contains("snap"))
+}
+
+fn peer(event: Event<'_>, id: Option<Id<'_>>) -> Option<PeerId> {
+    event.trace().peer_of(event, id?)
+}
+
+fn judge(
+    facts: &Facts<'_>,
+    said: &FxHashMap<(PeerId, Term), Last>,
+    ballot: &Ballot,
+    unsure: &mut Unsure,
+) -> Option<Finding> {
+    let log = facts.logs().at(ballot.voter, ballot.event);
+    // Nobody is behind an empty log.
+    if log.and_then(|log| log.end()).is_some_and(|(last, _)| last == 0) {
+        return None;
+    }
+    let own = log.and_then(|log| Some((log, log.reaches()?)));
+    let Some((log, own, own_term)) = own.and_then(|(log, own)| Some((log, own, own.term?))) else {
+        unsure.unknown.push(ballot.voter);
+        return None;
+    };
+    let Some(candidates) = said.get(&(ballot.candidate, ballot.term)).copied().or_else(|| own_log(facts, ballot))
+    else {
+        unsure.unknown.push(ballot.candidate);
+        return None;
+    };
+    if (candidates.0, candidates.1) >= (own_term, own.index)
+        || remembers_leader(facts, ballot.event, ballot.candidate, ballot.term)
+    {
+        return None;
+    }
+    // It may have given this vote before the trace begins, with a shorter log, and say it again.
+    if facts.accounts().since(ballot.voter).is_none_or(|since| since > ballot.term) {
+        unsure.unknown.push(ballot.voter);
+        return None;
+    }
+    if !log.is_ordered(facts, ballot.event) {
+        unsure.unordered.push(ballot.voter);
+        return None;
+    }
+    Some(tell(facts, ballot, &own, candidates))
+}
+
+/// What the candidate had in its log when it last voted for itself: a crash can undo an earlier candidacy.
+fn own_log(facts: &Facts<'_>, ballot: &Ballot) -> Option<Last> {
+    let of_candidate = facts.ballots().of(ballot.candidate, ballot.term);
+    let own = of_candidate.iter().rfind(|own| own.candidate == own.voter && !own.restored)?;
+    let log = facts.logs().at(own.voter, own.event).filter(|log| log.is_ordered(facts, own.event))?;
+    log.end().map(|(index, term)| (term, index, own.event))
+}
+
+fn tell(facts: &Facts<'_>, ballot: &Ballot, own: &Entry, (last_term, last_index, said): Last) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let (voter, candidate) = (words.peer(ballot.voter), words.peer(ballot.candidate));
+    let ends = match last_index {
+        0 => "is empty".into(),
+        index => format!("ends with entry {index} of term {last_term}"),
+    };
+    let title =
+        format!("{voter}, which has {}, votes in term {} for {candidate}, whose log {ends}", name(own), ballot.term);
+    let fix = "refuse the vote if one's own last entry has a larger term, or the same term and a larger index";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, ballot.event, title, fix);
+    finding.witness(own.event, writing(words, own));
+    finding.witness(said, format!("{candidate} stands for election in term {}: its log {ends}", ballot.term));
+    finding.witness(ballot.event, describe::raft::tell(trace, ballot.event));
+    finding.order_witnesses();
+    finding.peers = vec![ballot.voter, ballot.candidate];
+    finding.term = Some(ballot.term);
+    finding.acts = vec![Object::History(trace.peers().scope(ballot.voter))];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 1 has these entries and votes in term 3 for peer 0, which says that its log ends so.
+    fn vote(entries: &str, last_index: u32, last_term: u32, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{{"term":1}}]}}
+            {{"ts":2,"peer":1,"term":2,"kind":"log.append","first":1,"entries":[{entries}],"src":"raft.rs:90"}}
+            {{"ts":3,"peer":0,"term":3,"kind":"rpc.send","rpc":1,"method":"RequestVote","to":1,"msg_term":3,"last_index":{last_index},"last_term":{last_term},"src":"raft.rs:40"}}
+            {{"ts":4,"peer":1,"term":3,"kind":"rpc.recv","rpc":1,"method":"RequestVote","from":0}}
+            {{"ts":5,"peer":1,"term":3,"kind":"vote","for":0,"src":"raft.rs:83"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_longer_log_of_an_older_term_is_behind() {
+        vote(
+            r#"{"term":1},{"term":2}"#,
+            9,
+            1,
+            "error vote-for-stale-log: peer 1, which has entry 2 of term 2, votes in term 3 for peer 0, whose log ends with entry 9 of term 1
+               raft.rs:90 peer 1 writes entry 2 of term 2
+               raft.rs:40 peer 0 stands for election in term 3: its log ends with entry 9 of term 1
+               raft.rs:83 peer 1 votes for peer 0 in term 3",
+        );
+    }
+
+    #[test]
+    fn of_one_term_the_longer_log_is_ahead() {
+        vote(
+            r#"{"term":2},{"term":2}"#,
+            1,
+            2,
+            "error vote-for-stale-log: peer 1, which has entry 2 of term 2, votes in term 3 for peer 0, whose log ends with entry 1 of term 2
+               raft.rs:90 peer 1 writes entry 2 of term 2
+               raft.rs:40 peer 0 stands for election in term 3: its log ends with entry 1 of term 2
+               raft.rs:83 peer 1 votes for peer 0 in term 3",
+        );
+    }
+
+    #[test]
+    fn a_shorter_log_of_a_later_term_is_ahead_and_an_equal_one_will_do() {
+        vote(r#"{"term":1},{"term":1}"#, 1, 2, "clean vote-for-stale-log");
+        vote(r#"{"term":1},{"term":2}"#, 2, 2, "clean vote-for-stale-log");
+        vote(
+            r#"{"digest":"a"},{"digest":"b"}"#,
+            1,
+            1,
+            "gap vote-for-stale-log: peer 1 has entries that the trace does not tell in full (1)",
+        );
+    }
+
+    #[test]
+    fn what_a_candidate_does_not_say_its_log_tells() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":0,"kind":"role","role":"follower"}}
+            {{"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}}]}}
+            {{"ts":2,"peer":0,"term":1,"kind":"log.truncate","from":2}}
+            {{"ts":2,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}}]}}
+            {{"ts":3,"peer":0,"term":2,"kind":"vote","for":0}}
+            {{"ts":5,"peer":1,"term":2,"kind":"vote","for":0}}
+            {END}
+
+            error vote-for-stale-log: peer 1, which has entry 2 of term 1, votes in term 2 for peer 0, whose log ends with entry 1 of term 1
+              log.append peer 1 writes entry 2 of term 1
+              vote peer 0 stands for election in term 2: its log ends with entry 1 of term 1
+              vote peer 1 votes for peer 0 in term 2
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_peer_that_never_says_what_it_has_cannot_be_judged() {
+        check(
+            r#"
+            {"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+            {"ts":3,"peer":0,"term":2,"kind":"vote","for":0}
+            {"ts":5,"peer":1,"term":2,"kind":"vote","for":0}
+
+            gap vote-for-stale-log: the trace is cut off; what came after its end is unknown
+            gap vote-for-stale-log: peer 1 never writes `log.append` (1)
+            "#,
+        );
+    }
+}

@@ -1,0 +1,12 @@
+//! Raft clusters that stop making progress.
+
+pub mod apply_stalled;
+pub mod commit_stalled;
+pub mod election_livelock;
+pub mod follower_never_catches_up;
+pub mod higher_term_ignored;
+pub mod leader_churn;
+pub mod slow_log_backtracking;
+pub mod timer_reset_without_cause;
+pub mod vote_refused_without_cause;
+pub mod votes_without_leader;

@@ -1,0 +1,360 @@
+//! The commit index of a leader or a follower stays put although Figure 2 requires it to advance.
+
+use peerscope_format::value::Term;
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::detectors::raft::stalls::{self, Streak};
+use crate::detect::finding::{Class, Finding, Outcome};
+use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender, number};
+use crate::facts::{Facts, Mark};
+use crate::model::{EventId, PeerId, PeerScope};
+
+const ROUNDS: Threshold = Threshold {
+    name: "commit-stalled.rounds",
+    what: "how many round trips may pass before a replicated entry is committed",
+    default: 10,
+    reason: "a correct peer commits at once, or within a heartbeat or two if a background task does it",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "commit-stalled",
+    summary: "commitIndex does not advance although the entries are replicated",
+    explain: Explain {
+        what_it_is: "\
+A majority has acknowledged an entry of the leader's term, and many round trips later the leader has not committed \
+it. Or a follower keeps accepting AppendEntries for committed entries and never raises its own commitIndex.",
+        why_it_matters: "\
+Entries that are not committed are never applied. The logs agree and the leader is stable, but clients wait forever \
+and tests fail to reach agreement.",
+        example: "  for n in self.commit_index + 1..=last {
+      if self.log[n].term != self.term { break }   // must be `continue`",
+        how_to_fix: "\
+On the leader, commit the highest N with a majority of matchIndex[i] >= N, counting the leader, and log[N].term == \
+currentTerm (Figure 2, Leaders). On a follower, set commitIndex = min(leaderCommit, index of last new entry), also \
+for heartbeats (Figure 2, AppendEntries, step 5).",
+        trace: include_str!("examples/commit_stalled.txt"),
+    },
+    needs: &[Need::Rpcs, Need::Logs, Need::Advances, Need::Configs, Need::Roles],
+    judges_by: stalls::KINDS,
+    thresholds: &[ROUNDS],
+    idle: stalls::no_appends,
+    run,
+};
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let (rounds, least) = (facts.rounds(), thresholds.value(&ROUNDS));
+    let scope = |peer| facts.trace().peers().scope(peer);
+    let mut highest: FxHashMap<PeerScope, u64> = FxHashMap::default();
+    let steps: Vec<_> = rounds.leaders.iter().map(|leader| commit_steps(facts, leader)).collect();
+    for (leader, steps) in rounds.leaders.iter().zip(&steps) {
+        let highest = highest.entry(scope(leader.peer)).or_default();
+        *highest = steps
+            .last()
+            .into_iter()
+            .chain(rounds.commits(leader.peer).last())
+            .fold(*highest, |all, mark| all.max(mark.index));
+    }
+    let (mut findings, mut unknown) = (Vec::new(), Vec::new());
+    for (leader, steps) in rounds.leaders.iter().zip(&steps) {
+        if steps.is_empty() && leader.rounds().next().is_some() {
+            unknown.push(leader.peer);
+        }
+        // By link: the rounds that return after the current step.
+        let mut rest: Vec<&[Round]> = leader.links.iter().map(|link| &link.rounds[..]).collect();
+        let mut during = Vec::new();
+        for (place, step) in steps.iter().enumerate() {
+            let until = steps.get(place + 1).map_or(EventId(u32::MAX), |next| next.event);
+            during.clear();
+            during.extend(
+                rest.iter_mut().filter_map(|rest| {
+                    rest.split_off(..rest.iter().take_while(|round| round.returned < until).count())
+                }),
+            );
+            if during.iter().any(|rounds| rounds.len() as u64 >= least) {
+                let recovered = highest[&scope(leader.peer)] > step.index || !facts.unread_advances().is_empty();
+                findings.extend(of_leader(facts, leader, step.index, &during, least, recovered));
+            }
+        }
+        findings.extend(leader.links.iter().filter_map(|link| of_follower(facts, leader, link, least, &mut unknown)));
+    }
+    let mut gaps = stalls::append_gaps(facts);
+    gaps.extend(stalls::membership_gap(facts, &rounds.leaders));
+    gaps.extend(stalls::unrecorded(facts, unknown, "every change of commitIndex"));
+    Outcome::new(findings, gaps)
+}
+
+/// The rises of a leader's commit index, from its `commit` events and its requests. Empty if neither shows the index.
+fn commit_steps(facts: &Facts<'_>, leader: &Sender) -> Vec<Mark> {
+    let mut steps = Vec::new();
+    if facts.coverage().peer(leader.peer).writes(Kind::Commit) && !facts.unread_advances().contains(&leader.peer) {
+        let commits = facts.rounds().commits(leader.peer);
+        let end = leader.links.iter().filter_map(|link| link.rounds.last()).map(|round| round.returned).max();
+        let later = &commits[commits.partition_point(|mark| mark.event <= leader.first)..];
+        steps.push(Mark { index: facts.rounds().commit_at(leader.peer, leader.first), event: leader.first });
+        steps.extend(later.iter().take_while(|mark| Some(mark.event) < end));
+    }
+    let appends =
+        leader.rounds().filter(|round| round.request == Request::Append || round.leader_commit.get() > Some(0));
+    steps.extend(appends.filter_map(|round| Some(Mark { index: round.leader_commit.get()?, event: round.sent })));
+    steps.sort_by_key(|mark| mark.event);
+    steps.dedup_by(|next, kept| next.index <= kept.index);
+    steps.shrink_to_fit();
+    steps
+}
+
+/// Checks the rounds, by link, during which the leader's commit index is `commit`.
+fn of_leader(
+    facts: &Facts<'_>,
+    leader: &Sender,
+    commit: u64,
+    links: &[&[Round]],
+    least: u64,
+    recovered: bool,
+) -> Option<Finding> {
+    let (trace, term) = (facts.trace(), leader.term);
+    let end = links.iter().filter_map(|rounds| rounds.last()).map(|round| round.returned).max()?;
+    let entry_term = |round: &Round| {
+        let index = round.acknowledged().filter(|index| *index > commit && round.request == Request::Append)?;
+        let in_request = || number(trace.event(round.sent), "prev_term").filter(|_| round.prev.get() == Some(index));
+        stalls::entry_term(facts, leader.peer, round.sent, index).or_else(|| in_request().map(Term))
+    };
+    // A leader may drop a reply that it considers late, so only followers that keep replying count.
+    let quorum = |is_own: bool| {
+        let acknowledged = links.iter().filter_map(|rounds| {
+            let first = rounds.iter().position(|round| entry_term(round).is_some_and(|of| (of == term) == is_own))?;
+            (rounds.len() - first > 2).then_some(&rounds[first])
+        });
+        stalls::quorum(facts, leader, end, acknowledged)
+    };
+    // Entries of earlier terms may legally wait for the next command. That matters only if the test fails meanwhile.
+    let inherited = || {
+        let (_, last_term) = facts.logs().at(leader.peer, end)?.end()?;
+        quorum(false).filter(|_| last_term < term && !recovered && stalls::test_failed(facts, end))
+    };
+    let acks = quorum(true).or_else(inherited)?;
+    let (decisive, index) = (*acks.last()?, acks.iter().filter_map(|round| round.acknowledged()).min()?);
+    let is_later = |round: &&Round| round.sent > decisive.returned && round.reply == Reply::Accepted;
+    let streak =
+        links.iter().filter_map(|rounds| Streak::of(rounds.iter().filter(is_later))).max_by_key(|it| it.rounds)?;
+    if !(streak.reaches(facts, least) && streak.persists(facts, recovered)) {
+        return None;
+    }
+    let of = entry_term(decisive)?;
+    let fix = if of != term {
+        "append a no-op entry after winning an election (section 8): entries of earlier terms are committed only together \
+         with one of currentTerm"
+    } else if stalls::entry_term(facts, leader.peer, end, commit + 1).is_some_and(|next| next < term) {
+        "commit the highest N with a majority of matchIndex[i] >= N and log[N].term == currentTerm (Figure 2, Leaders); the \
+         entry after commitIndex is of an earlier term, and the search must continue past it"
+    } else {
+        "after each success, update matchIndex and commit the highest N with a majority of matchIndex[i] >= N and \
+         log[N].term == currentTerm (Figure 2, Leaders); count the leader itself, and include the last index"
+    };
+    let (words, deed) = (Words(trace), decisive.returned);
+    let name = words.peer(leader.peer);
+    let title = format!(
+        "{name}, leader of term {term}, keeps commitIndex={commit} for {} round trips after a majority stored index {index} (term {of})",
+        streak.rounds
+    );
+    let mut finding =
+        Finding::new(Class::Happened, stalls::nature(facts, deed, recovered || of != term), deed, title, fix);
+    for ack in acks.iter().rev().take(4) {
+        let index = ack.acknowledged()?;
+        finding.witness(ack.returned, format!("{name} learns that {} has stored index {index}", words.peer(ack.to)));
+    }
+    stalls::witness(facts, &mut finding, streak.last);
+    finding.peers = vec![leader.peer];
+    finding.suffers = stalls::causes(facts, leader, deed);
+    Some(finding)
+}
+
+/// Checks the rounds that follow the follower's last commit.
+fn of_follower(
+    facts: &Facts<'_>,
+    leader: &Sender,
+    link: &Link,
+    least: u64,
+    unknown: &mut Vec<PeerId>,
+) -> Option<Finding> {
+    let (trace, rounds) = (facts.trace(), facts.rounds());
+    let last = rounds.commits(link.to).last();
+    let commit = last.map_or(0, |mark| mark.index);
+    let later = &link.rounds[link.rounds.partition_point(|round| Some(round.returned) < last.map(|mark| mark.event))..];
+    let (mut matched, inherited) = (0, rounds.commit_at(leader.peer, leader.first));
+    let committed = |round: &Round| {
+        // A leader that restarted has forgotten what it committed before.
+        let own = rounds.commit_at(leader.peer, round.sent);
+        round.leader_commit.get().unwrap_or(0).max(if own > inherited { own } else { 0 })
+    };
+    let overdue = later.iter().filter(|round| {
+        if round.request != Request::Heartbeat {
+            matched = round.acknowledged().filter(|_| round.request == Request::Append).unwrap_or(0);
+        }
+        round.reply == Reply::Accepted && matched > commit && committed(round) > commit
+    });
+    let streak = Streak::of(overdue).filter(|streak| streak.reaches(facts, least) && streak.persists(facts, false))?;
+    // Some programs record `commit` only on the leader. A missing `apply` then shows the stall.
+    let records_commits = last.map(|mark| trace.event(mark.event)).is_some_and(|event| {
+        let role = facts.roles().stated_at(link.to, event.incarnation(), event.id());
+        event.kind() == Some(Kind::Commit) && role.is_some_and(|role| &*role.role != "leader")
+    });
+    let reply = trace.event(streak.last.replied);
+    let misses_apply = rounds
+        .applied(leader.peer)
+        .is_some_and(|mark| mark.index > commit && trace.event(mark.event).source() == reply.source());
+    let is_shown =
+        records_commits || misses_apply && reply.peer() == Some(link.to) && stalls::test_failed(facts, reply.id());
+    if !is_shown
+        || !stalls::came_by_log(facts, link.to, reply.id(), committed(streak.last).min(matched))
+        || facts.unread_advances().contains(&link.to)
+        || last.is_some_and(|mark| !stalls::is_complete(facts, mark.event))
+    {
+        unknown.push(link.to);
+        return None;
+    }
+    let (deed, fix) = if streak.last.leader_commit.get().is_some_and(|sent| sent <= commit) {
+        (streak.last.sent, "send the current commitIndex as leaderCommit in every request (Figure 2, AppendEntries)")
+    } else {
+        (
+            reply.id(),
+            "if leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry), also when the \
+             request has no entries (Figure 2, AppendEntries, step 5)",
+        )
+    };
+    let title = format!(
+        "{} keeps commitIndex={commit} for {} successful round trips, although its leader has committed index {}",
+        Words(trace).peer(link.to),
+        streak.rounds,
+        committed(streak.last)
+    );
+    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, false), deed, title, fix);
+    [streak.first, streak.last].into_iter().for_each(|round| stalls::witness(facts, &mut finding, round));
+    Some(finding)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::DETECTOR;
+    use crate::detect::detectors::raft::stalls::script::{Script, expect};
+
+    fn replicate(run: &mut Script) {
+        run.elect(0, 1..=2);
+        run.emit(1, "role", json!({"role": "follower"}));
+        run.store(1, 1..=2);
+        run.append(1, 0, 2, true);
+    }
+
+    #[test]
+    fn the_leader_never_commits() {
+        expect(DETECTOR.name, &["error", "commitIndex=0", "count the leader"], |run| {
+            replicate(run);
+            run.append(10, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn the_search_stops_at_an_older_term() {
+        expect(DETECTOR.name, &["error", "continue past it"], |run| {
+            replicate(run);
+            run.elect(0, 3..=3);
+            run.append(11, 2, 1, true);
+        });
+    }
+
+    #[test]
+    fn a_late_commit_is_a_warning() {
+        expect(DETECTOR.name, &["warning"], |run| {
+            replicate(run);
+            run.append(10, 2, 0, true);
+            run.commit(0, 2);
+        });
+    }
+
+    #[test]
+    fn a_burst_may_outrun_the_commit() {
+        expect(DETECTOR.name, &[], |run| {
+            run.verdict = None;
+            run.interval = 0;
+            replicate(run);
+            run.append(10, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn a_minority_cannot_commit() {
+        expect(DETECTOR.name, &[], |run| {
+            run.emit(0, "config", json!({"voters": [0, 1, 2, 3, 4]}));
+            replicate(run);
+            run.append(10, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn older_entries_may_wait_for_the_next_command() {
+        expect(DETECTOR.name, &[], |run| {
+            run.verdict = None;
+            replicate(run);
+            run.terms = [2; 3];
+            run.lead(0);
+            run.append(20, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn older_entries_are_named_if_the_test_fails() {
+        expect(DETECTOR.name, &["warning", "no-op"], |run| {
+            replicate(run);
+            run.terms = [2; 3];
+            run.lead(0);
+            run.append(20, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn a_follower_ignores_leader_commit() {
+        expect(DETECTOR.name, &["error", "peer 1 keeps commitIndex=1", "step 5"], |run| {
+            replicate(run);
+            run.commit(0, 2);
+            run.commit(1, 1);
+            run.append(10, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn leader_commit_is_stale() {
+        expect(DETECTOR.name, &["error", "send the current commitIndex"], |run| {
+            replicate(run);
+            run.commit(0, 2);
+            run.commit(1, 1);
+            run.leader_commit = 1;
+            run.append(10, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn followers_need_not_record_commits() {
+        expect(DETECTOR.name, &[], |run| {
+            replicate(run);
+            run.commit(0, 2);
+            run.append(10, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn a_restarted_leader_may_send_a_lower_leader_commit() {
+        expect(DETECTOR.name, &[], |run| {
+            replicate(run);
+            run.commit(0, 2);
+            run.commit(1, 1);
+            (run.terms, run.leader_commit) = ([2; 3], 0);
+            run.lead(0);
+            run.append(20, 2, 0, true);
+        });
+    }
+}

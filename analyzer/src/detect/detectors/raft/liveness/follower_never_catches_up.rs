@@ -1,0 +1,360 @@
+//! A follower replies to its leader round after round, and its log gets no closer to the leader's.
+
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::detectors::raft::stalls::{self, Streak};
+use crate::detect::finding::{Class, Finding, Outcome};
+use crate::facts::Facts;
+use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender, number};
+use crate::model::{EventId, PeerId};
+
+const ROUNDS: Threshold = Threshold {
+    name: "follower-never-catches-up.rounds",
+    what: "how many consecutive round trips without progress make a stall",
+    default: 10,
+    reason: "in a correct Raft every round trip with a lagging follower makes progress",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "follower-never-catches-up",
+    summary: "a reachable follower lags, and round after round brings it no closer",
+    explain: Explain {
+        what_it_is: "\
+A follower lacks entries and keeps replying to its leader, but it acknowledges no new entry and the leader tries no \
+earlier prevLogIndex. The same request is rejected, the same snapshot or entries are sent again, or the missing \
+entries are never sent.",
+        why_it_matters: "\
+The follower cannot apply new commands and does not count towards a majority. A test that waits for every peer fails \
+to reach agreement, and one more failure can stop the cluster.",
+        example: "  leader: AppendEntries(prevLogIndex=3)          follower: success=false
+  leader: InstallSnapshot(lastIncludedIndex=3)   follower keeps its conflicting entry 3
+  leader: AppendEntries(prevLogIndex=3)          follower: success=false",
+        how_to_fix: "\
+After a rejection, decrease nextIndex and retry. After a success, advance nextIndex and matchIndex. Send entries \
+whenever last log index >= nextIndex (Figure 2, Leaders). After InstallSnapshot, the follower must accept \
+prevLogIndex = lastIncludedIndex (Figure 13).",
+        trace: include_str!("examples/follower_never_catches_up.txt"),
+    },
+    needs: &[Need::Rpcs, Need::Logs, Need::Advances, Need::Roles],
+    judges_by: stalls::KINDS,
+    thresholds: &[ROUNDS],
+    idle: stalls::no_appends,
+    run,
+};
+
+/// The rounds of one link since its last progress.
+struct Stall<'r> {
+    leader: &'r Sender,
+    link: &'r Link,
+    rounds: Vec<&'r Round>,
+    matched: Option<u64>,
+    /// Whether entries or a snapshot may have been on their way the whole time.
+    in_flight: bool,
+}
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let least = thresholds.value(&ROUNDS);
+    let mut found = Vec::new();
+    let mut progress: FxHashMap<PeerId, Option<EventId>> = FxHashMap::default();
+    for leader in &facts.rounds().leaders {
+        for link in &leader.links {
+            let last = progress.entry(link.to).or_default();
+            *last = scan(facts, leader, link, least, &mut found).max(*last);
+        }
+    }
+    let findings = found.iter().filter_map(|stall| {
+        let streak = Streak::of(stall.rounds.iter().copied()).filter(|streak| streak.reaches(facts, least))?;
+        let recovered = progress[&streak.last.to] > Some(streak.last.returned);
+        let only_heartbeats = stall.rounds.iter().all(|round| round.prev.get() == round.last.get());
+        let is_excused =
+            stall.in_flight && only_heartbeats && (recovered || !stalls::test_failed(facts, streak.last.sent));
+        (streak.persists(facts, recovered) && !is_excused).then(|| report(facts, stall, streak, recovered))
+    });
+    Outcome::new(findings.collect(), stalls::append_gaps(facts))
+}
+
+/// The last index that the leader is known to have when it sends the request.
+fn log_end(facts: &Facts<'_>, leader: &Sender, round: &Round) -> Option<u64> {
+    let entry = facts.logs().at(leader.peer, round.sent).and_then(|log| log.reaches());
+    entry.map(|entry| entry.index).max(round.leader_commit.get())
+}
+
+/// Collects the stalls of a link. Returns the last reply after which the follower may have caught up.
+fn scan<'r>(
+    facts: &Facts<'_>,
+    leader: &'r Sender,
+    link: &'r Link,
+    least: u64,
+    found: &mut Vec<Stall<'r>>,
+) -> Option<EventId> {
+    let (mut matched, mut lowest_rejected, mut progress, mut incarnation) = (None, u64::MAX, None, 0);
+    let mut rounds: Vec<&Round> = Vec::new();
+    let mut close = |rounds: &mut Vec<&'r Round>, matched, in_flight| {
+        if rounds.len() as u64 >= least {
+            found.push(Stall { leader, link, rounds: std::mem::take(rounds), matched, in_flight });
+        }
+        rounds.clear();
+    };
+    let mut since = None;
+    for round in &link.rounds {
+        let (before, last) = (matched, round.last.get());
+        let is_stalled = match (round.request, round.reply) {
+            (_, Reply::HigherTerm) => continue,
+            (Request::Heartbeat, _) if matched.is_some() && log_end(facts, leader, round) > matched => true,
+            (Request::Heartbeat, _) => continue,
+            (Request::Snapshot, Reply::Rejected) => true,
+            (_, Reply::Rejected) => {
+                // A follower that restarted may have to receive its log again.
+                let current = facts.trace().event(round.replied).incarnation();
+                if current > incarnation {
+                    (matched, lowest_rejected, incarnation) = (None, u64::MAX, current);
+                }
+                let is_repeat = round.prev.get().is_some_and(|prev| prev >= lowest_rejected);
+                lowest_rejected = lowest_rejected.min(round.prev.get().unwrap_or(u64::MAX));
+                is_repeat
+            }
+            (_, Reply::Unknown) => false,
+            _ if last.is_none() => false,
+            _ if last > matched => {
+                (matched, lowest_rejected) = (last, u64::MAX);
+                false
+            }
+            (Request::Snapshot, _) if Some(facts.rounds().commit_at(link.to, round.replied)) >= last => true,
+            // Until the follower has installed the snapshot, further requests may be its chunks.
+            (Request::Snapshot, _) if number(facts.trace().event(round.sent), "offset") > Some(0) => false,
+            (Request::Snapshot, _) => continue,
+            _ => log_end(facts, leader, round) > matched,
+        };
+        if is_stalled {
+            rounds.push(round);
+            continue;
+        }
+        let was_slow = rounds.last().is_some_and(|last| round.sent < last.sent);
+        close(&mut rounds, before, was_slow || link.unanswered_data > since);
+        since = Some(round.sent);
+        if round.reply != Reply::Rejected {
+            progress = Some(round.returned);
+        }
+    }
+    close(&mut rounds, matched, link.unanswered_data > since);
+    progress
+}
+
+fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: bool) -> Finding {
+    let words = Words(facts.trace());
+    let (leader, follower) = (words.peer(stall.leader.peer), words.peer(streak.last.to));
+    let recent = || stall.rounds[stall.rounds.len() / 2..].iter().rev().copied();
+    let position = |round: &Round| stall.link.rounds.partition_point(|other| other.returned <= round.returned);
+    let during = &stall.link.rounds[position(streak.first)..position(streak.last)];
+    let snapshot = during.iter().rfind(|round| round.request == Request::Snapshot);
+    let is_ignored = |round: &Round| Some(facts.rounds().commit_at(round.to, streak.last.returned)) < round.last.get();
+    let rejected = recent().find(|round| round.request == Request::Append && round.reply == Reply::Rejected);
+    let resent = recent().find(|round| round.last.get() > round.prev.get());
+    let prev = rejected.and_then(|round| round.prev.get()).unwrap_or(0);
+    let matched = stall.matched.unwrap_or(0);
+    let should_match = |round: &Round| {
+        let own = stalls::entry_term(facts, round.to, round.replied, prev);
+        prev == 0 || own.is_some_and(|own| Some(own.0) == number(facts.trace().event(round.sent), "prev_term"))
+    };
+    let (deed, symptom, fix) = match (snapshot, rejected, resent) {
+        (Some(snapshot), ..) if is_ignored(snapshot) => (
+            snapshot.replied,
+            format!(
+                "it replies to InstallSnapshot up to index {} without installing it",
+                snapshot.last.get().unwrap_or(0)
+            ),
+            "ignore a snapshot only if term < currentTerm or its entries are already committed (Figure 13); a candidate \
+             that receives one in its own term converts to follower (Figure 2, Candidates)",
+        ),
+        (Some(snapshot), Some(_), _) => (
+            snapshot.replied,
+            format!("it is sent the same snapshot again and again, and still rejects prevLogIndex={prev}"),
+            "in InstallSnapshot, discard the log unless it has an entry with the snapshot's last index and term (Figure 13, \
+             steps 6 and 7); in AppendEntries, compare prevLogTerm with lastIncludedTerm at lastIncludedIndex",
+        ),
+        (Some(snapshot), None, _) => (
+            snapshot.returned,
+            "it is sent the same snapshot again and again".to_owned(),
+            "once the follower has the snapshot, set matchIndex = lastIncludedIndex and nextIndex = matchIndex + 1 \
+             (Figure 2, Leaders)",
+        ),
+        (None, Some(rejected), _) if should_match(rejected) => (
+            rejected.replied,
+            format!("it keeps rejecting prevLogIndex={prev}, where its log matches"),
+            "reply false only if term < currentTerm or the log has no entry at prevLogIndex with prevLogTerm; index 0 \
+             always matches (Figure 2, AppendEntries, steps 1 and 2)",
+        ),
+        (None, Some(rejected), _) => (
+            rejected.returned,
+            format!("it keeps rejecting prevLogIndex={prev}, and the leader backs up no further"),
+            "after a rejection, decrease nextIndex and retry (Figure 2, Leaders), even if the conflict hint points no \
+             lower; send InstallSnapshot if that entry is compacted",
+        ),
+        (None, None, Some(resent)) => (
+            resent.returned,
+            format!("it has acknowledged index {matched}, and is only sent entries that it already has"),
+            "after a success, set matchIndex = prevLogIndex + entries.len() and nextIndex = matchIndex + 1 (Figure 2, Leaders)",
+        ),
+        (None, None, None) => (
+            streak.last.sent,
+            format!(
+                "it has acknowledged index {matched} of {}, and receives only heartbeats",
+                log_end(facts, stall.leader, streak.last).unwrap_or(matched)
+            ),
+            "if last log index >= nextIndex, send the entries from nextIndex on (Figure 2, Leaders), and retry if the \
+             request is lost",
+        ),
+    };
+    let title = format!("{follower} does not catch up with {leader} in {} round trips: {symptom}", streak.rounds);
+    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, recovered), deed, title, fix);
+    for round in [Some(streak.first), snapshot, rejected.or(resent).or(Some(streak.last))].into_iter().flatten() {
+        stalls::witness(facts, &mut finding, round);
+    }
+    finding.witness(deed, format!("{leader} receives the reply"));
+    let role = facts.roles().stated_at(
+        streak.last.to,
+        facts.trace().event(streak.last.replied).incarnation(),
+        streak.last.replied,
+    );
+    if let Some(role) = role.filter(|role| &*role.role == "candidate") {
+        finding.witness(role.begin, format!("{follower} becomes a candidate and does not convert to follower"));
+    }
+    finding.order_witnesses();
+    finding.suffers = stalls::causes(facts, stall.leader, streak.first.returned);
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::DETECTOR;
+    use crate::detect::detectors::raft::stalls::script::{Script, expect};
+
+    fn snapshot(run: &mut Script) {
+        run.call(0, 1, "InstallSnapshot", json!({"last_index": 3}), Some(json!({})));
+    }
+
+    #[test]
+    fn next_index_is_never_decreased() {
+        expect(DETECTOR.name, &["error", "rejecting prevLogIndex=3", "decrease nextIndex"], |run| {
+            run.elect(0, 1..=4);
+            run.append(11, 3, 1, false);
+        });
+    }
+
+    #[test]
+    fn a_matching_request_is_rejected() {
+        expect(DETECTOR.name, &["error", "where its log matches"], |run| {
+            run.elect(0, 1..=4);
+            run.append(11, 0, 4, false);
+        });
+    }
+
+    #[test]
+    fn the_same_batch_is_sent_forever() {
+        expect(DETECTOR.name, &["error", "already has"], |run| {
+            run.elect(0, 1..=4);
+            run.append(11, 0, 2, true);
+        });
+    }
+
+    #[test]
+    fn entries_are_never_sent() {
+        expect(DETECTOR.name, &["error", "index 0 of 4"], |run| {
+            run.elect(0, 1..=4);
+            run.append(11, 0, 0, true);
+        });
+    }
+
+    #[test]
+    fn a_snapshot_does_not_help() {
+        expect(DETECTOR.name, &["error", "Figure 13"], |run| {
+            run.elect(0, 1..=4);
+            for _ in 0..8 {
+                run.append(1, 3, 1, false);
+                snapshot(run);
+                run.emit(1, "snapshot", json!({"last_index": 3, "how": "installed"}));
+            }
+        });
+    }
+
+    #[test]
+    fn chunks_of_a_snapshot_are_not_a_stall() {
+        expect(DETECTOR.name, &[], |run| {
+            run.elect(0, 1..=4);
+            (0..30).for_each(|_| snapshot(run));
+        });
+    }
+
+    #[test]
+    fn recovery_under_a_later_leader_is_a_warning() {
+        expect(DETECTOR.name, &["warning"], |run| {
+            run.elect(0, 1..=4);
+            run.append(11, 3, 1, false);
+            run.elect(0, 5..=5);
+            run.append(1, 0, 5, true);
+        });
+    }
+
+    #[test]
+    fn a_passed_test_is_a_warning() {
+        expect(DETECTOR.name, &["warning"], |run| {
+            run.elect(0, 1..=4);
+            run.append(11, 3, 1, false);
+            run.verdict = Some("pass");
+        });
+    }
+
+    #[test]
+    fn lost_events_may_hide_the_recovery() {
+        expect(DETECTOR.name, &[], |run| {
+            run.elect(0, 1..=4);
+            run.append(11, 3, 1, false);
+            run.emit(0, "lost", json!({"events": 5}));
+        });
+    }
+
+    #[test]
+    fn a_killed_follower_may_reject_everything() {
+        expect(DETECTOR.name, &[], |run| {
+            run.emit(1, "peer.stop", json!({"how": "killed"}));
+            run.elect(0, 1..=4);
+            run.append(11, 3, 1, false);
+        });
+    }
+
+    #[test]
+    fn heartbeats_may_overtake_entries() {
+        expect(DETECTOR.name, &[], |run| {
+            run.verdict = None;
+            run.elect(0, 1..=4);
+            run.append(1, 0, 0, true);
+            run.call(0, 1, "AppendEntries", json!({"prev_index": 0, "count": 4}), None);
+            run.append(20, 0, 0, true);
+        });
+    }
+
+    #[test]
+    fn an_idle_cluster_is_not_stalled() {
+        expect(DETECTOR.name, &[], |run| {
+            run.elect(0, 1..=4);
+            run.append(1, 0, 4, true);
+            run.append(20, 4, 0, true);
+        });
+    }
+
+    #[test]
+    fn the_follower_ignores_the_snapshot() {
+        expect(DETECTOR.name, &["error", "without installing it"], |run| {
+            run.elect(0, 1..=4);
+            for _ in 0..12 {
+                run.append(1, 3, 1, false);
+                snapshot(run);
+            }
+        });
+    }
+}

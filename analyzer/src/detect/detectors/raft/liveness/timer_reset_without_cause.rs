@@ -1,0 +1,471 @@
+//! A peer resets its election timer for a request that gives no reason to.
+//!
+//! Judged are handlers in which nothing else happens that could be one: the peer neither grants the vote nor changes
+//! its term or role. Some begin anew with each new term, and that does no harm as long as somebody wins soon. But where a peer
+//! refuses one candidate after the other, and puts off its own election for each, it has no turn itself.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::value::Term;
+use peerscope_format::vocabulary::{Body, Kind, TimerSet};
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::detectors::raft::{protocol, stalls};
+use crate::detect::finding::{Class, Finding, Nature, Outcome};
+use crate::detect::gaps;
+use crate::facts::Facts;
+use crate::model::{Event, EventId, LineId, PeerId};
+
+const REFUSALS: Threshold = Threshold {
+    name: "timer-reset-without-cause.refusals",
+    what: "for how many refused candidates of new terms in a row a peer may put off its election",
+    default: 3,
+    reason: "a new term may be a reason to wait for its leader; after several in which nobody was elected it is none",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "timer-reset-without-cause",
+    summary: "a peer resets its election timer for a vote that it refuses, or for a leader of the past",
+    explain: Explain {
+        what_it_is: "\
+A peer sets its election timer anew while it handles a request that gives no reason to: one for a vote that it does \
+not grant, or AppendEntries of a term that is over. There are three reasons (Figure 2 of the paper): a sign of life from the current leader, a \
+vote that is granted, an election of one's own.",
+        why_it_matters: "\
+A candidate that cannot win, because its log is behind, asks again and again, and each time puts off the peer that \
+could. So there may be no leader for long, without any single step that looks wrong.",
+        example: "  fn request_vote(&mut self, args) -> Reply {
+      self.reset_election_timer();              // too early
+      if !self.is_up_to_date(&args) { return refused }",
+        how_to_fix: "\
+In RPC handlers, reset the election timer only when granting a vote, or in AppendEntries after the term check.",
+        trace: include_str!("examples/timer_reset_without_cause.txt"),
+    },
+    needs: &[Need::Order],
+    judges_by: &[Kind::TimerSet, Kind::RpcRecv, Kind::RpcReply, Kind::MsgRecv, Kind::MsgSend, Kind::Vote, Kind::Role],
+    thresholds: &[REFUSALS],
+    idle: |facts| {
+        let mut timers = facts.trace().tables().timers.ids().map(|timer| facts.trace().tables().timers.name(timer));
+        (!timers.any(|name| is_election(&name))).then_some("no timer is called one of elections")
+    },
+    run,
+};
+
+fn is_election(name: &str) -> bool {
+    name.to_ascii_lowercase().contains("election")
+}
+
+/// A request that gives no reason, unless something else in its handler does.
+#[derive(Clone, Copy)]
+enum Void {
+    Vote,
+    Entries(Term),
+}
+
+/// What a peer handles in a line.
+#[derive(Clone, Copy)]
+struct Handled {
+    request: EventId,
+    void: Void,
+    reset: Option<EventId>,
+    /// Whether the request has brought a new term.
+    is_new_term: bool,
+}
+
+/// What a peer has done of late.
+#[derive(Default)]
+struct Past {
+    /// When its timer fires, as it was set last.
+    deadline: Option<u64>,
+    is_follower: bool,
+    /// Candidates of new terms that it refused, each with the reset for it, since it had any reason to wait.
+    refusals: Vec<(EventId, EventId)>,
+}
+
+struct Walk<'f, 't> {
+    facts: &'f Facts<'t>,
+    most_refusals: usize,
+    lines: FxHashMap<(LineId, PeerId), Handled>,
+    peers: FxHashMap<PeerId, Past>,
+    /// Peers that never say whether they grant what they are asked for.
+    unsaid: Vec<PeerId>,
+    /// By peer and sort of request: the first, and how many there are.
+    found: BTreeMap<(PeerId, bool), (Handled, EventId, usize)>,
+    /// By peer: the first row of refusals, and how long it is.
+    rows: BTreeMap<PeerId, (Vec<(EventId, EventId)>, usize)>,
+}
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let gaps = protocol::gaps(facts, &[Kind::TimerSet]);
+    if (DETECTOR.idle)(facts).is_some() {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    let mut walk = Walk {
+        facts,
+        most_refusals: usize::try_from(thresholds.value(&REFUSALS)).unwrap_or(usize::MAX).max(1),
+        lines: FxHashMap::default(),
+        peers: FxHashMap::default(),
+        unsaid: Vec::new(),
+        found: BTreeMap::new(),
+        rows: BTreeMap::new(),
+    };
+    let requests = [Kind::RpcRecv, Kind::MsgRecv, Kind::RpcReply, Kind::MsgSend];
+    let reasons = [Kind::Vote, Kind::Role, Kind::TermChange, Kind::TimerFire, Kind::LogAppend, Kind::PeerStart];
+    for event in facts.trace().events_of(&[&requests[..], &reasons[..], &[Kind::TimerSet]].concat()) {
+        if let Some(line) = event.line().zip(event.peer()) {
+            walk.take_in(event, line);
+        }
+    }
+    let single = walk.found.into_iter().map(|((peer, _), found)| tell(facts, peer, found));
+    let rows = walk.rows.into_iter().map(|(peer, (row, count))| tell_row(facts, peer, &row, count));
+    let mut outcome = Outcome::new(single.chain(rows).collect(), gaps);
+    outcome.gaps.extend(gaps::of_peers(facts, walk.unsaid, |one| {
+        let resets = if one { "resets its election timer" } else { "reset their election timers" };
+        format!("{resets} for requests of which nothing says whether they were granted")
+    }));
+    outcome
+}
+
+impl Walk<'_, '_> {
+    fn take_in(&mut self, event: Event<'_>, line: (LineId, PeerId)) {
+        let past = self.peers.entry(line.1).or_default();
+        match event.kind() {
+            Some(Kind::RpcRecv | Kind::MsgRecv) => {
+                self.lines.remove(&line);
+                if let Some(void) = void(event) {
+                    let handled = Handled { request: event.id(), void, reset: None, is_new_term: false };
+                    self.lines.insert(line, handled);
+                } else if !is_answer(event) {
+                    // It may be from a leader.
+                    past.refusals.clear();
+                }
+            }
+            Some(Kind::TimerSet) => {
+                if let Some(after) = resets(event)
+                    && !past.is_same(event, after)
+                    && let Some(handled) = self.lines.get_mut(&line)
+                {
+                    handled.reset.get_or_insert(event.id());
+                }
+            }
+            // That is no answer.
+            Some(Kind::MsgSend) if grants(event).is_none() => {}
+            Some(Kind::RpcReply | Kind::MsgSend) => {
+                if let Some(handled) = self.lines.remove(&line) {
+                    self.answered(event, line.1, handled);
+                }
+            }
+            Some(Kind::TermChange) => self.new_term(line),
+            Some(Kind::Role) if past.is_follower && is_follower(event) => self.new_term(line),
+            // That is a reason.
+            kind => {
+                if kind == Some(Kind::Role) {
+                    past.is_follower = is_follower(event);
+                }
+                past.refusals.clear();
+                self.lines.remove(&line);
+            }
+        }
+    }
+
+    /// A new term is a reason now and then.
+    fn new_term(&mut self, line: (LineId, PeerId)) {
+        if let Some(handled) = self.lines.get_mut(&line) {
+            handled.is_new_term = true;
+        }
+    }
+
+    fn answered(&mut self, answer: Event<'_>, peer: PeerId, handled: Handled) {
+        let Some(reset) = handled.reset else { return };
+        let is_vote = matches!(handled.void, Void::Vote);
+        match grants(answer) {
+            Some(false) if !handled.is_new_term => {
+                let first = (handled, reset, 0);
+                self.found.entry((peer, is_vote)).or_insert(first).2 += 1;
+            }
+            Some(false) if is_vote => self.refused(peer, (handled.request, reset)),
+            Some(_) => {}
+            None => self.unsaid.push(peer),
+        }
+    }
+
+    fn refused(&mut self, peer: PeerId, refusal: (EventId, EventId)) {
+        let refusals = &mut self.peers.entry(peer).or_default().refusals;
+        // What the trace lacks may have been a reason.
+        let last = refusals.last().map(|(_, reset)| self.facts.trace().event(*reset));
+        if last.is_some_and(|last| self.facts.losses().may_hide_own(last, refusal.0)) {
+            refusals.clear();
+        }
+        refusals.push(refusal);
+        if refusals.len() >= self.most_refusals {
+            let (row, count) = self.rows.entry(peer).or_insert_with(|| (refusals.clone(), 0));
+            *count = (*count).max(refusals.len());
+            row.truncate(MOST_TOLD);
+        }
+    }
+}
+
+/// How many refusals of a row are told.
+const MOST_TOLD: usize = 3;
+
+impl Past {
+    /// Whether the timer fires when it would have done so anyway. Some set it anew with what is left of its time; some ns pass
+    /// between their look at the clock and the event.
+    fn is_same(&mut self, event: Event<'_>, after: Option<u64>) -> bool {
+        let deadline = after.map(|after| event.ts().saturating_add(after));
+        let before = deadline.and_then(|deadline| self.deadline.replace(deadline));
+        before.zip(deadline).is_some_and(|(before, deadline)| deadline.abs_diff(before) <= after.unwrap_or(0) / 1_000)
+    }
+}
+
+fn is_follower(event: Event<'_>) -> bool {
+    matches!(event.body(), Body::Role(body) if body.role == Some("follower"))
+}
+
+/// Whether a message answers a request.
+fn is_answer(event: Event<'_>) -> bool {
+    matches!(event.body(), Body::MsgRecv(body) if body.granted.is_some() || body.success.is_some())
+}
+
+/// If the event sets an election timer: after how many ns it fires, if it says so.
+fn resets(event: Event<'_>) -> Option<Option<u64>> {
+    let TimerSet { timer, name, after, .. } = event.typed()?;
+    let timers = &event.trace().tables().timers;
+    let known = timer.and_then(|id| timers.get(event.source(), id)).map(|timer| timers.name(timer));
+    let is_one = name.is_some_and(is_election) || known.is_some_and(|name| is_election(&name));
+    is_one.then_some(after)
+}
+
+/// Whether the request gives no reason by itself. The answers of one's own requests are no requests.
+fn void(event: Event<'_>) -> Option<Void> {
+    let (method, msg_term, asks, leads) = match event.body() {
+        Body::RpcRecv(body) => {
+            (body.method, body.msg_term, true, body.prev_index.is_some() || body.leader_commit.is_some())
+        }
+        Body::MsgRecv(body) if body.granted.is_none() && body.success.is_none() => (
+            body.method,
+            body.msg_term,
+            body.last_index.is_some(),
+            body.prev_index.is_some() || body.leader_commit.is_some(),
+        ),
+        _ => return None,
+    };
+    if leads {
+        return msg_term.filter(|term| Some(*term) < event.term()).map(Void::Entries);
+    }
+    // A snapshot has a last index as well; and of messages, only requests have one.
+    let is_vote = method.is_some_and(|method| method.to_ascii_lowercase().contains("vote"));
+    (asks && is_vote).then_some(Void::Vote)
+}
+
+/// Whether an answer says yes, as far as it says anything.
+fn grants(event: Event<'_>) -> Option<bool> {
+    match event.body() {
+        Body::RpcReply(body) => body.granted.or(body.success),
+        Body::MsgSend(body) => body.granted.or(body.success),
+        _ => None,
+    }
+}
+
+fn tell(facts: &Facts<'_>, peer: PeerId, (handled, reset, count): (Handled, EventId, usize)) -> Finding {
+    let trace = facts.trace();
+    let who = Words(trace).peer(peer);
+    let (title, request) = match handled.void {
+        Void::Vote => (
+            format!("{who} resets its election timer for a vote that it does not grant"),
+            format!("{who} is asked for its vote, and refuses"),
+        ),
+        Void::Entries(term) => (
+            format!("{who} resets its election timer for a leader of term {term}, which is over"),
+            format!("{who} hears of a leader of term {term}, and refuses"),
+        ),
+    };
+    let mut finding = Finding::new(Class::Happened, Nature::Habit, reset, title, FIX);
+    finding.witness(handled.request, request);
+    finding.witness(reset, format!("{who} resets its election timer"));
+    finding.count = count;
+    finding.peers = vec![peer];
+    finding.term = trace.event(reset).term();
+    finding
+}
+
+const FIX: &str =
+    "reset the election timer only when granting a vote, or in AppendEntries after the term check (Figure 2)";
+
+fn tell_row(facts: &Facts<'_>, peer: PeerId, row: &[(EventId, EventId)], count: usize) -> Finding {
+    let trace = facts.trace();
+    let who = Words(trace).peer(peer);
+    let title = format!("{who} puts off its own election {count} times in a row, for candidates that it refuses");
+    // It is an error if the test fails with no leader elected since.
+    let (scope, term) = (trace.peers().scope(peer), trace.event(row[0].1).term());
+    let is_fatal = stalls::test_failed(facts, row[0].1)
+        && facts.coverage().peer(peer).writes(Kind::Role)
+        && !facts
+            .roles()
+            .claims()
+            .iter()
+            .any(|claim| trace.peers().scope(claim.peer) == scope && Some(claim.term) >= term);
+    let nature = if is_fatal { Nature::Violation } else { Nature::Habit };
+    let mut finding = Finding::new(Class::Happened, nature, row[0].1, title, FIX);
+    for (request, reset) in row {
+        let term = trace.event(*reset).term().map_or_else(String::new, |term| format!(" of term {term}"));
+        finding.witness(*request, format!("{who} is asked for its vote{term}, and refuses"));
+        finding.witness(*reset, format!("{who} resets its election timer"));
+    }
+    finding.peers = vec![peer];
+    finding.term = trace.event(row[0].1).term();
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use crate::detect::detectors::raft::stalls::script::expect;
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 1, in term 5, resets its timer while it handles this request, and answers so.
+    fn handler(request: &str, between: &str, answer: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":1,"task":3,"term":5,"kind":"rpc.recv","rpc":1,"from":0,{request},"src":"raft.rs:70"}}
+            {{"ts":2,"peer":1,"task":3,"term":5,"kind":"timer.set","timer":1,"name":"election timeout","after":150,"src":"raft.rs:71"}}
+            {between}
+            {{"ts":4,"peer":1,"task":3,"term":5,"kind":"rpc.reply","rpc":1,{answer}}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    const VOTE: &str = r#""method":"RequestVote","msg_term":5,"last_index":3,"last_term":1"#;
+    const REFUSED: &str = r#""granted":false"#;
+
+    #[test]
+    fn a_refused_vote_puts_off_the_peer_that_could_win() {
+        handler(
+            VOTE,
+            "",
+            REFUSED,
+            "warning timer-reset-without-cause: peer 1 resets its election timer for a vote that it does not grant
+               raft.rs:70 peer 1 is asked for its vote, and refuses
+               raft.rs:71 peer 1 resets its election timer",
+        );
+    }
+
+    #[test]
+    fn a_leader_of_the_past_is_no_sign_of_life() {
+        handler(
+            r#""method":"AppendEntries","msg_term":4,"prev_index":3,"leader_commit":2"#,
+            "",
+            r#""success":false"#,
+            "warning timer-reset-without-cause: peer 1 resets its election timer for a leader of term 4, which is over
+               raft.rs:70 peer 1 hears of a leader of term 4, and refuses
+               raft.rs:71 peer 1 resets its election timer",
+        );
+    }
+
+    #[test]
+    fn a_granted_vote_a_new_term_and_a_leader_are_reasons() {
+        let vote = r#"{"ts":3,"peer":1,"task":3,"term":5,"kind":"vote","for":0}"#;
+        handler(VOTE, vote, r#""granted":true"#, "clean timer-reset-without-cause");
+        let steps_down = r#"{"ts":3,"peer":1,"task":3,"term":5,"kind":"role","role":"follower"}"#;
+        handler(VOTE, steps_down, REFUSED, "clean timer-reset-without-cause");
+        let append = r#""method":"AppendEntries","msg_term":5,"prev_index":3"#;
+        handler(append, "", r#""success":false"#, "clean timer-reset-without-cause");
+    }
+
+    /// Peer 1, a follower, is asked for its vote by the candidates of terms 6, 7, ... and refuses each. Between the second and the
+    /// third this happens.
+    fn refuses(candidates: u64, between: &str, verdict: &str) {
+        let refusal = |number: u64| {
+            let (ts, term) = (number * 10, 5 + number);
+            let between = if number == 3 { between } else { "" };
+            format!(
+                r#"
+            {between}
+            {{"ts":{},"peer":1,"task":3,"term":{},"kind":"rpc.recv","rpc":{number},"from":0,"method":"RequestVote","src":"raft.rs:70"}}
+            {{"ts":{},"peer":1,"task":3,"term":{term},"kind":"term"}}
+            {{"ts":{},"peer":1,"task":3,"term":{term},"kind":"role","role":"follower"}}
+            {{"ts":{},"peer":1,"task":3,"term":{term},"kind":"timer.set","timer":1,"name":"election","src":"raft.rs:71"}}
+            {{"ts":{},"peer":1,"task":3,"term":{term},"kind":"rpc.reply","rpc":{number},"granted":false}}"#,
+                ts + 1,
+                term - 1,
+                ts + 2,
+                ts + 3,
+                ts + 4,
+                ts + 5
+            )
+        };
+        let refusals: String = (1..=candidates).map(refusal).collect();
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":1,"task":3,"term":5,"kind":"role","role":"follower"}}
+            {refusals}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn who_waits_anew_for_each_candidate_that_it_refuses_has_no_turn_itself() {
+        refuses(
+            4,
+            "",
+            "warning timer-reset-without-cause: peer 1 puts off its own election 4 times in a row, for candidates that it refuses
+               raft.rs:70 peer 1 is asked for its vote of term 6, and refuses
+               raft.rs:71 peer 1 resets its election timer
+               raft.rs:70 peer 1 is asked for its vote of term 7, and refuses
+               raft.rs:71 peer 1 resets its election timer
+               raft.rs:70 peer 1 is asked for its vote of term 8, and refuses
+               raft.rs:71 peer 1 resets its election timer",
+        );
+    }
+
+    #[test]
+    fn a_new_term_now_and_then_is_a_reason() {
+        refuses(2, "", "clean timer-reset-without-cause");
+        let leader =
+            r#"{"ts":30,"peer":1,"task":4,"term":7,"kind":"rpc.recv","rpc":99,"from":0,"method":"AppendEntries"}"#;
+        refuses(4, leader, "clean timer-reset-without-cause");
+        let stands = r#"{"ts":30,"peer":1,"task":4,"term":7,"kind":"role","role":"candidate"}"#;
+        refuses(4, stands, "clean timer-reset-without-cause");
+    }
+
+    #[test]
+    fn before_the_answer_it_may_still_be_granted() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":1,"term":5,"kind":"rpc.recv","rpc":1,"from":0,{VOTE}}}
+            {{"ts":2,"peer":1,"term":5,"kind":"timer.set","timer":1,"name":"election"}}
+
+            gap timer-reset-without-cause: the trace is cut off; what came after its end is unknown
+            "#
+        ));
+    }
+
+    #[test]
+    fn postponing_until_the_test_fails_is_an_error() {
+        for (severity, verdict) in [("error", "fail"), ("warning", "pass")] {
+            expect(super::DETECTOR.name, &[severity, "3 times"], |run| {
+                run.verdict = Some(verdict);
+                run.emit(1, "role", json!({"role": "follower"}));
+                for term in 1..=3 {
+                    run.emit(1, "rpc.recv", json!({"rpc": term, "method": "RequestVote"}));
+                    run.terms[1] = term;
+                    run.emit(1, "term", json!({}));
+                    run.emit(1, "timer.set", json!({"timer": "election"}));
+                    run.emit(1, "rpc.reply", json!({"rpc": term, "granted": false}));
+                }
+            });
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! Answers that come as one-way messages, and are used when they are void.
+//!
+//! Nothing ties such an answer to its request. But it bears the term in which it was given, and nobody answers a request of a later term
+//! than its own: what is used in a later term than that was asked for in an earlier one.
+
+use peerscope_format::value::Term;
+use peerscope_format::vocabulary::{Kind, MsgRecv, ReplyUsed};
+use rustc_hash::FxHashMap;
+
+use crate::describe;
+use crate::describe::Words;
+use crate::detect::chains::section;
+use crate::detect::finding::{Class, Finding, Nature, Object};
+use crate::facts::Facts;
+use crate::facts::raft::changes::Changes;
+use crate::facts::raft::exchanges::{is_command, is_named};
+use crate::model::{Event, EventId, MessageId, PeerId};
+
+/// Whether an answer to such a request is as good in a later term: an index to read at, a snapshot that was taken, a leadership that was
+/// handed over, a client's command. Votes and confirmed entries are for one term alone.
+pub(crate) fn outlives_its_term(method: Option<&str>) -> bool {
+    is_named(method, &["readindex", "snap", "timeoutnow", "transfer"]) || is_command(method)
+}
+
+/// What is wrong with the use of answers by message, and whose answers do not say their term.
+#[derive(Default)]
+pub(crate) struct Judged {
+    pub(crate) findings: Vec<Finding>,
+    pub(crate) unknown: Vec<PeerId>,
+}
+
+/// Judges all uses of answers that came as messages.
+pub(crate) fn judge(facts: &Facts<'_>) -> Judged {
+    let trace = facts.trace();
+    let mut judged = Judged::default();
+    let message = |event: Event<'_>| {
+        let id = event.typed::<ReplyUsed<'_>>().and_then(|body| body.msg)?;
+        trace.tables().messages.get((), id).zip(event.peer())
+    };
+    let uses: Vec<_> =
+        trace.events_saying(&[Kind::ReplyUsed], "msg").filter_map(|event| Some((event, message(event)?))).collect();
+    if uses.is_empty() {
+        return judged;
+    }
+    let received = received(facts);
+    let changes = facts.changes();
+    for (used, (message, peer)) in uses {
+        let answer = received.get(&(message, peer)).copied().filter(|answer| *answer < used.id());
+        match answer.and_then(|answer| Some((answer, trace.event(answer).typed::<MsgRecv<'_>>()?.msg_term?))) {
+            Some((answer, given)) if used.term().is_some() => {
+                judged.findings.extend(void(facts, changes, (answer, given), used, peer));
+            }
+            _ => judged.unknown.push(peer),
+        }
+    }
+    judged
+}
+
+/// By message and receiver: where it came first.
+fn received(facts: &Facts<'_>) -> FxHashMap<(MessageId, PeerId), EventId> {
+    let trace = facts.trace();
+    let mut received = FxHashMap::default();
+    for event in trace.events_of(&[Kind::MsgRecv]) {
+        let id = event.typed::<MsgRecv<'_>>().and_then(|body| body.msg);
+        if let Some(key) = id.and_then(|id| trace.tables().messages.get((), id)).zip(event.peer()) {
+            received.entry(key).or_insert(event.id());
+        }
+    }
+    received
+}
+
+fn void(
+    facts: &Facts<'_>,
+    changes: &Changes,
+    (answer, given): (EventId, Term),
+    used: Event<'_>,
+    peer: PeerId,
+) -> Option<Finding> {
+    let trace = facts.trace();
+    let now = used.term()?;
+    let body = trace.event(answer).typed::<MsgRecv<'_>>()?;
+    if outlives_its_term(body.method) {
+        return None;
+    }
+    // Only a candidate asks for votes, and only a leader for entries to be stored.
+    let says_yes = body.granted == Some(true) || body.success == Some(true);
+    let role = facts.roles().stated_at(peer, used.incarnation(), used.id());
+    let lost = role.filter(|role| {
+        let is_known = !facts.losses().may_hide_own(trace.event(role.begin), used.id());
+        let is_passive = matches!(&*role.role, "follower" | "learner");
+        says_yes && is_passive && is_known && facts.precedes(role.begin, used.id())
+    });
+    if given >= now && lost.is_none() {
+        return None;
+    }
+    let words = Words(trace);
+    let who = words.peer(peer);
+    let method = body.method.unwrap_or("an answer");
+    let from = body.from.and_then(|id| trace.peer_of(trace.event(answer), id));
+    let from = from.map_or_else(String::new, |from| format!(" of {}", words.peer(from)));
+    let title = match lost {
+        Some(role) if given >= now => {
+            format!("{who} acts as {} on {method}{from}, which it asked for in another role", role.role)
+        }
+        _ => format!("{who} acts in term {now} on {method}{from}, which was given in term {given}"),
+    };
+    let fix = "when an answer comes, act only if its term is the current one and the role is still the one that asked";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, used.id(), title, fix);
+    finding.witness(answer, format!("{who} gets {method}{from}, given in term {given}"));
+    let moved = changes.between(peer, EventId(0), used.id());
+    let newer = moved.partition_point(|change| trace.event(*change).term() <= Some(given));
+    let telling = lost.map(|role| role.begin).or_else(|| moved.get(newer).copied());
+    telling.into_iter().for_each(|change| finding.witness(change, describe::raft::tell(trace, change)));
+    let purpose = used.typed::<ReplyUsed<'_>>().and_then(|body| body.purpose);
+    let purpose = purpose.map_or_else(String::new, |purpose| format!(" ({purpose})"));
+    finding.witness(used.id(), format!("{who} acts on it in term {now}{purpose}"));
+    finding.order_witnesses();
+    finding.peers = vec![peer];
+    finding.term = Some(now);
+    finding.acts = section(facts, used.id()).into_iter().collect();
+    finding.acts.push(Object::Term(peer, now));
+    Some(finding)
+}

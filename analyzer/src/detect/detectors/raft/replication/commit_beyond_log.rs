@@ -1,0 +1,242 @@
+//! A follower commits up to an index that its log does not reach, or that its leader has not compared.
+//!
+//! Some tell a commit before the entries that came with it, so the log counts as it is at the end of the step. A leader is not
+//! judged: it may hold in memory what it has yet to write.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::compared::{Uncompared, uncompared};
+use crate::describe::Words;
+use crate::describe::raft::{committing, name, writing};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol::{self, Unsure};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::facts::raft::steps::{HANDING_ON, last_of_step};
+use crate::facts::{Advance, Advanced, Entry, Facts, Slot};
+use crate::model::PeerId;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "commit-beyond-log",
+    summary: "a follower commits farther than its log, or the leader's request, reaches",
+    explain: Explain {
+        what_it_is: "\
+A follower sets its commit index to one at which it has no entry yet, or one that an earlier leader gave it and this one has not \
+compared. A request names how far the leader has committed, not \
+how far this follower may: that is the smaller one of the leader's commit index and the last entry that the request has \
+compared (Figure 2 of the paper, AppendEntries, step 5).",
+        why_it_matters: "\
+What stands there, or will, counts as committed, also if it is an entry that the leader has never seen and will replace. A \
+program that applies up to its commit index reads behind the end of its log.",
+        example: "\
+  peer 0 leads, and has committed 5 entries; peer 2 has 3
+  a heartbeat says so, and peer 2 sets its commit index to 5",
+        how_to_fix: "\
+Set the commit index to the smaller one of the leader's and prev_index plus the number of entries in the request, and never \
+back.",
+        trace: include_str!("examples/commit_beyond_log.txt"),
+    },
+    needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances, Need::Rpcs],
+    judges_by: &[Kind::Commit, Kind::LogAppend, Kind::LogTruncate, Kind::Snapshot],
+    thresholds: &[],
+    idle: |facts| {
+        if facts.logs().is_empty() {
+            return Some("no peer writes an entry");
+        }
+        (!facts.coverage().writes(Kind::Commit)).then_some("no peer commits an entry")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut outcome = Outcome::new(Vec::new(), protocol::log_gaps(facts, &[Kind::Commit]));
+    let mut unsure = Unsure::default();
+    // By peer: the first, with the last entry that it had, and how many there are.
+    let mut found: BTreeMap<PeerId, (&Advance, Option<Entry>, usize)> = BTreeMap::new();
+    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Commit) {
+        let (peer, event) = (advance.peer, advance.to.event);
+        let lacks = |at| facts.logs().at(peer, at).filter(|log| log.slot(advance.to.index) == Slot::Absent);
+        if lacks(event).is_none() || facts.roles().leading_at(facts.trace().event(event)).is_some() {
+            continue;
+        }
+        let changes = [Kind::Commit, Kind::LogAppend, Kind::LogTruncate, Kind::Snapshot];
+        let (last, is_over) = last_of_step(facts, event, &changes, &HANDING_ON);
+        let Some(log) = lacks(last).filter(|_| is_over) else { continue };
+        if log.is_ordered(facts, last) {
+            found.entry(peer).and_modify(|(.., count)| *count += 1).or_insert((advance, log.reaches(), 1));
+        } else {
+            unsure.unordered.push(peer);
+        }
+    }
+    outcome.findings =
+        found.values().map(|(advance, last, count)| tell(facts, advance, last.as_ref(), *count)).collect();
+    let mut found: BTreeMap<(PeerId, bool), (Uncompared, usize)> = BTreeMap::new();
+    for uncompared in uncompared(facts) {
+        let peer = uncompared.commit.peer;
+        if uncompared.is_ordered {
+            found.entry((peer, matches_leader(facts, &uncompared))).or_insert((uncompared, 0)).1 += 1;
+        } else {
+            unsure.unordered.push(peer);
+        }
+    }
+    outcome.findings.extend(found.values().map(|(uncompared, count)| tell_uncompared(facts, uncompared, *count)));
+    outcome.gaps.extend(unsure.gaps(facts));
+    outcome
+}
+
+fn tell(facts: &Facts<'_>, advance: &Advance, last: Option<&Entry>, count: usize) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let (peer, index) = (words.peer(advance.peer), advance.to.index);
+    let end = last.map_or_else(|| "is empty".into(), |last| format!("ends with entry {}", last.index));
+    let title = format!("{peer} commits up to index {index}, and its log {end}");
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, FIX);
+    if let Some(last) = last {
+        finding.witness(last.event, writing(words, last));
+    }
+    finish(facts, finding, advance, count)
+}
+
+fn tell_uncompared(facts: &Facts<'_>, uncompared: &Uncompared, count: usize) -> Finding {
+    let Uncompared { commit, entry, request, .. } = uncompared;
+    let words = Words(facts.trace());
+    let peer = words.peer(commit.peer);
+    let compared = match request.index {
+        0 => "no entry".to_owned(),
+        last => format!("entries up to {last}"),
+    };
+    let title = format!("{peer} commits {}, and the request that it goes by compares {compared}", name(entry));
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, commit.to.event, title, FIX);
+    finding.witness(entry.event, writing(words, entry));
+    finding.witness(request.event, format!("{peer} gets a request that compares {compared}"));
+    let mut finding = finish(facts, finding, commit, count);
+    if matches_leader(facts, uncompared) {
+        finding.downgrade();
+    }
+    finding
+}
+
+/// Whether the leader has the same entry, so that skipping the comparison did no harm.
+fn matches_leader(facts: &Facts<'_>, Uncompared { commit, entry, .. }: &Uncompared) -> bool {
+    let Some(term) = facts.trace().event(commit.to.event).term() else { return false };
+    facts.logs().copies(entry).any(|copy| {
+        let log = facts.roles().claim(copy.peer, term).and_then(|claim| facts.logs().at(copy.peer, claim));
+        log.is_some_and(|log| log.slot(entry.index) == Slot::Entry(copy))
+    })
+}
+
+const FIX: &str = "commit no farther than the last entry that the leader's request has compared";
+
+fn finish(facts: &Facts<'_>, mut finding: Finding, advance: &Advance, count: usize) -> Finding {
+    let trace = facts.trace();
+    finding.witness(advance.to.event, committing(facts, advance.peer, advance.to));
+    finding.order_witnesses();
+    finding.count = count;
+    finding.peers = vec![advance.peer];
+    finding.term = trace.event(advance.to.event).term();
+    let scope = trace.peers().scope(advance.peer);
+    finding.acts = vec![Object::History(scope), Object::Progress(advance.peer)];
+    finding.suffers = vec![(Object::History(scope), advance.to.event)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 2, a new one, gets its first entry, commits two, and does this.
+    fn commits(then: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":2,"term":0,"kind":"peer.start","how":"fresh"}}
+            {{"ts":2,"peer":2,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}}],"src":"raft.rs:90"}}
+            {{"ts":3,"peer":2,"term":1,"kind":"commit","index":2,"src":"raft.rs:95"}}
+            {then}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_follower_takes_the_leaders_commit_index_as_it_is() {
+        let error = "error commit-beyond-log: peer 2 commits up to index 2, and its log ends with entry 1
+               raft.rs:90 peer 2 writes entry 1 of term 1
+               raft.rs:95 peer 2 commits up to index 2 in term 1";
+        commits("", error);
+        commits(
+            r#"
+            {"ts":4,"peer":2,"term":1,"kind":"msg.recv","msg":1,"from":0}
+            {"ts":5,"peer":2,"term":1,"kind":"log.append","first":2,"entries":[{"term":1}]}"#,
+            error,
+        );
+    }
+
+    #[test]
+    fn entries_may_be_told_after_the_commit_that_came_with_them() {
+        commits(
+            r#"{"ts":4,"peer":2,"term":1,"kind":"log.append","first":2,"entries":[{"term":1}]}"#,
+            "clean commit-beyond-log",
+        );
+    }
+
+    /// Peer 2 has entry 1, and entry 2 of a leader that is gone. The leader of term 2 asks, `compares` being what it speaks of, and
+    /// peer 2 commits both.
+    fn commits_both(before: &str, compares: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":2,"term":0,"kind":"peer.start","how":"fresh"}}
+            {{"ts":2,"peer":2,"task":3,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}}],"src":"raft.rs:90"}}
+            {before}
+            {{"ts":11,"peer":2,"task":3,"term":2,"kind":"rpc.recv","rpc":2,"from":0,"method":"AppendEntries",{compares},"src":"raft.rs:94"}}
+            {{"ts":12,"peer":2,"task":3,"term":2,"kind":"commit","index":2,"src":"raft.rs:95"}}
+            {{"ts":13,"peer":2,"task":3,"term":2,"kind":"rpc.reply","rpc":2,"success":true}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_follower_commits_what_the_leader_has_not_compared() {
+        commits_both(
+            "",
+            r#""prev_index":0,"count":1"#,
+            "error commit-beyond-log: peer 2 commits entry 2 of term 1, and the request that it goes by compares entries up to 1
+               raft.rs:90 peer 2 writes entry 2 of term 1
+               raft.rs:94 peer 2 gets a request that compares entries up to 1
+               raft.rs:95 peer 2 commits up to index 2 in term 2",
+        );
+    }
+
+    #[test]
+    fn what_the_leader_has_compared_before_is_its_own() {
+        commits_both("", r#""prev_index":2,"count":0"#, "clean commit-beyond-log");
+        let before = r#"
+            {"ts":3,"peer":2,"task":3,"term":2,"kind":"rpc.recv","rpc":1,"from":0,"method":"AppendEntries","prev_index":2,"count":0}
+            {"ts":4,"peer":2,"task":3,"term":2,"kind":"rpc.reply","rpc":1,"success":true}"#;
+        commits_both(before, r#""prev_index":0,"count":1"#, "clean commit-beyond-log");
+        let own = r#"{"ts":3,"peer":2,"task":3,"term":2,"kind":"log.append","first":3,"entries":[{"term":2}]}"#;
+        commits_both(own, r#""prev_index":0,"count":1"#, "clean commit-beyond-log");
+        // A heartbeat that speaks of no entries says how far it may be committed by what was compared before.
+        commits_both("", r#""leader_commit":2"#, "clean commit-beyond-log");
+    }
+
+    #[test]
+    fn a_log_of_which_the_end_is_unknown_may_reach_it() {
+        check(
+            r#"
+            {"ts":2,"peer":2,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+            {"ts":3,"peer":2,"term":1,"kind":"commit","index":2}
+
+            gap commit-beyond-log: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

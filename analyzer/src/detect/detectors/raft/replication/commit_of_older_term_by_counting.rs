@@ -1,0 +1,292 @@
+//! A leader commits an entry of an older term since a majority has it: the mistake of the paper's Figure 8.
+//!
+//! Some move the commit index one entry at a time. So what counts is the last commit of a step: if that is of the
+//! leader's own term, the older ones were committed with it.
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use crate::describe;
+use crate::describe::Words;
+use crate::describe::raft::{committing, name, writing};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol::{self, Unsure};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::raft::steps::{HANDING_ON, last_of_step};
+use crate::facts::{Advance, Advanced, Entry, Facts, Role};
+use crate::model::{EventId, PeerId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "commit-of-older-term-by-counting",
+    summary: "a leader commits an entry of an older term, and none of its own with it",
+    explain: Explain {
+        what_it_is: "\
+A leader moves its commit index to an entry that an earlier leader had taken in, because a majority has it by now. \
+Raft counts copies only of entries of the leader's own term; older ones are committed with the first of those (section \
+5.4.2 of the paper, Figure 8).",
+        why_it_matters: "\
+That a majority has an entry of an older term does not protect it: a peer with a later entry, which nobody else has, \
+may still win an election, and replaces it everywhere. Then a committed entry is gone.",
+        example: "  term 2: peer 0 leads, entry 2 reaches peer 1 only
+  term 3: peer 4 leads, and has an entry 2 of its own that nobody gets
+  term 4: peer 0 leads again, sends entry 2 of term 2 to peer 2, counts three, and commits it
+  term 5: peer 4 is elected, for its last entry is of term 3, and overwrites it",
+        how_to_fix: "\
+Commit the largest index that a majority has and whose entry is of the current term. A new leader appends an empty \
+entry of its term, so that older ones need not wait for the next command.",
+        trace: include_str!("examples/commit_of_older_term_by_counting.txt"),
+    },
+    needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances, Need::Configs],
+    judges_by: &[Kind::Role, Kind::Commit, Kind::LogAppend],
+    thresholds: &[],
+    idle: |facts| {
+        if facts.logs().is_empty() {
+            return Some("no peer writes an entry");
+        }
+        (!gaps::written(facts, &[Kind::Commit])).then_some("no peer commits an entry")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut outcome = Outcome::new(Vec::new(), protocol::log_gaps(facts, &[Kind::Commit, Kind::Role]));
+    if facts.logs().is_empty() {
+        return outcome;
+    }
+    let (mut unordered, mut unknown) = (Vec::new(), Vec::new());
+    let says_again = restates(facts);
+    // By peer: the last commit of the step that was judged last.
+    let mut judged: FxHashMap<PeerId, EventId> = FxHashMap::default();
+    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Commit) {
+        let event = advance.to.event;
+        if judged.get(&advance.peer).is_some_and(|last| event <= *last) {
+            continue;
+        }
+        let Some((role, _)) = old_entry(facts, advance.peer, event, advance.to.index) else {
+            unknown.extend(is_untold(facts, advance).then_some(advance.peer));
+            continue;
+        };
+        // The first commit of a trace is a step too, unless it may only say where the peer is.
+        let rises = advance.from.map_or(!says_again, |from| from.index < advance.to.index);
+        let is_alone = facts
+            .configs()
+            .at(advance.peer, event)
+            .is_some_and(|config| facts.configs().get(config).is_alone(advance.peer));
+        if !rises || is_alone {
+            unknown.extend((advance.from.is_none() && !is_alone).then_some(advance.peer));
+            continue;
+        }
+        let (last, is_over) = last_of_step(facts, event, &[Kind::Commit], &HANDING_ON);
+        judged.insert(advance.peer, last);
+        let leads = facts.precedes(role.begin, event) && role.end.is_none_or(|end| facts.precedes(event, end));
+        if let Some((_, entry)) = index_of(facts, last).and_then(|index| old_entry(facts, advance.peer, last, index))
+            && is_over
+        {
+            if leads {
+                outcome.findings.push(tell(facts, advance, role, &entry, last));
+            } else {
+                unordered.push(advance.peer);
+            }
+        }
+    }
+    outcome.gaps.extend(protocol::unordered(facts, unordered, protocol::INDEXES));
+    outcome.gaps.extend(Unsure { unknown, ..Unsure::default() }.gaps(facts));
+    outcome
+}
+
+/// Whether anybody writes `commit` where its commit index stays as it was.
+fn restates(facts: &Facts<'_>) -> bool {
+    let mut commits = facts.advances().iter().filter(|advance| advance.step == Advanced::Commit);
+    commits.any(|advance| advance.from.is_some_and(|from| from.index == advance.to.index))
+}
+
+/// Whether a leader commits an entry of which the term is unknown.
+fn is_untold(facts: &Facts<'_>, advance: &Advance) -> bool {
+    let is_leader = facts.roles().leading_at(facts.trace().event(advance.to.event)).is_some();
+    let entry = || facts.logs().at(advance.peer, advance.to.event)?.slot(advance.to.index).entry()?.term;
+    is_leader && entry().is_none()
+}
+
+/// Whether every voter has the entry. Section 5.4.2 of the paper allows committing an entry that is on every server.
+fn is_everywhere(facts: &Facts<'_>, entry: &Entry, commit: EventId) -> bool {
+    let trace = facts.trace();
+    let has_it = |peer: PeerId| {
+        facts.logs().at(peer, commit).is_some_and(|log| {
+            log.is_compacted(facts, entry.index)
+                || log.slot(entry.index).entry().is_some_and(|copy| !copy.differs(entry))
+        })
+    };
+    match facts.configs().at(entry.peer, commit) {
+        Some(config) => facts.configs().get(config).sets().iter().flatten().copied().all(has_it),
+        None => {
+            let cluster =
+                trace.peers().ids().filter(|peer| trace.peers().scope(*peer) == trace.peers().scope(entry.peer));
+            let cluster: Vec<_> = cluster.collect();
+            cluster.len() > 1 && cluster.into_iter().all(has_it)
+        }
+    }
+}
+
+fn index_of(facts: &Facts<'_>, commit: EventId) -> Option<u64> {
+    let body = facts.trace().event(commit).typed::<peerscope_format::vocabulary::Commit<'_>>()?;
+    body.index.map(|index| index.0)
+}
+
+/// The entry at `index` that `peer` commits as a leader, if it is certainly of an older term than that which the peer
+/// leads.
+fn old_entry<'f>(facts: &'f Facts<'_>, peer: PeerId, commit: EventId, index: u64) -> Option<(&'f Role, Entry)> {
+    let role = facts.roles().leading_at(facts.trace().event(commit))?;
+    let entry = facts.logs().at(peer, commit)?.slot(index).entry()?;
+    (entry.term? < role.term?).then_some((role, entry))
+}
+
+fn tell(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, commit: EventId) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let leader = words.peer(advance.peer);
+    let term = role.term.unwrap_or_default();
+    let title = format!("{leader}, the leader of term {term}, commits {} and none of its own term", name(entry));
+    let fix = "count copies only of entries of the current term; older ones are committed with the first of those";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, commit, title, fix);
+    finding.witness(entry.event, writing(words, entry));
+    finding.witness(role.begin, describe::raft::tell(trace, role.begin));
+    let at = crate::facts::Mark { index: entry.index, event: commit };
+    finding.witness(commit, committing(facts, advance.peer, at));
+    finding.order_witnesses();
+    finding.peers = vec![advance.peer];
+    finding.term = role.term;
+    finding.acts = vec![Object::History(trace.peers().scope(advance.peer))];
+    if is_everywhere(facts, entry, commit) {
+        finding.title += "; this is safe only because every voter has the entry";
+        finding.downgrade();
+    }
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 0 leads term 4 with two entries of term 2 and one of its own, and commits so; then it goes on.
+    fn commits(members: &str, commits: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":2,"kind":"peer.start","how":"restarted","members":[{members}]}}
+            {{"ts":1,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{{"term":2}},{{"term":2}}],"src":"raft.rs:90"}}
+            {{"ts":2,"peer":0,"term":4,"kind":"role","role":"leader","src":"raft.rs:65"}}
+            {{"ts":3,"peer":0,"term":4,"kind":"log.append","first":3,"entries":[{{"term":4}}]}}
+            {commits}
+            {{"ts":9,"peer":0,"term":4,"kind":"msg.send","msg":1,"to":1}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn an_entry_of_an_older_term_is_counted() {
+        commits(
+            "0,1,2",
+            r#"{"ts":4,"peer":0,"term":4,"kind":"commit","index":2,"src":"raft.rs:95"}"#,
+            "error commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 2 of term 2 and none of its own term
+               raft.rs:90 peer 0 writes entry 2 of term 2
+               raft.rs:65 peer 0 becomes leader in term 4
+               raft.rs:95 peer 0 commits up to index 2 in term 4",
+        );
+    }
+
+    #[test]
+    fn older_entries_may_be_committed_one_by_one_with_one_of_the_own_term() {
+        let one_by_one = |last: u32| {
+            let commit = |index| {
+                format!(
+                    "{{\"ts\":4,\"peer\":0,\"term\":4,\"kind\":\"commit\",\"index\":{index}}}\n\
+                     {{\"ts\":4,\"peer\":0,\"term\":4,\"kind\":\"apply\",\"index\":{index}}}\n"
+                )
+            };
+            (1..=last).map(commit).collect::<String>()
+        };
+        commits("0,1,2", &one_by_one(3), "clean commit-of-older-term-by-counting");
+        commits("0", &one_by_one(2), "clean commit-of-older-term-by-counting");
+    }
+
+    #[test]
+    fn each_may_be_handed_on_before_the_next_is_committed() {
+        commits(
+            "0,1,2",
+            r#"
+            {"ts":4,"peer":0,"term":4,"kind":"commit","index":2}
+            {"ts":4,"peer":0,"term":4,"kind":"chan.send","chan":"apply"}
+            {"ts":4,"peer":0,"term":4,"kind":"chan.sent","chan":"apply"}
+            {"ts":4,"peer":0,"term":4,"kind":"commit","index":3}
+            {"ts":4,"peer":0,"term":4,"kind":"chan.send","chan":"apply"}"#,
+            "clean commit-of-older-term-by-counting",
+        );
+    }
+
+    /// Peer 0, of which the trace does not show how far it had come, leads term 4, and its first commit is of an entry of term 2.
+    fn first_commit(then: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{{"term":2}}],"src":"raft.rs:90"}}
+            {{"ts":2,"peer":0,"term":4,"kind":"role","role":"leader","src":"raft.rs:65"}}
+            {{"ts":4,"peer":0,"term":4,"kind":"commit","index":1,"src":"raft.rs:95"}}
+            {then}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn the_first_commit_of_a_trace_counts_too() {
+        first_commit(
+            r#"{"ts":9,"peer":0,"term":4,"kind":"msg.send","msg":1,"to":1}"#,
+            "error commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 1 of term 2 and none of its own term
+               raft.rs:90 peer 0 writes entry 1 of term 2
+               raft.rs:65 peer 0 becomes leader in term 4
+               raft.rs:95 peer 0 commits up to index 1 in term 4",
+        );
+    }
+
+    #[test]
+    fn who_says_its_commit_index_again_and_again_may_have_had_it_before() {
+        first_commit(
+            r#"
+            {"ts":9,"peer":0,"term":4,"kind":"msg.send","msg":1,"to":1}
+            {"ts":9,"peer":0,"term":4,"kind":"commit","index":1}"#,
+            "gap commit-of-older-term-by-counting: peer 0 has entries that the trace does not tell in full (0)",
+        );
+    }
+
+    #[test]
+    fn what_a_follower_learns_is_no_counting() {
+        commits(
+            "0,1,2",
+            r#"
+            {"ts":4,"peer":0,"term":4,"kind":"role","role":"follower"}
+            {"ts":4,"peer":0,"term":4,"kind":"commit","index":2}"#,
+            "clean commit-of-older-term-by-counting",
+        );
+    }
+
+    #[test]
+    fn where_the_trace_ends_the_next_commit_may_follow() {
+        check(
+            r#"
+            {"ts":1,"peer":0,"term":2,"kind":"peer.start","how":"restarted","members":[0,1]}
+            {"ts":1,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{"term":2}]}
+            {"ts":2,"peer":0,"term":4,"kind":"role","role":"leader"}
+            {"ts":4,"peer":0,"term":4,"kind":"commit","index":1}
+
+            gap commit-of-older-term-by-counting: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

@@ -1,0 +1,112 @@
+//! A peer's commit index falls.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe::Words;
+use crate::describe::raft::committing;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::{Advance, Advanced, Facts, Mark};
+use crate::model::PeerId;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "commit-regression",
+    summary: "a peer's commit index falls",
+    explain: Explain {
+        what_it_is: "\
+In one incarnation, a peer sets its commit index to a smaller one than it had. What is committed stays so: the index \
+only rises. After a restart it begins anew, since it is not kept on disk.",
+        why_it_matters: "\
+Between the two indexes the peer takes entries for uncommitted that are committed: it may let a leader replace them, \
+and it applies them twice when the index rises again.",
+        example: "  peer 1 has committed 9 entries
+  a delayed AppendEntries arrives, with leader_commit = 6
+  its handler sets commit_index = min(leader_commit, last_new_entry)",
+        how_to_fix: "\
+Take over a commit index only if it is larger: commit_index = max(commit_index, min(leader_commit, last_new_entry)).",
+        trace: include_str!("examples/commit_regression.txt"),
+    },
+    needs: &[Need::Order, Need::Advances],
+    judges_by: &[Kind::Commit, Kind::Snapshot, Kind::PeerStart],
+    thresholds: &[],
+    idle: |facts| (!gaps::written(facts, &[Kind::Commit])).then_some("no peer commits an entry"),
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut unordered = Vec::new();
+    // By peer: the first, and how many there are.
+    let mut found: BTreeMap<PeerId, (&Advance, Mark, usize)> = BTreeMap::new();
+    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Commit) {
+        let Some(from) = advance.from.filter(|from| advance.to.index < from.index) else { continue };
+        if facts.precedes(from.event, advance.to.event) {
+            found.entry(advance.peer).and_modify(|(.., count)| *count += 1).or_insert((advance, from, 1));
+        } else {
+            unordered.push(advance.peer);
+        }
+    }
+    let findings = found.values().map(|(advance, from, count)| tell(facts, advance, *from, *count)).collect();
+    let mut outcome = Outcome::new(findings, protocol::gaps(facts, &[Kind::Commit]));
+    outcome.gaps.extend(protocol::unordered(facts, unordered, protocol::INDEXES));
+    outcome
+}
+
+fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark, count: usize) -> Finding {
+    let trace = facts.trace();
+    let peer = Words(trace).peer(advance.peer);
+    let title = format!("the commit index of {peer} falls from {} to {}", from.index, advance.to.index);
+    let fix = "take over a commit index only if it is larger than one's own";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
+    let before = match trace.event(from.event).kind() {
+        Some(Kind::Snapshot) => format!("{peer} takes over a snapshot up to entry {}", from.index),
+        _ => committing(facts, advance.peer, from),
+    };
+    finding.witness(from.event, before);
+    finding.witness(advance.to.event, committing(facts, advance.peer, advance.to));
+    finding.count = count;
+    finding.peers = vec![advance.peer];
+    finding.term = trace.event(advance.to.event).term();
+    finding.acts = vec![Object::Progress(advance.peer)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    #[test]
+    fn a_restart_begins_anew_and_the_same_index_is_no_fall() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":1,"term":2,"kind":"commit","index":9}}
+            {{"ts":2,"peer":1,"term":2,"kind":"commit","index":9}}
+            {{"ts":3,"peer":1,"inc":1,"term":2,"kind":"peer.start","how":"restarted"}}
+            {{"ts":4,"peer":1,"inc":1,"term":2,"kind":"commit","index":3}}
+            {{"ts":5,"peer":1,"inc":0,"term":2,"kind":"commit","index":1}}
+            {END}
+
+            clean commit-regression
+            "#
+        ));
+    }
+
+    #[test]
+    fn tasks_without_an_order_prove_nothing() {
+        check(
+            r#"
+            {"ts":1,"peer":1,"task":1,"term":2,"kind":"commit","index":9}
+            {"ts":2,"peer":1,"task":2,"term":2,"kind":"commit","index":6}
+
+            gap commit-regression: the trace is cut off; what came after its end is unknown
+            gap commit-regression: peer 1 moves its indexes in tasks between which the trace shows no order (1)
+            "#,
+        );
+    }
+}

@@ -1,0 +1,340 @@
+//! An entry is committed that no majority can have.
+//!
+//! That is proved by logs into which the entry had certainly *not* come. A voter whose log is not known all the way
+//! counts as one that has it. Judged is each step of a leader; of followers, whose leader may not be in the trace, only who
+//! commits an index first: what they learn of it later says nothing new.
+
+use std::cell::LazyCell;
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use super::disks::Disks;
+use crate::describe::Words;
+use crate::describe::raft::{committing, name, writing};
+use crate::detect::chains::section;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::raft::exchanges::Exchanges;
+use crate::facts::raft::histories::committed_log;
+use crate::facts::raft::quorums::{Quorum, Quorums};
+use crate::facts::raft::steps::{Section, last_of_section};
+use crate::facts::{Advance, Advanced, Entry, Facts, clusters};
+use crate::model::{Dense, EventId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "commit-without-quorum",
+    summary: "an entry is committed before a majority of the voters can have it",
+    explain: Explain {
+        what_it_is: "\
+A peer moves its commit index to an entry that had come into the logs of fewer than half of the voters by then. What \
+counts is what is on disk, and the configuration that the peer itself goes by; while membership changes jointly, a majority of the old and \
+one of the new voters. Learners do not count.",
+        why_it_matters: "\
+Only what a majority has (sections 5.3 and 6 of the paper) survives the loss of the others. The next leader may be one who never saw the entry, and then \
+it is gone, although a client was told that it is done.",
+        example: "\
+Five peers:
+  peer 0 appends entry 7, sends it, and peer 1 answers; the same answer comes twice
+  peer 0 counts three, itself included, and commits entry 7",
+        how_to_fix: "\
+Keep the highest index that each follower has confirmed, sort those of all voters, and commit what the middle one has. \
+Do not count answers, and take the voters that are in force now. A leader counts itself only up to where its own log is durable.",
+        trace: include_str!("examples/commit_without_quorum.txt"),
+    },
+    needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances, Need::Configs, Need::Holds],
+    judges_by: &[Kind::Commit, Kind::LogAppend, Kind::PeerStart, Kind::Config],
+    thresholds: &[],
+    idle: |facts| {
+        if facts.logs().is_empty() {
+            return Some("no peer writes an entry");
+        }
+        (!gaps::written(facts, &[Kind::Commit])).then_some("no peer commits an entry")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut outcome = Outcome::new(Vec::new(), protocol::log_gaps(facts, &[Kind::Commit]));
+    if facts.logs().is_empty() {
+        return outcome;
+    }
+    let trace = facts.trace();
+    let clusters = clusters(trace);
+    let mut quorums = Quorums::new(facts, |facts, peer| {
+        facts.logs().written_since(facts, peer).filter(|_| facts.coverage().peer(peer).writes(Kind::LogAppend))
+    });
+    // By cluster: up to where all is judged.
+    let mut judged: FxHashMap<u32, u64> = FxHashMap::default();
+    let (mut lonely, mut unsure) = (Vec::new(), Vec::new());
+    let disks = Disks::new(facts);
+    let exchanges = LazyCell::new(|| Exchanges::new(facts));
+    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Commit) {
+        let judged = judged.entry(clusters[advance.peer.index()]).or_default();
+        let event = trace.event(advance.to.event);
+        let leads = facts.roles().leading_at(event).is_some();
+        let rises = advance.from.is_none_or(|from| from.index < advance.to.index);
+        if advance.to.index <= *judged && !(leads && rises) {
+            continue;
+        }
+        *judged = advance.to.index.max(*judged);
+        // Who leads goes by its own configuration; that of a follower may be an old one, unless there is only one.
+        let own = facts.configs().at(advance.peer, event.id()).filter(|_| leads);
+        let Some(config) = own.or_else(|| facts.configs().only(trace, advance.peer)) else {
+            lonely.extend(leads.then_some(advance.peer));
+            continue;
+        };
+        let log = committed_log(facts, advance.peer, advance.to);
+        let entry = log.and_then(|log| log.slot(advance.to.index).entry());
+        let Some((entry, term)) = entry.and_then(|entry| Some((entry, entry.term?))) else {
+            unsure.push(advance.peer);
+            continue;
+        };
+        let copies = copies(facts, advance, &entry);
+        let is_durable = |copy: &&Entry| disks.may_have(facts, advance, copy);
+        let mut having: Vec<_> = copies.iter().chain([&entry]).filter(is_durable).map(|copy| copy.peer).collect();
+        having.sort_unstable();
+        having.dedup();
+        match quorums.judge(config, term, event, &having) {
+            Quorum::Missing(minority) => {
+                let mut finding = tell(facts, advance, &entry, (&copies, &disks), &format!("{minority} have"));
+                if !having.contains(&advance.peer) && saves_at_once(facts, event.id()) {
+                    having.push(advance.peer);
+                    if !matches!(quorums.judge(config, term, event, &having), Quorum::Missing(_)) {
+                        finding.downgrade();
+                    }
+                }
+                outcome.findings.push(finding);
+            }
+            _ if is_only_copy(facts, advance, &entry, &copies)
+                && !facts.configs().get(config).is_alone(advance.peer)
+                && exchanges.is_unacknowledged(&entry, event.id()) =>
+            {
+                outcome.findings.push(tell(facts, advance, &entry, (&[entry], &disks), "no follower has acknowledged"));
+            }
+            Quorum::Seen => {}
+            Quorum::Possible => unsure.push(advance.peer),
+        }
+    }
+    let gap = gaps::of_peers(facts, lonely, |one| {
+        format!(
+            "{} and never {} who the voters are",
+            if one { "leads" } else { "lead" },
+            if one { "says" } else { "say" }
+        )
+    });
+    outcome.gaps.extend(gap.map(|gap| gap.advise("name the members where a peer starts, or write `config`")));
+    outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {
+        format!("{} entries, and not all voters show whether they had them", if one { "commits" } else { "commit" })
+    }));
+    outcome
+}
+
+/// The entry in all logs into which it may have come before it was committed.
+fn copies(facts: &Facts<'_>, advance: &Advance, entry: &Entry) -> Vec<Entry> {
+    let all: Vec<_> = facts.logs().copies(entry).collect();
+    let is_restored = |copy: &Entry| facts.trace().event(copy.event).restored();
+    let in_time = |copy: &&Entry| {
+        // What was read back had been there before: since when, the trace says if it shows how it came there.
+        let is_shown = || all.iter().any(|other| other.peer == copy.peer && !is_restored(other));
+        (is_restored(copy) && !is_shown()) || !facts.precedes(advance.to.event, copy.event)
+    };
+    all.iter().filter(in_time).copied().collect()
+}
+
+/// Whether the leader created the entry itself, and the trace shows no other copy before the commit.
+fn is_only_copy(facts: &Facts<'_>, advance: &Advance, entry: &Entry, copies: &[Entry]) -> bool {
+    let written = facts.trace().event(entry.event);
+    copies.iter().all(|copy| copy == entry || copy.event > advance.to.event)
+        && written.kind() == Some(Kind::LogAppend)
+        && facts
+            .roles()
+            .leading_at(written)
+            .is_some_and(|role| role.term == entry.term && role.covers(advance.to.event))
+        && !facts.losses().may_hide(written, advance.to.event)
+}
+
+/// Whether the peer writes its disk before it leaves the critical section of the commit, or still can.
+fn saves_at_once(facts: &Facts<'_>, commit: EventId) -> bool {
+    match last_of_section(facts, commit, &[Kind::Persist]) {
+        Section::Closed(last) => last != commit,
+        Section::Open => true,
+        Section::Unmarked => false,
+    }
+}
+
+/// How many of the entry's copies are told.
+const MOST_COPIES: usize = 6;
+
+fn tell(
+    facts: &Facts<'_>,
+    advance: &Advance,
+    entry: &Entry,
+    (copies, disks): (&[Entry], &Disks),
+    holders: &str,
+) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let title = format!("{} commits {}, which {holders}", words.peer(advance.peer), name(entry));
+    let fix = "commit an index only when a majority of the voters in force has confirmed it; count each voter once";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
+    for copy in copies.iter().take(MOST_COPIES) {
+        let is_durable = disks.may_have(facts, advance, copy);
+        let unsaved = if is_durable { "" } else { ", and does not persist it before the commit" };
+        finding.witness(copy.event, writing(words, copy) + unsaved);
+    }
+    finding.witness(advance.to.event, committing(facts, advance.peer, advance.to));
+    finding.order_witnesses();
+    finding.peers = vec![advance.peer];
+    finding.term = trace.event(advance.to.event).term();
+    let scope = trace.peers().scope(advance.peer);
+    finding.acts = vec![Object::History(scope)];
+    // Where committed entries were lost before, followers confirm what they no longer have.
+    finding.suffers = vec![(Object::History(scope), advance.to.event)];
+    finding.suffers.extend(section(facts, advance.to.event).map(|section| (section, advance.to.event)));
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 0 leads five peers, of which so many others get its entry before it commits that; the rest get it later.
+    fn commits(others: u32, config: &str, verdict: &str) {
+        let start = |peer: u32| {
+            format!(
+                "{{\"ts\":5,\"peer\":{peer},\"term\":0,\"kind\":\"peer.start\",\"how\":\"fresh\",\"members\":[0,1,2,3,4]}}\n\
+                 {{\"ts\":5,\"peer\":{peer},\"term\":0,\"kind\":\"role\",\"role\":\"follower\"}}\n"
+            )
+        };
+        let copy = |peer: u32| {
+            format!(
+                "{{\"ts\":5,\"peer\":0,\"term\":1,\"kind\":\"msg.send\",\"msg\":{peer},\"to\":{peer}}}\n\
+                 {{\"ts\":5,\"peer\":{peer},\"term\":1,\"kind\":\"msg.recv\",\"msg\":{peer},\"from\":0}}\n\
+                 {{\"ts\":5,\"peer\":{peer},\"term\":1,\"kind\":\"log.append\",\"first\":1,\"entries\":[{{\"term\":1}}],\"src\":\"raft.rs:91\"}}\n"
+            )
+        };
+        check(&format!(
+            r#"
+            {}
+            {{"ts":5,"peer":0,"term":1,"kind":"role","role":"leader"}}
+            {config}
+            {{"ts":5,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}}],"src":"raft.rs:90"}}
+            {}
+            {{"ts":5,"peer":0,"term":1,"kind":"commit","index":1,"src":"raft.rs:95"}}
+            {}
+            {END}
+
+            {verdict}
+            "#,
+            (0..5).map(start).collect::<String>(),
+            (1..=others).map(copy).collect::<String>(),
+            (others + 1..5).map(copy).collect::<String>(),
+        ));
+    }
+
+    #[test]
+    fn two_of_five_are_no_majority() {
+        commits(
+            1,
+            "",
+            "error commit-without-quorum: peer 0 commits entry 1 of term 1, which 2 of 5 voters have
+               raft.rs:90 peer 0 writes entry 1 of term 1
+               raft.rs:91 peer 1 writes entry 1 of term 1
+               raft.rs:95 peer 0 commits up to index 1 in term 1",
+        );
+    }
+
+    #[test]
+    fn three_of_five_are_one() {
+        commits(2, "", "clean commit-without-quorum");
+    }
+
+    #[test]
+    fn the_configuration_in_force_says_who_counts() {
+        let config = |voters: &str| format!(r#"{{"ts":5,"peer":0,"term":1,"kind":"config","voters":[0,1],{voters}}}"#);
+        commits(1, &config(r#""learners":[2,3,4]"#), "clean commit-without-quorum");
+        commits(
+            1,
+            &config(r#""joint":[[1,2,3]]"#),
+            "error commit-without-quorum: peer 0 commits entry 1 of term 1, which 1 of 3 voters have
+               raft.rs:90 peer 0 writes entry 1 of term 1
+               raft.rs:91 peer 1 writes entry 1 of term 1
+               raft.rs:95 peer 0 commits up to index 1 in term 1",
+        );
+    }
+
+    #[test]
+    fn a_leader_counts_itself_before_its_own_disk_is_done() {
+        let commits = |persists: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":1,"peer":0,"term":0,"kind":"peer.start","how":"fresh","members":[0,1,2]}}
+                {{"ts":1,"peer":1,"term":0,"kind":"peer.start","how":"fresh","members":[0,1,2]}}
+                {{"ts":1,"peer":2,"term":0,"kind":"peer.start","how":"fresh","members":[0,1,2]}}
+                {{"ts":2,"peer":0,"term":1,"kind":"persist","durable_term":1,"last_index":0}}
+                {{"ts":3,"peer":0,"term":1,"kind":"role","role":"leader"}}
+                {{"ts":4,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}}]}}
+                {{"ts":5,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}}]}}
+                {{"ts":6,"peer":1,"term":1,"kind":"persist","durable_term":1,"last_index":1}}
+                {persists}
+                {{"ts":8,"peer":0,"term":1,"kind":"commit","index":1}}
+                {{"ts":8,"peer":0,"inc":1,"term":1,"kind":"peer.start","how":"restarted"}}
+                {{"ts":9,"peer":2,"term":2,"kind":"log.append","first":1,"entries":[{{"term":2}}]}}
+                {END}
+
+                {verdict}
+                "#
+            ));
+        };
+        commits(
+            "",
+            "error commit-without-quorum: peer 0 commits entry 1 of term 1, which 1 of 3 voters have
+               log.append peer 0 writes entry 1 of term 1, and does not persist it before the commit
+               log.append peer 1 writes entry 1 of term 1
+               commit peer 0 commits up to index 1 in term 1",
+        );
+        commits(
+            r#"{"ts":7,"peer":0,"term":1,"kind":"persist","durable_term":1,"last_index":1}"#,
+            "clean commit-without-quorum",
+        );
+    }
+
+    #[test]
+    fn what_may_have_come_before_the_commit_counts() {
+        // Nothing says that peers 1 and 2 got the entry after it was committed.
+        check(
+            r#"
+            {"ts":5,"peer":0,"term":0,"kind":"peer.start","how":"fresh","members":[0,1,2]}
+            {"ts":5,"peer":0,"term":1,"kind":"role","role":"leader"}
+            {"ts":5,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+            {"ts":5,"peer":0,"term":1,"kind":"commit","index":1}
+            {"ts":5,"peer":1,"term":0,"kind":"role","role":"follower"}
+            {"ts":5,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+            {"ts":9,"kind":"process.end","how":"exit 0"}
+
+            clean commit-without-quorum
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_voter_that_does_not_show_its_log_may_have_the_entry() {
+        check(
+            r#"
+            {"ts":5,"peer":0,"term":0,"kind":"peer.start","how":"fresh","members":[0,1,2]}
+            {"ts":5,"peer":0,"term":1,"kind":"role","role":"leader"}
+            {"ts":5,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+            {"ts":5,"peer":0,"term":1,"kind":"commit","index":1}
+
+            gap commit-without-quorum: the trace is cut off; what came after its end is unknown
+            gap commit-without-quorum: peer 0 commits entries, and not all voters show whether they had them (0)
+            "#,
+        );
+    }
+}

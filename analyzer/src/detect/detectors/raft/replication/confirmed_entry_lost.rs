@@ -1,0 +1,203 @@
+//! A peer removes or replaces an entry of the term in which it still is.
+//!
+//! Only the leader of that term can have given it the entry, and a leader takes nothing back. So whoever cut the log went by a
+//! request that came late, or by one of an older leader. What leaders do to their own logs is told elsewhere.
+
+use peerscope_format::value::Term;
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe::Words;
+use crate::describe::raft::{name, writing};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol::{self, Unsure};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::facts::raft::histories::{Run, ends_in_later_term, runs};
+use crate::facts::{Entry, Facts, Rewrite, Slot};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "confirmed-entry-lost",
+    summary: "a follower removes or replaces an entry that the leader of its term gave it",
+    explain: Explain {
+        what_it_is: "\
+A peer removes an entry of the term in which it still is, or writes another in its place. Only the leader of this term can \
+have sent the entry, and a leader never takes one back (Leader Append-Only, section 5.3 of the paper). So the request that \
+cut the log was an old one: the network had kept it back, or it came from the leader of an earlier term.",
+        why_it_matters: "\
+The follower has told the leader that it has the entry, and the leader counts it. The entry may be committed already, and \
+now fewer than a majority have it. The next leader may be one that lacks it.",
+        example: "\
+  peer 0 leads, sends entry 1, and then entries 1 and 2; peer 1 confirms both, and peer 0 commits them
+  the first request comes once more; peer 1 cuts its log behind entry 1",
+        how_to_fix: "\
+Refuse requests with a smaller term. Take the others entry by entry: skip those that the log has already, and cut it only at \
+the first one that has another term (Figure 2 of the paper, AppendEntries, steps 3 and 4).",
+        trace: include_str!("examples/confirmed_entry_lost.txt"),
+    },
+    needs: &[Need::Order, Need::Roles, Need::Logs],
+    judges_by: &[Kind::LogAppend, Kind::LogTruncate],
+    thresholds: &[],
+    idle: |facts| {
+        if facts.has_many_leaders() {
+            return Some("a term may have several leaders here");
+        }
+        facts.logs().is_empty().then_some("no peer writes an entry")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    if facts.has_many_leaders() {
+        return Outcome::default();
+    }
+    let rewrites = facts.logs().rewrites().iter().copied().filter(|rewrite| has_of_own_term(facts, rewrite));
+    let mut unsure = Unsure::default();
+    let runs = runs(facts, rewrites);
+    let findings = runs.iter().filter_map(|run| judge(facts, run, &mut unsure)).collect();
+    let mut outcome = Outcome::new(findings, protocol::log_gaps(facts, &[]));
+    outcome.gaps.extend(unsure.gaps(facts));
+    outcome
+}
+
+/// Whether the last entry that the peer had is of its own term: terms rise along a log.
+fn has_of_own_term(facts: &Facts<'_>, rewrite: &Rewrite) -> bool {
+    let event = facts.trace().event(rewrite.event);
+    let last = || facts.logs().before(rewrite.peer, rewrite.event)?.reaches()?.term;
+    event.term().is_some() && last() == event.term() && facts.roles().leading_at(event).is_none()
+}
+
+fn judge(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding> {
+    let term = facts.trace().event(run.first).term()?;
+    let (had, has) = lost(facts, run, term)?;
+    // Some fit their log to a new leader's first, and take over its term then.
+    if has.is_some_and(|has| has.term > Some(term)) || ends_in_later_term(facts, run, term) {
+        return None;
+    }
+    if !facts.precedes(had.event, run.first) {
+        unsure.unordered.push(run.peer);
+        return None;
+    }
+    Some(tell(facts, run, term, &had, has.as_ref()))
+}
+
+/// The first entry of `term` that the log had before, and has no longer; and what stands in its place.
+fn lost(facts: &Facts<'_>, run: &Run, term: Term) -> Option<(Entry, Option<Entry>)> {
+    let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
+    let had = (run.from..).map_while(|index| before.slot(index).entry());
+    had.filter(|had| had.term == Some(term)).find_map(|had| match after.slot(had.index) {
+        Slot::Absent => Some((had, None)),
+        Slot::Entry(has) if has.differs(&had) => Some((had, Some(has))),
+        Slot::Entry(_) | Slot::Unknown => None,
+    })
+}
+
+fn tell(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&Entry>) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let peer = words.peer(run.peer);
+    let (deed, changing) = match has {
+        Some(has) => (
+            format!("overwrites {} with {}", name(had), name(has)),
+            (has.event, format!("{peer} writes {} over it", name(has))),
+        ),
+        None => (format!("removes {} from its log", name(had)), (run.first, format!("{peer} removes it"))),
+    };
+    let title = format!("{peer} {deed}, though it is still in term {term}, whose leader gave it the entry");
+    let fix = "refuse requests of older terms, and cut the log only at the first entry that has another term than the leader's";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
+    finding.witness(had.event, writing(words, had));
+    finding.witness(changing.0, changing.1);
+    finding.order_witnesses();
+    finding.peers = vec![run.peer];
+    finding.term = Some(term);
+    finding.acts = vec![Object::History(trace.peers().scope(run.peer))];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 1 has two entries of the leader of term 1, and confirms them; then it does this.
+    fn follower(does: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}}],"src":"raft.rs:90"}}
+            {{"ts":2,"peer":1,"term":1,"kind":"msg.send","msg":1,"to":0,"method":"AppendResp","success":true,"index":2}}
+            {does}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_delayed_request_cuts_what_was_confirmed() {
+        follower(
+            r#"{"ts":3,"peer":1,"term":1,"kind":"log.truncate","from":2,"src":"raft.rs:71"}"#,
+            "error confirmed-entry-lost: peer 1 removes entry 2 of term 1 from its log, though it is still in term 1, whose leader gave it the entry
+               raft.rs:90 peer 1 writes entry 2 of term 1
+               raft.rs:71 peer 1 removes it",
+        );
+    }
+
+    #[test]
+    fn what_a_later_leader_replaces_may_go() {
+        let clean = "clean confirmed-entry-lost";
+        follower(r#"{"ts":3,"peer":1,"term":2,"kind":"log.truncate","from":2}"#, clean);
+        follower(
+            r#"
+            {"ts":3,"peer":1,"term":1,"kind":"log.truncate","from":2}
+            {"ts":4,"peer":1,"term":2,"kind":"term"}"#,
+            clean,
+        );
+        follower(
+            r#"
+            {"ts":3,"peer":1,"term":1,"kind":"log.truncate","from":1}
+            {"ts":4,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]}
+            {"ts":5,"peer":1,"term":1,"kind":"msg.send","msg":2,"to":0}"#,
+            clean,
+        );
+    }
+
+    #[test]
+    fn the_next_leader_lacks_what_was_cut() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}}]}}
+            {{"ts":2,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}}]}}
+            {{"ts":3,"peer":1,"term":1,"kind":"msg.send","msg":1,"to":0,"method":"AppendResp","success":true,"index":2}}
+            {{"ts":4,"peer":0,"term":1,"kind":"msg.recv","msg":1,"from":1}}
+            {{"ts":5,"peer":0,"term":1,"kind":"commit","index":2}}
+            {{"ts":6,"peer":1,"term":1,"kind":"log.truncate","from":2}}
+            {{"ts":7,"peer":1,"term":1,"kind":"msg.send","msg":2,"to":0}}
+            {{"ts":8,"peer":1,"term":2,"kind":"role","role":"leader"}}
+            {END}
+
+            error confirmed-entry-lost: peer 1 removes entry 2 of term 1 from its log, though it is still in term 1, whose leader gave it the entry
+              log.append peer 1 writes entry 2 of term 1
+              log.truncate peer 1 removes it
+            error leader-misses-committed-entry: peer 1 leads term 2 without entry 2 of term 1, which peer 0 committed in term 1
+              log.append peer 0 writes entry 2 of term 1
+              commit peer 0 commits up to index 2 in term 1
+              role peer 1 becomes leader in term 2
+              because of confirmed-entry-lost
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_log_that_is_cut_short_where_the_trace_ends_may_be_written_anew() {
+        check(
+            r#"
+            {"ts":1,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]}
+            {"ts":2,"peer":1,"term":1,"kind":"log.truncate","from":2}
+
+            gap confirmed-entry-lost: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

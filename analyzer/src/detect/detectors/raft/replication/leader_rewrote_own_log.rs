@@ -1,0 +1,174 @@
+//! A leader overwrites or removes entries of its own log.
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe;
+use crate::describe::Words;
+use crate::describe::raft::{name, writing};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol::{self, Unsure};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::facts::raft::histories::{Run, first_lost, runs};
+use crate::facts::{Entry, Facts, Role};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "leader-rewrote-own-log",
+    summary: "a leader overwrites or removes entries of its own log",
+    explain: Explain {
+        what_it_is: "\
+While it leads, a peer replaces an entry of its log by another, or cuts its log short. A leader only ever appends \
+(Leader Append-Only, section 5.3 of the paper): its own log is the one to which those of the others are fitted. Only followers remove entries, when a leader tells them \
+to.",
+        why_it_matters: "\
+Followers may have the old entry already, and count for it. Then two different entries of one term have the same \
+index, which all other rules take for impossible, and committed commands differ between peers.",
+        example: "  peer 0, term 3: leads, has appended entry 8 and sent it
+  peer 0: a delayed AppendEntries of term 2 arrives, and its handler cuts the log at 6 before it looks at the term",
+        how_to_fix: "\
+Refuse requests of older terms before touching the log, and step down before taking over entries of a newer leader. \
+Place a new command behind the last entry, under the same lock under which that was looked up.",
+        trace: include_str!("examples/leader_rewrote_own_log.txt"),
+    },
+    needs: &[Need::Order, Need::Roles, Need::Logs],
+    judges_by: &[Kind::Role, Kind::LogAppend, Kind::LogTruncate],
+    thresholds: &[],
+    idle: |facts| {
+        if facts.logs().is_empty() {
+            return Some("no peer writes an entry");
+        }
+        facts.roles().claims().is_empty().then_some("no peer leads")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let trace = facts.trace();
+    let as_leader =
+        facts.logs().rewrites().iter().filter(|rewrite| facts.roles().leading_at(trace.event(rewrite.event)).is_some());
+    let mut unsure = Unsure::default();
+    let runs = runs(facts, as_leader.copied());
+    let findings = runs.iter().filter_map(|run| judge(facts, run, &mut unsure)).collect();
+    let mut outcome = Outcome::new(findings, protocol::log_gaps(facts, &[Kind::Role]));
+    outcome.gaps.extend(unsure.gaps(facts));
+    outcome
+}
+
+fn judge(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding> {
+    let role = facts.roles().leading_at(facts.trace().event(run.first))?;
+    let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
+    let (had, has) = first_lost(&before, &after, run.from, u64::MAX)?;
+    // What follows the last word of a leader may have been done after it stepped down, and the other way round.
+    let leads = facts.precedes(role.begin, run.first) && role.end.is_none_or(|end| facts.precedes(run.first, end));
+    if !leads {
+        unsure.unordered.push(run.peer);
+        return None;
+    }
+    Some(tell(facts, run, role, &had, has.as_ref()))
+}
+
+fn tell(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&Entry>) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let leader = words.peer(run.peer);
+    let term = role.term.map_or_else(String::new, |term| format!(" of term {term}"));
+    let (title, changing) = match has {
+        Some(has) => (
+            format!("{leader} overwrites {} with {} while it is the leader{term}", name(had), name(has)),
+            (has.event, format!("{leader} writes {} over it", name(has))),
+        ),
+        None => (
+            format!("{leader} removes {} from its log while it is the leader{term}", name(had)),
+            (run.first, format!("{leader} removes it")),
+        ),
+    };
+    let fix = "a leader only appends: refuse requests of older terms before touching the log, and step down before fitting it to another's";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
+    finding.witness(had.event, writing(words, had));
+    finding.witness(role.begin, describe::raft::tell(trace, role.begin));
+    finding.witness(changing.0, changing.1);
+    finding.order_witnesses();
+    finding.peers = vec![run.peer];
+    finding.term = role.term;
+    finding.acts = vec![Object::History(trace.peers().scope(run.peer))];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 0 has three entries, leads term 2, and then does this.
+    fn leader(does: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}},{{"term":1}}],"src":"raft.rs:90"}}
+            {{"ts":2,"peer":0,"term":2,"kind":"role","role":"leader","src":"raft.rs:65"}}
+            {does}
+            {{"ts":80,"peer":0,"term":2,"kind":"commit","index":1}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_leader_overwrites_an_entry() {
+        leader(
+            r#"{"ts":3,"peer":0,"term":2,"kind":"log.append","first":3,"entries":[{"term":2}],"src":"raft.rs:70"}"#,
+            "error leader-rewrote-own-log: peer 0 overwrites entry 3 of term 1 with entry 3 of term 2 while it is the leader of term 2
+               raft.rs:90 peer 0 writes entry 3 of term 1
+               raft.rs:65 peer 0 becomes leader in term 2
+               raft.rs:70 peer 0 writes entry 3 of term 2 over it",
+        );
+    }
+
+    #[test]
+    fn a_leader_cuts_its_log_short() {
+        leader(
+            r#"{"ts":3,"peer":0,"term":2,"kind":"log.truncate","from":2,"src":"raft.rs:71"}"#,
+            "error leader-rewrote-own-log: peer 0 removes entry 2 of term 1 from its log while it is the leader of term 2
+               raft.rs:90 peer 0 writes entry 2 of term 1
+               raft.rs:65 peer 0 becomes leader in term 2
+               raft.rs:71 peer 0 removes it",
+        );
+    }
+
+    #[test]
+    fn a_leader_appends_and_may_say_an_entry_again() {
+        leader(
+            r#"
+            {"ts":3,"peer":0,"term":2,"kind":"log.append","first":4,"entries":[{"term":2}]}
+            {"ts":4,"peer":0,"term":2,"kind":"log.append","first":3,"entries":[{"term":1},{"term":2}]}
+            {"ts":5,"peer":0,"term":2,"kind":"log.truncate","from":5}"#,
+            "clean leader-rewrote-own-log",
+        );
+    }
+
+    #[test]
+    fn whoever_has_stepped_down_fits_its_log_to_the_new_leaders() {
+        leader(
+            r#"
+            {"ts":3,"peer":0,"term":2,"kind":"role","role":"follower"}
+            {"ts":4,"peer":0,"term":2,"kind":"log.truncate","from":2}"#,
+            "clean leader-rewrote-own-log",
+        );
+        leader(r#"{"ts":4,"peer":0,"term":3,"kind":"log.truncate","from":2}"#, "clean leader-rewrote-own-log");
+    }
+
+    #[test]
+    fn a_log_that_is_cut_short_where_the_trace_ends_may_be_written_anew() {
+        check(
+            r#"
+            {"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]}
+            {"ts":2,"peer":0,"term":2,"kind":"role","role":"leader"}
+            {"ts":3,"peer":0,"term":2,"kind":"log.truncate","from":2}
+
+            gap leader-rewrote-own-log: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

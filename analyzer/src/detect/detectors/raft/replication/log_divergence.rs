@@ -1,0 +1,285 @@
+//! Two logs differ where Log Matching says that they cannot.
+//!
+//! An index and a term name one entry for ever, and one way to it. So it is enough to compare, for each index and term,
+//! the contents and the terms of the entries right before; all else follows. Tails that differ in their terms are
+//! nothing unusual.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::value::Term;
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe::Words;
+use crate::describe::raft::{name, writing};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::raft::histories::{first_lost, runs};
+use crate::facts::{Entry, Facts};
+use crate::model::PeerId;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "log-divergence",
+    summary: "two entries with the same index and term differ, or what stands before them does",
+    explain: Explain {
+        what_it_is: "\
+Two logs have an entry of the same term at the same index, and yet it is not the same command, or the logs differ \
+before it. Log Matching (section 5.3 of the paper) says that this cannot be: a term has one leader, which gives each index once, and a follower \
+takes an entry only behind the one that the leader has there. Uncommitted entries of different terms may differ as \
+they like.",
+        why_it_matters: "\
+Peers compare index and term, never contents. Entries that agree in both are taken for the same, so nobody will ever \
+mend the difference, and the peers apply different commands.",
+        example: "\
+A follower takes new entries and keeps the old ones behind them:
+  peer 2 has entries 1 to 3 of term 1; the leader of term 2 sends another entry 2
+  peer 2 writes it over its entry 2, and keeps entry 3 of term 1",
+        how_to_fix: "\
+Take entries only if the one before them has the index and the term that the request names. Where a new entry \
+contradicts an old one, remove that and all behind it. If the term had two leaders, mend that first.",
+        trace: include_str!("examples/log_divergence.txt"),
+    },
+    needs: &[Need::Order, Need::Logs],
+    judges_by: &[Kind::LogAppend, Kind::LogTruncate],
+    thresholds: &[],
+    idle: |facts| {
+        if facts.has_many_leaders() {
+            return Some("a term may have several leaders here");
+        }
+        facts.logs().is_empty().then_some("no peer writes an entry")
+    },
+    run,
+};
+
+/// Two entries that contradict each other; the second was written later.
+struct Conflict {
+    first: Entry,
+    second: Entry,
+    /// What stands before each, if that is what differs.
+    before: Option<[Entry; 2]>,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    if facts.has_many_leaders() {
+        return Outcome::default();
+    }
+    // By the two peers and the term: the first, and how many there are.
+    let mut found: BTreeMap<(PeerId, PeerId, Option<Term>), (Conflict, usize)> = BTreeMap::new();
+    let conflicts = facts.logs().same_entries().filter_map(|same| conflict(facts, same));
+    let mut unsaid = Vec::new();
+    for conflict in conflicts.chain(left_behind(facts, &mut unsaid)) {
+        let key = (conflict.first.peer, conflict.second.peer, conflict.second.term);
+        found.entry(key).and_modify(|(_, count)| *count += 1).or_insert((conflict, 1));
+    }
+    let findings = found.values().map(|(conflict, count)| tell(facts, conflict, *count)).collect();
+    let mut outcome = Outcome::new(findings, protocol::log_gaps(facts, &[]));
+    let gap = gaps::of_peers(facts, unsaid, |one| {
+        let [overwrites, says] = if one { ["overwrites", "says"] } else { ["overwrite", "say"] };
+        format!("{overwrites} entries, and never {says} whether those behind them stay")
+    });
+    outcome.gaps.extend(gap.map(|gap| gap.advise("write `log.truncate` where entries are removed")));
+    outcome
+}
+
+/// The first contradiction among entries that should be one.
+fn conflict(facts: &Facts<'_>, same: impl Iterator<Item = Entry>) -> Option<Conflict> {
+    let (mut known, mut led): (Option<Entry>, Option<(Entry, Entry)>) = (None, None);
+    for entry in same {
+        if entry.digest.is_some() {
+            match known {
+                Some(first) if first.differs(&entry) => return Some(Conflict { first, second: entry, before: None }),
+                _ => known = known.or(Some(entry)),
+            }
+        }
+        let Some(before) = facts.logs().previous(&entry).filter(|before| before.term.is_some()) else { continue };
+        match led {
+            Some((first, other)) if other.term != before.term => {
+                return Some(Conflict { first, second: entry, before: Some([other, before]) });
+            }
+            _ => led = led.or(Some((entry, before))),
+        }
+    }
+    None
+}
+
+/// Entries that a peer left behind a new one which contradicts the old one there: they had come behind another. `unsaid`
+/// are peers that may have removed them without a word.
+fn left_behind(facts: &Facts<'_>, unsaid: &mut Vec<PeerId>) -> impl Iterator<Item = Conflict> {
+    let left = facts.logs().rewrites().iter().filter(|rewrite| rewrite.left.is_some()).copied();
+    runs(facts, left).into_iter().filter(|run| run.is_over).filter_map(move |run| {
+        let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
+        let (_, instead) = first_lost(&before, &after, run.from, u64::MAX)?;
+        unsaid.extend((!facts.coverage().writes(Kind::LogTruncate)).then_some(run.peer));
+        let mut behind = (instead?.index..).map_while(|index| after.slot(index).entry());
+        let mut last = behind.next()?;
+        for entry in behind {
+            if entry.event < run.first {
+                return Some(Conflict { first: entry, second: last, before: None });
+            }
+            last = entry;
+        }
+        None
+    })
+}
+
+fn tell(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
+    let Conflict { first, second, before } = conflict;
+    let trace = facts.trace();
+    let words = Words(trace);
+    let peers = if first.peer == second.peer { vec![first.peer] } else { vec![first.peer, second.peer] };
+    let who = words.peers(&peers);
+    let have = if peers.len() == 1 { "has" } else { "have" };
+    let title = match before {
+        _ if first.index != second.index => format!("{who} keeps {} behind {}", name(first), name(second)),
+        None if peers.len() == 1 => format!("{who} has two different entries {} of one term", first.index),
+        None => format!("{who} have different contents in {}", name(first)),
+        Some([one, other]) => format!("{who} {have} {} behind {} and {}", name(first), name(one), name(other)),
+    };
+    let fix = "take entries only behind the one that the leader has there, and remove what a new entry contradicts together with all behind it";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, first.event.max(second.event), title, fix);
+    for entry in before.iter().flatten().chain([first, second]) {
+        finding.witness(entry.event, writing(words, entry));
+    }
+    finding.order_witnesses();
+    finding.count = count;
+    finding.term = second.term;
+    let scope = trace.peers().scope(first.peer);
+    finding.acts = vec![Object::History(scope)];
+    finding.suffers = vec![(Object::History(scope), finding.deed)];
+    finding.suffers.extend(second.term.map(|term| (Object::Election(scope, term), finding.deed)));
+    finding.peers = peers;
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peers 0 and 1 have these entries.
+    fn logs(one: &str, other: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":3,"kind":"log.append","first":1,"entries":[{one}],"src":"raft.rs:90"}}
+            {{"ts":2,"peer":1,"term":3,"kind":"log.append","first":1,"entries":[{other}],"src":"raft.rs:91"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn one_index_and_term_with_two_contents() {
+        logs(
+            r#"{"term":1,"digest":"a"},{"term":2,"digest":"b"},{"term":2,"digest":"c"}"#,
+            r#"{"term":1,"digest":"a"},{"term":2,"digest":"x"},{"term":2,"digest":"y"}"#,
+            "error log-divergence x2: peers 0 and 1 have different contents in entry 2 of term 2
+               raft.rs:90 peer 0 writes entry 2 of term 2
+               raft.rs:91 peer 1 writes entry 2 of term 2",
+        );
+    }
+
+    #[test]
+    fn one_entry_behind_two_others() {
+        logs(
+            r#"{"term":1},{"term":3}"#,
+            r#"{"term":2},{"term":3}"#,
+            "error log-divergence: peers 0 and 1 have entry 2 of term 3 behind entry 1 of term 1 and entry 1 of term 2
+               raft.rs:90 peer 0 writes entry 1 of term 1
+               raft.rs:91 peer 1 writes entry 1 of term 2",
+        );
+    }
+
+    #[test]
+    fn an_old_tail_of_a_later_term_is_as_wrong() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":2,"term":3,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}},{{"term":3}},{{"term":3}}],"src":"raft.rs:90"}}
+            {{"ts":1,"peer":2,"term":3,"kind":"log.truncate","from":4}}
+            {{"ts":2,"peer":2,"term":4,"kind":"log.append","first":1,"entries":[{{"term":1}}]}}
+            {{"ts":2,"peer":2,"term":4,"kind":"log.append","first":2,"entries":[{{"term":2}}],"src":"raft.rs:91"}}
+            {{"ts":3,"peer":2,"term":4,"kind":"commit","index":1}}
+            {END}
+
+            error log-divergence: peer 2 keeps entry 3 of term 3 behind entry 2 of term 2
+              raft.rs:90 peer 2 writes entry 3 of term 3
+              raft.rs:91 peer 2 writes entry 2 of term 2
+            "#
+        ));
+    }
+
+    #[test]
+    fn who_never_says_that_it_removes_entries_may_do_so_as_it_writes() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":2,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}},{{"term":1}}]}}
+            {{"ts":2,"peer":2,"term":2,"kind":"log.append","first":2,"entries":[{{"term":2}}]}}
+            {{"ts":3,"peer":2,"term":2,"kind":"commit","index":1}}
+            {END}
+
+            gap log-divergence: peer 2 overwrites entries, and never says whether those behind them stay (2)
+            "#
+        ));
+    }
+
+    #[test]
+    fn tails_of_different_terms_may_differ() {
+        logs(
+            r#"{"term":1,"digest":"a"},{"term":2,"digest":"b"}"#,
+            r#"{"term":1,"digest":"a"},{"term":3,"digest":"c"}"#,
+            "clean log-divergence",
+        );
+        logs(
+            r#"{"term":1},{"digest":"b"},{"term":3}"#,
+            r#"{"digest":"z"},{"term":2},{"term":3}"#,
+            "clean log-divergence",
+        );
+    }
+
+    #[test]
+    fn what_an_unsynced_log_had_is_no_tail() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":4,"term":0,"kind":"peer.start","how":"fresh"}}
+            {{"ts":2,"peer":4,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}}]}}
+            {{"ts":3,"peer":4,"inc":1,"term":0,"kind":"peer.start","how":"restarted"}}
+            {{"ts":4,"peer":4,"inc":1,"term":5,"kind":"log.append","first":1,"entries":[{{"term":5}}]}}
+            {{"ts":5,"peer":4,"inc":1,"term":5,"kind":"persist","durable_term":5,"last_index":1}}
+            {END}
+
+            clean log-divergence
+            "#
+        ));
+    }
+
+    #[test]
+    fn what_is_removed_right_after_was_never_left_behind() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":2,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}},{{"term":1}}]}}
+            {{"ts":2,"peer":2,"term":2,"kind":"log.append","first":2,"entries":[{{"term":2}}]}}
+            {{"ts":2,"peer":2,"term":2,"kind":"log.truncate","from":3}}
+            {{"ts":3,"peer":2,"term":2,"kind":"commit","index":1}}
+            {END}
+
+            clean log-divergence
+            "#
+        ));
+    }
+
+    #[test]
+    fn two_clusters_have_two_histories() {
+        check(
+            r#"
+            {"ts":1,"cluster":"a","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1,"digest":"x"}]}
+            {"ts":1,"cluster":"b","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1,"digest":"y"}]}
+
+            gap log-divergence: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

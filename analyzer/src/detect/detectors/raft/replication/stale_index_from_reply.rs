@@ -1,0 +1,348 @@
+//! A leader takes from an answer an index that the answer does not confirm.
+//!
+//! An answer confirms what its request spoke of: all up to `prev_index` + `count`, or up to the end of a snapshot.
+//! Whoever puts in its place what the log holds by now, or lets an older answer overwrite a newer one, goes by an index
+//! that is not the follower's.
+
+use peerscope_format::value::Term;
+use peerscope_format::vocabulary::{Body, Kind, MsgRecv, Progress, RpcReply, RpcReturn, RpcSend};
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::message_replies::outlives_its_term;
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::raft::exchanges::{REPLICATION, is_named};
+use crate::facts::{Facts, Mark, Rpc};
+use crate::model::{Event, EventId, PeerId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "stale-index-from-reply",
+    summary: "a leader takes more for confirmed than a follower's answers say, or less than before",
+    explain: Explain {
+        what_it_is: "\
+When an answer to AppendEntries comes, the leader notes how far the follower's log is the same as its own. Here it \
+notes more than any answer has confirmed, usually since it looks at its own log as that is now and not as it was when \
+the request left; or less than it knew already, since an older answer came later.",
+        why_it_matters: "\
+An index that is too large lets the leader commit entries that no majority has: they are lost with it. One that falls \
+makes it send entries again, and hides for a while what is stored.",
+        example: "  leader: sends entries up to 7, and waits
+  leader: a client's command becomes entry 8
+  the answer comes: success; leader: match_index[2] = log.last_index(), which is 8",
+        how_to_fix: "\
+Compute the index from the request that was answered: match = max(match, prev_log_index + entries.len()), with the values that were sent.",
+        trace: include_str!("examples/stale_index_from_reply.txt"),
+    },
+    needs: &[Need::Order, Need::Rpcs],
+    judges_by: &[Kind::Progress, Kind::RpcReturn, Kind::MsgRecv],
+    thresholds: &[],
+    idle: |facts| {
+        (!gaps::written(facts, &[Kind::Progress])).then_some("no leader keeps account of its followers (`progress`)")
+    },
+    run,
+};
+
+/// What a leader of one term knows of one follower.
+#[derive(Clone, Copy, Default)]
+struct Account {
+    since: EventId,
+    term: Option<Term>,
+    matched: Option<Mark>,
+    /// The farthest that an answer has confirmed.
+    confirmed: Option<Mark>,
+    /// Whether an answer came that does not say what it confirms.
+    is_open: bool,
+}
+
+/// What leaders know of their followers.
+#[derive(Default)]
+struct Accounts {
+    by_pair: FxHashMap<(PeerId, u64, PeerId), Account>,
+    /// By leader: the term of the last reply that could be from any follower, or `None` if that is unknown too.
+    unattributed: FxHashMap<PeerId, Option<Term>>,
+    renewed: FxHashMap<PeerId, EventId>,
+}
+
+impl Accounts {
+    fn answered(
+        &mut self,
+        event: Event<'_>,
+        term: Option<Term>,
+        (leader, follower): (PeerId, Option<PeerId>),
+        confirmed: Option<u64>,
+    ) {
+        match follower.filter(|_| term.is_some()) {
+            Some(follower) => self.of(event, term, leader, follower).answered(event, confirmed),
+            None => _ = self.unattributed.insert(leader, term),
+        }
+    }
+
+    /// The account of a leader with a follower at `event`: an empty one in each new term. A follower that restarted, or
+    /// joined anew, is counted from the beginning, and has what it had confirmed.
+    fn of(&mut self, event: Event<'_>, term: Option<Term>, leader: PeerId, follower: PeerId) -> &mut Account {
+        let renewed = [leader, follower].iter().filter_map(|peer| self.renewed.get(peer)).max();
+        let account = self.by_pair.entry((leader, event.incarnation(), follower)).or_default();
+        if account.term != term {
+            *account = Account { since: event.id(), term, ..Account::default() };
+        } else if renewed.is_some_and(|renewed| account.since < *renewed) {
+            *account = Account { since: event.id(), matched: None, ..*account };
+        }
+        account.is_open |= self.unattributed.get(&leader).is_some_and(|open| open.is_none() || *open == term);
+        account
+    }
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let trace = facts.trace();
+    let mut outcome = Outcome::new(Vec::new(), protocol::gaps(facts, &[Kind::Progress]));
+    if !gaps::written(facts, &[Kind::Progress]) {
+        return outcome;
+    }
+    let mut accounts = Accounts::default();
+    let mut unsure = Vec::new();
+    for event in trace.events_of(&[Kind::Progress, Kind::RpcReturn, Kind::MsgRecv, Kind::Config, Kind::PeerStart]) {
+        let Some(leader) = event.peer() else { continue };
+        let term = event.term().or_else(|| facts.roles().stated_at(leader, event.incarnation(), event.id())?.term);
+        match event.body() {
+            Body::Progress(body) => {
+                let Some(follower) = body.of.and_then(|id| trace.peer_of(event, id)).filter(|of| *of != leader) else {
+                    continue;
+                };
+                if let Some(found) = accounts.of(event, term, leader, follower).judge(facts, event, body, &mut unsure) {
+                    outcome.findings.push(tell(facts, [leader, follower], found));
+                }
+            }
+            Body::RpcReturn(body) => {
+                if let Some((follower, confirmed)) = by_rpc(facts, event, body) {
+                    accounts.answered(event, term, (leader, follower), confirmed);
+                }
+            }
+            Body::MsgRecv(body) => {
+                if let Some((follower, confirmed)) = by_message(event, body) {
+                    accounts.answered(event, term, (leader, follower), confirmed);
+                }
+            }
+            // Who starts anew, or has a new configuration, is counted anew.
+            _ => _ = accounts.renewed.insert(leader, event.id()),
+        }
+    }
+    outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {
+        let keeps = if one { "keeps" } else { "keep" };
+        format!("{keeps} account of followers whose answers are not in the trace, or do not say what they confirm")
+    }));
+    outcome
+}
+
+/// A wrong index.
+#[derive(Clone, Copy)]
+struct Found {
+    matched: Mark,
+    /// What the follower had confirmed, or what the leader knew before.
+    known: Mark,
+    falls: bool,
+}
+
+impl Account {
+    fn answered(&mut self, event: Event<'_>, confirmed: Option<u64>) {
+        match confirmed {
+            Some(index) => self.confirmed = self.confirmed.max(Some(Mark { index, event: event.id() })),
+            None => self.is_open = true,
+        }
+    }
+
+    fn judge(
+        &mut self,
+        facts: &Facts<'_>,
+        event: Event<'_>,
+        body: Progress<'_>,
+        unsure: &mut Vec<PeerId>,
+    ) -> Option<Found> {
+        let matched = Mark { index: body.matched?.0, event: event.id() };
+        let before = self.matched.replace(matched);
+        if let Some(known) = before.filter(|before| matched.index < before.index && matched.index > 0) {
+            return facts.precedes(known.event, matched.event).then_some(Found { matched, known, falls: true });
+        }
+        let rises = before.is_none_or(|before| before.index < matched.index);
+        if !rises || matched.index <= self.confirmed.map_or(0, |known| known.index) {
+            return None;
+        }
+        // What was confirmed before the trace begins is not in it. If nothing was, the peer knows only that it was elected.
+        let elected = || facts.roles().leading_at(event).map(|role| Mark { index: 0, event: role.begin });
+        let known = self.confirmed.or_else(elected);
+        match event.peer().map(|peer| (peer, is_followed(facts, peer, self.term))) {
+            Some((_, true)) if !self.is_open && known.is_some() => Some(Found { matched, known: known?, falls: false }),
+            peer => {
+                unsure.extend(peer.map(|(peer, _)| peer));
+                None
+            }
+        }
+    }
+}
+
+/// Whether the trace has all answers that the peer has got in this term.
+fn is_followed(facts: &Facts<'_>, peer: PeerId, term: Option<Term>) -> bool {
+    let covered = facts.coverage().peer(peer);
+    let has_answers = covered.writes(Kind::RpcReturn) || covered.writes(Kind::MsgRecv);
+    has_answers && facts.accounts().since(peer).is_some_and(|since| Some(since) <= term)
+}
+
+/// What the answer to a request confirms, if it does: of whom, and up to where, as far as it says so.
+fn by_rpc(facts: &Facts<'_>, event: Event<'_>, body: RpcReturn<'_>) -> Option<(Option<PeerId>, Option<u64>)> {
+    let trace = facts.trace();
+    let Some(rpc) = body.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return Some((None, None)) };
+    let rpc = facts.rpcs().get(rpc);
+    // Any reply to a duplicated request may be the one that arrived.
+    let refuses =
+        |reply: &EventId| trace.event(*reply).typed::<RpcReply<'_>>().is_some_and(|body| body.success == Some(false));
+    let said = body.success.or_else(|| (!rpc.replies.is_empty() && rpc.replies.iter().all(refuses)).then_some(false));
+    let is_answered = matches!(body.outcome, None | Some("ok")) && said != Some(false) && body.granted.is_none();
+    // An answer of an earlier term confirms nothing in this one.
+    let asked = rpc.send.and_then(|send| trace.event(send).term());
+    let is_old = asked.zip(event.term()).is_some_and(|(asked, now)| asked < now) && !outlives_its_term(rpc.method);
+    (is_answered && !is_old).then(|| (rpc.callee, body.index.map(|index| index.0).or_else(|| sent(facts, &rpc))))
+}
+
+/// Up to which index a request speaks.
+fn sent(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Option<u64> {
+    let body: RpcSend<'_> = facts.trace().event(rpc.send.filter(|_| !rpc.ambiguous)?).typed()?;
+    match (body.prev_index, body.count) {
+        (Some(before), Some(count)) => before.0.checked_add(count),
+        _ => body.last_index.map(|last| last.0),
+    }
+}
+
+fn by_message(event: Event<'_>, body: MsgRecv<'_>) -> Option<(Option<PeerId>, Option<u64>)> {
+    let is_request = body.prev_index.is_some() || body.leader_commit.is_some() || body.last_index.is_some();
+    let follower = body.from.and_then(|id| event.trace().peer_of(event, id));
+    let is_old = body.msg_term.zip(event.term()).is_some_and(|(answered, now)| answered < now)
+        && !outlives_its_term(body.method);
+    if is_request || is_old || body.granted.is_some() || body.success == Some(false) {
+        return None;
+    }
+    // Not every message is an answer to entries; those say so, or name an index.
+    (body.success.is_some() || body.index.is_some() || is_named(body.method, &REPLICATION))
+        .then_some((follower, body.index.map(|index| index.0)))
+}
+
+fn tell(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let Found { matched, known, falls } = found;
+    let (who, of) = (words.peer(leader), words.peer(follower));
+    let noting = |mark: Mark| format!("{who} notes that {of} has entries up to {}", mark.index);
+    let (nature, title, before) = if falls {
+        let title =
+            format!("{who} notes that {of} has entries up to {}, and had noted {} before", matched.index, known.index);
+        (Nature::Habit, title, noting(known))
+    } else {
+        let confirmed = if known.index == 0 { "nothing".to_owned() } else { known.index.to_string() };
+        let title =
+            format!("{who} notes that {of} has entries up to {}, which has confirmed {confirmed}", matched.index);
+        let before = match known.index {
+            0 => format!("{who} leads, and {of} has confirmed nothing yet"),
+            index => format!("{of} has confirmed entries up to {index}"),
+        };
+        (Nature::Violation, title, before)
+    };
+    let fix = "compute the index from the request that was answered, and only ever raise it";
+    let mut finding = Finding::new(Class::Happened, nature, matched.event, title, fix);
+    finding.witness(known.event, before);
+    finding.witness(matched.event, noting(matched));
+    finding.peers = vec![leader, follower];
+    finding.term = trace.event(matched.event).term();
+    if !falls {
+        finding.acts = vec![Object::History(trace.peers().scope(leader))];
+    }
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 0 sends peer 1 entries 5 to 7, gets its answer, and notes these indexes one after the other.
+    fn notes(indexes: &[u32], answer: &str, verdict: &str) {
+        let note = |index| {
+            format!(
+                "{{\"ts\":9,\"peer\":0,\"term\":2,\"kind\":\"progress\",\"of\":1,\"match\":{index},\"src\":\"raft.rs:60\"}}\n"
+            )
+        };
+        check(&format!(
+            r#"
+            {{"ts":0,"peer":0,"term":1,"kind":"role","role":"follower"}}
+            {{"ts":1,"peer":0,"term":2,"kind":"rpc.send","rpc":1,"method":"AppendEntries","to":1,"prev_index":4,"count":3}}
+            {{"ts":5,"peer":0,"term":2,"kind":"rpc.return","rpc":1,"from":1,{answer},"src":"raft.rs:55"}}
+            {}
+            {END}
+
+            {verdict}
+            "#,
+            indexes.iter().map(note).collect::<String>()
+        ));
+    }
+
+    #[test]
+    fn the_leader_looks_at_its_log_as_it_is_now() {
+        notes(
+            &[8],
+            r#""success":true"#,
+            "error stale-index-from-reply: peer 0 notes that peer 1 has entries up to 8, which has confirmed 7
+               raft.rs:55 peer 1 has confirmed entries up to 7
+               raft.rs:60 peer 0 notes that peer 1 has entries up to 8",
+        );
+    }
+
+    #[test]
+    fn an_older_answer_overwrites_a_newer_one() {
+        notes(
+            &[7, 5],
+            r#""success":true"#,
+            "warning stale-index-from-reply: peer 0 notes that peer 1 has entries up to 5, and had noted 7 before
+               raft.rs:60 peer 0 notes that peer 1 has entries up to 7
+               raft.rs:60 peer 0 notes that peer 1 has entries up to 5",
+        );
+    }
+
+    #[test]
+    fn what_the_request_spoke_of_is_confirmed() {
+        notes(&[0, 7, 7], r#""success":true"#, "clean stale-index-from-reply");
+        notes(&[9], r#""success":true,"index":9"#, "clean stale-index-from-reply");
+        notes(&[0], r#""success":false"#, "clean stale-index-from-reply");
+    }
+
+    #[test]
+    fn a_restart_takes_back_no_answer() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":1,"term":2,"kind":"role","role":"follower"}}
+            {{"ts":1,"peer":0,"term":2,"kind":"msg.recv","msg":1,"from":1,"msg_term":2,"success":true,"index":9}}
+            {{"ts":2,"peer":1,"inc":1,"term":2,"kind":"peer.start","how":"restarted"}}
+            {{"ts":3,"peer":0,"term":2,"kind":"msg.recv","msg":2,"from":1,"msg_term":2,"success":true,"index":8}}
+            {{"ts":4,"peer":0,"term":2,"kind":"progress","of":1,"match":9}}
+            {END}
+
+            clean stale-index-from-reply
+            "#
+        ));
+    }
+
+    #[test]
+    fn an_answer_that_does_not_say_what_it_confirms() {
+        check(
+            r#"
+            {"ts":1,"peer":0,"term":2,"kind":"rpc.send","rpc":1,"method":"AppendEntries","to":1}
+            {"ts":5,"peer":0,"term":2,"kind":"rpc.return","rpc":1,"from":1,"success":true}
+            {"ts":6,"peer":0,"term":2,"kind":"progress","of":1,"match":4}
+
+            gap stale-index-from-reply: the trace is cut off; what came after its end is unknown
+            gap stale-index-from-reply: peer 0 keeps account of followers whose answers are not in the trace, or do not say what they confirm (0)
+            "#,
+        );
+    }
+}

@@ -1,0 +1,12 @@
+//! Raft persistence, snapshots, the state machine and client reads.
+
+pub mod answer_before_persist;
+pub mod apply_divergence;
+pub mod apply_gap;
+pub mod apply_repeated;
+pub mod deposed_leader_serves;
+pub mod persisted_state_lost;
+pub(crate) mod promises;
+pub mod read_before_own_commit;
+pub mod snapshot_regression;
+pub mod uncommitted_entry_applied;

@@ -1,0 +1,507 @@
+//! A peer answers before what it answers is durable.
+//!
+//! Judged are the two answers on which others build: a granted vote, and the confirmation of entries. Who never writes
+//! `persist` cannot be judged. Whether the disk or the answer was first, only an order between the two proves.
+
+use peerscope_format::vocabulary::{Kind, LogAppend, LogTruncate, MsgSend, Persist, RpcReply, Snapshot};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::promises::{Memory, Promise, What, written};
+use crate::describe;
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::elections::remembers_leader;
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::Facts;
+use crate::facts::raft::exchanges::{is_command, is_named, is_prevote, last_of_request};
+use crate::model::{Dense, Event, EventId, LineId, PeerId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "answer-before-persist",
+    summary: "a peer grants a vote or confirms entries before they are on its disk",
+    explain: Explain {
+        what_it_is: "\
+A peer tells another that it has its vote, or that it has stored its entries, and only later writes that to its disk. \
+An answer is a promise that must outlive a crash.",
+        why_it_matters: "\
+If the peer is killed between the two, it has promised what it no longer knows. It may vote a second time in the same \
+term, or lack an entry that the leader has committed since it counted this answer.",
+        example: "  fn request_vote(&mut self, args) -> Reply {
+      self.voted_for = Some(args.candidate);
+      reply.send(granted);
+      self.persist();          // too late: the answer is out
+  }",
+        how_to_fix: "\
+Write term, vote and log to the disk, wait until that is done, and only then answer (Figure 2 of the paper: updated on \
+stable storage before responding to RPCs). To save time, write once for many \
+requests, but hold back all of their answers until then.",
+        trace: include_str!("examples/answer_before_persist.txt"),
+    },
+    needs: &[Need::Order, Need::Rpcs, Need::Roles, Need::Logs],
+    judges_by: &[Kind::Persist, Kind::Vote, Kind::LogAppend, Kind::RpcReply, Kind::MsgSend],
+    thresholds: &[],
+    idle: |facts| {
+        if !gaps::written(facts, &[Kind::Persist]) {
+            return Some("no peer says what is durable");
+        }
+        if !gaps::written(facts, &[Kind::Vote, Kind::LogAppend]) {
+            return Some("no peer votes or writes an entry");
+        }
+        (!gaps::written(facts, &[Kind::RpcReply, Kind::MsgSend])).then_some("no request is answered")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut gaps = protocol::gaps(facts, &[Kind::Persist]);
+    if (DETECTOR.idle)(facts).is_some() {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    // Some write only their entries to the log that they tell of, or only their votes.
+    let [of_votes, of_entries] = ["durable_term", "last_index"].map(|field| {
+        let persists = facts.trace().events_saying(&[Kind::Persist], field);
+        persists.filter_map(|event| event.peer()).collect::<FxHashSet<_>>()
+    });
+    gaps.extend(unsaid(facts, Kind::Vote, &of_votes, "its vote is"));
+    gaps.extend(unsaid(facts, Kind::LogAppend, &of_entries, "an entry is"));
+    let mut walk = Walk {
+        facts,
+        of_votes,
+        of_entries,
+        peers: facts.trace().peers().ids().map(|_| Memory::default()).collect(),
+        received: FxHashMap::default(),
+        findings: Vec::new(),
+        unordered: Vec::new(),
+        unsaid: Vec::new(),
+        early: Vec::new(),
+    };
+    let kinds = [
+        Kind::TermChange,
+        Kind::Role,
+        Kind::Vote,
+        Kind::LogAppend,
+        Kind::LogTruncate,
+        Kind::Snapshot,
+        Kind::Persist,
+        Kind::PeerStart,
+        Kind::PeerStop,
+    ];
+    let messages = [Kind::RpcRecv, Kind::MsgRecv, Kind::RpcReply, Kind::MsgSend];
+    for event in facts.trace().events_of(&[&kinds[..], &messages[..]].concat()) {
+        let persists = event.peer().filter(|peer| facts.coverage().peer(*peer).writes(Kind::Persist));
+        persists.into_iter().for_each(|peer| walk.take_in(event, peer));
+    }
+    let assumed = facts.trace().peers().ids().filter(|peer| walk.peers[peer.index()].assumed_vote).collect();
+    let assumed = gaps::of_peers(facts, assumed, |one| {
+        format!("{} `persist` without `vote` after voting", if one { "records" } else { "record" })
+    });
+    gaps.extend(assumed.map(|gap| gap.advise("record the saved vote, or null if there is none")));
+    for (peer, memory) in facts.trace().peers().ids().zip(std::mem::take(&mut walk.peers)) {
+        let may_follow = facts.coverage().cut_off && memory.has_disk_task;
+        memory.unsaved().for_each(|promise| walk.never_persisted(peer, &promise, may_follow));
+    }
+    gaps.extend(protocol::unordered(facts, walk.unordered, protocol::DISK));
+    let unsaid = gaps::of_peers(facts, walk.unsaid, |one| {
+        format!("{} requests without a word of what is granted", if one { "answers" } else { "answer" })
+    });
+    gaps.extend(gaps::of_peers(facts, walk.early, |one| {
+        format!("{} what may have been durable before", if one { "promises" } else { "promise" })
+    }));
+    gaps.extend(unsaid.map(|gap| gap.advise("write `granted`, or `success` and `index`, with the answer")));
+    Outcome::new(walk.findings, gaps)
+}
+
+/// Peers that say what is durable, but not of what they write with events of this kind.
+fn unsaid(facts: &Facts<'_>, kind: Kind, said: &FxHashSet<PeerId>, what: &str) -> Option<Gap> {
+    let is_blind = |peer: &PeerId| {
+        let covered = facts.coverage().peer(*peer);
+        covered.writes(kind) && covered.writes(Kind::Persist) && !said.contains(peer)
+    };
+    let peers = facts.trace().peers().ids().filter(is_blind).collect();
+    gaps::of_peers(facts, peers, |one| format!("never {} when {what} durable", if one { "says" } else { "say" }))
+}
+
+struct Walk<'f, 't> {
+    facts: &'f Facts<'t>,
+    /// Who says of its votes when they are durable, and who of its entries.
+    of_votes: FxHashSet<PeerId>,
+    of_entries: FxHashSet<PeerId>,
+    /// By peer.
+    peers: Vec<Memory>,
+    /// By line and peer: the request that is handled there.
+    received: FxHashMap<(LineId, PeerId), EventId>,
+    findings: Vec<Finding>,
+    unordered: Vec<PeerId>,
+    /// Peers whose answers do not say what they promise.
+    unsaid: Vec<PeerId>,
+    /// Peers that may have promised the same before the trace begins.
+    early: Vec<PeerId>,
+}
+
+impl Walk<'_, '_> {
+    fn take_in(&mut self, event: Event<'_>, peer: PeerId) {
+        let memory = &mut self.peers[peer.index()];
+        if event.incarnation() < memory.incarnation {
+            return;
+        }
+        if event.incarnation() > memory.incarnation || event.kind() == Some(Kind::PeerStart) {
+            let before = memory.restart(event.incarnation());
+            self.forgotten(peer, before, event.id());
+        }
+        let memory = &mut self.peers[peer.index()];
+        match event.kind() {
+            Some(Kind::PeerStop) => memory.stopped = true,
+            Some(Kind::TermChange | Kind::Role) => memory.adopts(event),
+            // A killed peer's replies reach no one, and a leader replies only to clients: it may write its own disk in parallel.
+            Some(Kind::RpcReply | Kind::MsgSend)
+                if memory.unsaved().next().is_none()
+                    || self.facts.stops().before(event).is_some()
+                    || self.facts.roles().leading_at(event).is_some() => {}
+            Some(Kind::RpcRecv | Kind::MsgRecv) => {
+                event.line().into_iter().for_each(|line| _ = self.received.insert((line, peer), event.id()));
+            }
+            Some(Kind::Vote) if self.of_votes.contains(&peer) => {
+                let may_follow = memory.has_disk_task;
+                if let Some(replaced) = memory.votes(event, self.facts.accounts().since(peer)) {
+                    self.never_persisted(peer, &replaced, may_follow);
+                }
+            }
+            Some(Kind::LogAppend) if !event.restored() && self.of_entries.contains(&peer) => {
+                let body: LogAppend<'_> = event.typed().unwrap_or_default();
+                let since = event.line().and_then(|line| self.received.get(&(line, peer))).copied();
+                if let Some(written) = written(self.facts, event, peer, body) {
+                    memory.appends(event, written, since);
+                }
+            }
+            Some(Kind::LogTruncate) => {
+                let body: LogTruncate<'_> = event.typed().unwrap_or_default();
+                memory.ends_at(body.from.map_or(0, |from| from.0.saturating_sub(1)));
+            }
+            Some(Kind::Snapshot) => {
+                let body: Snapshot<'_> = event.typed().unwrap_or_default();
+                if body.how == Some("installed") {
+                    memory.ends_at(body.last_index.map_or(0, |last| last.0));
+                }
+            }
+            Some(Kind::Persist) => {
+                let body: Persist<'_> = event.typed().unwrap_or_default();
+                let kept = memory.persists(event, body);
+                kept.into_iter().flatten().for_each(|promise| self.persisted(event, peer, promise));
+            }
+            Some(Kind::RpcReply) => {
+                let body: RpcReply<'_> = event.typed().unwrap_or_default();
+                let trace = event.trace();
+                let rpc = body.rpc.and_then(|id| trace.tables().rpcs.get((), id)).map(|id| self.facts.rpcs().get(id));
+                let method = rpc.and_then(|rpc| rpc.method);
+                let to = body.to.and_then(|id| trace.peer_of(event, id)).or(rpc.and_then(|rpc| rpc.caller));
+                let confirmed = body.index.map(|index| index.0).or_else(|| last_of_request(trace, &rpc?));
+                let is_vague = match (body.granted, body.success) {
+                    (None, None) => memory.has_news(),
+                    (Some(true), _) => to.is_none() && memory.vote.is_some(),
+                    (_, success) => success == Some(true) && confirmed.is_none() && memory.entries.is_some(),
+                };
+                if is_vague && is_named(method, &["vote", "appendentries"]) {
+                    self.unsaid.push(peer);
+                }
+                // The vote is for the request's term: some handlers fill in the reply's term before they adopt it.
+                let term = rpc.and_then(|rpc| rpc.msg_term.or_else(|| trace.event(rpc.send?).term())).or(body.msg_term);
+                let granted = body.granted.filter(|_| !is_prevote(method));
+                let success = body.success.filter(|_| !is_command(method));
+                memory.answers(event, granted, || Some((to?, term)), success, || confirmed);
+            }
+            Some(Kind::MsgSend) => {
+                let body: MsgSend<'_> = event.typed().unwrap_or_default();
+                let to = || Some((event.trace().peer_of(event, body.to?)?, body.msg_term));
+                let granted = body.granted.filter(|_| !is_prevote(body.method));
+                let success = body.success.filter(|_| !is_command(body.method));
+                memory.answers(event, granted, to, success, || body.index.map(|index| index.0));
+            }
+            _ => {}
+        }
+    }
+
+    /// What was promised is durable now: too late if the answer went out before.
+    fn persisted(&mut self, event: Event<'_>, peer: PeerId, promise: Promise) {
+        let Some(answer) = promise.answer else { return };
+        if matches!(promise.what, What::Vote { term, .. } if event.term() > Some(term)) && promise.dropped.is_some() {
+            self.never_persisted(peer, &promise, false);
+        } else if self.facts.precedes(answer, event.id()) {
+            let durable = (event.id(), "has it on its disk");
+            self.blame(peer, &promise, answer, Some(durable));
+        } else {
+            self.unordered.push(peer);
+        }
+    }
+
+    /// The peer starts again: what it had promised and not persisted, it has forgotten.
+    fn forgotten(&mut self, peer: PeerId, memory: Memory, start: EventId) {
+        let trace = self.facts.trace();
+        for promise in memory.unsaved() {
+            let Some(answer) = promise.answer else { continue };
+            // Where another task persists, its last word may have been lost with it.
+            let by_one_task = |persisted: EventId| trace.event(persisted).line() == trace.event(answer).line();
+            if memory.stopped || memory.persisted.is_some_and(by_one_task) {
+                let again = (start, "starts again without it");
+                self.blame(peer, &promise, answer, Some(again));
+            } else {
+                self.unordered.push(peer);
+            }
+        }
+    }
+
+    /// No `persist` covers the promise; `may_follow` if another task could still record one that it finished before the reply.
+    fn never_persisted(&mut self, peer: PeerId, promise: &Promise, may_follow: bool) {
+        let Some(answer) = promise.answer else { return };
+        if may_follow || !self.facts.coverage().is_whole() && !self.facts.precedes(promise.made, answer) {
+            self.unordered.push(peer);
+        } else {
+            self.blame(peer, promise, answer, None);
+        }
+    }
+
+    fn blame(&mut self, peer: PeerId, promise: &Promise, answer: EventId, then: Option<(EventId, &str)>) {
+        if promise.is_new && !self.facts.losses().may_hide_own(self.facts.trace().event(promise.made), answer) {
+            self.findings.push(tell(self.facts, peer, promise, answer, then));
+        } else {
+            self.early.push(peer);
+        }
+    }
+}
+
+fn tell(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, then: Option<(EventId, &str)>) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let who = words.peer(peer);
+    let (title, made, told, object) = match promise.what {
+        What::Term(term) => (
+            format!("{who} accepts a request of term {term} before that term is durable"),
+            describe::raft::tell(trace, promise.made),
+            format!("{who} replies with success"),
+            Object::Term(peer, term),
+        ),
+        What::Vote { term, candidate } => (
+            format!("{who} grants its vote of term {term} to {} before that is durable", words.peer(candidate)),
+            describe::raft::tell(trace, promise.made),
+            format!("{who} grants it"),
+            Object::Ballot(peer, term),
+        ),
+        What::Entries { first, last } => {
+            let (entries, are) = match last.saturating_sub(first) {
+                0 => (format!("entry {last}"), "it is"),
+                _ => (format!("entries {first} to {last}"), "they are"),
+            };
+            (
+                format!("{who} confirms {entries} before {are} durable"),
+                format!("{who} writes {entries}"),
+                format!("{who} confirms {}", if are == "it is" { "it" } else { "them" }),
+                Object::History(trace.peers().scope(peer)),
+            )
+        }
+    };
+    let fix = "write term, vote and entries to the disk, and answer when that is done";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, fix);
+    finding.witness(promise.made, made);
+    finding.witness(answer, told);
+    if let Some(persist) = promise.dropped {
+        finding.witness(persist, format!("{who} saves its state without this vote"));
+        finding.fix = "include the vote in the saved state, and reply only after it is written".into();
+    }
+    if let Some((event, what)) = then {
+        finding.witness(event, format!("{who} {what}"));
+    }
+    finding.order_witnesses();
+    finding.peers = vec![peer];
+    finding.term = trace.event(answer).term();
+    // It did no harm if the disk had it before anything happened.
+    if then.is_some_and(|(event, _)| trace.event(event).kind() == Some(Kind::PeerStart)) {
+        finding.acts = vec![object];
+    }
+    match promise.what {
+        What::Term(_) => finding.nature = Nature::Habit,
+        What::Vote { term, candidate } if remembers_leader(facts, promise.made, candidate, term) => finding.downgrade(),
+        _ => {}
+    }
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    const VOTE: &str = r#"{"ts":10,"peer":2,"term":3,"kind":"vote","for":0,"src":"raft.rs:83"}"#;
+    const GRANT: &str =
+        r#"{"ts":10,"peer":2,"term":3,"kind":"rpc.reply","rpc":1,"to":0,"granted":true,"src":"raft.rs:84"}"#;
+    const SAVE: &str =
+        r#"{"ts":10,"peer":2,"term":3,"kind":"persist","durable_term":3,"vote":0,"last_index":7,"src":"raft.rs:85"}"#;
+
+    /// What peer 2 does in term 3, of which the trace shows all.
+    fn in_this_order(events: [&str; 3], verdict: &str) {
+        let before = r#"{"ts":1,"peer":2,"term":2,"kind":"term"}"#;
+        check(&format!("{before}\n{}\n{END}\n\n{verdict}", events.join("\n")));
+    }
+
+    #[test]
+    fn a_vote_is_granted_before_it_is_on_the_disk() {
+        in_this_order(
+            [VOTE, GRANT, SAVE],
+            "error answer-before-persist: peer 2 grants its vote of term 3 to peer 0 before that is durable
+               raft.rs:83 peer 2 votes for peer 0 in term 3
+               raft.rs:84 peer 2 grants it
+               raft.rs:85 peer 2 has it on its disk",
+        );
+    }
+
+    #[test]
+    fn a_crash_between_the_two_makes_it_forget() {
+        let stop = r#"{"ts":20,"peer":2,"term":3,"kind":"peer.stop","how":"crashed"}"#;
+        let again = r#"{"ts":30,"peer":2,"inc":1,"kind":"peer.start","how":"restarted","src":"raft.rs:1"}"#;
+        check(&format!(
+            r#"
+            {}
+            {VOTE}
+            {GRANT}
+            {stop}
+            {again}
+            {{"ts":40,"peer":2,"inc":1,"term":3,"kind":"vote","for":1,"src":"raft.rs:83"}}
+            {END}
+
+            error answer-before-persist: peer 2 grants its vote of term 3 to peer 0 before that is durable
+              raft.rs:83 peer 2 votes for peer 0 in term 3
+              raft.rs:84 peer 2 grants it
+              raft.rs:1 peer 2 starts again without it
+            error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3, with a restart between
+              raft.rs:83 peer 2 votes for peer 0 in term 3
+              raft.rs:83 peer 2 votes for peer 1 in term 3
+              because of answer-before-persist
+            "#,
+            SAVE.replace(r#"term":3"#, r#"term":2"#)
+        ));
+    }
+
+    #[test]
+    fn a_promise_that_never_comes_to_the_disk() {
+        in_this_order(
+            [&SAVE.replace(r#""vote":0"#, r#""vote":-1"#), VOTE, GRANT],
+            "error answer-before-persist: peer 2 grants its vote of term 3 to peer 0 before that is durable
+               raft.rs:83 peer 2 votes for peer 0 in term 3
+               raft.rs:84 peer 2 grants it",
+        );
+    }
+
+    #[test]
+    fn an_answer_without_a_word_promises_nobody_knows_what() {
+        let request = r#"{"ts":9,"peer":2,"term":3,"kind":"rpc.recv","rpc":1,"method":"Raft.RequestVote","from":0}"#;
+        let answer = r#"{"ts":10,"peer":2,"term":3,"kind":"rpc.reply","rpc":1}"#;
+        check(&format!(
+            "{request}\n{VOTE}\n{answer}\n{SAVE}\n{END}\n\ngap answer-before-persist: peer 2 answers requests without a word of what is granted (2)"
+        ));
+    }
+
+    #[test]
+    fn a_vote_said_again_after_a_restart_is_on_the_disk() {
+        check(&format!(
+            r#"
+            {VOTE}
+            {SAVE}
+            {{"ts":30,"peer":2,"inc":1,"kind":"peer.start","how":"restarted"}}
+            {{"ts":31,"peer":2,"inc":1,"term":3,"kind":"vote","for":0}}
+            {{"ts":32,"peer":2,"inc":1,"term":3,"kind":"msg.send","msg":1,"to":0,"granted":true}}
+            {{"ts":33,"peer":2,"inc":1,"term":3,"kind":"persist","durable_term":3,"vote":0,"last_index":7}}
+            {END}
+
+            clean answer-before-persist
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_disk_that_is_not_told_of_votes_says_nothing_of_them() {
+        in_this_order(
+            [VOTE, GRANT, r#"{"ts":10,"peer":2,"term":3,"kind":"persist","last_index":7}"#],
+            "gap answer-before-persist: peer 2 never says when its vote is durable (2)",
+        );
+    }
+
+    #[test]
+    fn the_disk_comes_first() {
+        in_this_order([VOTE, SAVE, GRANT], "clean answer-before-persist");
+        in_this_order([SAVE, VOTE, GRANT], "clean answer-before-persist");
+        in_this_order([VOTE, SAVE, &GRANT.replace("granted", "success")], "clean answer-before-persist");
+    }
+
+    /// Peer 2 gets three entries in a request, writes and confirms them.
+    fn entries(persist_first: bool, verdict: &str) {
+        let answer = r#"{"ts":10,"peer":2,"term":3,"kind":"rpc.reply","rpc":1,"success":true,"src":"raft.rs:95"}"#;
+        let (one, other) = if persist_first { (SAVE, answer) } else { (answer, SAVE) };
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":2,"term":0,"kind":"role","role":"follower"}}
+            {{"ts":1,"peer":2,"term":3,"kind":"log.append","first":1,"entries":[{{}},{{}},{{}},{{}}]}}
+            {{"ts":1,"peer":2,"term":3,"kind":"persist","durable_term":3,"last_index":4}}
+            {{"ts":2,"peer":2,"term":3,"kind":"rpc.recv","rpc":1,"method":"AppendEntries","from":0,"prev_index":4,"count":3}}
+            {{"ts":3,"peer":2,"term":3,"kind":"log.append","first":5,"entries":[{{}},{{}},{{}}],"src":"raft.rs:91"}}
+            {one}
+            {other}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn entries_are_confirmed_before_they_are_on_the_disk() {
+        entries(
+            false,
+            "error answer-before-persist: peer 2 confirms entries 5 to 7 before they are durable
+               raft.rs:91 peer 2 writes entries 5 to 7
+               raft.rs:95 peer 2 confirms them
+               raft.rs:85 peer 2 has it on its disk",
+        );
+        entries(true, "clean answer-before-persist");
+    }
+
+    #[test]
+    fn a_heartbeat_confirms_nothing_new() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":2,"term":3,"kind":"log.append","first":5,"entries":[{{}},{{}}]}}
+            {{"ts":2,"peer":2,"term":3,"kind":"msg.send","msg":1,"to":0,"success":true,"index":4}}
+            {SAVE}
+            {END}
+
+            clean answer-before-persist
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_disk_that_another_task_waits_for_may_have_been_first() {
+        let by_tasks = [VOTE, GRANT, SAVE].map(|line| line.replace(r#""peer":2"#, r#""peer":2,"task":1"#));
+        let [vote, grant, save] = by_tasks;
+        let save = save.replace(r#""task":1"#, r#""task":2"#);
+        in_this_order(
+            [&vote, &grant, &save],
+            "gap answer-before-persist: peer 2 answers and persists in tasks between which the trace shows no order (2)",
+        );
+    }
+
+    #[test]
+    fn a_vote_of_a_term_that_began_before_the_trace_may_be_said_again() {
+        check(&format!(
+            "{VOTE}\n{GRANT}\n{SAVE}\n{END}\n\ngap answer-before-persist: peer 2 promises what may have been durable before (2)"
+        ));
+    }
+
+    #[test]
+    fn what_came_after_the_cut_is_unknown() {
+        check(&format!(
+            "{VOTE}\n{SAVE}\n{GRANT}\n\ngap answer-before-persist: the trace is cut off; what came after its end is unknown"
+        ));
+    }
+}

@@ -1,0 +1,317 @@
+//! A peer leaves out an entry when it applies its log.
+//!
+//! Many systems hand only commands to the state machine, and neither the empty entry of a new leader nor a change of
+//! membership. So an entry counts as left out only if another peer, or an earlier incarnation, has applied it. If others have
+//! passed over it as well, it is taken for none; if nobody else came as far, that is unknown.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::value::Term;
+use peerscope_format::vocabulary::{Apply, Kind};
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::{Advance, Advanced, Digest, Facts, Mark, Slot, clusters};
+use crate::model::{Dense, PeerId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "apply-gap",
+    summary: "a peer leaves out an entry that others apply",
+    explain: Explain {
+        what_it_is: "\
+A peer applies an entry, and the next one that it applies is not the next one that there is: an entry between them, \
+which others have applied, never reaches its state machine. A snapshot that it takes over brings all that it covers, \
+and leaves nothing out (Figure 2 of the paper: apply log[last_applied] up to the commit index).",
+        why_it_matters: "\
+The peer's state lacks the effect of a command, for good. Nothing notices: indexes and terms agree, and the difference \
+shows only when a client asks this peer.",
+        example: "  peer 2 applies entry 4, and its applier lets go of the lock
+  the commit index moves on to 6, and another path sets last_applied = commit_index
+  peer 2 applies entry 7",
+        how_to_fix: "\
+Apply in one place, in a loop that takes the entry behind the last applied one until the commit index is reached, and \
+move last_applied only there and where a snapshot is taken over.",
+        trace: include_str!("examples/apply_gap.txt"),
+    },
+    needs: &[Need::Order, Need::Advances, Need::Logs],
+    judges_by: &[Kind::Apply, Kind::Snapshot],
+    thresholds: &[],
+    idle: |facts| (!gaps::written(facts, &[Kind::Apply])).then_some("no peer applies an entry"),
+    run,
+};
+
+/// An apply that does not follow the one before.
+struct Jump {
+    peer: PeerId,
+    from: Mark,
+    to: Mark,
+}
+
+/// What was applied in one cluster, and where first; by index.
+type Applied = Vec<Mark>;
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let clusters = clusters(facts.trace());
+    let jumps = jumps(facts);
+    let applied = if jumps.is_empty() { FxHashMap::default() } else { first_applied(facts, &clusters) };
+    let passed = passed_over(&clusters, &jumps);
+    let (mut unordered, mut unsure) = (Vec::new(), Vec::new());
+    // By peer: the first jump, the entry that it leaves out with who applied that, and how many there are.
+    let mut found: BTreeMap<PeerId, (&Jump, Mark, usize)> = BTreeMap::new();
+    for jump in &jumps {
+        let cluster = clusters[jump.peer.index()];
+        let applied = applied.get(&cluster).map_or(&[][..], |applied| applied);
+        let next = applied.partition_point(|mark| mark.index <= jump.from.index);
+        match applied.get(next).filter(|mark| mark.index < jump.to.index).copied() {
+            None if passed[&(cluster, jump.from.index)].is_none() => {}
+            None => unsure.push(jump.peer),
+            // Where the histories differ, it is not the same entry; that is told elsewhere.
+            Some(missing) if has_another(facts, jump, missing) => {}
+            Some(_) if !facts.precedes(jump.from.event, jump.to.event) => unordered.push(jump.peer),
+            Some(missing) if !has_no_snapshot(facts, jump, missing.index) => unsure.push(jump.peer),
+            Some(missing) => {
+                found.entry(jump.peer).and_modify(|(.., count)| *count += 1).or_insert((jump, missing, 1));
+            }
+        }
+    }
+    let findings = found.values().map(|(jump, missing, count)| tell(facts, jump, *missing, *count)).collect();
+    let mut outcome = Outcome::new(findings, protocol::gaps(facts, &[Kind::Apply]));
+    outcome.gaps.extend(protocol::unordered(facts, unordered, protocol::INDEXES));
+    let gap = gaps::of_peers(facts, unsure, |one| {
+        format!("{} over entries, and whether those are commands is unknown", if one { "passes" } else { "pass" })
+    });
+    outcome
+        .gaps
+        .extend(gap.map(|gap| gap.advise("write `apply` for each entry, and `snapshot` where one is installed")));
+    outcome
+}
+
+/// Finds the applies that skip an index. After a repeated entry, the next one follows the highest index applied so far.
+fn jumps(facts: &Facts<'_>) -> Vec<Jump> {
+    // By peer: the latest apply and the highest one.
+    let mut peers: Vec<Option<(Mark, Mark)>> = vec![None; facts.trace().peers().len()];
+    let applies = facts.advances().iter().filter(|advance| advance.step == Advanced::Apply);
+    let jumps = applies.filter_map(|advance| {
+        let known = &mut peers[advance.peer.index()];
+        let from =
+            known.filter(|(latest, _)| Some(*latest) == advance.from).map(|(_, highest)| highest).or(advance.from);
+        *known = Some((advance.to, from.map_or(advance.to, |from| from.max(advance.to))));
+        jump(facts, &Advance { from, ..*advance })
+    });
+    jumps.collect()
+}
+
+fn jump(facts: &Facts<'_>, advance: &Advance) -> Option<Jump> {
+    let from = advance.from.filter(|from| advance.to.index > from.index.saturating_add(1))?;
+    // A state machine may outlive a restart; that of a new peer is empty.
+    let begin = facts.trace().event(from.event);
+    let is_new = begin.incarnation() == 0 && facts.accounts().since(advance.peer) == Some(Term(1));
+    let is_known = begin.kind() != Some(Kind::PeerStart) || is_new;
+    is_known.then_some(Jump { peer: advance.peer, from, to: advance.to })
+}
+
+/// By cluster: who applied each entry first.
+fn first_applied(facts: &Facts<'_>, clusters: &[u32]) -> FxHashMap<u32, Applied> {
+    let mut applied: FxHashMap<u32, Applied> = FxHashMap::default();
+    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Apply) {
+        applied.entry(clusters[advance.peer.index()]).or_default().push(advance.to);
+    }
+    for of_cluster in applied.values_mut() {
+        of_cluster.sort_unstable();
+        of_cluster.dedup_by_key(|mark| mark.index);
+    }
+    applied
+}
+
+/// By cluster and the entry behind which somebody went on: the peer, if it is the only one.
+fn passed_over(clusters: &[u32], jumps: &[Jump]) -> FxHashMap<(u32, u64), Option<PeerId>> {
+    let mut passed = FxHashMap::default();
+    for jump in jumps {
+        let only = passed.entry((clusters[jump.peer.index()], jump.from.index)).or_insert(Some(jump.peer));
+        *only = only.filter(|peer| *peer == jump.peer);
+    }
+    passed
+}
+
+/// Whether the peer's own log has another entry there than the one that was applied.
+fn has_another(facts: &Facts<'_>, jump: &Jump, applied: Mark) -> bool {
+    let log = facts.logs().at(jump.peer, jump.to.event);
+    let own = log.and_then(|log| log.slot(applied.index).entry());
+    let event = facts.trace().event(applied.event);
+    own.zip(event.typed::<Apply<'_>>()).is_some_and(|(own, applied)| {
+        let terms = own.term.zip(applied.entry_term).is_some_and(|(own, applied)| own != applied);
+        terms || own.digest.zip(Digest::applied(event)).is_some_and(|(own, applied)| own != applied)
+    })
+}
+
+/// Whether it is known that no snapshot brought the entry: this peer writes them down, or the peer had the entry itself.
+fn has_no_snapshot(facts: &Facts<'_>, jump: &Jump, missing: u64) -> bool {
+    let log = facts.logs().at(jump.peer, jump.to.event);
+    facts.coverage().peer(jump.peer).writes(Kind::Snapshot)
+        || log.is_some_and(|log| matches!(log.slot(missing), Slot::Entry(_)))
+}
+
+fn tell(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let peer = words.peer(jump.peer);
+    let Mark { index: missing, event: by_another } = missing;
+    let last = jump.to.index - 1;
+    let left_out = if missing == last { format!("entry {missing}") } else { format!("entries {missing} to {last}") };
+    let title = format!("{peer} applies entry {} and leaves out {left_out}", jump.to.index);
+    let fix = "apply in one place, always the entry right behind the last one, up to the commit index";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, jump.to.event, title, fix);
+    let before = match trace.event(jump.from.event).kind() {
+        Some(Kind::Apply) => format!("{peer} applies entry {}", jump.from.index),
+        Some(Kind::Snapshot) => format!("{peer} takes over a snapshot up to entry {}", jump.from.index),
+        _ => format!("{peer} starts with nothing applied"),
+    };
+    finding.witness(jump.from.event, before);
+    finding.witness(by_another, format!("{} applies entry {missing}", words.actor(by_another)));
+    finding.witness(jump.to.event, format!("{peer} applies entry {} next", jump.to.index));
+    finding.order_witnesses();
+    finding.count = count;
+    finding.peers = vec![jump.peer];
+    finding.term = trace.event(jump.to.event).term();
+    finding.suffers = vec![(Object::Progress(jump.peer), jump.to.event)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 0 has and applies these entries in turn, and so does peer 1.
+    fn apply(one: &[u32], other: &[u32], between: &str, verdict: &str) {
+        let line = |peer: u32, index: &u32| {
+            format!(
+                "{{\"ts\":1,\"peer\":{peer},\"term\":1,\"kind\":\"apply\",\"index\":{index},\"src\":\"raft.rs:9\"}}\n"
+            )
+        };
+        let log = |peer: u32| {
+            format!(
+                "{{\"ts\":1,\"peer\":{peer},\"term\":1,\"kind\":\"log.append\",\"first\":1,\"entries\":[{{}},{{}},{{}},{{}}]}}\n"
+            )
+        };
+        let of = |peer: u32, all: &[u32]| all.iter().map(|index| line(peer, index)).collect::<String>();
+        let (first, rest) = other.split_at(1);
+        check(&format!(
+            "{}{}{}{}{between}\n{}{END}\n\n{verdict}",
+            log(0),
+            log(1),
+            of(0, one),
+            of(1, first),
+            of(1, rest)
+        ));
+    }
+
+    #[test]
+    fn an_entry_that_another_peer_applied_is_left_out() {
+        apply(
+            &[1, 2, 3, 4],
+            &[1, 4],
+            "",
+            "error apply-gap: peer 1 applies entry 4 and leaves out entries 2 to 3
+               raft.rs:9 peer 0 applies entry 2
+               raft.rs:9 peer 1 applies entry 1
+               raft.rs:9 peer 1 applies entry 4 next",
+        );
+    }
+
+    #[test]
+    fn a_snapshot_leaves_nothing_out() {
+        let snapshot = r#"{"ts":1,"peer":1,"term":1,"kind":"snapshot","how":"installed","last_index":3,"last_term":1}"#;
+        apply(&[1, 2, 3, 4], &[1, 4], snapshot, "clean apply-gap");
+    }
+
+    #[test]
+    fn a_peer_that_never_writes_a_snapshot_may_have_installed_one() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"apply","index":2}}
+            {{"ts":2,"peer":0,"term":1,"kind":"snapshot","how":"taken","last_index":2,"last_term":1}}
+            {{"ts":3,"peer":2,"term":1,"kind":"apply","index":1}}
+            {{"ts":4,"peer":2,"term":1,"kind":"apply","index":3}}
+            {END}
+
+            gap apply-gap: peer 2 passes over entries, and whether those are commands is unknown (2)
+            "#
+        ));
+    }
+
+    #[test]
+    fn what_was_lost_may_have_been_applied() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"apply","index":2}}
+            {{"ts":2,"peer":1,"term":1,"kind":"apply","index":1}}
+            {{"ts":3,"peer":1,"kind":"lost","events":1}}
+            {{"ts":4,"peer":1,"term":1,"kind":"apply","index":3}}
+            {{"ts":5,"peer":1,"term":1,"kind":"snapshot","how":"taken","last_index":3,"last_term":1}}
+            {END}
+
+            gap apply-gap: events of peer 1 were lost while recording; what they said is unknown (1)
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_restart_may_go_on_where_the_state_machine_is() {
+        let restart = r#"{"ts":1,"peer":1,"term":1,"kind":"peer.start","how":"restarted"}"#;
+        apply(&[1, 2, 3, 4], &[1, 4], restart, "clean apply-gap");
+    }
+
+    #[test]
+    fn another_history_is_no_gap() {
+        // Entry 2 of peer 1 is the empty one of its own leader.
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}},{{"term":2}}]}}
+            {{"ts":1,"peer":1,"term":2,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":2}},{{"term":2}}]}}
+            {{"ts":2,"peer":0,"term":2,"kind":"apply","index":1,"entry_term":1}}
+            {{"ts":2,"peer":0,"term":2,"kind":"apply","index":2,"entry_term":1}}
+            {{"ts":2,"peer":1,"term":2,"kind":"apply","index":1,"entry_term":1}}
+            {{"ts":2,"peer":1,"term":2,"kind":"apply","index":3,"entry_term":2}}
+            {END}
+
+            clean apply-gap
+            "#
+        ));
+    }
+
+    #[test]
+    fn what_all_pass_over_is_no_command() {
+        apply(&[1, 3], &[1, 3], "", "clean apply-gap");
+    }
+
+    #[test]
+    fn beside_what_is_no_command_one_is_left_out() {
+        // Entry 2 is the empty one of a new leader.
+        apply(
+            &[1, 3, 4],
+            &[1, 4],
+            "",
+            "error apply-gap: peer 1 applies entry 4 and leaves out entry 3
+               raft.rs:9 peer 0 applies entry 3
+               raft.rs:9 peer 1 applies entry 1
+               raft.rs:9 peer 1 applies entry 4 next",
+        );
+    }
+
+    #[test]
+    fn what_nobody_else_came_to_may_be_no_command() {
+        apply(
+            &[1, 3],
+            &[1],
+            "",
+            "gap apply-gap: peer 0 passes over entries, and whether those are commands is unknown (0)",
+        );
+    }
+}

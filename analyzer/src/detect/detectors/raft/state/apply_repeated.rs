@@ -1,0 +1,169 @@
+//! A peer applies an entry that it has applied already.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::{Advance, Advanced, Facts, Mark};
+use crate::model::PeerId;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "apply-repeated",
+    summary: "a peer applies an entry again, or after a later one",
+    explain: Explain {
+        what_it_is: "\
+In one incarnation, a peer hands an entry to its state machine that this has seen already, by itself or as part of a \
+snapshot. After a restart the log may be applied from the beginning: the state machine is a new one then.",
+        why_it_matters: "\
+A command that is done twice does its harm twice: a payment, an append. The peer's state differs from now on from that \
+of peers that applied the entry once.",
+        example: "\
+Two threads apply, each with a copy of last_applied:
+  thread A copies last_applied = 4, lets go of the lock, and applies entry 5
+  thread B copies last_applied = 4 as well, and applies entry 5",
+        how_to_fix: "\
+Let one thread apply, and move last_applied under the lock before the entry is handed on. Where a snapshot is taken \
+over, set last_applied to its last index, and never back.",
+        trace: include_str!("examples/apply_repeated.txt"),
+    },
+    needs: &[Need::Order, Need::Advances],
+    judges_by: &[Kind::Apply, Kind::Snapshot, Kind::PeerStart],
+    thresholds: &[],
+    idle: |facts| (!gaps::written(facts, &[Kind::Apply])).then_some("no peer applies an entry"),
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut unordered = Vec::new();
+    // By peer: the first, and how many there are.
+    let mut found: BTreeMap<PeerId, (&Advance, Mark, usize)> = BTreeMap::new();
+    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Apply) {
+        let Some(from) = advance.from.filter(|from| advance.to.index <= from.index) else { continue };
+        match facts.trace().event(from.event).kind() {
+            // Some count from 0.
+            Some(Kind::PeerStart) => {}
+            _ if !facts.precedes(from.event, advance.to.event) => unordered.push(advance.peer),
+            _ => {
+                found.entry(advance.peer).and_modify(|(.., count)| *count += 1).or_insert((advance, from, 1));
+            }
+        }
+    }
+    let findings = found.values().map(|(advance, from, count)| tell(facts, advance, *from, *count)).collect();
+    let mut outcome = Outcome::new(findings, protocol::gaps(facts, &[Kind::Apply]));
+    outcome.gaps.extend(protocol::unordered(facts, unordered, protocol::INDEXES));
+    outcome
+}
+
+/// Whether this incarnation was seen to apply the entry before.
+fn has_applied(facts: &Facts<'_>, advance: &Advance) -> bool {
+    let incarnation = |event| facts.trace().event(event).incarnation();
+    let before = facts.advances().iter().take_while(|other| other.to.event < advance.to.event);
+    let mut same = before.filter(|other| (other.peer, other.step) == (advance.peer, Advanced::Apply));
+    same.any(|other| other.to.index == advance.to.index && incarnation(other.to.event) == incarnation(advance.to.event))
+}
+
+fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark, count: usize) -> Finding {
+    let trace = facts.trace();
+    let (peer, index) = (Words(trace).peer(advance.peer), advance.to.index);
+    let is_snapshot = trace.event(from.event).kind() == Some(Kind::Snapshot);
+    let (title, before) = if is_snapshot {
+        let before = format!("{peer} takes over a snapshot up to entry {}", from.index);
+        (format!("{peer} applies entry {index}, which its snapshot has already"), before)
+    } else {
+        let after = if from.index == index { String::new() } else { format!(" after entry {}", from.index) };
+        let again = if has_applied(facts, advance) { " again" } else { "" };
+        (format!("{peer} applies entry {index}{again}{after}"), format!("{peer} applies entry {}", from.index))
+    };
+    let fix = "apply in one place, and move the index of the last applied entry forward before the entry is handed on";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
+    finding.witness(from.event, before);
+    finding.witness(advance.to.event, format!("{peer} applies entry {index}"));
+    finding.count = count;
+    finding.peers = vec![advance.peer];
+    finding.term = trace.event(advance.to.event).term();
+    finding.suffers = vec![(Object::Progress(advance.peer), advance.to.event)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 0 applies entries 1 and 2, this happens, and it applies this entry.
+    fn then(between: &str, index: u32, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"apply","index":1,"src":"raft.rs:9"}}
+            {{"ts":2,"peer":0,"term":1,"kind":"apply","index":2,"src":"raft.rs:9"}}
+            {between}
+            {{"ts":9,"peer":0,"term":1,"kind":"apply","index":{index},"src":"raft.rs:9"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn an_entry_is_applied_twice() {
+        then(
+            "",
+            2,
+            "error apply-repeated: peer 0 applies entry 2 again
+               raft.rs:9 peer 0 applies entry 2
+               raft.rs:9 peer 0 applies entry 2",
+        );
+        then(
+            r#"{"ts":3,"peer":0,"term":1,"kind":"snapshot","how":"installed","last_index":7,"src":"raft.rs:8"}"#,
+            5,
+            "error apply-repeated: peer 0 applies entry 5, which its snapshot has already
+               raft.rs:8 peer 0 takes over a snapshot up to entry 7
+               raft.rs:9 peer 0 applies entry 5",
+        );
+    }
+
+    #[test]
+    fn an_entry_that_comes_too_late() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"apply","index":1}}
+            {{"ts":2,"peer":0,"term":1,"kind":"apply","index":3}}
+            {{"ts":3,"peer":0,"term":1,"kind":"apply","index":2}}
+            {END}
+
+            error apply-repeated: peer 0 applies entry 2 after entry 3
+              apply peer 0 applies entry 3
+              apply peer 0 applies entry 2
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_new_state_machine_applies_all_again() {
+        then(r#"{"ts":3,"peer":0,"kind":"peer.start","how":"restarted"}"#, 1, "clean apply-repeated");
+        then(r#"{"ts":3,"kind":"fault","what":"restart","peers":[0]}"#, 1, "clean apply-repeated");
+        then("", 3, "clean apply-repeated");
+        then(r#"{"ts":3,"peer":0,"inc":1,"term":1,"kind":"apply","index":1}"#, 1, "clean apply-repeated");
+    }
+
+    #[test]
+    fn tasks_without_an_order_prove_nothing() {
+        check(
+            r#"
+            {"ts":1,"peer":0,"task":1,"term":1,"kind":"apply","index":2}
+            {"ts":2,"peer":0,"task":2,"term":1,"kind":"apply","index":1}
+
+            gap apply-repeated: the trace is cut off; what came after its end is unknown
+            gap apply-repeated: peer 0 moves its indexes in tasks between which the trace shows no order (0)
+            "#,
+        );
+    }
+}

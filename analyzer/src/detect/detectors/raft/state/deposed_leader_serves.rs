@@ -1,0 +1,263 @@
+//! A leader answers a client although another leads a later term by then.
+//!
+//! That it does not know yet that it is deposed is no mistake; to answer all the same is one. Real time between the new
+//! leader and the client's call is, as for all client operations, that of one clock, or an order by messages.
+
+use peerscope_format::value::Term;
+use peerscope_format::vocabulary::{Body, Kind, OpCall};
+use rustc_hash::FxHashMap;
+
+use crate::describe;
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Claim, Facts, Role, clusters};
+use crate::model::{ClientId, Dense, EventId, PeerId, Trace};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "deposed-leader-serves",
+    summary: "a leader answers a client although another already leads a later term",
+    explain: Explain {
+        what_it_is: "\
+A client calls an operation, and a peer that takes itself for the leader answers that it is done. But before the call \
+began, another peer led a later term already. The old leader was cut off and does not know; yet it answered without \
+asking anybody.",
+        why_it_matters: "\
+The new leader may have changed the data meanwhile. So the client reads an old value after somebody else has written a \
+new one, or is told that a write is done which no majority will ever have.",
+        example: "  peer 0, leader of term 1, is cut off
+  peer 1 leads term 2 and commits x = 2
+  a client that still reaches peer 0 reads x = 1 from its memory",
+        how_to_fix: "\
+Before answering a read, make sure to lead still: exchange heartbeats with a majority after the call came (section 8 \
+of the paper), put the read into the log, or hold a lease that ends before anybody else can be elected. Answer a write \
+when it is applied.",
+        trace: include_str!("examples/deposed_leader_serves.txt"),
+    },
+    needs: &[Need::Order, Need::Roles],
+    judges_by: &[Kind::Role, Kind::OpCall, Kind::OpReturn],
+    thresholds: &[],
+    idle: |facts| {
+        let mut served = facts.trace().events_saying(&[Kind::OpReturn], "server");
+        served.next().is_none().then_some("no operation says who served it")
+    },
+    run,
+};
+
+/// Who leads when, and who claimed later terms.
+struct Terms<'f> {
+    clusters: Vec<u32>,
+    /// By peer: its times as leader, in their order.
+    leads: FxHashMap<PeerId, Vec<&'f Role>>,
+    /// By cluster: the claims that were of larger terms than all before, in the trace's order.
+    rises: FxHashMap<u32, Vec<Claim>>,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let trace = facts.trace();
+    let gaps = missing_parts(facts);
+    if (DETECTOR.idle)(facts).is_some() {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    let terms = Terms::new(facts);
+    let mut calls: FxHashMap<ClientId, EventId> = FxHashMap::default();
+    // By client: its last operation of which it does not know what became.
+    let mut open: FxHashMap<ClientId, EventId> = FxHashMap::default();
+    let (mut findings, mut unknown, mut roleless, mut unordered) = (Vec::new(), 0, Vec::new(), Vec::new());
+    for event in trace.events_of(&[Kind::OpCall, Kind::OpReturn]) {
+        match event.body() {
+            Body::OpCall(body) => {
+                let client = body.client.and_then(|id| trace.tables().clients.get((), id));
+                let Some(client) = client else { continue };
+                // Nobody calls again before he has an answer, or has given up.
+                open.extend(calls.insert(client, event.id()).map(|before| (client, before)));
+            }
+            Body::OpReturn(body) if matches!(body.outcome, None | Some("ok")) => {
+                let client = body.client.and_then(|id| trace.tables().clients.get((), id));
+                let Some(client) = client else { continue };
+                let Some((call, server)) = calls.remove(&client).zip(body.server) else { continue };
+                let Some(server) = trace.peer_of(event, server) else {
+                    unknown += 1;
+                    continue;
+                };
+                if !facts.coverage().peer(server).writes(Kind::Role) {
+                    roleless.push(server);
+                }
+                match terms.judge(facts, server, call, event.id()) {
+                    Served::Well => {}
+                    Served::Unknown => unordered.push(server),
+                    Served::Late(mut finding) => {
+                        // Asked again, it may have told what it had done in time.
+                        let is_again = open.get(&client).is_some_and(|before| is_same_call(trace, *before, call));
+                        finding.class = if is_again { Class::Suspected } else { finding.class };
+                        findings.push(finding);
+                    }
+                }
+            }
+            Body::OpReturn(body) => {
+                let client = body.client.and_then(|id| trace.tables().clients.get((), id));
+                open.extend(client.and_then(|client| Some((client, calls.remove(&client)?))));
+            }
+            _ => {}
+        }
+    }
+    let mut outcome = Outcome::new(findings, gaps);
+    if unknown > 0 {
+        let gap = crate::detect::finding::Gap::everywhere(format!(
+            "{unknown} operations name a server that is no peer of their test and cluster"
+        ));
+        outcome.gaps.push(gap.advise("give `op.*` the `cluster` of their server"));
+    }
+    outcome.gaps.extend(gaps::of_peers(facts, roleless, |one| gaps::never(facts, one, "`role`")));
+    outcome.gaps.extend(gaps::of_peers(facts, unordered, |one| {
+        format!("{} clients while another led; which was first is unknown", if one { "answers" } else { "answer" })
+    }));
+    outcome.gaps.extend(gaps::silent(facts));
+    outcome
+}
+
+/// Whether a client asks for the same once more.
+fn is_same_call(trace: &Trace, one: EventId, other: EventId) -> bool {
+    let said =
+        |event| trace.event(event).typed::<OpCall<'_>>().map(|body| format!("{:?}", (body.op, body.key, body.args)));
+    said(one) == said(other)
+}
+
+/// What there is to say of an answer.
+enum Served {
+    Well,
+    /// Another led a later term, and whether that was before the call is unknown.
+    Unknown,
+    Late(Finding),
+}
+
+impl<'f> Terms<'f> {
+    fn new(facts: &'f Facts<'_>) -> Self {
+        let clusters = clusters(facts.trace());
+        let mut leads: FxHashMap<PeerId, Vec<&Role>> = FxHashMap::default();
+        for role in facts.roles().all().iter().filter(|role| &*role.role == "leader") {
+            leads.entry(role.peer).or_default().push(role);
+        }
+        let mut rises: FxHashMap<u32, Vec<Claim>> = FxHashMap::default();
+        for claim in facts.roles().claims() {
+            let rises = rises.entry(clusters[claim.peer.index()]).or_default();
+            if rises.last().is_none_or(|last| last.term < claim.term) {
+                rises.push(*claim);
+            }
+        }
+        Terms { clusters, leads, rises }
+    }
+
+    /// In whose term a peer answers that takes itself for the leader from before the call until after the answer, and the first claim to
+    /// a later one.
+    fn rival(&self, server: PeerId, call: EventId, answer: EventId) -> Option<(&Role, Term, &Claim)> {
+        let leads = self.leads.get(&server)?;
+        let role = leads[..leads.partition_point(|role| role.begin < call)].last()?;
+        let term = role.term.filter(|_| role.covers(answer))?;
+        let rises = self.rises.get(&self.clusters[server.index()])?;
+        Some((role, term, rises.get(rises.partition_point(|claim| claim.term <= term))?))
+    }
+
+    fn judge(&self, facts: &Facts<'_>, server: PeerId, call: EventId, answer: EventId) -> Served {
+        let Some((role, term, newer)) = self.rival(server, call, answer) else { return Served::Well };
+        let trace = facts.trace();
+        let (from, to) = (trace.event(newer.event), trace.event(call));
+        let has_one_clock = from.source() == to.source();
+        if has_one_clock && newer.event < call && from.ts() < to.ts() || facts.precedes(newer.event, call) {
+            return Served::Late(tell(facts, server, (role, term), newer, [call, answer]));
+        }
+        if has_one_clock || facts.precedes(call, newer.event) { Served::Well } else { Served::Unknown }
+    }
+}
+
+fn tell(facts: &Facts<'_>, server: PeerId, old: (&Role, Term), newer: &Claim, [call, answer]: [EventId; 2]) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let (role, term) = old;
+    let (who, other) = (words.peer(server), words.peer(newer.peer));
+    let what = trace.event(call).typed::<OpCall<'_>>().and_then(|body| body.op).unwrap_or("an operation");
+    let title = format!(
+        "{who} answers `{what}` as leader of term {term}, although {other} led term {} before the call",
+        newer.term
+    );
+    let fix = "before a read is answered, have a majority confirm that the leader still leads; answer a write when it is applied";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, fix);
+    finding.witness(role.begin, describe::raft::tell(trace, role.begin));
+    finding.witness(newer.event, describe::raft::tell(trace, newer.event));
+    finding.witness(call, format!("a client calls `{what}`"));
+    finding.witness(answer, format!("{who} answers"));
+    finding.order_witnesses();
+    finding.peers = vec![server, newer.peer];
+    finding.term = Some(term);
+    finding.acts = vec![Object::Answer(answer)];
+    finding.suffers = vec![(Object::Election(trace.peers().scope(server), newer.term), newer.event)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 0 leads term 1, and peer 1 term 2 from 20 on; a client calls at this time, and this peer answers.
+    fn read(call: u32, server: u32, outcome: &str, verdict: &str) {
+        let lines = [
+            (10, r#""peer":0,"term":1,"kind":"role","role":"leader","src":"raft.rs:65""#.to_owned()),
+            (20, r#""peer":1,"term":2,"kind":"role","role":"leader","src":"raft.rs:65""#.to_owned()),
+            (call, r#""kind":"op.call","client":"c","model":"kv","op":"get","key":"x","src":"client.rs:7""#.to_owned()),
+            (
+                40,
+                format!(
+                    r#""kind":"op.return","client":"c","outcome":"{outcome}","server":{server},"src":"client.rs:9""#
+                ),
+            ),
+            (50, r#""peer":0,"term":2,"kind":"role","role":"follower""#.to_owned()),
+        ];
+        let mut lines: Vec<_> = lines.into_iter().map(|(ts, rest)| (ts, format!("{{\"ts\":{ts},{rest}}}\n"))).collect();
+        lines.sort_by_key(|(ts, _)| *ts);
+        let lines: String = lines.into_iter().map(|(_, line)| line).collect();
+        check(&format!("{lines}{END}\n\n{verdict}"));
+    }
+
+    #[test]
+    fn a_leader_that_was_cut_off_answers_a_read() {
+        read(
+            30,
+            0,
+            "ok",
+            "error deposed-leader-serves: peer 0 answers `get` as leader of term 1, although peer 1 led term 2 before the call
+               raft.rs:65 peer 0 becomes leader in term 1
+               raft.rs:65 peer 1 becomes leader in term 2
+               client.rs:7 a client calls `get`
+               client.rs:9 peer 0 answers",
+        );
+    }
+
+    #[test]
+    fn it_may_not_know_yet_as_long_as_it_promises_nothing() {
+        read(30, 0, "unknown", "clean deposed-leader-serves");
+        read(30, 0, "fail", "clean deposed-leader-serves");
+        read(30, 1, "ok", "clean deposed-leader-serves");
+    }
+
+    #[test]
+    fn a_call_that_began_before_may_have_been_answered_in_time() {
+        read(15, 0, "ok", "clean deposed-leader-serves");
+    }
+
+    #[test]
+    fn what_came_after_the_cut_is_unknown() {
+        check(
+            r#"
+            {"ts":10,"peer":0,"term":1,"kind":"role","role":"leader"}
+            {"ts":20,"kind":"op.call","client":"c","op":"get"}
+            {"ts":30,"kind":"op.return","client":"c","server":0}
+
+            gap deposed-leader-serves: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

@@ -1,0 +1,439 @@
+//! A peer restarts without what was on its disk.
+
+use peerscope_format::value::{Id, Term};
+use peerscope_format::vocabulary::{Body, Kind, PeerStart};
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::raft::steps::following;
+use crate::facts::{Facts, Voted};
+use crate::model::{Event, EventId, PeerId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "persisted-state-lost",
+    summary: "a peer restarts with less than was on its disk: an older term, no vote, fewer entries",
+    explain: Explain {
+        what_it_is: "\
+Before it was stopped, a peer had made its term, its vote and its log durable; after the restart it goes on with an \
+older term, without that vote, or with a shorter log. What was never made durable may be lost (Figure 2 of the \
+paper: persistent state on all servers).",
+        why_it_matters: "\
+Others have built on it: a leader was elected with that vote, an entry was committed since this peer had it. A peer \
+that forgets can vote twice, and elect a leader that lacks committed entries.",
+        example: "  peer 1 persists term 4, its vote for peer 0, and 7 entries
+  after the restart, the code reads the term and the log back, and forgets voted_for",
+        how_to_fix: "\
+Read term, vote and log back before the first request is handled, all of them from one record that was written as a \
+whole. Let a test compare what is read with what was written last.",
+        trace: include_str!("examples/persisted_state_lost.txt"),
+    },
+    needs: &[Need::Order, Need::Logs],
+    judges_by: &[Kind::Persist, Kind::PeerStart, Kind::TermChange, Kind::Vote, Kind::LogAppend],
+    thresholds: &[],
+    idle: |facts| {
+        if !gaps::written(facts, &[Kind::Persist]) {
+            return Some("no peer says what is durable");
+        }
+        let starts = facts.trace().events_of(&[Kind::PeerStart]);
+        let mut starts = starts.filter_map(|start| start.typed::<PeerStart<'_>>());
+        let restarted = facts.trace().scopes().iter().any(|scope| scope.incarnation > 0)
+            || starts.any(|start| start.how == Some("restarted"));
+        (!restarted).then_some("no peer restarts")
+    },
+    run,
+};
+
+/// Something durable, and the `persist` that says so.
+type Durable<T> = Option<(T, EventId)>;
+
+/// What is on a peer's disk.
+#[derive(Clone, Copy, Default)]
+struct Disk {
+    term: Durable<Term>,
+    vote: Durable<(Term, PeerId)>,
+    last: Durable<u64>,
+    /// Whether the peer has voted since the last write.
+    revoted: bool,
+    /// For an earlier state of the disk: the write that replaced it.
+    next_write: Option<EventId>,
+}
+
+/// What an incarnation has read back so far.
+#[derive(Clone, Copy)]
+struct Read {
+    /// Where it begins, and where it read the last thing.
+    begin: EventId,
+    end: EventId,
+    term: Option<Term>,
+    /// `None` if it records no `vote` event.
+    vote: Option<Voted>,
+    log: bool,
+    is_empty: bool,
+}
+
+struct Walk<'f, 't> {
+    facts: &'f Facts<'t>,
+    /// Whether anybody says which vote was read back before it goes on: then who does not has none. Others read it when they are asked
+    /// for the next.
+    says_votes: bool,
+    /// Each disk as it is, then as it was before each of the last writes.
+    disks: FxHashMap<PeerId, [Disk; 5]>,
+    /// Peers that restart without a write that raced with their kill.
+    raced: Vec<PeerId>,
+    lives: FxHashMap<PeerId, u64>,
+    /// What restarted peers have read back, until they go on.
+    reads: FxHashMap<PeerId, Read>,
+    findings: Vec<Finding>,
+    /// Peers that restart with a vote on their disks, in a trace that never says which vote was read back.
+    voteless: Vec<PeerId>,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let trace = facts.trace();
+    let mut gaps = protocol::gaps(facts, &[Kind::Persist]);
+    if (DETECTOR.idle)(facts).is_some() {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    let mut walk = Walk {
+        facts,
+        says_votes: reads_votes_at_once(facts),
+        disks: FxHashMap::default(),
+        lives: FxHashMap::default(),
+        reads: FxHashMap::default(),
+        findings: Vec::new(),
+        raced: Vec::new(),
+        voteless: Vec::new(),
+    };
+    for event in trace.events_of(&OWN) {
+        event.peer().into_iter().for_each(|peer| walk.take_in(event, peer));
+    }
+    // A peer whose task has moved on has finished reading, even if its state never changes again.
+    let mut pending: Vec<_> = walk.reads.iter().map(|(peer, read)| (*peer, *read)).collect();
+    pending.sort_by_key(|(peer, _)| *peer);
+    for (peer, read) in pending.into_iter().filter(|(_, read)| !read.is_empty) {
+        let moves_on = |event: &Event<'_>| {
+            matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv | Kind::TaskSpawn | Kind::TestEnd))
+        };
+        if facts.coverage().is_whole() || following(facts, read.end).any(|event| moves_on(&event)) {
+            walk.judge(peer, &read, read.end);
+        }
+    }
+    let silent = walk.reads.iter().filter(|(_, read)| read.is_empty).map(|(peer, _)| *peer);
+    gaps.extend(
+        gaps::of_peers(facts, silent.collect(), |one| {
+            format!(
+                "{} and never {} what was read back",
+                if one { "restarts" } else { "restart" },
+                if one { "says" } else { "say" }
+            )
+        })
+        .map(|gap| gap.advise("mark what is read from disk as `restored`")),
+    );
+    gaps.extend(gaps::of_peers(facts, walk.voteless, |one| {
+        format!("{} after a vote, and nothing says which vote was read back", if one { "restarts" } else { "restart" })
+    }));
+    let raced = gaps::of_peers(facts, walk.raced, |one| {
+        format!("{} without a write that raced with the kill", if one { "restarts" } else { "restart" })
+    });
+    gaps.extend(raced.map(|gap| gap.advise("record `peer.stop` before the tester copies the disk")));
+    Outcome::new(walk.findings, gaps)
+}
+
+/// Kinds of events that tell what a peer is and does.
+const OWN: [Kind; 9] = [
+    Kind::PeerStart,
+    Kind::Persist,
+    Kind::Role,
+    Kind::TermChange,
+    Kind::Vote,
+    Kind::Commit,
+    Kind::LogAppend,
+    Kind::LogTruncate,
+    Kind::Snapshot,
+];
+
+fn reads_votes_at_once(facts: &Facts<'_>) -> bool {
+    let trace = facts.trace();
+    if !trace.events_saying(&[Kind::Vote], "restored").any(|event| event.restored()) {
+        return false;
+    }
+    // By incarnation: whether it has gone on since it began to read.
+    let mut lives: FxHashMap<(Option<PeerId>, u64), bool> = FxHashMap::default();
+    trace.events_of(&OWN).any(|event| {
+        let life = (event.peer(), event.incarnation());
+        if event.restored() {
+            return !*lives.entry(life).or_default() && event.kind() == Some(Kind::Vote);
+        }
+        lives.get_mut(&life).into_iter().for_each(|goes_on| *goes_on = true);
+        false
+    })
+}
+
+impl Walk<'_, '_> {
+    fn take_in(&mut self, event: Event<'_>, peer: PeerId) {
+        let life = self.lives.entry(peer).or_insert(event.incarnation());
+        if event.incarnation() < *life {
+            return;
+        }
+        let is_new = event.incarnation() > *life;
+        *life = event.incarnation();
+        let how = event.typed::<PeerStart<'_>>().map(|body| body.how);
+        if how == Some(Some("fresh")) {
+            // It has a new disk, and says so.
+            self.disks.remove(&peer);
+            return;
+        }
+        if (is_new || how == Some(Some("restarted"))) && self.disks.contains_key(&peer) {
+            let begin = event.id();
+            self.reads.insert(peer, Read { begin, end: begin, term: None, vote: None, log: false, is_empty: true });
+        }
+        if event.kind() == Some(Kind::PeerStart) {
+            return;
+        }
+        if event.restored() {
+            if let Some(read) = self.reads.get_mut(&peer) {
+                read.take_in(event);
+            }
+            return;
+        }
+        // As long as it has read nothing, that is yet to come: some say their role first.
+        if let Some(read) = self.reads.remove(&peer) {
+            if read.is_empty {
+                self.reads.insert(peer, read);
+            } else {
+                self.judge(peer, &read, event.id());
+            }
+        }
+        let disks = self.disks.entry(peer).or_default();
+        let is_late = self.facts.stops().before(event).is_some();
+        if event.kind() == Some(Kind::Persist) && !is_late {
+            disks.rotate_right(1);
+            disks[0] = disks[1];
+            disks[1].next_write = Some(event.id());
+        }
+        for disk in disks {
+            disk.take_in(event, is_late || disk.next_write.is_some());
+        }
+    }
+
+    /// What `disk` has and `read` lacks: a title, the `persist` that saved it, and what the loss affects.
+    fn lost(&mut self, peer: PeerId, read: &Read, disk: &Disk) -> Vec<(String, EventId, Vec<Object>)> {
+        let words = Words(self.facts.trace());
+        let who = words.peer(peer);
+        let says_votes = self.says_votes && self.facts.coverage().peer(peer).writes(Kind::Vote);
+        let mut lost: Vec<(String, EventId, Vec<Object>)> = Vec::new();
+        if let (Some((durable, at)), Some(now)) = (disk.term, read.term)
+            && now < durable
+        {
+            let again = (now.0..=durable.0).take(MOST_TERMS).map(Term);
+            let objects = again.flat_map(|term| [Object::Term(peer, term), Object::Ballot(peer, term)]).collect();
+            lost.push((format!("{who} restarts in term {now}, although term {durable} was durable"), at, objects));
+        }
+        let durable = disk.vote.filter(|((term, _), _)| read.term == Some(*term));
+        if durable.is_some() && read.vote.map_or(!says_votes, |vote| vote == Voted::Unrecorded) {
+            self.voteless.push(peer);
+        } else if let Some(((term, candidate), at)) = durable
+            && read.vote != Some(Voted::For(candidate))
+        {
+            let to = if candidate == peer { "itself".into() } else { words.peer(candidate) };
+            let title = format!("{who} restarts without its vote of term {term} for {to}, which was durable");
+            lost.push((title, at, vec![Object::Ballot(peer, term)]));
+        }
+        let end = self.facts.logs().at(peer, read.end).filter(|_| read.log).and_then(|log| log.end());
+        if let (Some((durable, at)), Some((last, _))) = (disk.last, end)
+            && last < durable
+        {
+            let title =
+                format!("{who} restarts with a log up to entry {last}, although {durable} entries were durable");
+            lost.push((title, at, vec![Object::History(self.facts.trace().peers().scope(peer))]));
+        }
+        lost
+    }
+
+    /// The first deed of an incarnation: all that it read back, it has read.
+    fn judge(&mut self, peer: PeerId, read: &Read, deed: EventId) {
+        // What is missing may have been read.
+        if self.facts.losses().may_hide_own(self.facts.trace().event(read.begin), deed) {
+            return;
+        }
+        let [disk, earlier @ ..] = self.disks.get(&peer).copied().unwrap_or_default();
+        let lost = self.lost(peer, read, &disk);
+        if !lost.is_empty()
+            && let Some(copied) = earlier.iter().find(|earlier| self.lost(peer, read, earlier).is_empty())
+            && copied.next_write.is_some_and(|write| races_with_kill(self.facts, write))
+        {
+            return self.raced.push(peer);
+        }
+        let who = Words(self.facts.trace()).peer(peer);
+        for (title, persist, objects) in lost {
+            let fix = "read back all that was persisted, before the first request is handled";
+            let mut finding = Finding::new(Class::Happened, Nature::Violation, read.end, title, fix);
+            finding.witness(persist, format!("{who} has it on its disk"));
+            finding.witness(read.begin, format!("{who} starts again"));
+            finding.witness(read.end, format!("{who} has read its state back"));
+            finding.witness(deed, format!("{who} goes on with that"));
+            finding.order_witnesses();
+            finding.peers = vec![peer];
+            finding.term = read.term;
+            finding.acts = objects;
+            self.findings.push(finding);
+        }
+    }
+}
+
+/// Whether the tester may have copied the disk before `persist`: another task kills the peer before any message from it arrives.
+fn races_with_kill(facts: &Facts<'_>, persist: EventId) -> bool {
+    let (trace, write) = (facts.trace(), facts.trace().event(persist));
+    let Some(kill) =
+        facts.stops().of(write).map(|stop| stop.event).filter(|kill| trace.event(*kill).task() != write.task())
+    else {
+        return false;
+    };
+    let rpc = |id: Option<Id<'_>>| Some(facts.rpcs().get(trace.tables().rpcs.get((), id?)?));
+    let arrives = |event: Event<'_>| match event.body() {
+        Body::RpcSend(body) => rpc(body.rpc).is_none_or(|rpc| !rpc.recvs.is_empty()),
+        Body::RpcReply(body) => rpc(body.rpc).is_none_or(|rpc| rpc.outcome == Some("ok") || rpc.send.is_none()),
+        body => matches!(body, Body::MsgSend(_)),
+    };
+    let between = (persist.0..kill.0).map(|at| trace.event(EventId(at)));
+    gaps::written(facts, &[Kind::RpcRecv, Kind::MsgRecv])
+        && !between.filter(|event| event.peer() == write.peer()).any(arrives)
+}
+
+/// In how many terms at most the peer is said to be once more.
+const MOST_TERMS: usize = 16;
+
+impl Disk {
+    fn shorten(&mut self, end: Option<u64>) {
+        self.last = self.last.zip(end).map(|((last, at), end)| (last.min(end), at));
+    }
+
+    /// `is_late` if the peer was already killed: the tester may have copied the disk before or after this event.
+    fn take_in(&mut self, event: Event<'_>, is_late: bool) {
+        let at = event.id();
+        match event.body() {
+            Body::Persist(body) => {
+                let (vote, last) = (Voted::of(event), body.last_index.map(|last| (last.0, at)));
+                self.vote = self
+                    .vote
+                    .filter(|((_, saved), _)| vote == Voted::For(*saved) || vote == Voted::Unrecorded && !self.revoted);
+                if is_late {
+                    self.last = self.last.min(last.or(self.last));
+                    return;
+                }
+                if let Some(term) = body.durable_term {
+                    self.term = Some((term, at));
+                    self.vote = vote
+                        .candidate()
+                        .map(|vote| ((term, vote), at))
+                        .or(self.vote.filter(|((voted, _), _)| *voted == term));
+                }
+                self.last = last.or(self.last);
+                self.revoted = false;
+            }
+            Body::Vote(_) => self.revoted = true,
+            // The disk may have followed already.
+            Body::LogTruncate(body) => self.shorten(body.from.map(|from| from.0.saturating_sub(1))),
+            // What stood behind a leader's snapshot may have gone with it.
+            Body::Snapshot(body) if body.how != Some("taken") => self.shorten(body.last_index.map(|last| last.0)),
+            _ => {}
+        }
+    }
+}
+
+impl Read {
+    fn take_in(&mut self, event: Event<'_>) {
+        (self.end, self.is_empty) = (event.id(), false);
+        self.term = self.term.max(event.term());
+        match event.body() {
+            Body::Vote(_) => self.vote = Some(Voted::of(event)),
+            // A snapshot says where the log begins, not where it ends.
+            Body::LogAppend(_) => self.log = true,
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 1 persists term 4, its vote for peer 0 and 3 entries; it restarts, reads this back, and goes on.
+    fn restart(term: u32, vote: Option<u32>, entries: &str, verdict: &str) {
+        let vote = vote.map_or_else(String::new, |vote| {
+            format!("{{\"ts\":22,\"peer\":1,\"inc\":1,\"term\":{term},\"kind\":\"vote\",\"for\":{vote},\"restored\":true}}\n")
+        });
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":1,"term":4,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":1}},{{"term":4}}]}}
+            {{"ts":1,"peer":1,"term":4,"kind":"vote","for":0}}
+            {{"ts":2,"peer":1,"term":4,"kind":"persist","durable_term":4,"vote":0,"last_index":3,"src":"disk.rs:7"}}
+            {{"ts":3,"peer":0,"inc":0,"term":1,"kind":"vote","for":0,"restored":true}}
+            {{"ts":20,"peer":1,"inc":1,"kind":"peer.start","how":"restarted","src":"raft.rs:1"}}
+            {{"ts":21,"peer":1,"inc":1,"term":{term},"kind":"term","restored":true,"src":"raft.rs:2"}}
+            {vote}
+            {{"ts":23,"peer":1,"inc":1,"term":{term},"kind":"log.append","first":1,"entries":[{entries}],"restored":true,"src":"raft.rs:3"}}
+            {{"ts":24,"peer":1,"inc":1,"term":{term},"kind":"role","role":"follower","src":"raft.rs:4"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    const ALL: &str = r#"{"term":1},{"term":1},{"term":4}"#;
+
+    const STORY: &str = "
+        disk.rs:7 peer 1 has it on its disk
+        raft.rs:1 peer 1 starts again
+        raft.rs:3 peer 1 has read its state back
+        raft.rs:4 peer 1 goes on with that";
+
+    #[test]
+    fn a_vote_that_was_durable_is_forgotten() {
+        let title =
+            "error persisted-state-lost: peer 1 restarts without its vote of term 4 for peer 0, which was durable";
+        restart(4, None, ALL, &format!("{title}{STORY}"));
+        restart(4, Some(1), ALL, &format!("{title}{STORY}"));
+    }
+
+    #[test]
+    fn an_older_term_comes_back() {
+        let title = "error persisted-state-lost: peer 1 restarts in term 3, although term 4 was durable";
+        restart(3, None, ALL, &format!("{title}{STORY}"));
+    }
+
+    #[test]
+    fn entries_that_were_durable_are_gone() {
+        let title =
+            "error persisted-state-lost: peer 1 restarts with a log up to entry 1, although 3 entries were durable";
+        restart(4, Some(0), r#"{"term":1}"#, &format!("{title}{STORY}"));
+    }
+
+    #[test]
+    fn all_that_was_durable_comes_back_and_perhaps_more() {
+        restart(4, Some(0), ALL, "clean persisted-state-lost");
+        restart(5, None, &format!("{ALL},{{}}"), "clean persisted-state-lost");
+    }
+
+    #[test]
+    fn whoever_does_not_say_what_it_reads_cannot_be_judged() {
+        check(
+            r#"
+            {"ts":2,"peer":1,"term":4,"kind":"persist","durable_term":4,"vote":0,"last_index":3}
+            {"ts":20,"peer":1,"inc":1,"kind":"peer.start","how":"restarted"}
+            {"ts":24,"peer":1,"inc":1,"term":4,"kind":"role","role":"follower"}
+
+            gap persisted-state-lost: the trace is cut off; what came after its end is unknown
+            gap persisted-state-lost: peer 1 restarts and never says what was read back (1)
+            "#,
+        );
+    }
+}

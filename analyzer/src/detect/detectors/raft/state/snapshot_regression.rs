@@ -1,0 +1,139 @@
+//! A snapshot takes a peer back behind what it had.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe::Words;
+use crate::describe::raft::committing;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::{Advance, Advanced, Facts, Mark};
+use crate::model::{EventId, PeerId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "snapshot-regression",
+    summary: "a peer takes over a snapshot that is older than what it has committed or applied",
+    explain: Explain {
+        what_it_is: "\
+A peer replaces its state by a leader's snapshot, and that ends before what the peer had committed or applied already; \
+or it compacts its log up to an index before that of its last snapshot. A snapshot may only take a peer forward.",
+        why_it_matters: "\
+The state machine forgets commands that it had done, and of which clients may have read the effect. The entries that \
+would bring them back may be gone from the log.",
+        example: "  a leader sends peer 2 a snapshot up to entry 50; the network keeps it back
+  peer 2 gets the entries from elsewhere, and applies up to 60
+  the snapshot arrives, and peer 2 installs it",
+        how_to_fix: "\
+When a snapshot arrives, compare its last index with the commit index under the lock, and ignore it unless it is \
+larger. Look again right before the state machine is replaced, if that happens later.",
+        trace: include_str!("examples/snapshot_regression.txt"),
+    },
+    needs: &[Need::Order, Need::Advances],
+    judges_by: &[Kind::Snapshot, Kind::Commit, Kind::Apply, Kind::PeerStart],
+    thresholds: &[],
+    idle: |facts| (!gaps::written(facts, &[Kind::Snapshot])).then_some("no peer has a snapshot"),
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut unordered = Vec::new();
+    // By peer: the first, and how many there are.
+    let mut found: BTreeMap<PeerId, (&Advance, Mark, usize)> = BTreeMap::new();
+    let snapshots =
+        facts.advances().iter().filter(|advance| matches!(advance.step, Advanced::Install | Advanced::Compact));
+    for advance in snapshots {
+        let Some(from) = advance.from.filter(|from| advance.to.index < from.index) else { continue };
+        if facts.precedes(from.event, advance.to.event) {
+            found.entry(advance.peer).and_modify(|(.., count)| *count += 1).or_insert((advance, from, 1));
+        } else {
+            unordered.push(advance.peer);
+        }
+    }
+    let findings = found.values().map(|(advance, from, count)| tell(facts, advance, *from, *count)).collect();
+    let mut outcome = Outcome::new(findings, protocol::gaps(facts, &[Kind::Snapshot]));
+    outcome.gaps.extend(protocol::unordered(facts, unordered, protocol::INDEXES));
+    outcome
+}
+
+fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark, count: usize) -> Finding {
+    let trace = facts.trace();
+    let peer = Words(trace).peer(advance.peer);
+    let said = |event: EventId, index: u64| match trace.event(event).kind() {
+        Some(Kind::Commit) => committing(facts, advance.peer, Mark { index, event }),
+        Some(Kind::Apply) => format!("{peer} applies entry {index}"),
+        _ if advance.step == Advanced::Compact => format!("{peer} compacts its log up to entry {index}"),
+        _ => format!("{peer} takes over a snapshot up to entry {index}"),
+    };
+    let had = if advance.step == Advanced::Compact { "its last snapshot reached" } else { "it had come to" };
+    let title = format!("{}, although {had} entry {}", said(advance.to.event, advance.to.index), from.index);
+    let fix = "ignore a snapshot unless its last index is larger than the commit index";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
+    finding.witness(from.event, said(from.event, from.index));
+    finding.witness(advance.to.event, said(advance.to.event, advance.to.index));
+    finding.count = count;
+    finding.peers = vec![advance.peer];
+    finding.term = trace.event(advance.to.event).term();
+    finding.acts = vec![Object::Progress(advance.peer)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 2 applies entry 60 and gets this snapshot.
+    fn snapshot(how: &str, last_index: u32, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":2,"term":2,"kind":"apply","index":60,"src":"raft.rs:99"}}
+            {{"ts":2,"peer":2,"term":2,"kind":"snapshot","how":"taken","last_index":55,"last_term":1,"src":"raft.rs:110"}}
+            {{"ts":3,"peer":2,"term":2,"kind":"snapshot","how":"{how}","last_index":{last_index},"last_term":1,"src":"raft.rs:120"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_snapshot_from_the_past() {
+        snapshot(
+            "installed",
+            50,
+            "error snapshot-regression: peer 2 takes over a snapshot up to entry 50, although it had come to entry 60
+               raft.rs:99 peer 2 applies entry 60
+               raft.rs:120 peer 2 takes over a snapshot up to entry 50",
+        );
+        snapshot(
+            "taken",
+            50,
+            "error snapshot-regression: peer 2 compacts its log up to entry 50, although its last snapshot reached entry 55
+               raft.rs:110 peer 2 compacts its log up to entry 55
+               raft.rs:120 peer 2 compacts its log up to entry 50",
+        );
+    }
+
+    #[test]
+    fn a_snapshot_takes_a_peer_forward_and_its_own_may_lag_behind() {
+        snapshot("installed", 61, "clean snapshot-regression");
+        snapshot("installed", 60, "clean snapshot-regression");
+        snapshot("taken", 58, "clean snapshot-regression");
+    }
+
+    #[test]
+    fn what_came_after_the_cut_is_unknown() {
+        check(
+            r#"
+            {"ts":3,"peer":2,"term":2,"kind":"snapshot","how":"installed","last_index":7}
+
+            gap snapshot-regression: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

@@ -1,0 +1,237 @@
+//! A peer applies an entry, or puts it into a snapshot, before it knows that it is committed.
+//!
+//! What counts is the farthest commit index that the same incarnation has told. Some move it as they apply, and tell both in one
+//! step; and some tell it only while they lead, or only while they follow.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::describe::Words;
+use crate::describe::raft::committing;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::protocol;
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::facts::raft::steps::{HANDING_ON, last_of_step};
+use crate::facts::{Advance, Advanced, Facts, Mark};
+use crate::model::{EventId, PeerId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "uncommitted-entry-applied",
+    summary: "a peer applies an entry, or takes a snapshot of it, before it is committed",
+    explain: Explain {
+        what_it_is: "\
+A peer hands an entry to its state machine, or lets a snapshot take its place in the log, while its commit index is still \
+smaller. The last applied entry is never ahead of the commit index (Figure 2 of the paper), and a snapshot covers only what is \
+applied (Figure 13).",
+        why_it_matters: "\
+An entry that is not committed may still be replaced by another leader's. A state machine cannot take a command back, and a \
+log cannot bring back what a snapshot swallowed.",
+        example: "\
+  peer 0 leads, appends entry 2, and applies it at once, to answer the client sooner
+  before anybody else has the entry, peer 1 is elected, and puts another one there",
+        how_to_fix: "\
+Apply in one place, in a loop that ends at the commit index. Take a snapshot up to the last applied entry, not up to the end of \
+the log.",
+        trace: include_str!("examples/uncommitted_entry_applied.txt"),
+    },
+    needs: &[Need::Order, Need::Roles, Need::Advances],
+    judges_by: &[Kind::Commit, Kind::Apply, Kind::Snapshot],
+    thresholds: &[],
+    idle: |facts| {
+        if !gaps::written(facts, &[Kind::Commit]) {
+            return Some("no peer commits an entry");
+        }
+        (!gaps::written(facts, &[Kind::Apply, Kind::Snapshot])).then_some("no peer applies an entry")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let commits = Commits::new(facts);
+    let mut unordered = Vec::new();
+    // By peer: the first, with how far it had committed, and how many there are.
+    let mut found: BTreeMap<PeerId, (&Advance, Mark, usize)> = BTreeMap::new();
+    for advance in facts.advances().iter().filter(|advance| matches!(advance.step, Advanced::Apply | Advanced::Compact))
+    {
+        let Some(committed) = advance.committed.filter(|committed| committed.index < advance.to.index) else {
+            continue;
+        };
+        if !commits.are_told(facts, advance) || commits.come_in_step(facts, advance) {
+            continue;
+        }
+        if commits.are_ordered(facts, advance, committed) {
+            found.entry(advance.peer).and_modify(|(.., count)| *count += 1).or_insert((advance, committed, 1));
+        } else {
+            unordered.push(advance.peer);
+        }
+    }
+    let findings = found.values().map(|(advance, committed, count)| tell(facts, advance, *committed, *count)).collect();
+    let mut outcome = Outcome::new(findings, protocol::gaps(facts, &[Kind::Commit, Kind::Apply]));
+    outcome.gaps.extend(protocol::unordered(facts, unordered, protocol::INDEXES));
+    outcome
+}
+
+/// What peers tell of their commit indexes.
+struct Commits {
+    /// Who tells them while it leads (`true`), or while it does not.
+    told: FxHashSet<(PeerId, bool)>,
+    /// By peer, in the trace's order.
+    marks: FxHashMap<PeerId, Vec<Mark>>,
+}
+
+impl Commits {
+    fn new(facts: &Facts<'_>) -> Self {
+        let mut commits = Commits { told: FxHashSet::default(), marks: FxHashMap::default() };
+        for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Commit) {
+            commits.told.insert((advance.peer, leads(facts, advance.to.event)));
+            commits.marks.entry(advance.peer).or_default().push(advance.to);
+        }
+        commits
+    }
+
+    fn are_told(&self, facts: &Facts<'_>, advance: &Advance) -> bool {
+        self.told.contains(&(advance.peer, leads(facts, advance.to.event)))
+    }
+
+    /// The first commit after `advance` that covers it.
+    fn next(&self, advance: &Advance) -> Option<Mark> {
+        let marks = self.marks.get(&advance.peer)?;
+        let behind = &marks[marks.partition_point(|mark| mark.event < advance.to.event)..];
+        behind.iter().find(|mark| mark.index >= advance.to.index).copied()
+    }
+
+    /// Whether the peer says in the same step that the entry is committed; or may, behind the end of the trace.
+    fn come_in_step(&self, facts: &Facts<'_>, advance: &Advance) -> bool {
+        let (last, is_over) = last_of_step(facts, advance.to.event, &[Kind::Commit], &HANDING_ON);
+        !is_over || self.next(advance).is_some_and(|next| next.event <= last)
+    }
+
+    fn are_ordered(&self, facts: &Facts<'_>, advance: &Advance, committed: Mark) -> bool {
+        facts.precedes(committed.event, advance.to.event)
+            && self.next(advance).is_none_or(|next| facts.precedes(advance.to.event, next.event))
+    }
+}
+
+fn leads(facts: &Facts<'_>, event: EventId) -> bool {
+    facts.roles().leading_at(facts.trace().event(event)).is_some()
+}
+
+fn tell(facts: &Facts<'_>, advance: &Advance, committed: Mark, count: usize) -> Finding {
+    let trace = facts.trace();
+    let (peer, index) = (Words(trace).peer(advance.peer), advance.to.index);
+    let deed = match advance.step {
+        Advanced::Apply => format!("{peer} applies entry {index}"),
+        _ => format!("{peer} takes a snapshot up to entry {index}"),
+    };
+    let title = format!("{deed}, and has committed no more than {}", committed.index);
+    let fix = "apply up to the commit index and no farther, and take snapshots of what is applied";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
+    let before = match trace.event(committed.event).kind() {
+        Some(Kind::Commit) => committing(facts, advance.peer, committed),
+        Some(Kind::Snapshot) => format!("{peer} takes over a snapshot up to entry {}", committed.index),
+        _ => format!("{peer} starts with nothing committed"),
+    };
+    finding.witness(committed.event, before);
+    finding.witness(advance.to.event, deed);
+    finding.count = count;
+    finding.peers = vec![advance.peer];
+    finding.term = trace.event(advance.to.event).term();
+    finding.acts = vec![Object::History(trace.peers().scope(advance.peer)), Object::Progress(advance.peer)];
+    finding.suffers = vec![(Object::Progress(advance.peer), advance.to.event)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Peer 0 commits and applies its first entry; then it does this.
+    fn then(does: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"commit","index":1,"src":"raft.rs:95"}}
+            {{"ts":2,"peer":0,"term":1,"kind":"apply","index":1}}
+            {does}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn an_entry_is_applied_before_it_is_committed() {
+        then(
+            r#"{"ts":3,"peer":0,"term":1,"kind":"apply","index":2,"src":"raft.rs:9"}"#,
+            "error uncommitted-entry-applied: peer 0 applies entry 2, and has committed no more than 1
+               raft.rs:95 peer 0 commits up to index 1 in term 1
+               raft.rs:9 peer 0 applies entry 2",
+        );
+    }
+
+    #[test]
+    fn a_snapshot_swallows_what_is_not_committed() {
+        then(
+            r#"{"ts":3,"peer":0,"term":1,"kind":"snapshot","how":"taken","last_index":2,"last_term":1,"src":"raft.rs:8"}"#,
+            "error uncommitted-entry-applied: peer 0 takes a snapshot up to entry 2, and has committed no more than 1
+               raft.rs:95 peer 0 commits up to index 1 in term 1
+               raft.rs:8 peer 0 takes a snapshot up to entry 2",
+        );
+    }
+
+    #[test]
+    fn who_tells_both_in_one_step_or_took_over_a_snapshot_is_right() {
+        let clean = "clean uncommitted-entry-applied";
+        then(
+            r#"
+            {"ts":3,"peer":0,"term":1,"kind":"apply","index":2}
+            {"ts":4,"peer":0,"term":1,"kind":"commit","index":2}"#,
+            clean,
+        );
+        then(
+            r#"
+            {"ts":3,"peer":0,"term":1,"kind":"snapshot","how":"installed","last_index":5,"last_term":1}
+            {"ts":4,"peer":0,"term":1,"kind":"apply","index":5}"#,
+            clean,
+        );
+        then(
+            r#"
+            {"ts":3,"peer":0,"inc":1,"term":1,"kind":"peer.start","how":"restarted"}
+            {"ts":4,"peer":0,"inc":1,"term":1,"kind":"apply","index":2}"#,
+            clean,
+        );
+    }
+
+    #[test]
+    fn who_never_tells_what_it_commits_as_a_follower_is_not_judged_as_one() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"term":1,"kind":"role","role":"leader"}}
+            {{"ts":2,"peer":0,"term":1,"kind":"commit","index":1}}
+            {{"ts":3,"peer":0,"term":2,"kind":"role","role":"follower"}}
+            {{"ts":4,"peer":0,"term":2,"kind":"apply","index":2}}
+            {END}
+
+            clean uncommitted-entry-applied
+            "#
+        ));
+    }
+
+    #[test]
+    fn where_the_trace_ends_the_commit_may_follow() {
+        check(
+            r#"
+            {"ts":1,"peer":0,"term":1,"kind":"commit","index":1}
+            {"ts":2,"peer":0,"term":1,"kind":"apply","index":2}
+
+            gap uncommitted-entry-applied: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

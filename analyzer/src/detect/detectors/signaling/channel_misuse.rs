@@ -1,0 +1,413 @@
+//! A channel is closed while others still count on it.
+//!
+//! What a closed channel means differs. In Go a send on it ends the task, as does a second close, and closing is a deed of its own.
+//! In Rust a channel closes when one side is gone, and whoever uses the other is told; most programs take that for the end of the
+//! work, and are right. So a refusal alone says nothing; only who panics by it had counted on the channel. And a race between a
+//! send and a close is one only where somebody closes by a deed: the last sender that is dropped has sent before.
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::describe::Words;
+use crate::detect::chains::{finish, shows_all_of};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::Facts;
+use crate::facts::trace::panics::{Panic, goes_on, survivors};
+use crate::model::{ChannelId, Event, EventId, SourceId, TaskId, Trace};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "channel-misuse",
+    summary: "a channel is closed while others still send on it or wait for a value",
+    explain: Explain {
+        what_it_is: "\
+A task panicked because a channel was closed: it sent on it (Go ends the task; in Rust `send` returns an error, and an `unwrap` does \
+the same), or it waited for a value that could no longer come. Or a channel was closed twice. Or somebody closed it, and nothing \
+orders that after another task's last send: it went well this time.",
+        why_it_matters: "\
+Whether the close or the send comes first is a matter of a few instructions, so that it shows once in a thousand runs, mostly at the \
+end of a test or of the program. The task that panics takes its work and its locks with it.",
+        example: "  task 1: for job in jobs { sender.send(job).unwrap() }
+  task 2: receives until it has what it wants, and drops the receiver
+  task 1: panics: SendError",
+        how_to_fix: "\
+Only who sends closes, and only after all others that send have ended (a wait group, joins). Who wants no more values says so in \
+another way, or goes on receiving. Take a closed channel for the end of the work: `while let Ok(job) = receiver.recv()`, \
+`if sender.send(answer).is_err() { return }`.",
+        trace: include_str!("examples/channel_misuse.txt"),
+    },
+    needs: &[Need::Order],
+    judges_by: &[Kind::ChanSend, Kind::ChanSent, Kind::ChanReceived, Kind::ChanClose, Kind::TaskEnd],
+    thresholds: &[],
+    idle: |facts| {
+        let kinds = [Kind::ChanSend, Kind::ChanSent, Kind::ChanRecv, Kind::ChanReceived];
+        (!gaps::written(facts, &kinds)).then_some("no channel is used")
+    },
+    run,
+};
+
+const FIX: &str =
+    "close a channel only when all who send on it have ended, and take a closed one for the end of the work";
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let closes = Closes::of(facts.trace());
+    let panics = if closes.by_channel.is_empty() { &[] } else { facts.panics() };
+    let survivors = survivors(facts, panics);
+    // By task, where it fell; the first counts.
+    let fallen: FxHashMap<TaskId, EventId> = panics.iter().rev().map(|panic| (panic.task, panic.deed())).collect();
+    let refused = panics.iter().zip(survivors).filter_map(|(panic, survivor)| {
+        let refusal = refusal(facts.trace(), &closes, panic)?;
+        Some(refused(facts, &fallen, panic, &refusal, survivor.is_some()))
+    });
+    let mut findings: Vec<Finding> = refused.collect();
+    findings.extend(closes.twice(facts));
+    findings.extend(races(facts, &closes));
+    Outcome::new(findings, missing_parts(facts))
+}
+
+/// By channel: the events that closed it.
+struct Closes {
+    by_channel: FxHashMap<ChannelId, Vec<EventId>>,
+    /// Those that somebody closes by a deed, and not by letting go of its last end.
+    by_deed: FxHashMap<ChannelId, EventId>,
+}
+
+fn channel(event: Event<'_>) -> Option<ChannelId> {
+    let id = match event.body() {
+        Body::ChanNew(body) => body.chan,
+        Body::ChanSend(body) => body.chan,
+        Body::ChanSent(body) => body.chan,
+        Body::ChanReceived(body) => body.chan,
+        Body::ChanClose(body) => body.chan,
+        _ => None,
+    };
+    event.trace().tables().channels.get(event.source(), id?)
+}
+
+impl Closes {
+    fn of(trace: &Trace) -> Closes {
+        let mut by_channel: FxHashMap<ChannelId, Vec<EventId>> = FxHashMap::default();
+        for event in trace.events_of(&[Kind::ChanClose]) {
+            channel(event).into_iter().for_each(|channel| by_channel.entry(channel).or_default().push(event.id()));
+        }
+        let mut made: FxHashMap<ChannelId, &str> = FxHashMap::default();
+        if !by_channel.is_empty() {
+            let news = trace.events_of(&[Kind::ChanNew]);
+            made.extend(news.filter_map(|new| Some((channel(new)?, new.src()?))));
+        }
+        // Nobody knows the line at which a value is dropped, so that a close by that names the channel's own.
+        let is_deed = |channel: &ChannelId, close: EventId| {
+            let src = trace.event(close).src();
+            src.is_none() || made.get(channel).copied() != src
+        };
+        let by_deed = by_channel.iter().map(|(channel, closes)| (*channel, closes[0]));
+        let by_deed = by_deed.filter(|(channel, close)| is_deed(channel, *close)).collect();
+        Closes { by_channel, by_deed }
+    }
+
+    /// Channels that were closed by two deeds.
+    fn twice(&self, facts: &Facts<'_>) -> Vec<Finding> {
+        let words = Words(facts.trace());
+        let name = |channel: ChannelId| facts.trace().tables().channels.name(channel);
+        let mut twice: Vec<_> = self.by_deed.keys().map(|channel| (*channel, &self.by_channel[channel])).collect();
+        twice.sort_unstable();
+        let found = twice.into_iter().filter_map(|(channel, closes)| {
+            let [first, second, ..] = closes[..] else { return None };
+            // Where that ends nobody, a channel may be closed as often as one likes.
+            if goes_on(facts.trace(), second) {
+                return None;
+            }
+            let (one, other) = (words.author(first), words.author(second));
+            let title = format!("{other} closes channel `{}`, which {one} had closed already", name(channel));
+            let mut finding = Finding::new(Class::Happened, Nature::Violation, second, title, FIX);
+            finding.witness(first, format!("{one} closes channel `{}`", name(channel)));
+            finding.witness(second, format!("{other} closes it once more"));
+            finish(facts, &mut finding);
+            Some(finding)
+        });
+        found.collect()
+    }
+}
+
+/// By what a task learnt that a channel was closed, right before it panicked.
+struct Refusal {
+    event: EventId,
+    channel: ChannelId,
+    close: Option<EventId>,
+    sends: bool,
+}
+
+fn refusal(trace: &Trace, closes: &Closes, panic: &Panic<'_>) -> Option<Refusal> {
+    let event = trace.event(trace.previous_in_line(panic.deed())?);
+    let channel = channel(event)?;
+    let close = closes.by_channel.get(&channel).and_then(|closes| closes.first()).copied();
+    let sends = match event.body() {
+        Body::ChanSent(body) if body.outcome == Some("closed") => true,
+        // Where a send on a closed channel never returns.
+        Body::ChanSend(_) if close.is_some() => true,
+        Body::ChanReceived(body) if body.outcome == Some("closed") => false,
+        _ => return None,
+    };
+    Some(Refusal { event: event.id(), channel, close, sends })
+}
+
+fn refused(
+    facts: &Facts<'_>,
+    fallen: &FxHashMap<TaskId, EventId>,
+    panic: &Panic<'_>,
+    refusal: &Refusal,
+    survived: bool,
+) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let name = trace.tables().channels.name(refusal.channel);
+    let who = words.author(refusal.event);
+    let by = refusal.close.map_or_else(|| "was closed".into(), |close| format!("{} had closed", words.author(close)));
+    let title = if refusal.sends {
+        format!("{who} panicked because it sent on channel `{name}`, which {by}")
+    } else {
+        format!("{who} panicked because it waited for a value on channel `{name}`, which {by}")
+    };
+    // As with the panic itself: who was ready for it may have meant it.
+    let class = if survived || panic.is_last_word { Class::Suspected } else { Class::Happened };
+    let mut finding = Finding::new(class, Nature::Violation, refusal.event, title, FIX);
+    if let Some(close) = refusal.close {
+        finding.witness(close, format!("{} closes channel `{name}`", words.author(close)));
+        // Whoever panics lets go of his ends.
+        let closer = trace.event(close).task().filter(|closer| fallen.get(closer).is_some_and(|deed| *deed < close));
+        finding.suffers = closer.map(|closer| (Object::Task(closer), close)).into_iter().collect();
+    }
+    finding.witness(refusal.event, format!("{who} finds it closed"));
+    finding.witness(panic.deed(), format!("{who} panics"));
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Panic(panic.deed())];
+    finding
+}
+
+/// Sends that went well, and that nothing orders before the close.
+fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
+    let trace = facts.trace();
+    if closes.by_deed.is_empty() {
+        return Vec::new();
+    }
+    // Where who sends is told that nobody receives, and goes on, a close may come at any time.
+    let refused = trace.events_saying(&[Kind::ChanSent], "outcome").filter(|event| {
+        matches!(event.body(), Body::ChanSent(body) if body.outcome == Some("closed")) && goes_on(trace, event.id())
+    });
+    let tolerant: FxHashSet<SourceId> = refused.map(Event::source).collect();
+    let mut last: FxHashMap<(ChannelId, TaskId), EventId> = FxHashMap::default();
+    for event in trace.events_of(&[Kind::ChanSend, Kind::ChanSent]) {
+        let is_ok =
+            !matches!(event.body(), Body::ChanSent(body) if body.outcome.is_some_and(|outcome| outcome != "ok"));
+        if let (Some(channel), Some(task), true) = (channel(event), event.task(), is_ok) {
+            last.insert((channel, task), event.id());
+        }
+    }
+    let mut last: Vec<_> = last.into_iter().collect();
+    last.sort_unstable();
+    let mut found: Vec<Finding> = Vec::new();
+    let mut told: Option<ChannelId> = None;
+    for ((channel, task), send) in last {
+        let Some(&close) = closes.by_deed.get(&channel).filter(|_| told != Some(channel)) else { continue };
+        // A send is known to come before its receive by what its task did before: without that, nothing is known.
+        let Some(known) = trace.previous_in_line(send) else { continue };
+        let is_ordered = [known, send].iter().any(|event| facts.order().before(*event, close));
+        let (first, second) = (send.min(close), send.max(close));
+        let may_be_told = tolerant.contains(&trace.event(send).source());
+        if trace.event(close).task() != Some(task)
+            && !is_ordered
+            && !facts.order().before(close, send)
+            && !may_be_told
+            && !facts.losses().may_hide(trace.event(first), second)
+        {
+            told = Some(channel);
+            found.push(race(facts, channel, send, close));
+        }
+    }
+    found
+}
+
+fn race(facts: &Facts<'_>, channel: ChannelId, send: EventId, close: EventId) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let name = trace.tables().channels.name(channel);
+    let (sender, closer) = (words.author(send), words.author(close));
+    // What else orders tasks, only a trace of all that they do can show.
+    let is_whole = shows_all_of(facts, trace.event(close).source());
+    let class = if is_whole { Class::Predicted } else { Class::Suspected };
+    let but = if is_whole { "" } else { ", as far as the trace shows" };
+    let title = format!("{closer} closes channel `{name}`, and nothing keeps {sender} from sending after that{but}");
+    let mut finding = Finding::new(class, Nature::Violation, send.max(close), title, FIX);
+    finding.witness(send, format!("{sender} sends on channel `{name}`"));
+    finding.witness(close, format!("{closer} closes it"));
+    finish(facts, &mut finding);
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Task 2 lets go of the receiver; task 1 is told so; then it does this.
+    fn refused(then: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"chan.new","chan":"jobs","src":"main.rs:1"}}
+            {{"ts":2,"task":2,"kind":"chan.close","chan":"jobs","src":"main.rs:1"}}
+            {{"ts":3,"task":1,"kind":"chan.sent","chan":"jobs","outcome":"closed","src":"main.rs:3"}}
+            {then}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn who_panics_had_counted_on_the_channel() {
+        refused(
+            r#"{"ts":4,"task":1,"kind":"log","topic":"panic","msg":"panicked","src":"main.rs:3"}
+               {"ts":5,"task":1,"kind":"task.end","how":"panic: SendError"}"#,
+            "error channel-misuse: task 1 panicked because it sent on channel `jobs`, which task 2 had closed
+               main.rs:1 task 2 closes channel `jobs`
+               main.rs:3 task 1 finds it closed
+               main.rs:3 task 1 panics
+             error task-panicked: task 1 panicked: SendError
+               main.rs:3 task 1 panics: SendError
+               because of channel-misuse",
+        );
+    }
+
+    #[test]
+    fn a_closed_channel_may_be_the_end_of_the_work() {
+        refused(r#"{"ts":5,"task":1,"kind":"task.end","how":"ok"}"#, "clean channel-misuse");
+    }
+
+    #[test]
+    fn who_falls_closes_his_ends() {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":2,"kind":"task.begin"}}
+            {{"ts":2,"task":2,"kind":"log","topic":"panic","msg":"panicked","src":"main.rs:9"}}
+            {{"ts":3,"task":2,"kind":"chan.close","chan":"answers"}}
+            {{"ts":4,"task":2,"kind":"task.end","how":"panic: no entry 7"}}
+            {{"ts":5,"task":1,"kind":"chan.received","chan":"answers","outcome":"closed","src":"main.rs:3"}}
+            {{"ts":6,"task":1,"kind":"task.end","how":"panic: RecvError"}}
+            {END}
+
+            error channel-misuse: task 1 panicked because it waited for a value on channel `answers`, which task 2 had closed
+              chan.close task 2 closes channel `answers`
+              main.rs:3 task 1 finds it closed
+              task.end task 1 panics
+              because of task-panicked
+            "#
+        ));
+    }
+
+    /// Go: task 1 sends and task 2 closes; this orders them.
+    fn closes(tasks: &str, order: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"peerscope":1,"unit":"ns","meta":{{{tasks}}}}}
+            {{"ts":1,"task":2,"kind":"chan.new","chan":"c","capacity":9,"src":"main.go:1"}}
+            {{"ts":2,"task":2,"kind":"group.add","group":"wg","n":1}}
+            {{"ts":3,"task":1,"kind":"task.begin"}}
+            {{"ts":4,"task":1,"kind":"chan.sent","chan":"c","seq":1,"src":"main.go:5"}}
+            {order}
+            {{"ts":9,"task":2,"kind":"chan.close","chan":"c","src":"main.go:8"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_close_that_nothing_keeps_behind_the_last_send() {
+        closes(
+            r#""tasks":"all""#,
+            "",
+            "warning channel-misuse: task 2 closes channel `c`, and nothing keeps task 1 from sending after that
+               main.go:5 task 1 sends on channel `c`
+               main.go:8 task 2 closes it",
+        );
+        closes(
+            "",
+            "",
+            "info channel-misuse: task 2 closes channel `c`, and nothing keeps task 1 from sending after that, as far as the trace shows
+               main.go:5 task 1 sends on channel `c`
+               main.go:8 task 2 closes it",
+        );
+    }
+
+    #[test]
+    fn who_waits_for_all_that_send_may_close() {
+        let done = r#"
+            {"ts":5,"task":1,"kind":"group.done","group":"wg","n":1,"now":0}
+            {"ts":6,"task":2,"kind":"group.pass","group":"wg"}"#;
+        closes(r#""tasks":"all""#, done, "clean channel-misuse");
+        let received = r#"{"ts":5,"task":2,"kind":"chan.received","chan":"c","seq":1}"#;
+        closes(r#""tasks":"all""#, received, "clean channel-misuse");
+    }
+
+    #[test]
+    fn a_channel_is_closed_once() {
+        let other = r#"{"ts":8,"task":3,"kind":"chan.close","chan":"c","src":"main.go:7"}
+            {"ts":8,"task":1,"kind":"group.done","group":"wg","n":1,"now":0}
+            {"ts":8,"task":3,"kind":"group.pass","group":"wg"}
+            {"ts":8,"task":2,"kind":"group.pass","group":"wg"}"#;
+        check(&format!(
+            r#"
+            {other}
+            {{"ts":9,"task":2,"kind":"chan.close","chan":"c","src":"main.go:8"}}
+            {END}
+
+            error channel-misuse: task 2 closes channel `c`, which task 3 had closed already
+              main.go:7 task 3 closes channel `c`
+              main.go:8 task 2 closes it once more
+            "#
+        ));
+    }
+
+    #[test]
+    fn what_was_cut_off_is_unknown() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"chan.sent","chan":"c","seq":1}
+
+            gap channel-misuse: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+        check(&format!("{END}\nidle channel-misuse: no channel is used"));
+    }
+
+    #[test]
+    fn of_a_task_that_has_said_nothing_before_no_order_is_known() {
+        // The value was received before the close, which only what task 1 did before the send could show.
+        check(&format!(
+            r#"
+            {{"ts":2,"task":1,"kind":"chan.sent","chan":"c","seq":1}}
+            {{"ts":3,"task":2,"kind":"chan.received","chan":"c","seq":1}}
+            {{"ts":4,"task":2,"kind":"chan.close","chan":"c"}}
+            {END}
+
+            clean channel-misuse
+            "#
+        ));
+    }
+
+    #[test]
+    fn where_nobody_falls_by_it_channels_are_closed_at_any_time() {
+        let told = r#"{"ts":5,"task":3,"kind":"chan.sent","chan":"d","outcome":"closed"}
+            {"ts":6,"task":3,"kind":"log","msg":"nobody wants more"}"#;
+        closes(r#""tasks":"all""#, told, "clean channel-misuse");
+        // Twice, and the second time goes by without a word.
+        let again = r#"{"ts":8,"task":2,"kind":"chan.close","chan":"d"}
+            {"ts":8,"task":2,"kind":"chan.close","chan":"d"}
+            {"ts":8,"task":1,"kind":"group.done","group":"wg","n":1,"now":0}
+            {"ts":8,"task":2,"kind":"group.pass","group":"wg"}"#;
+        closes("", again, "clean channel-misuse");
+    }
+}

@@ -1,0 +1,300 @@
+//! A task waits on a channel of which nobody else uses the other end.
+
+use std::collections::BTreeSet;
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::describe::Words;
+use crate::detect::chains::{self, class_if_hung, finish, kept_from_others, missed, shows_all};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Blocker, Facts, Root, Wait, WaitOn};
+use crate::model::{ChannelId, EventId, TaskId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "channel-without-partner",
+    summary: "a task waits on a channel of which nobody else uses the other end",
+    explain: Explain {
+        what_it_is: "\
+A channel without room for another value hands it over only when two tasks meet: one sends, one receives. Here a task waits \
+for its partner, and there has never been one, or the last has ended; often it would have been the partner itself, a few \
+lines further on. It is an error if no task can run and nothing outside the trace can wake one, or if the task made the channel \
+and never passed the receiver on. Otherwise another task may still own the other end, and the finding is unconfirmed.",
+        why_it_matters: "\
+The task never goes on. A runtime that looks for deadlocks sees this only if all tasks of the program sleep: one that spins \
+or serves other requests hides it.",
+        example: "  let (send, receive) = mpsc::sync_channel(0);
+  send.send(1);         // waits for somebody who receives
+  receive.recv();       // never reached",
+        how_to_fix: "\
+Let another task send or receive, and start it before. If the value was to be kept until somebody wants it, give the channel \
+room for it: `sync_channel(1)`, or `channel()`.",
+        trace: include_str!("examples/channel_without_partner.txt"),
+    },
+    needs: &[Need::WaitGraph, Need::Holds],
+    judges_by: &[Kind::ChanSend, Kind::ChanSent, Kind::ChanRecv, Kind::ChanReceived, Kind::TaskEnd],
+    thresholds: &[],
+    idle: |facts| {
+        let kinds = [Kind::ChanSend, Kind::ChanSent, Kind::ChanRecv, Kind::ChanReceived];
+        (!gaps::written(facts, &kinds)).then_some("no channel is used")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    // A daemon may wait for work as long as the process lives.
+    let on_channel = |wait: &Wait| matches!(wait.on, WaitOn::Channel { .. }) && !facts.trace().task(wait.task).daemon;
+    let causes = facts.wait_graph().causes();
+    let in_cycles = causes.knots.iter().filter(|knot| knot.len() > 1).flatten();
+    let explained: FxHashSet<TaskId> =
+        in_cycles.chain(causes.unpolled.iter().map(|of| &of.future)).map(|wait| wait.task).collect();
+    let is_ours = |wait: &Wait| !explained.contains(&wait.task) && !chains::is_idle(facts, wait.task);
+    let waits: Vec<Wait> = facts.waits().unfinished().filter(on_channel).filter(is_ours).collect();
+    let users = if waits.is_empty() { Users::default() } else { Users::of(facts, &waits) };
+    let kept = kept_from_others(facts);
+    let findings = waits.iter().filter_map(|wait| {
+        let (finding, had_partners) = judge(facts, &users, wait)?;
+        let suffers =
+            if had_partners { Vec::from_iter(chains::culprit(facts, wait)) } else { missed(facts, &kept, wait) };
+        Some(Finding { suffers, ..finding })
+    });
+    Outcome::new(findings.collect(), missing_parts(facts))
+}
+
+/// Who used which of the channels on which tasks wait.
+#[derive(Default)]
+struct Users {
+    /// By channel and whether it is the end that sends.
+    ends: FxHashMap<(ChannelId, bool), BTreeSet<TaskId>>,
+    /// The same: how many of them have not ended, and the last end of the others.
+    lives: FxHashMap<(ChannelId, bool), (usize, Option<EventId>)>,
+    made: FxHashMap<ChannelId, EventId>,
+    /// Waits because of which somebody cannot be polled: he may have the other end, and is told with what keeps him.
+    keeping: FxHashSet<EventId>,
+}
+
+impl Users {
+    fn of(facts: &Facts<'_>, waits: &[Wait]) -> Users {
+        let trace = facts.trace();
+        let mut users = Users::default();
+        let blockers = facts.wait_graph().stuck().iter().flat_map(|stuck| &stuck.blockers);
+        users.keeping =
+            blockers.filter_map(|of| if let Blocker::Poller { wait, .. } = of { Some(*wait) } else { None }).collect();
+        for wait in waits {
+            if let WaitOn::Channel { channel, .. } = wait.on {
+                users.ends.extend([true, false].map(|sends| ((channel, sends), BTreeSet::new())));
+            }
+        }
+        let kinds = [Kind::ChanSend, Kind::ChanSent, Kind::ChanRecv, Kind::ChanReceived, Kind::ChanNew];
+        for event in trace.events_of(&kinds) {
+            let sends = matches!(event.kind(), Some(Kind::ChanSend | Kind::ChanSent));
+            let id = match event.body() {
+                Body::ChanNew(body) => body.chan,
+                Body::ChanSend(body) => body.chan,
+                Body::ChanSent(body) => body.chan,
+                Body::ChanRecv(body) => body.chan,
+                Body::ChanReceived(body) => body.chan,
+                _ => None,
+            };
+            let Some(channel) = id.and_then(|id| trace.tables().channels.get(event.source(), id)) else { continue };
+            if event.kind() == Some(Kind::ChanNew) {
+                users.made.entry(channel).or_insert(event.id());
+            } else if let Some(known) = users.ends.get_mut(&(channel, sends)) {
+                // Who has no task may be anybody.
+                known.extend(event.task());
+            }
+        }
+        let lives = |users: &BTreeSet<TaskId>| {
+            let ends = users.iter().map(|user| trace.task(*user).end);
+            (ends.clone().filter(Option::is_none).count(), ends.max().flatten())
+        };
+        users.lives = users.ends.iter().map(|(end, users)| (*end, lives(users))).collect();
+        users
+    }
+
+    /// Who else than `task` used this end.
+    fn others(&self, channel: ChannelId, sends: bool, task: TaskId) -> Partners {
+        let Some(users) = self.ends.get(&(channel, sends)) else { return Partners::default() };
+        let (living, last_end) = self.lives[&(channel, sends)];
+        let is_own = usize::from(users.contains(&task));
+        let first = users.iter().copied().filter(|other| *other != task).take(NAMED).collect();
+        Partners { first, count: users.len() - is_own, living: living.saturating_sub(is_own), last_end }
+    }
+}
+
+/// More than a sentence names.
+const NAMED: usize = 9;
+
+/// Those who used one end of a channel.
+#[derive(Default)]
+struct Partners {
+    first: Vec<TaskId>,
+    count: usize,
+    /// How many have not ended.
+    living: usize,
+    /// When the last of the others did.
+    last_end: Option<EventId>,
+}
+
+/// The finding, and whether there was a partner once.
+fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool)> {
+    let WaitOn::Channel { channel, sends } = wait.on else { return None };
+    let trace = facts.trace();
+    let words = Words(trace);
+    let stuck = facts.wait_graph().of(wait.task)?;
+    let nobody_is_left = stuck.root == Root::Standstill;
+    let partners = users.others(channel, !sends, wait.task);
+    // A partner that lives has reasons of its own not to come.
+    let may_come = if nobody_is_left { partners.living > 0 } else { partners.count > 0 };
+    // A select goes on by any of its cases.
+    if stuck.wait.begin != wait.begin || may_come || users.keeping.contains(&wait.begin) {
+        return None;
+    }
+    let made = users.made.get(&channel).copied();
+    let by_another = made.is_some_and(|made| trace.event(made).task() != Some(wait.task));
+    // Whoever made it may have kept the other end, or given it to somebody who has not come to it yet.
+    if !nobody_is_left && (by_another || !sends || users.others(channel, sends, wait.task).count > 0) {
+        return None;
+    }
+    let name = trace.tables().channels.name(channel);
+    let (does, where_to, did) =
+        if sends { ("send on", "from which", "received") } else { ("receive from", "on which", "sent") };
+    let partner = match &partners.first[..] {
+        [] => format!("{where_to} nobody else has ever {did}"),
+        [one] => format!("whose other end only {} has used, which has ended", words.task(*one)),
+        several => {
+            let tasks = words.many_tasks(several.iter().copied(), partners.count);
+            format!("whose other end {tasks} have used, which have all ended")
+        }
+    };
+    let sure = match (nobody_is_left, shows_all(facts, stuck)) {
+        (true, true) => ", and nobody is left who could",
+        (true, false) => ", and no task in the trace can end that wait",
+        (false, _) => "",
+    };
+    let title = format!("{} waits to {does} channel `{name}`, {partner}{sure}", words.author(wait.begin));
+    let fix = match (sends, partners.count == 0) {
+        (true, true) => "receive in another task, started before; or give the channel room for the value",
+        (false, true) => "send from another task, or before receiving if the channel has room",
+        (true, false) => "receive until nobody sends any more; or have the sender hear that nobody receives",
+        (false, false) => "close the channel when the last value was sent: in Rust, drop all its senders",
+    };
+    let class = if nobody_is_left { class_if_hung(facts, stuck) } else { Class::Suspected };
+    let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, chains::or_mark(facts, stuck, fix));
+    if let Some(made) = made {
+        finding.witness(made, format!("{} makes channel `{name}`", words.author(made)));
+    }
+    if let Some(end) = partners.last_end {
+        finding.witness(end, format!("{} ends", words.author(end)));
+    }
+    finding.witness(wait.begin, words.waiting(facts, wait));
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(wait.task)];
+    Some((finding, partners.count > 0))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    #[test]
+    fn one_who_runs_on_may_have_the_other_end() {
+        let hidden = |made_by: u32, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":10,"task":{made_by},"kind":"chan.new","chan":1,"capacity":0,"src":"main.rs:1"}}
+                {{"ts":15,"task":2,"kind":"log","msg":"spins"}}
+                {{"ts":20,"task":1,"kind":"chan.send","chan":1,"src":"main.rs:2"}}
+                {{"ts":25,"task":2,"kind":"log","msg":"spins"}}
+                {{"ts":99,"task":2,"kind":"process.end","how":"exit 1"}}
+
+                {verdict}
+                "#
+            ));
+        };
+        hidden(
+            1,
+            "info channel-without-partner: task 1 waits to send on channel `1`, from which nobody else has ever received
+             main.rs:1 task 1 makes channel `1`
+             main.rs:2 task 1 waits to send on channel `1`",
+        );
+        hidden(2, "clean channel-without-partner");
+    }
+
+    #[test]
+    fn the_mere_possibility_of_an_outside_sender_does_not_lower_the_severity() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"chan.new","chan":"ctrl-c","src":"main.rs:1"}
+            {"ts":20,"task":1,"kind":"chan.recv","chan":"ctrl-c","src":"main.rs:2"}
+
+            error channel-without-partner: task 1 waits to receive from channel `ctrl-c`, on which nobody else has ever sent, and no task in the trace can end that wait
+              main.rs:1 task 1 makes channel `ctrl-c`
+              main.rs:2 task 1 waits to receive from channel `ctrl-c`
+            gap channel-without-partner: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_worker_without_work_is_no_mistake() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"chan.new","chan":"jobs"}
+            {"ts":11,"task":1,"kind":"task.spawn","child":2}
+            {"ts":12,"task":2,"kind":"chan.recv","chan":"jobs"}
+            {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
+
+            clean channel-without-partner
+            "#,
+        );
+    }
+
+    /// Task 2 receives once; task 1 sends twice.
+    fn partner(header: &str, then: &str, verdict: &str) {
+        check(&format!(
+            r#"{header}
+            {{"ts":10,"task":1,"kind":"chan.new","chan":1,"capacity":0,"src":"main.rs:1"}}
+            {{"ts":11,"task":2,"kind":"chan.recv","chan":1}}
+            {{"ts":12,"task":1,"kind":"chan.send","chan":1}}
+            {{"ts":13,"task":2,"kind":"chan.received","chan":1,"seq":1}}
+            {{"ts":14,"task":1,"kind":"chan.sent","chan":1,"seq":1}}
+            {then}
+            {{"ts":16,"task":1,"kind":"chan.send","chan":1,"src":"main.rs:2"}}
+
+            {verdict}
+            gap channel-without-partner: the trace is cut off; what came after its end is unknown
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_partner_that_has_ended_does_not_come_again() {
+        let ends = r#"{"ts":15,"task":2,"kind":"task.end","how":"ok","src":"main.rs:9"}"#;
+        partner(
+            r#"{"peerscope":1,"unit":"ns","meta":{"tasks":"all"}}"#,
+            ends,
+            "error channel-without-partner: task 1 waits to send on channel `1`, whose other end only task 2 has used, which has ended, and nobody is left who could
+              main.rs:1 task 1 makes channel `1`
+              main.rs:9 task 2 ends
+              main.rs:2 task 1 waits to send on channel `1`",
+        );
+        partner(
+            "",
+            ends,
+            "error channel-without-partner: task 1 waits to send on channel `1`, whose other end only task 2 has used, which has ended, and no task in the trace can end that wait
+              main.rs:1 task 1 makes channel `1`
+              main.rs:9 task 2 ends
+              main.rs:2 task 1 waits to send on channel `1`",
+        );
+    }
+
+    #[test]
+    fn a_partner_that_lives_has_reasons_of_its_own_not_to_come() {
+        partner("", r#"{"ts":15,"task":2,"kind":"cond.wait","cond":"c"}"#, "");
+        partner("", "", "");
+    }
+}

@@ -1,0 +1,284 @@
+//! A task waits for a notify that was made before it waited.
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::describe::Words;
+use crate::detect::chains::{self, finish};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::sync::conditions::{Look, Looks, Notified, Notify, Writes, unfinished};
+use crate::facts::{Facts, Root, Wait, WaitOn};
+use crate::model::{ConditionId, EventId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "lost-wakeup",
+    summary: "a task waits for a notify that was made before it waited",
+    explain: Explain {
+        what_it_is: "\
+A condition variable remembers nothing: a notify wakes those who wait at this moment, and nobody later. Here a task \
+looked at a variable, found that it had to wait, and before it did, another task changed the variable and notified. \
+The task now waits for something that has already come. It is certain where the variable is tracked. Where it is not, \
+it is reported only if the task hangs and every notify came before anybody waited.",
+        why_it_matters: "\
+The task sleeps until somebody notifies again by chance, or for ever, with whatever else it holds. Whether it happens \
+is a matter of a few instructions, so that it shows once in a thousand runs.",
+        example: "  task 1: while !done {          // looks without the lock
+  task 2:     done = true; condition.notify_all();      // nobody waits yet
+  task 1:     condition.wait(lock) }                    // for ever",
+        how_to_fix: "\
+Change what others wait for while holding the lock that they wait with, and look at it while holding the same lock, in \
+the loop around the wait. Then nobody can change it between the look and the wait. The notify itself may come before \
+or after the release.",
+        trace: include_str!("examples/lost_wakeup.txt"),
+    },
+    needs: &[Need::WaitGraph, Need::Order],
+    judges_by: &[Kind::CondWait, Kind::CondWake, Kind::CondNotify, Kind::VarRead, Kind::VarWrite],
+    thresholds: &[],
+    idle: |facts| {
+        (!gaps::written(facts, &[Kind::CondWait, Kind::SemWait])).then_some("no task waits for a condition variable")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let waits: Vec<_> = unfinished(facts).collect();
+    let notified = if waits.is_empty() { &FxHashMap::default() } else { facts.notified() };
+    let too_late = waits.into_iter().filter_map(|(wait, condition)| {
+        let notified = notified.get(&condition).filter(|notified| notified.came_before(facts, &wait))?;
+        Some((wait, condition, notified, Looks::before(facts, &wait)))
+    });
+    let too_late: Vec<_> = too_late.collect();
+    let writes = Writes::of(facts, &too_late.iter().flat_map(|(.., looks)| looks.variables()).collect());
+    // Beside another hang, a wait without a notify may be that of an idle worker.
+    let hung = facts.wait_graph().stuck().iter().filter(|stuck| chains::is_for_ever(facts, stuck));
+    let objects: FxHashSet<_> =
+        hung.map(|stuck| stuck.wait.on).filter(|on| !matches!(on, WaitOn::Join(_) | WaitOn::Group(_))).collect();
+    let findings = too_late.iter().filter_map(|(wait, condition, notified, looks)| {
+        let proof = looks.all.iter().find_map(|look| missed(facts, &writes, notified, looks, look));
+        match proof {
+            Some(missed) => Some(proved(facts, wait, *condition, missed)),
+            // What it looked at shows that it knew of all that had been told.
+            None if !looks.all.is_empty() => None,
+            None => suspected(facts, wait, *condition, notified, objects.len() == 1),
+        }
+    });
+    let signals = facts.wait_graph().causes().missed.iter().map(|(wait, notify)| unheard(facts, wait, *notify));
+    Outcome::new(findings.chain(signals).collect(), missing_parts(facts))
+}
+
+/// A hung wait for a signal that is not stored, such as `Notify::notify_waiters`.
+fn unheard(facts: &Facts<'_>, wait: &Wait, notify: EventId) -> Finding {
+    let words = Words(facts.trace());
+    let title = format!(
+        "{}, but the last notification was sent before the wait and was not stored",
+        words.waiting(facts, wait)
+    );
+    let fix = "create the `notified()` future before checking the condition, or use `notify_one` or a `watch` channel, which store the signal";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, wait.begin, title, fix);
+    finding.witness(notify, format!("{} notifies while no task waits", words.author(notify)));
+    finding.witness(wait.begin, words.waiting(facts, wait));
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(wait.task)];
+    finding.suffers.extend(chains::culprit(facts, wait));
+    finding
+}
+
+/// A change that the task did not see, and was told too early.
+struct Missed {
+    look: Look,
+    write: EventId,
+    notify: Notify,
+}
+
+fn missed(facts: &Facts<'_>, writes: &Writes, notified: &Notified, looks: &Looks, look: &Look) -> Option<Missed> {
+    /// Who changes something tells it soon.
+    const SOON: usize = 16;
+    let write = writes.missed(facts, look)?;
+    let mut behind = notified.behind(write).iter().take(SOON);
+    let notify = behind.find(|notify| facts.order().before(write, notify.event))?;
+    writes.are_as_told(facts, looks, notify.event).then_some(Missed { look: *look, write, notify: *notify })
+}
+
+fn proved(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, missed: Missed) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let Missed { look, write, notify } = missed;
+    let variable = trace.tables().variables.name(look.variable);
+    let name = trace.tables().conditions.name(condition);
+    let who = words.author(wait.begin);
+    let title = format!(
+        "{who} waits for a notify of condition `{name}` that came before it waited: \
+         {} had changed `{variable}` since it looked",
+        words.author(write)
+    );
+    let fix = format!("change `{variable}`, and look at it, only while holding the lock with which others wait for it");
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, wait.begin, title, fix);
+    finding.witness(look.event, format!("{who} reads `{variable}`, and decides to wait"));
+    finding.witness(write, format!("{} changes `{variable}`", words.author(write)));
+    let nobody = if notify.waiters == Some(0) { ", for which nobody waits yet" } else { "" };
+    finding.witness(notify.event, format!("{} notifies condition `{name}`{nobody}", words.author(notify.event)));
+    finding.witness(wait.begin, words.waiting(facts, wait));
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(wait.task)];
+    finding
+}
+
+/// Nothing shows what the task waits for. But nobody is left who could tell it, and nobody ever waited when it was
+/// told.
+fn suspected(
+    facts: &Facts<'_>,
+    wait: &Wait,
+    condition: ConditionId,
+    notified: &Notified,
+    is_only_hang: bool,
+) -> Option<Finding> {
+    let stuck = facts.wait_graph().of(wait.task)?;
+    let nobody_waited = notified.all.iter().all(|notify| notify.waiters == Some(0));
+    let last = notified.all.last().filter(|_| nobody_waited && stuck.root == Root::Standstill)?;
+    let words = Words(facts.trace());
+    let name = facts.trace().tables().conditions.name(condition);
+    let who = words.author(wait.begin);
+    let title = format!(
+        "{who} waits for a notify of condition `{name}`, and every one came before it waited \
+         (perhaps it had seen what they told)"
+    );
+    let fix = "look right before the wait whether there is anything to wait for, and change that only under the lock";
+    let class = if is_only_hang { chains::class_if_hung(facts, stuck) } else { Class::Suspected };
+    let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, fix);
+    finding.witness(
+        last.event,
+        format!("{} notifies condition `{name}`, for which nobody waits", words.author(last.event)),
+    );
+    finding.witness(wait.begin, words.waiting(facts, wait));
+    finish(facts, &mut finding);
+    finding.acts.extend(is_only_hang.then_some(Object::Task(wait.task)));
+    finding.suffers.extend(chains::culprit(facts, wait));
+    Some(finding)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    #[test]
+    fn a_change_without_the_lock_comes_in_between_though_the_look_was_under_it() {
+        // An atomic flag, whose writes nobody counts.
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
+            {"ts":11,"task":1,"kind":"var.read","var":"stop","value":false,"atomic":"acquire","src":"main.rs:2"}
+            {"ts":20,"task":2,"kind":"var.write","var":"stop","value":true,"atomic":"release","src":"main.rs:5"}
+            {"ts":21,"task":2,"kind":"cond.notify","cond":"c","waiters":0,"src":"main.rs:6"}
+            {"ts":31,"task":1,"kind":"cond.wait","cond":"c","lock":"mu","src":"main.rs:3"}
+            {"ts":32,"task":1,"kind":"lock.release","lock":"mu","seq":1}
+            {"ts":99,"task":2,"kind":"process.end","how":"exit 1"}
+
+            error lost-wakeup: task 1 waits for a notify of condition `c` that came before it waited: task 2 had changed `stop` since it looked
+              main.rs:2 task 1 reads `stop`, and decides to wait
+              main.rs:5 task 2 changes `stop`
+              main.rs:6 task 2 notifies condition `c`, for which nobody waits yet
+              main.rs:3 task 1 waits for a notify of condition `c`
+            "#,
+        );
+    }
+
+    /// A worker finds a job in a queue, takes it, and waits for the next one.
+    fn worker(waiters: u32, looks: &str, end: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":2,"kind":"lock.acquire","lock":"mu","seq":1}}
+            {{"ts":2,"task":2,"kind":"var.write","var":"jobs","value":1,"version":1}}
+            {{"ts":3,"task":2,"kind":"lock.release","lock":"mu","seq":1}}
+            {{"ts":4,"task":2,"kind":"cond.notify","cond":"c","waiters":{waiters},"seq":1}}
+            {{"ts":5,"task":1,"kind":"lock.acquire","lock":"mu","seq":2}}
+            {looks}
+            {{"ts":9,"task":1,"kind":"cond.wait","cond":"c","lock":"mu"}}
+            {{"ts":10,"task":1,"kind":"lock.release","lock":"mu","seq":2}}
+            {end}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    const LOOKS: &str = r#"
+        {"ts":6,"task":1,"kind":"var.read","var":"jobs","value":1,"version":1}
+        {"ts":7,"task":1,"kind":"var.write","var":"jobs","value":0,"version":2}
+        {"ts":8,"task":1,"kind":"var.read","var":"jobs","value":0,"version":2}"#;
+    const EXITS: &str = r#"{"ts":99,"task":2,"kind":"process.end","how":"exit 0"}"#;
+    const JOINS: &str = r#"{"ts":11,"task":2,"kind":"task.join","child":1}"#;
+    const CUT: &str = "gap lost-wakeup: the trace is cut off; what came after its end is unknown";
+
+    #[test]
+    fn who_has_seen_the_change_waits_for_the_next_one() {
+        worker(0, LOOKS, EXITS, "clean lost-wakeup");
+        worker(0, LOOKS, JOINS, CUT);
+        worker(0, "", EXITS, "clean lost-wakeup");
+    }
+
+    #[test]
+    fn an_early_notify_explains_the_only_hang() {
+        let suspicion = r#"error lost-wakeup: task 1 waits for a notify of condition `c`, and every one came before it waited (perhaps it had seen what they told)
+            cond.notify task 2 notifies condition `c`, for which nobody waits
+            cond.wait task 1 waits for a notify of condition `c`
+            gap lost-wakeup: the trace is cut off; what came after its end is unknown"#;
+        worker(0, "", JOINS, suspicion);
+        // Somebody was told something while he waited, so that this is how it is meant to be.
+        worker(1, "", JOINS, CUT);
+    }
+
+    #[test]
+    fn a_wait_with_a_limit_outlives_a_lost_notify() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"var.read","var":"done","value":false,"version":0}
+            {"ts":20,"task":2,"kind":"var.write","var":"done","value":true,"version":1}
+            {"ts":21,"task":2,"kind":"cond.notify","cond":"c","waiters":0,"seq":1}
+            {"ts":30,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
+            {"ts":31,"task":1,"kind":"cond.wait","cond":"c","lock":"mu"}
+            {"ts":32,"task":1,"kind":"lock.release","lock":"mu","seq":1}
+            {"ts":42,"task":1,"kind":"cond.wake","cond":"c","lock":"mu","outcome":"timeout"}
+            {"ts":43,"task":1,"kind":"lock.acquire","lock":"mu","seq":2}
+            {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
+
+            clean lost-wakeup
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_later_notify_may_still_wake_it() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"var.read","var":"done","value":false,"version":0}
+            {"ts":20,"task":2,"kind":"var.write","var":"done","value":true,"version":1}
+            {"ts":21,"task":2,"kind":"cond.notify","cond":"c","waiters":0,"seq":1}
+            {"ts":30,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
+            {"ts":31,"task":1,"kind":"cond.wait","cond":"c","lock":"mu"}
+            {"ts":32,"task":1,"kind":"lock.release","lock":"mu","seq":1}
+            {"ts":40,"task":2,"kind":"cond.notify","cond":"c","waiters":1,"seq":2}
+
+            gap lost-wakeup: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+
+    #[test]
+    fn whoever_waits_no_longer_than_for_some_time_needs_no_notify() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"var.read","var":"done","value":false,"version":0}
+            {"ts":20,"task":2,"kind":"var.write","var":"done","value":true,"version":1}
+            {"ts":21,"task":2,"kind":"cond.notify","cond":"c","waiters":0,"seq":1}
+            {"ts":30,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
+            {"ts":31,"task":1,"kind":"cond.wait","cond":"c","lock":"mu","for":50000000}
+            {"ts":32,"task":1,"kind":"lock.release","lock":"mu","seq":1}
+
+            gap lost-wakeup: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

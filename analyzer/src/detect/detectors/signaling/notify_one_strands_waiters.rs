@@ -1,0 +1,308 @@
+//! Several tasks wait for one change, and only one of them is told.
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::chains::{LONGEST_STORY, class_if_hung, finish};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::detect::gaps::missing_parts;
+use crate::facts::sync::conditions::{self, Look, Looks, Notified, Notify, Writes, wait_of};
+use crate::facts::{Facts, Root, Wait};
+use crate::model::{ConditionId, EventId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "notify-one-strands-waiters",
+    summary: "several tasks wait for one change, and only one of them is woken",
+    explain: Explain {
+        what_it_is: "\
+Several tasks wait at the same place for the same change. It comes, and is told by `notify_one` (`Signal` in Go), \
+which wakes one of them. That one goes on and leaves things as they are; the others could go on as well, and nobody \
+tells them. It is judged where the variable that they wait for is tracked. Tasks that wait for work are no such case: \
+who is woken takes the job, so that the others have nothing to go on with.",
+        why_it_matters: "\
+The others sleep until somebody notifies again by chance, or for ever. With one waiter all is well, so that it shows \
+only when the program has grown.",
+        example: "  tasks 1, 2, 3: while !ready { condition.wait(lock) }
+  task 4: ready = true; condition.notify_one();      // wakes one; two wait for ever",
+        how_to_fix: "\
+Tell all of them: `notify_all` (`Broadcast`). Use `notify_one` only if any one waiter will do, and whoever wakes uses \
+up what it was woken for.",
+        trace: include_str!("examples/notify_one_strands_waiters.txt"),
+    },
+    needs: &[Need::Waits, Need::Order, Need::WaitGraph],
+    judges_by: &[Kind::CondWait, Kind::CondWake, Kind::CondNotify, Kind::VarRead, Kind::VarWrite],
+    thresholds: &[],
+    idle: gaps::no_conditions,
+    run,
+};
+
+/// A task that waits although what it waits for has come.
+struct Stranded {
+    wait: Wait,
+    condition: ConditionId,
+    looks: Looks,
+    look: Look,
+    write: EventId,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let waits: Vec<_> =
+        conditions::unfinished(facts).map(|(wait, condition)| (wait, condition, Looks::before(facts, &wait))).collect();
+    if waits.iter().all(|(.., looks)| looks.all.is_empty()) {
+        return Outcome::new(Vec::new(), missing_parts(facts));
+    }
+    let writes = Writes::of(facts, &waits.iter().flat_map(|(.., looks)| looks.variables()).collect());
+    let stranded = waits.into_iter().filter_map(|(wait, condition, looks)| {
+        let missed = looks.all.iter().find_map(|look| Some((*look, writes.missed(facts, look)?)));
+        missed.map(|(look, write)| Stranded { wait, condition, looks, look, write })
+    });
+    // All who wait for one change at one place tell one story.
+    let mut stories: Vec<Vec<Stranded>> = Vec::new();
+    let mut places: FxHashMap<_, usize> = FxHashMap::default();
+    for stranded in stranded {
+        let place = (stranded.condition, stranded.write, facts.trace().event(stranded.wait.begin).src());
+        let story = *places.entry(place).or_insert(stories.len());
+        if story == stories.len() {
+            stories.push(Vec::new());
+        }
+        stories[story].push(stranded);
+    }
+    let notified = if stories.is_empty() { &Default::default() } else { facts.notified() };
+    let woken = if stories.is_empty() { Default::default() } else { Woken::of(facts, notified) };
+    let findings = stories.iter().filter_map(|story| {
+        let notified = notified.get(&story[0].condition)?;
+        judge(facts, story, &writes, notified, &woken)
+    });
+    Outcome::new(findings.collect(), missing_parts(facts))
+}
+
+/// Whom notifies woke, as the wakes say that.
+#[derive(Default)]
+struct Woken {
+    /// By condition and number of the notify.
+    by: FxHashMap<(ConditionId, u64), EventId>,
+    /// By condition: the last notify that may have been for anybody, as it told all or nothing says whom it woke.
+    for_anybody: FxHashMap<ConditionId, EventId>,
+}
+
+impl Woken {
+    fn of(facts: &Facts<'_>, notified: &FxHashMap<ConditionId, Notified>) -> Woken {
+        let trace = facts.trace();
+        let wakes = trace.events_of(&[Kind::CondWake]).filter_map(|event| {
+            let Body::CondWake(body) = event.body() else { return None };
+            let condition = trace.tables().conditions.get(event.source(), body.cond?)?;
+            Some(((condition, body.seq?), event.id()))
+        });
+        let mut woken = Woken { by: wakes.collect(), for_anybody: FxHashMap::default() };
+        let last = notified.iter().filter_map(|(condition, notified)| {
+            let is_for_anybody = |notify: &&Notify| {
+                notify.waiters != Some(0) && (notify.all || woken.by_notify(*condition, notify).is_none())
+            };
+            Some((*condition, notified.all.iter().rfind(is_for_anybody)?.event))
+        });
+        woken.for_anybody = last.collect();
+        woken
+    }
+
+    fn by_notify(&self, condition: ConditionId, notify: &Notify) -> Option<EventId> {
+        self.by.get(&(condition, notify.seq?)).copied()
+    }
+}
+
+fn judge(
+    facts: &Facts<'_>,
+    story: &[Stranded],
+    writes: &Writes,
+    notified: &Notified,
+    woken: &Woken,
+) -> Option<Finding> {
+    let Stranded { condition, look, write, .. } = story[0];
+    // Each notify since the change woke one who did not wait again: so none of them was for those who wait here.
+    let notify = notified.behind(write).iter().find(|notify| notify.waiters != Some(0))?;
+    let wake = woken.by_notify(condition, notify)?;
+    let each_woke_another = woken.for_anybody.get(&condition).is_none_or(|last| *last < write);
+    let lucky = wait_of(facts, wake)?;
+    let waited = |stranded: &Stranded| {
+        facts.order().before(stranded.wait.begin, notify.event)
+            && writes.are_as_told(facts, &stranded.looks, notify.event)
+    };
+    let src = |wait: &Wait| facts.trace().event(wait.begin).src();
+    let same_place = src(&lucky).is_some() && src(&lucky) == src(&story[0].wait);
+    if !each_woke_another || !same_place || !has_gone_on(facts, wake) || !story.iter().all(waited) {
+        return None;
+    }
+    // Where the trace is cut off, whoever is awake may tell the others as well.
+    let class = match facts.wait_graph().of(story[0].wait.task) {
+        Some(stuck) if facts.coverage().cut_off && stuck.root == Root::Standstill => class_if_hung(facts, stuck),
+        _ if facts.coverage().cut_off => return None,
+        _ => Class::Happened,
+    };
+
+    let words = Words(facts.trace());
+    let name = facts.trace().tables().conditions.name(condition);
+    let variable = facts.trace().tables().variables.name(look.variable);
+    let tasks: Vec<_> = story.iter().map(|stranded| stranded.wait.task).collect();
+    let (wait, are) = if tasks.len() == 1 { ("waits", "is") } else { ("wait", "are") };
+    let title = format!(
+        "{} {wait} for `{variable}` to change, which it did, and {are} never told: \
+         notify_one of condition `{name}` woke {} alone",
+        words.tasks(&tasks),
+        words.author(wake),
+    );
+    let fix = "tell all who wait: notify_all";
+    let mut finding = Finding::new(class, Nature::Violation, notify.event, title, fix);
+    for Stranded { wait, .. } in story.iter().take(LONGEST_STORY) {
+        finding.witness(wait.begin, words.waiting(facts, wait));
+    }
+    finding.witness(write, format!("{} changes `{variable}`", words.author(write)));
+    finding.witness(notify.event, format!("{} notifies one who waits", words.author(notify.event)));
+    finding.witness(wake, format!("{} wakes, and goes on", words.author(wake)));
+    finish(facts, &mut finding);
+    finding.acts = tasks.into_iter().map(Object::Task).collect();
+    Some(finding)
+}
+
+/// Whether who woke has ended without waiting for the condition again: until then it might tell the next one.
+fn has_gone_on(facts: &Facts<'_>, wake: EventId) -> bool {
+    let trace = facts.trace();
+    let Some(task) = trace.event(wake).task() else { return false };
+    let mut after = trace.task_events(task).after(wake).iter().map(|event| trace.event(event).kind());
+    trace.task(task).end.is_some() && after.all(|kind| kind != Some(Kind::CondWait))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    /// Tasks 1 and 2 wait until `ready`, which task 3 writes before it notifies; then what else happens.
+    fn gate(notify: &str, then: &str, verdict: &str) {
+        gate_with("", notify, then, verdict);
+    }
+
+    /// The same; `limit` says how long they wait at most, if it says anything.
+    fn gate_with(limit: &str, notify: &str, then: &str, verdict: &str) {
+        let waits = |task: u32| {
+            format!(
+                r#"
+                {{"ts":1,"task":{task},"kind":"lock.acquire","lock":"mu","seq":{task}}}
+                {{"ts":1,"task":{task},"kind":"var.read","var":"ready","value":0,"version":0,"src":"gate.rs:2"}}
+                {{"ts":1,"task":{task},"kind":"cond.wait","cond":"gate","lock":"mu"{limit},"src":"gate.rs:3"}}
+                {{"ts":1,"task":{task},"kind":"lock.release","lock":"mu","seq":{task}}}"#
+            )
+        };
+        check(&format!(
+            r#"
+            {}{}
+            {{"ts":10,"task":3,"kind":"lock.acquire","lock":"mu","seq":3}}
+            {{"ts":11,"task":3,"kind":"var.write","var":"ready","value":1,"version":1,"src":"gate.rs:7"}}
+            {{"ts":12,"task":3,"kind":"cond.notify","cond":"gate",{notify},"waiters":2,"seq":1,"src":"gate.rs:8"}}
+            {{"ts":13,"task":3,"kind":"lock.release","lock":"mu","seq":3}}
+            {{"ts":20,"task":1,"kind":"cond.wake","cond":"gate","lock":"mu","seq":1,"src":"gate.rs:3"}}
+            {{"ts":21,"task":1,"kind":"lock.acquire","lock":"mu","seq":4}}
+            {{"ts":22,"task":1,"kind":"var.read","var":"ready","value":1,"version":1,"src":"gate.rs:2"}}
+            {then}
+
+            {verdict}
+            "#,
+            waits(1),
+            waits(2)
+        ));
+    }
+
+    const ENDS: &str = r#"
+        {"ts":23,"task":1,"kind":"lock.release","lock":"mu","seq":4}
+        {"ts":24,"task":1,"kind":"task.end","how":"ok"}
+        {"ts":99,"task":3,"kind":"process.end","how":"exit 1"}"#;
+
+    #[test]
+    fn one_passes_the_gate_and_the_other_waits_for_ever() {
+        gate(
+            r#""all":false"#,
+            ENDS,
+            "error notify-one-strands-waiters: task 2 waits for `ready` to change, which it did, and is never told: notify_one of condition `gate` woke task 1 alone
+              gate.rs:3 task 2 waits for a notify of condition `gate`
+              gate.rs:7 task 3 changes `ready`
+              gate.rs:8 task 3 notifies one who waits
+              gate.rs:3 task 1 wakes, and goes on
+             info stuck-task: task 2 still waited when the program ended: it waits for a notify of condition `gate`
+               gate.rs:3 task 2 waits for a notify of condition `gate`
+               because of notify-one-strands-waiters",
+        );
+    }
+
+    #[test]
+    fn who_was_told_with_all_others_is_only_slow() {
+        gate(r#""all":true"#, ENDS, "clean notify-one-strands-waiters");
+    }
+
+    #[test]
+    fn who_takes_the_job_leaves_nothing_for_the_others() {
+        let takes = r#"{"ts":22,"task":1,"kind":"var.write","var":"ready","value":0,"version":2}"#;
+        gate(r#""all":false"#, &format!("{takes}{ENDS}"), "clean notify-one-strands-waiters");
+    }
+
+    #[test]
+    fn what_is_counted_apart_was_taken_all_the_same() {
+        // Workers wait while as many jobs were taken as were given.
+        let waits = |task: u32| {
+            format!(
+                r#"
+                {{"ts":1,"task":{task},"kind":"lock.acquire","lock":"mu","seq":{task}}}
+                {{"ts":1,"task":{task},"kind":"var.read","var":"given","value":0,"version":0}}
+                {{"ts":1,"task":{task},"kind":"var.read","var":"taken","value":0,"version":0}}
+                {{"ts":1,"task":{task},"kind":"cond.wait","cond":"job","lock":"mu","src":"pool.rs:3"}}
+                {{"ts":1,"task":{task},"kind":"lock.release","lock":"mu","seq":{task}}}"#
+            )
+        };
+        check(&format!(
+            r#"
+            {}{}
+            {{"ts":10,"task":3,"kind":"lock.acquire","lock":"mu","seq":3}}
+            {{"ts":11,"task":3,"kind":"var.write","var":"given","value":1,"version":1}}
+            {{"ts":12,"task":3,"kind":"cond.notify","cond":"job","waiters":2,"seq":1}}
+            {{"ts":13,"task":3,"kind":"lock.release","lock":"mu","seq":3}}
+            {{"ts":20,"task":1,"kind":"cond.wake","cond":"job","lock":"mu","seq":1}}
+            {{"ts":21,"task":1,"kind":"lock.acquire","lock":"mu","seq":4}}
+            {{"ts":22,"task":1,"kind":"var.write","var":"taken","value":1,"version":1}}
+            {{"ts":23,"task":1,"kind":"lock.release","lock":"mu","seq":4}}
+            {{"ts":24,"task":1,"kind":"task.end","how":"ok"}}
+            {{"ts":99,"task":3,"kind":"process.end","how":"exit 0"}}
+
+            clean notify-one-strands-waiters
+            "#,
+            waits(1),
+            waits(2)
+        ));
+    }
+
+    #[test]
+    fn who_was_woken_may_tell_the_next_one() {
+        gate(
+            r#""all":false"#,
+            r#"{"ts":23,"task":1,"kind":"lock.release","lock":"mu","seq":4}"#,
+            "gap notify-one-strands-waiters: the trace is cut off; what came after its end is unknown",
+        );
+        let tells = r#"{"ts":22,"task":1,"kind":"cond.notify","cond":"gate","all":false,"waiters":1,"seq":2}"#;
+        gate(r#""all":false"#, &format!("{tells}{ENDS}"), "clean notify-one-strands-waiters");
+    }
+
+    #[test]
+    fn where_the_trace_is_cut_off_the_next_notify_may_have_come() {
+        // Task 3 tells all of them, one after the other.
+        let runs_on = r#"
+            {"ts":23,"task":1,"kind":"lock.release","lock":"mu","seq":4}
+            {"ts":24,"task":1,"kind":"task.end","how":"ok"}
+            {"ts":25,"task":3,"kind":"log","msg":"one is told"}"#;
+        let cut = "gap notify-one-strands-waiters: the trace is cut off; what came after its end is unknown";
+        gate(r#""all":false"#, runs_on, cut);
+    }
+
+    #[test]
+    fn whoever_waits_for_some_time_only_is_left_behind_by_nobody() {
+        gate_with(r#","for":50000000"#, r#""all":false"#, ENDS, "clean notify-one-strands-waiters");
+    }
+}

@@ -1,0 +1,240 @@
+//! A task sleeps and looks, sleeps and looks, until something has changed.
+
+use peerscope_format::vocabulary::{Body, Kind, VarWrite};
+use rustc_hash::FxHashMap;
+
+use super::looks::{Watch, watches};
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::Facts;
+use crate::model::{EventId, TaskId, Trace, VariableId};
+use crate::text::duration::span;
+
+const WAKES: Threshold = Threshold {
+    name: "polling-sleep.wakes",
+    what: "how many wakes for nothing make a habit of it",
+    default: 3,
+    reason: "once or twice may be a retry; whoever wakes three times for nothing polls",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "polling-sleep",
+    summary: "a task waits for a change by sleeping and looking, again and again",
+    explain: Explain {
+        what_it_is: "\
+A task waits for something that another one will do: it looks, sleeps for a fixed time, and looks again, until it has \
+happened. It is found by instrumented variables (`Shared`) that have not changed between the looks. A task that does \
+something in each turn (a heartbeat, a retry) does not wait, nor does one that only asks whether it shall end. One that comes back to the \
+same look afterwards may be a ticker that had nothing to do for some turns: that is no more than a suspicion.",
+        why_it_matters: "\
+The time to sleep is a magic constant that is always wrong. If it is long, the task goes on long after it could have: \
+that time is lost in each round, and it adds up over calls. If it is short, the task wakes mostly for nothing.",
+        example: "\
+Wait for votes:
+  while *votes.lock().unwrap() < 5 {
+      thread::sleep(Duration::from_millis(50));     // the fifth vote may come right after this begins
+  }",
+        how_to_fix: "\
+Wait for a condition variable, which wakes the task at the very moment: `votes = changed.wait(votes)` in a loop, and \
+`notify_all` by whoever changes the votes, under the same lock. For a single result a channel will do.",
+        trace: include_str!("examples/polling_sleep.txt"),
+    },
+    needs: &[Need::Holds],
+    judges_by: &[Kind::VarRead, Kind::VarWrite, Kind::Sleep],
+    thresholds: &[WAKES],
+    idle: |facts| {
+        if !gaps::written(facts, &[Kind::Sleep]) {
+            return Some("no task sleeps");
+        }
+        (!gaps::written(facts, &[Kind::VarRead])).then_some("no variable is read")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let trace = facts.trace();
+    let least = usize::try_from(thresholds.value(&WAKES)).unwrap_or(usize::MAX);
+    let mut polls = watches(trace, |kinds, _| kinds >> Kind::Sleep as u32 & 1 == 1);
+    polls.retain(|watch| watch.woken_in_vain >= least && goes_on(trace, watch));
+    let writes = if polls.is_empty() { FxHashMap::default() } else { writes(trace, &polls) };
+    let looks = last_looks(trace, &polls);
+    let findings = polls.iter().filter_map(|watch| judge(facts, watch, &writes, &looks)).collect();
+    Outcome::new(findings, missing_parts(facts))
+}
+
+/// Whether the task had waited to do something: one that ends by the change was merely told to stop.
+fn goes_on(trace: &Trace, watch: &Watch) -> bool {
+    watch.next.is_some_and(|next| !matches!(trace.event(next).kind(), Some(Kind::TaskEnd | Kind::Lost)))
+}
+
+/// By task and source line: the last read there, of all tasks that watch.
+fn last_looks<'t>(trace: &'t Trace, polls: &[Watch]) -> FxHashMap<(TaskId, &'t str), EventId> {
+    let mut tasks: Vec<TaskId> = polls.iter().map(|watch| watch.task).collect();
+    tasks.sort_unstable();
+    tasks.dedup();
+    let reads = tasks.into_iter().flat_map(|task| trace.task_events(task).iter().map(move |event| (task, event)));
+    let reads = reads.filter(|(_, event)| trace.event(*event).kind() == Some(Kind::VarRead));
+    reads.filter_map(|(task, event)| Some(((task, trace.event(event).src()?), event))).collect()
+}
+
+/// The writes of the variables that made watchers go on.
+fn writes(trace: &Trace, polls: &[Watch]) -> FxHashMap<VariableId, Vec<EventId>> {
+    let watched = polls.iter().filter_map(|watch| Some((watch.saw?.1, Vec::new())));
+    let mut writes: FxHashMap<VariableId, Vec<EventId>> = watched.collect();
+    for event in trace.events_of(&[Kind::VarWrite]) {
+        let variable = event.typed::<VarWrite<'_>>().and_then(|body| body.var);
+        let variable = variable.and_then(|id| trace.tables().variables.get(event.source(), id));
+        if let Some(writes) = variable.and_then(|variable| writes.get_mut(&variable)) {
+            writes.push(event.id());
+        }
+    }
+    writes
+}
+
+fn judge(
+    facts: &Facts<'_>,
+    watch: &Watch,
+    writes: &FxHashMap<VariableId, Vec<EventId>>,
+    looks: &FxHashMap<(TaskId, &str), EventId>,
+) -> Option<Finding> {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let (read, variable) = watch.saw?;
+    let who = words.author(watch.first);
+    let name = format!("`{}`", trace.tables().variables.name(variable));
+    let writes = writes.get(&variable).map_or(&[][..], |writes| writes);
+    let last = writes.partition_point(|write| *write < read).checked_sub(1).map(|place| writes[place]);
+    let change = last.filter(|write| *write > watch.last_in_vain);
+    let late = change.map_or_else(String::new, |write| {
+        let lost = trace.event(read).ts().saturating_sub(trace.event(write).ts());
+        format!(", and sees the change {} after it was made", span(lost))
+    });
+    let last_look = trace.event(watch.first).src().and_then(|src| looks.get(&(watch.task, src)));
+    let (class, doubt) = match last_look.is_some_and(|last| *last > read) {
+        true => (Class::Suspected, " (unless it does something there by turns: it comes back to the same line)"),
+        false => (Class::Happened, ""),
+    };
+    let vain = watch.woken_in_vain;
+    let title = format!("{who} waits for {name} by sleeping: it wakes {vain} times for nothing{late}{doubt}");
+    let fix = format!("wait for a condition variable, and let whoever changes {name} notify it");
+    let mut finding = Finding::new(class, Nature::Habit, watch.first, title, fix);
+    finding.witness(watch.first, format!("{who} looks at `{}`", trace.tables().variables.name(watch.variable)));
+    let slept = trace.line_events(trace.event(watch.last_in_vain).line()?).after(watch.last_in_vain).iter();
+    let slept =
+        slept.take_while(|event| *event < read).find(|event| matches!(trace.event(*event).body(), Body::Sleep(_)));
+    if let Some(sleep) = slept {
+        finding.witness(sleep, format!("{who} has seen nothing new, and sleeps once more"));
+    }
+    if let Some(write) = change {
+        finding.witness(write, format!("{} changes {name}", words.author(write)));
+    }
+    finding.witness(read, format!("{who} sees that {name} has changed"));
+    finish(facts, &mut finding);
+    Some(finding)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99999999,"kind":"process.end","how":"exit 0"}"#;
+
+    /// Task 1 looks and sleeps, so many times, doing `work` in each turn; while it sleeps for the last time, task 2 changes
+    /// what it looks at.
+    fn polls(times: u32, work: &str) -> String {
+        let turn = |turn: u32| {
+            let (ts, is_last) = (turn * 1_000_000, turn + 1 == times);
+            let work = work.replace("TS", &(ts + 15).to_string());
+            let write = format!(
+                r#"{{"ts":{},"task":2,"kind":"var.write","var":"count","version":1,"src":"main.rs:9"}}"#,
+                ts + 500_000
+            );
+            let write = if is_last { &*write } else { "" };
+            format!(
+                r#"
+                {{"ts":{},"task":1,"kind":"var.read","var":"count","version":0,"src":"main.rs:20"}}
+                {work}
+                {{"ts":{},"task":1,"kind":"sleep","for":1000000,"src":"main.rs:23"}}
+                {write}
+                {{"ts":{},"task":1,"kind":"sleep.end","src":"main.rs:23"}}"#,
+                ts + 10,
+                ts + 20,
+                ts + 999_990,
+            )
+        };
+        let turns: String = (0..times).map(turn).collect();
+        let end = times * 1_000_000 + 10;
+        format!(
+            r#"{turns}
+            {{"ts":{end},"task":1,"kind":"var.read","var":"count","version":1,"src":"main.rs:20"}}"#
+        )
+    }
+
+    const GOES_ON: &str = r#"{"ts":90000000,"task":1,"kind":"log","msg":"elected"}"#;
+
+    #[test]
+    fn the_change_comes_right_after_the_sleep_began() {
+        let polls = polls(4, "");
+        check(&format!(
+            r#"
+            {polls}
+            {GOES_ON}
+            {END}
+
+            warning polling-sleep: task 1 waits for `count` by sleeping: it wakes 3 times for nothing, and sees the change 500.010 us after it was made
+              main.rs:20 task 1 looks at `count`
+              main.rs:23 task 1 has seen nothing new, and sleeps once more
+              main.rs:9 task 2 changes `count`
+              main.rs:20 task 1 sees that `count` has changed
+            "#
+        ));
+    }
+
+    #[test]
+    fn who_comes_back_to_the_same_look_may_be_a_ticker() {
+        let polls = polls(4, "");
+        check(&format!(
+            r#"
+            {polls}
+            {{"ts":90000000,"task":1,"kind":"msg.send","msg":1,"method":"Heartbeat"}}
+            {{"ts":90000001,"task":1,"kind":"var.read","var":"count","version":1,"src":"main.rs:20"}}
+            {{"ts":90000002,"task":1,"kind":"log","msg":"still the leader"}}
+            {END}
+
+            info polling-sleep: task 1 waits for `count` by sleeping: it wakes 3 times for nothing, and sees the change 500.010 us after it was made (unless it does something there by turns: it comes back to the same line)
+              main.rs:20 task 1 looks at `count`
+              main.rs:23 task 1 has seen nothing new, and sleeps once more
+              main.rs:9 task 2 changes `count`
+              main.rs:20 task 1 sees that `count` has changed
+            "#
+        ));
+    }
+
+    #[test]
+    fn who_does_something_in_each_turn_does_not_wait() {
+        let polls = polls(9, r#"{"ts":TS,"task":1,"kind":"msg.send","msg":TS,"method":"Heartbeat"}"#);
+        check(&format!("{polls}\n{GOES_ON}\n{END}\n\nclean polling-sleep"));
+    }
+
+    #[test]
+    fn a_flag_that_ends_the_task_is_looked_at_by_design() {
+        let polls = polls(9, "");
+        let ends = r#"{"ts":90000000,"task":1,"kind":"task.end","how":"ok"}"#;
+        check(&format!("{polls}\n{ends}\n{END}\n\nclean polling-sleep"));
+    }
+
+    #[test]
+    fn one_retry_is_no_habit() {
+        let polls = polls(2, "");
+        check(&format!("{polls}\n{GOES_ON}\n{END}\n\nclean polling-sleep"));
+    }
+
+    #[test]
+    fn a_cut_may_hide_it() {
+        let polls = polls(2, "");
+        check(&format!("{polls}\n\ngap polling-sleep: the trace is cut off; what came after its end is unknown"));
+    }
+}

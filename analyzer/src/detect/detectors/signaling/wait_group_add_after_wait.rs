@@ -1,0 +1,251 @@
+//! A task adds itself to a wait group, while another may have waited for it already.
+
+use peerscope_format::vocabulary::{Kind, Waiting};
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Outcome};
+use crate::detect::gaps;
+use crate::detect::gaps::missing_parts;
+use crate::facts::Facts;
+use crate::facts::sync::groups::{Change, Group};
+use crate::model::{EventId, GroupId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "wait-group-add-after-wait",
+    summary: "a task adds itself to a wait group for which another may have waited already",
+    explain: Explain {
+        what_it_is: "\
+A wait group lets those pass who wait as soon as its count is zero, and before the first `add` it is. Here a task adds \
+to an empty group, and nothing makes that come before the wait: mostly because the task adds itself, after it was \
+started. If it comes too late, the wait is over before the work has begun. An `add` that follows the wait by design \
+(the next round of the same group) is no such case.",
+        why_it_matters: "\
+The program goes on with results that are not there yet, or ends before its tasks have. It depends on who is faster: \
+mostly the one who spawns, under load sometimes not.",
+        example: "  for peer in peers {
+      spawn: group.add(1); ask(peer); group.done();      // may run after the wait
+  }
+  group.wait();                                          // finds nobody to wait for",
+        how_to_fix: "\
+Call `add` before the task is spawned, in the task that spawns it.",
+        trace: include_str!("examples/wait_group_add_after_wait.txt"),
+    },
+    needs: &[Need::Order],
+    judges_by: &[Kind::GroupAdd, Kind::GroupWait, Kind::GroupPass, Kind::TaskSpawn, Kind::TaskBegin],
+    thresholds: &[],
+    idle: gaps::no_wait_groups,
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let groups = facts.wait_groups();
+    // Barriers and latches begin with their count, and are filled again by whoever empties them.
+    let counted = groups.iter().filter(|(_, group)| group.initial.is_none_or(|initial| initial == 0));
+    let findings = counted.filter_map(|(id, group)| judge(facts, *id, group));
+    Outcome::new(findings.collect(), missing_parts(facts))
+}
+
+/// An `add` to an empty group, and a pass that does not follow it.
+struct Unordered {
+    add: Change,
+    pass: EventId,
+    /// Whether the task passed before.
+    too_late: bool,
+}
+
+fn judge(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
+    let to_empty = group.changes.iter().filter(|change| change.by > 0 && change.now == Some(change.by));
+    // Whoever empties a group and fills it again at once is the last at a barrier, whose making the trace does not show.
+    let trace = facts.trace();
+    let refills = |add: &Change| {
+        let before = trace.previous_in_line(add.event).map(|before| trace.event(before).kind());
+        group.initial.is_none() && before == Some(Some(Kind::GroupDone))
+    };
+    let to_empty = to_empty.filter(|add| !refills(add));
+    let unordered: Vec<_> = to_empty.filter_map(|add| unordered(facts, group, add)).collect();
+    let worst = unordered.iter().find(|unordered| unordered.too_late).or(unordered.first())?;
+    let words = Words(trace);
+    let (waits, adds) = (words.author(worst.pass), words.author(worst.add.event));
+    let name = trace.tables().groups.name(id);
+    let (class, title) = if worst.too_late {
+        let title = format!("{waits} does not wait for {adds}, which adds itself to group `{name}` only afterwards");
+        (Class::Happened, title)
+    } else {
+        let title = format!(
+            "{waits} may pass group `{name}` before {adds} has added itself to it: this time it was quick enough"
+        );
+        (Class::Predicted, title)
+    };
+    let fix = "call `add` before the task is spawned, in the task that spawns it";
+    let mut finding = Finding::new(class, Nature::Violation, worst.add.event, title, fix);
+    let passes = if worst.too_late { ", with nobody left to wait for" } else { "" };
+    finding.witness(worst.pass, format!("{waits} passes group `{name}`{passes}"));
+    finding.witness(worst.add.event, format!("{adds} adds {} to group `{name}`, which is empty", worst.add.by));
+    finish(facts, &mut finding);
+    finding.count = unordered.iter().filter(|unordered| unordered.too_late == worst.too_late).count();
+    Some(finding)
+}
+
+/// Only neighbours in the trace's order need be compared: what stands further away is ordered with them, or of another
+/// round.
+const NEIGHBOURS: usize = 4;
+
+fn unordered(facts: &Facts<'_>, group: &Group, add: &Change) -> Option<Unordered> {
+    let order = facts.order();
+    let next = group.passes.partition_point(|(pass, _)| *pass < add.event);
+    let near = &group.passes[next.saturating_sub(NEIGHBOURS)..group.passes.len().min(next + NEIGHBOURS)];
+    // The round before this one, if whoever adds knows that it is over.
+    let known = near.iter().rfind(|(pass, _)| order.before(*pass, add.event)).map(|(pass, _)| *pass);
+    near.iter().find_map(|&(pass, seen)| {
+        let call = call(facts, pass);
+        let is_later_round = known.is_none_or(|known| known == call || order.before(known, call));
+        if order.before(pass, add.event) || order.before(add.event, call) || add.event == call || !is_later_round {
+            return None;
+        }
+        // What orders them may be among the events that are missing.
+        if facts.losses().may_hide(facts.trace().event(call.min(add.event)), pass.max(add.event)) {
+            return None;
+        }
+        let too_late = match (seen, add.seq) {
+            (Some(seen), Some(seq)) => seen < seq,
+            _ => pass < add.event && facts.trace().source(facts.trace().event(pass).source()).header.one_writer,
+        };
+        Some(Unordered { add: *add, pass, too_late })
+    })
+}
+
+/// Where the wait began that ended with `pass`: the deed before it, which is its `group.wait`, or the last thing that
+/// the task did before it found nobody to wait for. An async task is scheduled in between.
+fn call(facts: &Facts<'_>, pass: EventId) -> EventId {
+    /// So often it may be woken for something else.
+    const FARTHEST: usize = 64;
+    let trace = facts.trace();
+    let Some(line) = trace.event(pass).line() else { return pass };
+    let before = trace.line_events(line).before(pass);
+    let is_deed = |event: &EventId| trace.event(*event).kind().is_none_or(|kind| kind.waiting() != Waiting::Keeps);
+    before.iter().rev().take(FARTHEST).find(is_deed).or(before.last()).unwrap_or(pass)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    #[test]
+    fn who_was_quick_enough_may_not_be_next_time() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"task.spawn","child":2}
+            {"ts":2,"task":2,"kind":"task.begin"}
+            {"ts":3,"task":2,"kind":"group.add","group":"g","n":1,"now":1,"seq":1,"src":"main.rs:4"}
+            {"ts":4,"task":1,"kind":"group.wait","group":"g","now":1,"src":"main.rs:9"}
+            {"ts":5,"task":2,"kind":"group.done","group":"g","now":0,"seq":2}
+            {"ts":6,"task":1,"kind":"group.pass","group":"g","seq":2,"src":"main.rs:9"}
+            {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
+
+            warning wait-group-add-after-wait: task 1 may pass group `g` before task 2 has added itself to it: this time it was quick enough
+              main.rs:4 task 2 adds 1 to group `g`, which is empty
+              main.rs:9 task 1 passes group `g`
+            "#,
+        );
+    }
+
+    #[test]
+    fn adding_before_the_spawn_is_right_in_every_round() {
+        let round = |seq: u32, child: u32| {
+            format!(
+                r#"
+                {{"ts":1,"task":1,"kind":"group.add","group":"g","n":1,"now":1,"seq":{}}}
+                {{"ts":1,"task":1,"kind":"task.spawn","child":{child}}}
+                {{"ts":1,"task":{child},"kind":"task.begin"}}
+                {{"ts":1,"task":1,"kind":"group.wait","group":"g","now":1}}
+                {{"ts":1,"task":{child},"kind":"group.add","group":"g","n":1,"now":2,"seq":{}}}
+                {{"ts":1,"task":{child},"kind":"group.done","group":"g","n":2,"now":0,"seq":{}}}
+                {{"ts":1,"task":1,"kind":"group.pass","group":"g","seq":{}}}"#,
+                seq + 1,
+                seq + 2,
+                seq + 3,
+                seq + 3
+            )
+        };
+        let end = r#"{"ts":99,"task":1,"kind":"process.end","how":"exit 0"}"#;
+        check(&format!("{}{}\n{end}\n\nclean wait-group-add-after-wait", round(0, 2), round(3, 3)));
+    }
+
+    #[test]
+    fn the_next_round_may_begin_before_all_have_left_the_last() {
+        // Task 3 waits for the first round as well, and is slow to wake; task 1 begins the second.
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"group.add","group":"g","n":1,"now":1,"seq":1}
+            {"ts":2,"task":1,"kind":"task.spawn","child":2}
+            {"ts":2,"task":1,"kind":"task.spawn","child":3}
+            {"ts":3,"task":3,"kind":"task.begin"}
+            {"ts":4,"task":3,"kind":"group.wait","group":"g","now":1}
+            {"ts":4,"task":1,"kind":"group.wait","group":"g","now":1}
+            {"ts":5,"task":2,"kind":"group.done","group":"g","now":0,"seq":2}
+            {"ts":6,"task":1,"kind":"group.pass","group":"g","seq":2}
+            {"ts":7,"task":1,"kind":"group.add","group":"g","n":1,"now":1,"seq":3}
+            {"ts":8,"task":3,"kind":"group.pass","group":"g","seq":3}
+            {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
+
+            clean wait-group-add-after-wait
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_barrier_fills_itself_again() {
+        let barrier = r#"
+            {"ts":2,"task":1,"kind":"group.done","group":"b","now":1,"seq":1}
+            {"ts":3,"task":1,"kind":"group.wait","group":"b","now":1}
+            {"ts":4,"task":2,"kind":"group.done","group":"b","now":0,"seq":2}
+            {"ts":5,"task":2,"kind":"group.add","group":"b","n":2,"now":2,"seq":3}
+            {"ts":6,"task":1,"kind":"group.pass","group":"b","seq":2}
+            {"ts":7,"task":2,"kind":"group.pass","group":"b","seq":2}
+            {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
+
+            clean wait-group-add-after-wait
+            "#;
+        // The trace may have joined when it was made already.
+        for made in [r#"{"ts":1,"task":1,"kind":"group.new","group":"b","n":2}"#, ""] {
+            check(&format!("{made}{barrier}"));
+        }
+    }
+
+    #[test]
+    fn after_a_cut_it_is_not_clean() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"group.add","group":"g","n":1,"now":1,"seq":1}
+            {"ts":2,"task":1,"kind":"group.wait","group":"g","now":1}
+
+            gap wait-group-add-after-wait: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+
+    #[test]
+    fn an_async_task_is_scheduled_between_its_wait_and_its_pass() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"task.spawn","child":2}
+            {"ts":2,"task":2,"kind":"task.begin"}
+            {"ts":3,"task":2,"kind":"group.add","group":"g","n":1,"now":1,"seq":1,"src":"main.rs:4"}
+            {"ts":4,"task":1,"kind":"group.wait","group":"g","now":1,"src":"main.rs:9"}
+            {"ts":4,"task":1,"kind":"task.pend"}
+            {"ts":5,"task":2,"kind":"group.done","group":"g","now":0,"seq":2}
+            {"ts":5,"task":1,"kind":"task.wake","by":2}
+            {"ts":6,"task":1,"kind":"task.poll","by":7,"seq":2}
+            {"ts":6,"task":1,"kind":"group.pass","group":"g","seq":2,"src":"main.rs:9"}
+            {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
+
+            warning wait-group-add-after-wait: task 1 may pass group `g` before task 2 has added itself to it: this time it was quick enough
+              main.rs:4 task 2 adds 1 to group `g`, which is empty
+              main.rs:9 task 1 passes group `g`
+            "#,
+        );
+    }
+}

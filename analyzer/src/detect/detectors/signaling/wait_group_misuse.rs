@@ -1,0 +1,124 @@
+//! A wait group's count falls below zero.
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::detect::gaps;
+use crate::detect::gaps::missing_parts;
+use crate::facts::Facts;
+use crate::facts::sync::groups::{Change, Group};
+use crate::model::GroupId;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "wait-group-misuse",
+    summary: "a wait group's count falls below zero: somebody is done once too often",
+    explain: Explain {
+        what_it_is: "\
+A wait group counts those who are still to be done. Here somebody says that it is done although nobody is left to wait \
+for: it says so twice, or nobody has added it.",
+        why_it_matters: "\
+Go panics (`negative WaitGroup counter`), and so does the tracked `WaitGroup`. Where a count just goes on below zero, \
+the next round ends too early, while one of its tasks still works.",
+        example: "  group.add(1);
+  spawn: if failed { group.done(); }      // and does not return
+         group.done();                    // twice",
+        how_to_fix: "\
+Say `done` in one place, that each way out passes: `defer group.Done()` in Go, a guard that does it when dropped in \
+Rust. Call `add` once for each task, before it starts.",
+        trace: include_str!("examples/wait_group_misuse.txt"),
+    },
+    needs: &[Need::Order],
+    judges_by: &[Kind::GroupAdd, Kind::GroupDone],
+    thresholds: &[],
+    idle: gaps::no_wait_groups,
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let groups = facts.wait_groups();
+    let mut gaps = missing_parts(facts);
+    if groups.values().flat_map(|group| &group.changes).any(|change| change.now.is_none()) {
+        let why = "`group.*` without `now`: whether a count fell below zero is unknown";
+        gaps.push(Gap::everywhere(why));
+    }
+    Outcome::new(groups.iter().filter_map(|(id, group)| judge(facts, *id, group)).collect(), gaps)
+}
+
+fn judge(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
+    let is_below = |change: &&Change| change.by < 0 && change.now.is_some_and(|now| now < 0);
+    let mut below = group.changes.iter().filter(is_below);
+    let first = below.next()?;
+    let words = Words(facts.trace());
+    let (who, name) = (words.author(first.event), facts.trace().tables().groups.name(id));
+    let now = first.now.unwrap_or_default();
+    let title = format!("{who} is done once too often with group `{name}`, whose count falls to {now}");
+    let fix = "say `done` once for each `add`, in one place that every way out passes";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, first.event, title, fix);
+    let done =
+        group.changes.iter().take_while(|change| change.event < first.event).filter(|change| change.by < 0).last();
+    if let Some(done) = done {
+        finding.witness(done.event, format!("{} is done with group `{name}`", words.author(done.event)));
+    }
+    finding.witness(first.event, format!("{who} is done with group `{name}`, for which nobody is left to wait"));
+    finish(facts, &mut finding);
+    finding.count += below.count();
+    // If it falls by that, it says so next.
+    finding.acts = facts.trace().next_in_line(first.event).map(Object::Panic).into_iter().collect();
+    Some(finding)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    #[test]
+    fn who_panics_by_it_has_one_mistake() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"group.add","group":"votes","n":0,"now":0,"seq":1}
+            {"ts":2,"task":2,"kind":"group.done","group":"votes","now":-1,"seq":2,"src":"main.rs:5"}
+            {"ts":3,"task":2,"kind":"log","topic":"panic","msg":"negative WaitGroup counter","src":"main.rs:5"}
+            {"ts":4,"task":2,"kind":"task.end","how":"panic: negative WaitGroup counter"}
+            {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
+
+            error wait-group-misuse: task 2 is done once too often with group `votes`, whose count falls to -1
+              main.rs:5 task 2 is done with group `votes`, for which nobody is left to wait
+            error task-panicked: task 2 panicked: negative WaitGroup counter
+              main.rs:5 task 2 panics: negative WaitGroup counter
+              because of wait-group-misuse
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_group_may_be_used_again() {
+        check(
+            r#"
+            {"ts":2,"task":1,"kind":"group.add","group":1,"n":2,"now":2,"seq":1}
+            {"ts":3,"task":2,"kind":"group.done","group":1,"n":2,"now":0,"seq":2}
+            {"ts":4,"task":1,"kind":"group.pass","group":1,"seq":2}
+            {"ts":5,"task":1,"kind":"group.add","group":1,"n":1,"now":1,"seq":3}
+            {"ts":6,"task":2,"kind":"group.done","group":1,"now":0,"seq":4}
+            {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
+
+            clean wait-group-misuse
+            "#,
+        );
+    }
+
+    #[test]
+    fn without_counts_nobody_knows() {
+        check(
+            r#"
+            {"ts":3,"task":2,"kind":"group.done","group":1}
+
+            gap wait-group-misuse: the trace is cut off; what came after its end is unknown
+            gap wait-group-misuse: `group.*` without `now`: whether a count fell below zero is unknown
+            "#,
+        );
+    }
+}

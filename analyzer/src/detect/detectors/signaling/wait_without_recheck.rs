@@ -1,0 +1,278 @@
+//! A task wakes, and goes on though nothing has changed.
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Outcome};
+use crate::detect::gaps;
+use crate::detect::gaps::missing_parts;
+use crate::facts::sync::conditions::{Look, Looks, Writes, condition, wait_of};
+use crate::facts::{Facts, Hold, Wait};
+use crate::model::{EventId, LockId};
+use crate::text::enumerate;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "wait-without-recheck",
+    summary: "a task wakes from a condition variable, and goes on though nothing has changed",
+    explain: Explain {
+        what_it_is: "\
+A task looks at some variables, finds that it has to wait, and waits for a condition variable. It wakes while they are \
+as they were, and goes on all the same: it does not look again, or does not heed what it sees. It is judged where the \
+variables are tracked, and all that the lock protects is.",
+        why_it_matters: "\
+To be woken says only that it is worth another look. The notify may have been meant for somebody else, a third task \
+may have been faster, and condition variables wake without any reason now and then. The task acts on something that is \
+not so: a candidate that leads without a majority.",
+        example: "  if votes < majority { condition.wait(lock); }      // woken by a refusal
+  become_leader();",
+        how_to_fix: "\
+Wait in a loop that looks again each time: `while votes < majority { ... }`, or `wait_while`, which is that loop.",
+        trace: include_str!("examples/wait_without_recheck.txt"),
+    },
+    needs: &[Need::Waits, Need::Holds, Need::Order],
+    judges_by: &[Kind::CondWait, Kind::CondWake, Kind::LockAcquire, Kind::LockRelease, Kind::VarRead, Kind::VarWrite],
+    thresholds: &[],
+    idle: gaps::no_conditions,
+    run,
+};
+
+/// A wait after which the task went on.
+struct Woken {
+    wait: Wait,
+    wake: EventId,
+    /// The event by which it let go of the lock.
+    went_on: EventId,
+    looks: Looks,
+    /// What else it read in between: it may have been woken for that.
+    others: Vec<Look>,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let gaps = missing_parts(facts);
+    if gaps::no_conditions(facts).is_some() {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    let trace = facts.trace();
+    // Who waits often does so a million times: what each looked at is found twice, rather than kept.
+    let woken = || trace.events_of(&[Kind::CondWake]).filter_map(|wake| went_on(facts, wake.id()));
+    let mut variables = FxHashSet::default();
+    woken().for_each(|woken| {
+        variables.extend(woken.looks.variables().chain(woken.others.iter().map(|look| look.variable)));
+    });
+    let writes = Writes::of(facts, &variables);
+    let in_vain = |woken: &Woken| {
+        woken.looks.all.iter().all(|look| writes.is_unchanged(facts, look, woken.went_on))
+            && !woken.others.iter().any(|read| writes.are_news(facts, read, woken.wait.begin))
+    };
+    let mut shows: FxHashMap<LockId, bool> = FxHashMap::default();
+    let mut findings: Vec<Finding> = Vec::new();
+    // By the line that waits, and its peer: one story, however often it happens.
+    let mut places: FxHashMap<_, usize> = FxHashMap::default();
+    for woken in woken().filter(in_vain) {
+        let Some(lock) = woken.looks.lock else { continue };
+        if !*shows.entry(lock).or_insert_with(|| shows_what_it_protects(facts, lock)) {
+            continue;
+        }
+        let begin = trace.event(woken.wait.begin);
+        let place = *places.entry((begin.src(), begin.peer(), lock)).or_insert(findings.len());
+        match findings.get_mut(place) {
+            Some(finding) => finding.count += 1,
+            None => findings.push(judge(facts, &woken)),
+        }
+    }
+    Outcome::new(findings, gaps)
+}
+
+/// What becomes of the task that woke there, if it let go of the lock without waiting again. Whom time woke had enough
+/// of waiting.
+fn went_on(facts: &Facts<'_>, wake: EventId) -> Option<Woken> {
+    /// A task that does more with the lock in its hands has other things to go on with.
+    const SOON: usize = 64;
+    let trace = facts.trace();
+    let event = trace.event(wake);
+    let Body::CondWake(body) = event.body() else { return None };
+    if !matches!(body.outcome, None | Some("ok")) {
+        return None;
+    }
+    let wait = wait_of(facts, wake).filter(|wait| condition(wait).is_some() && wait.lost.is_none())?;
+    let looks = Looks::before(facts, &wait);
+    if !looks.under_lock || looks.all.is_empty() {
+        return None;
+    }
+    let after = trace.task_events(event.task()?).after(wake);
+    let mut deeds = after.iter().take(SOON).map(|event| trace.event(event));
+    let mut others = Vec::new();
+    let went_on = deeds.find(|event| match event.body() {
+        Body::CondWait(_) | Body::TaskEnd(_) => true,
+        Body::VarRead(_) => {
+            others.extend(Look::of(*event));
+            others.last().is_some_and(|read| looks.are_outdated_by(read))
+        }
+        Body::LockRelease(body) => body.lock.and_then(|id| trace.lock_of(*event, id)) == looks.lock,
+        _ => false,
+    })?;
+    (went_on.kind() == Some(Kind::LockRelease)).then_some(Woken { wait, wake, went_on: went_on.id(), looks, others })
+}
+
+/// Whether whoever holds the lock reads or writes tracked variables, each time: then what it protects is seen.
+fn shows_what_it_protects(facts: &Facts<'_>, lock: LockId) -> bool {
+    const ENOUGH: usize = 1000;
+    /// How much of each hold is looked at.
+    const BEGIN: usize = 64;
+    let trace = facts.trace();
+    let shows = |hold: Hold| {
+        let (Some(task), Some(release)) = (hold.task, hold.release) else { return hold.release.is_none() };
+        let during = trace.task_events(task).after(hold.acquire).before(release);
+        let mut kinds = during.iter().take(BEGIN).map(|event| trace.event(event).kind());
+        kinds.any(|kind| matches!(kind, Some(Kind::VarRead | Kind::VarWrite)))
+    };
+    facts.holds().of_lock(lock).take(ENOUGH).all(shows)
+}
+
+fn judge(facts: &Facts<'_>, woken: &Woken) -> Finding {
+    let trace = facts.trace();
+    let words = Words(trace);
+    let Woken { wait, wake, went_on, looks, .. } = woken;
+    let mut variables: Vec<_> =
+        looks.all.iter().map(|look| format!("`{}`", trace.tables().variables.name(look.variable))).collect();
+    variables.reverse();
+    let (variables, are) =
+        (enumerate(&variables), if variables.len() == 1 { "is as it was" } else { "are as they were" });
+    let name = condition(wait).map(|condition| trace.tables().conditions.name(condition)).unwrap_or_default();
+    let who = words.author(*wake);
+    let title =
+        format!("{who} wakes from condition `{name}` and goes on, though {variables} {are} when it decided to wait");
+    let fix = "wait in a loop that looks again: `while`, not `if`; or `wait_while`";
+    let mut finding = Finding::new(Class::Happened, Nature::Habit, *went_on, title, fix);
+    for look in &looks.all {
+        let variable = trace.tables().variables.name(look.variable);
+        finding.witness(look.event, format!("{who} reads `{variable}`, and decides to wait"));
+    }
+    finding.witness(wait.begin, words.waiting(facts, wait));
+    finding.witness(*wake, format!("{who} wakes; nobody has written {variables} since"));
+    finding.witness(*went_on, format!("{who} lets go of the lock without having waited again"));
+    finish(facts, &mut finding);
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    /// A candidate waits for votes; a voter answers, and tells it; then the candidate does something.
+    fn election(answer: &str, wake: &str, then: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}}
+            {{"ts":2,"task":1,"kind":"var.read","var":"votes","value":0,"version":0,"src":"raft.rs:2"}}
+            {{"ts":3,"task":1,"kind":"cond.wait","cond":"answers","lock":"mu","src":"raft.rs:3"}}
+            {{"ts":4,"task":1,"kind":"lock.release","lock":"mu","seq":1}}
+            {{"ts":10,"task":2,"kind":"lock.acquire","lock":"mu","seq":2}}
+            {answer}
+            {{"ts":12,"task":2,"kind":"cond.notify","cond":"answers","all":true,"waiters":1,"seq":1}}
+            {{"ts":13,"task":2,"kind":"lock.release","lock":"mu","seq":2}}
+            {{"ts":20,"task":1,"kind":"cond.wake","cond":"answers","lock":"mu",{wake},"src":"raft.rs:3"}}
+            {{"ts":21,"task":1,"kind":"lock.acquire","lock":"mu","seq":3}}
+            {{"ts":22,"task":1,"kind":"var.read","var":"votes","value":0,"version":0,"src":"raft.rs:5"}}
+            {then}
+            {{"ts":99,"task":2,"kind":"process.end","how":"exit 0"}}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    const REFUSES: &str = r#"{"ts":11,"task":2,"kind":"var.write","var":"refused","value":1,"version":1}"#;
+    const GOES_ON: &str = r#"{"ts":23,"task":1,"kind":"lock.release","lock":"mu","seq":3,"src":"raft.rs:6"}"#;
+
+    #[test]
+    fn a_refusal_makes_a_leader() {
+        election(
+            REFUSES,
+            r#""seq":1"#,
+            GOES_ON,
+            "warning wait-without-recheck: task 1 wakes from condition `answers` and goes on, though `votes` is as it was when it decided to wait
+              raft.rs:2 task 1 reads `votes`, and decides to wait
+              raft.rs:3 task 1 waits for a notify of condition `answers`
+              raft.rs:3 task 1 wakes; nobody has written `votes` since
+              raft.rs:6 task 1 lets go of the lock without having waited again",
+        );
+    }
+
+    #[test]
+    fn who_looks_again_waits_again() {
+        let waits = r#"
+            {"ts":23,"task":1,"kind":"cond.wait","cond":"answers","lock":"mu"}
+            {"ts":24,"task":1,"kind":"lock.release","lock":"mu","seq":3}"#;
+        election(REFUSES, r#""seq":1"#, waits, "clean wait-without-recheck");
+    }
+
+    #[test]
+    fn a_vote_is_something_to_go_on_with() {
+        let votes = r#"{"ts":11,"task":2,"kind":"var.write","var":"votes","value":1,"version":1}"#;
+        election(votes, r#""seq":1"#, GOES_ON, "clean wait-without-recheck");
+    }
+
+    #[test]
+    fn whom_time_woke_has_waited_enough() {
+        election(REFUSES, r#""outcome":"timeout""#, GOES_ON, "clean wait-without-recheck");
+    }
+
+    #[test]
+    fn what_lies_within_the_lock_may_have_changed() {
+        // Task 2 does something with the lock that the trace does not show.
+        election(
+            r#"{"ts":11,"task":2,"kind":"log","msg":"push"}"#,
+            r#""seq":1"#,
+            GOES_ON,
+            "clean wait-without-recheck",
+        );
+    }
+
+    #[test]
+    fn after_a_cut_it_is_not_clean() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
+            {"ts":2,"task":1,"kind":"var.read","var":"votes","value":0,"version":0}
+            {"ts":3,"task":1,"kind":"cond.wait","cond":"c","lock":"mu"}
+
+            gap wait-without-recheck: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+
+    #[test]
+    fn without_variables_nothing_is_seen() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
+            {"ts":3,"task":1,"kind":"cond.wait","cond":"c","lock":"mu"}
+            {"ts":4,"task":1,"kind":"lock.release","lock":"mu","seq":1}
+            {"ts":20,"task":1,"kind":"cond.wake","cond":"c","lock":"mu"}
+            {"ts":21,"task":1,"kind":"lock.acquire","lock":"mu","seq":2}
+            {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
+
+            idle wait-without-recheck: no variable is tracked that a task could wait for
+            "#,
+        );
+    }
+
+    #[test]
+    fn whoever_sees_a_change_has_something_to_go_on_with() {
+        // Who made it, the trace does not show.
+        let sees = r#"{"ts":22,"task":1,"kind":"var.read","var":"votes","value":5,"version":5}"#;
+        election(REFUSES, r#""seq":1"#, &format!("{sees}\n{GOES_ON}"), "clean wait-without-recheck");
+    }
+
+    #[test]
+    fn whoever_is_woken_to_stop_has_something_to_go_on_with() {
+        let stops = r#"{"ts":11,"task":2,"kind":"var.write","var":"stop","value":true,"version":1}"#;
+        let sees = r#"{"ts":22,"task":1,"kind":"var.read","var":"stop","value":true,"version":1}"#;
+        election(stops, r#""seq":1"#, &format!("{sees}\n{GOES_ON}"), "clean wait-without-recheck");
+    }
+}

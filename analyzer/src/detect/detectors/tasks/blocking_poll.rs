@@ -1,0 +1,468 @@
+//! A poll blocks the only thread that polls other tasks.
+//!
+//! Delays count only on threads that alone poll some tasks; hangs count on any runtime. A lock that is released soon is not reported.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::chains::{self, finish};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Blocker, Facts, Root, Stuck, Wait, WaitOn, blocked_thread};
+use crate::model::{Event, EventId, TaskId};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "blocking-poll",
+    summary: "an async task blocks the only thread that could poll the others",
+    explain: Explain {
+        what_it_is: "\
+An async task gives its thread back by an `await`, and only there. Here a task waits in another way, in the midst of a poll: for a \
+lock, a channel, a thread or a sleep that is not awaited. All tasks that only this thread polls have to wait with it, although \
+they were ready. If what it waits for can only come from one of them, none of them can ever go on. (A runtime of several threads \
+is reported only if it hangs.) A poll that never returns from an untracked lock or a nested `block_on` is reported too.",
+        why_it_matters: "\
+At best everything is late: time-outs, heartbeats, answers. At worst the program hangs, and every task looks as if it merely \
+waited.",
+        example: "  #[tokio::main(flavor = \"current_thread\")]
+  async fn main() {
+      let (sender, receiver) = std::sync::mpsc::channel();
+      tokio::spawn(async move { sender.send(1) });
+      receiver.recv();      // blocks the thread that was to poll the sender
+  }",
+        how_to_fix: "\
+Await it: take channel, lock and sleep from the async runtime. What must block belongs into `spawn_blocking`. Hold no lock that is \
+not awaited across an `await`.",
+        trace: include_str!("examples/blocking_poll.txt"),
+    },
+    needs: &[Need::WaitGraph],
+    judges_by: &[Kind::Sleep, Kind::LockWait, Kind::CondWait, Kind::ChanSend, Kind::ChanRecv, Kind::GroupWait],
+    thresholds: &[],
+    idle: |facts| match gaps::written(facts, &[Kind::TaskPoll]) {
+        false => Some("no async task is polled"),
+        true => (is_alone_nowhere(facts) && blocked_polls(facts).is_empty())
+            .then_some("no thread polls tasks that no other could poll"),
+    },
+    run,
+};
+
+fn is_alone_nowhere(facts: &Facts<'_>) -> bool {
+    let spawns = facts.trace().events_saying(&[Kind::TaskSpawn], "thread");
+    let mut threads =
+        spawns.filter_map(|spawn| if let Body::TaskSpawn(body) = spawn.body() { body.thread } else { None });
+    threads.next().is_none()
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut gaps = missing_parts(facts);
+    if gaps::written(facts, &[Kind::TaskPoll]) && !facts.trace().can_say(Kind::TaskSpawn, "thread") {
+        let why = "nothing says which async tasks only one thread can poll";
+        gaps.push(Gap::everywhere(why).advise("say the `thread` in `task.spawn`"));
+    }
+    let mut findings = if is_alone_nowhere(facts) { Vec::new() } else { delays(facts) };
+    findings.extend(blocked_polls(facts).into_iter().filter_map(|(wait, kept)| hang(facts, wait, &kept)));
+    Outcome::new(findings, gaps)
+}
+
+/// By the wait that blocks a poll at the end of the trace: the tasks that cannot be polled because of it.
+fn blocked_polls<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Vec<&'f Stuck>> {
+    let graph = facts.wait_graph();
+    let mut kept: BTreeMap<EventId, Vec<&Stuck>> = BTreeMap::new();
+    for stuck in graph.stuck() {
+        if let [Blocker::Poller { wait, task }] = stuck.blockers[..]
+            && (blocked_thread(facts.trace().event(wait)).is_some()
+                || matches!(stuck.root, Root::Cycle(_))
+                || graph.causes().stalled.contains(&task))
+        {
+            kept.entry(wait).or_default().push(stuck);
+        } else if chains::untracked(graph, &stuck.wait).is_some() {
+            kept.entry(stuck.wait.begin).or_default();
+        }
+    }
+    kept
+}
+
+/// What is said of a blocked thread in all cases.
+const FIX: &str =
+    "await it, or let it block a thread of its own (`spawn_blocking`); tasks of this thread run only while it awaits";
+
+const FIX_UNTRACKED: &str = "look for a blocking call in this task, such as `block_on` or an untracked lock, and for a guard of that \
+lock held across an `.await`; drop the guard first, or move the call to `spawn_blocking`";
+
+/// The wait that began at `wait` lasts to the end of the trace.
+fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
+    let graph = facts.wait_graph();
+    let words = Words(facts.trace());
+    let blocker = graph.of(facts.trace().event(wait).task()?)?;
+    let (class, nature, doubt) = match blocker.root {
+        Root::Cycle(place) => {
+            let doubt = chains::doubt(facts, &graph.cycles()[place]);
+            (chains::class(doubt), Nature::Violation, doubt)
+        }
+        _ if chains::is_for_ever(facts, blocker) => (Class::Happened, Nature::Violation, None),
+        _ if chains::is_idle(facts, blocker.wait.task) => return None,
+        _ if graph.causes().stalled.contains(&blocker.wait.task) => {
+            (Class::Suspected, Nature::Violation, Some("something else can still run"))
+        }
+        _ if matches!(blocker.wait.on, WaitOn::Lock(_)) || !kept.iter().any(|stuck| is_ready(facts, stuck)) => {
+            return None;
+        }
+        _ => (Class::Happened, Nature::Habit, None),
+    };
+    let tasks: Vec<TaskId> = kept.iter().map(|stuck| stuck.wait.task).collect();
+    let never = if (class, nature) == (Class::Happened, Nature::Violation) { "; none can ever go on" } else { "" };
+    let is_home = |spawn| matches!(facts.trace().event(spawn).body(), Body::TaskSpawn(body) if body.thread.is_some());
+    let thread = match tasks.first().map(|task| facts.trace().task(*task).spawn.is_none_or(is_home)) {
+        Some(true) => format!("the only thread that polls {}", words.tasks(&tasks)),
+        Some(false) => format!("its thread, and no other is left to poll {}", words.tasks(&tasks)),
+        None => "its thread in a poll that does not return".to_owned(),
+    };
+    let title = format!(
+        "{} blocks {thread}: it {}{never}{}",
+        words.waiter(&blocker.wait),
+        chains::chain(facts, graph, blocker.wait.task),
+        chains::but(doubt),
+    );
+    let is_untracked = chains::untracked(graph, &blocker.wait).is_some();
+    let mut finding = Finding::new(class, nature, wait, title, if is_untracked { FIX_UNTRACKED } else { FIX });
+    chains::tell(facts, &blocker.wait, blocker.via, &mut finding);
+    if is_untracked {
+        if let Some(spawn) = facts.trace().task(blocker.wait.task).spawn {
+            // A poll has no source line of its own.
+            finding.deed = if facts.trace().event(wait).src().is_some() { wait } else { spawn };
+            finding.witness(spawn, format!("{} starts {}", words.author(spawn), words.waiter(&blocker.wait)));
+        }
+        // One of the suspended tasks probably holds the untracked lock.
+        for stuck in kept.iter().take(chains::LONGEST_STORY) {
+            let mut recent = facts.trace().task_events(stuck.wait.task).iter().rev().take(chains::LONGEST_STORY);
+            if let Some(wait) = recent.find_map(|event| facts.waits().began_at(event)) {
+                finding.witness(wait.begin, format!("{}, and is never resumed", words.waiting(facts, &wait)));
+            }
+        }
+    } else if let Some(first) = kept.iter().map(|stuck| stuck.wait).min_by_key(|wait| wait.begin) {
+        finding.witness(first.begin, words.waiting(facts, &first));
+    }
+    finish(facts, &mut finding);
+    finding.acts = tasks.into_iter().chain([blocker.wait.task]).map(Object::Task).collect();
+    // With a nested `block_on` the lock is an async one, and its holder did nothing wrong.
+    if !graph.causes().stalled.contains(&blocker.wait.task) {
+        finding.suffers = blocker.via.iter().filter_map(chains::hold).map(|hold| (hold, wait)).collect();
+    }
+    finding.suffers.extend(chains::culprit(facts, &blocker.wait).filter(|_| kept.is_empty()));
+    Some(finding)
+}
+
+/// Whether the task did not merely pend when its thread was blocked, but was to be polled.
+fn is_ready(facts: &Facts<'_>, stuck: &Stuck) -> bool {
+    matches!(facts.trace().event(stuck.wait.begin).kind(), Some(Kind::TaskSpawn | Kind::TaskWake))
+}
+
+/// Waits of one line of the program that ended, and whom they kept.
+struct Delay {
+    first: EventId,
+    /// A task that was ready then, and what made it so.
+    ready: (TaskId, EventId),
+    times: usize,
+    most: usize,
+}
+
+/// Tasks that were ready when a wait began that blocked their thread, or in the course of it, and had to wait until it was over.
+fn delays(facts: &Facts<'_>) -> Vec<Finding> {
+    let mut ready = Ready::default();
+    let mut delays: BTreeMap<(Option<&str>, &str), Delay> = BTreeMap::new();
+    // By thread: the last wait that blocked it, and kept nobody so far.
+    let mut blocked: FxHashMap<TaskId, Wait> = FxHashMap::default();
+    let blocking = [Kind::Sleep, Kind::CondWait, Kind::ChanSend, Kind::ChanRecv, Kind::GroupWait, Kind::TaskJoin];
+    let scheduling = [Kind::TaskSpawn, Kind::TaskWake, Kind::TaskPoll, Kind::TaskEnd];
+    let mut note = |wait: &Wait, first: (TaskId, EventId), kept: usize| {
+        let begin = facts.trace().event(wait.begin);
+        let new = Delay { first: wait.begin, ready: first, times: 0, most: 0 };
+        let delay = delays.entry((begin.src(), begin.kind_name())).or_insert(new);
+        (delay.times, delay.most) = (delay.times + 1, delay.most.max(kept));
+    };
+    for event in facts.trace().events_of(&[&blocking[..], &scheduling[..]].concat()) {
+        if event.kind().is_none_or(|kind| !blocking.contains(&kind)) {
+            if let Some((task, thread)) = ready.take_in(event) {
+                let lasts = |wait: &&Wait| wait.task != task && wait.end.is_some_and(|end| event.id() < end);
+                if let Some(wait) = blocked.get(&thread).filter(lasts).copied() {
+                    blocked.remove(&thread);
+                    note(&wait, (task, event.id()), 1);
+                }
+            }
+            continue;
+        }
+        let (Some(task), Some(thread)) = (event.task(), blocked_thread(event)) else { continue };
+        let Some(wait) = facts.waits().began_at(event.id()).filter(|wait| wait.end.is_some()) else { continue };
+        match ready.on(thread, task) {
+            // Its poll may be among the events that are missing.
+            Some((first, _)) if facts.losses().may_hide_own(facts.trace().event(first.1), event.id()) => {}
+            Some((first, kept)) => note(&wait, first, kept),
+            None => _ = blocked.insert(thread, wait),
+        }
+    }
+    delays.into_values().filter_map(|delay| tell_delay(facts, &delay)).collect()
+}
+
+fn tell_delay(facts: &Facts<'_>, delay: &Delay) -> Option<Finding> {
+    let words = Words(facts.trace());
+    let wait = facts.waits().began_at(delay.first)?;
+    let (kept, since) = delay.ready;
+    let more = match delay.most {
+        1 => " was ready, which".into(),
+        all => format!(" and up to {} more were ready, which", all - 1),
+    };
+    let title = format!(
+        "{} in the midst of a poll, though {}{more} only this thread polls",
+        words.waiting(facts, &wait),
+        words.task(kept)
+    );
+    let mut finding = Finding::new(Class::Happened, Nature::Habit, delay.first, title, FIX);
+    finding.witness(since, format!("{} is ready", words.task(kept)));
+    finding.witness(delay.first, words.waiting(facts, &wait));
+    finish(facts, &mut finding);
+    finding.count = delay.times;
+    Some(finding)
+}
+
+/// Who waits for a poll that may come at once, by the only thread that polls it.
+#[derive(Default)]
+struct Ready {
+    homes: FxHashMap<TaskId, TaskId>,
+    /// By thread: the tasks, and what made them ready.
+    waiting: FxHashMap<TaskId, BTreeMap<TaskId, EventId>>,
+}
+
+impl Ready {
+    /// Who has become ready by `event`, and the thread that is to poll him.
+    fn take_in(&mut self, event: Event<'_>) -> Option<(TaskId, TaskId)> {
+        let trace = event.trace();
+        let (task, is_ready) = match event.body() {
+            Body::TaskSpawn(body) => {
+                let of = |id| trace.task_of(event, id);
+                let (child, thread) = body.child.and_then(of).zip(body.thread.and_then(of))?;
+                self.homes.insert(child, thread);
+                (Some(child), true)
+            }
+            // A waker may be called when its task has long ended.
+            Body::TaskWake(_) => (event.task(), event.task().is_some_and(|task| lives(event, task))),
+            // The future of a `block_on` is polled by the thread that blocks on it.
+            Body::TaskPoll(body) if body.by.and_then(|by| trace.task_of(event, by)) == event.task() => {
+                self.homes.extend(event.task().map(|thread| (thread, thread)));
+                (event.task(), false)
+            }
+            _ => (event.task(), false),
+        };
+        let task = task?;
+        let thread = *self.homes.get(&task)?;
+        let waiting = self.waiting.entry(thread).or_default();
+        match is_ready {
+            true => _ = waiting.insert(task, event.id()),
+            false => _ = waiting.remove(&task),
+        }
+        is_ready.then_some((task, thread))
+    }
+
+    /// The first of those that `thread` is to poll, but for `task`, what made it ready, and how many there are.
+    fn on(&self, thread: TaskId, task: TaskId) -> Option<((TaskId, EventId), usize)> {
+        let waiting = self.waiting.get(&thread)?;
+        let first = waiting.iter().find(|(other, _)| **other != task)?;
+        Some(((*first.0, *first.1), waiting.len() - usize::from(waiting.contains_key(&task))))
+    }
+}
+
+fn lives(event: Event<'_>, task: TaskId) -> bool {
+    event.trace().task(task).end.is_none_or(|end| event.id() < end)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    /// A thread runs its own future and task 2, which only it can poll and which has been polled once.
+    fn on_one_thread(story: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"task.poll","by":1,"seq":1}}
+            {{"ts":2,"task":1,"kind":"task.spawn","child":2,"thread":1,"src":"main.rs:1"}}
+            {{"ts":3,"task":1,"kind":"task.pend"}}
+            {{"ts":4,"task":2,"kind":"task.begin","src":"main.rs:1"}}
+            {{"ts":5,"task":2,"kind":"task.poll","by":1,"seq":1}}
+            {story}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 1"}"#;
+
+    #[test]
+    fn a_lock_that_is_held_across_an_await() {
+        let story = r#"
+            {"ts":10,"task":2,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:5"}
+            {"ts":11,"task":2,"kind":"task.pend"}
+            {"ts":12,"task":1,"kind":"task.wake","by":2}
+            {"ts":13,"task":1,"kind":"task.poll","by":1,"seq":2}
+            {"ts":14,"task":1,"kind":"lock.wait","lock":"state","thread":1,"src":"main.rs:9"}"#;
+        on_one_thread(
+            &format!("{story}\n{END}"),
+            "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits for lock `state`, held by task 2, in the same circle; none can ever go on
+               main.rs:5 task 2 takes lock `state`
+               task.pend task 2 waits to be polled
+               main.rs:9 task 1 waits for lock `state`
+               because of lock-held-across-await
+             told elsewhere deadlock-cycle
+             told elsewhere stuck-task",
+        );
+        // The same with a lock that is awaited: its waiter gives the thread back.
+        let awaited = story.replace(r#","thread":1"#, "");
+        on_one_thread(
+            &format!("{awaited}\n{{\"ts\":15,\"task\":1,\"kind\":\"task.pend\"}}\n{END}"),
+            "clean blocking-poll
+             clean deadlock-cycle",
+        );
+    }
+
+    #[test]
+    fn a_sleep_that_is_not_awaited_while_others_are_ready() {
+        let sleeps = |thread: &str, verdict: &str| {
+            let story = format!(
+                r#"
+                {{"ts":10,"task":2,"kind":"task.pend"}}
+                {{"ts":11,"task":2,"kind":"task.wake","by":3}}
+                {{"ts":12,"task":1,"kind":"task.wake","by":3}}
+                {{"ts":13,"task":1,"kind":"task.poll","by":1,"seq":2}}
+                {{"ts":14,"task":1,"kind":"sleep","for":1000{thread},"src":"main.rs:9"}}
+                {{"ts":15,"task":1,"kind":"sleep.end"}}
+                {{"ts":16,"task":1,"kind":"sleep","for":1000{thread},"src":"main.rs:9"}}
+                {{"ts":17,"task":1,"kind":"sleep.end"}}
+                {{"ts":18,"task":1,"kind":"task.pend"}}
+                {{"ts":19,"task":2,"kind":"task.poll","by":1,"seq":2}}
+                {{"ts":20,"task":2,"kind":"task.end","how":"ok"}}
+                {END}"#
+            );
+            on_one_thread(&story, verdict);
+        };
+        sleeps(
+            r#","thread":1"#,
+            "warning blocking-poll x2: task 1 waits for time to pass in the midst of a poll, though task 2 was ready, which only this thread polls
+               task.wake task 2 is ready
+               main.rs:9 task 1 waits for time to pass",
+        );
+        sleeps("", "clean blocking-poll");
+    }
+
+    #[test]
+    fn a_lock_that_comes_free_soon_keeps_nobody_long() {
+        let story = r#"
+            {"ts":10,"task":2,"kind":"task.pend"}
+            {"ts":11,"task":2,"kind":"task.wake","by":3}
+            {"ts":12,"task":1,"kind":"task.poll","by":1,"seq":2}
+            {"ts":13,"task":1,"kind":"lock.wait","lock":"state","thread":1}
+            {"ts":14,"task":1,"kind":"lock.acquire","lock":"state","seq":2}"#;
+        on_one_thread(&format!("{story}\n{END}"), "clean blocking-poll");
+    }
+
+    #[test]
+    fn where_the_value_must_come_from_a_task_that_is_never_polled() {
+        // As in the example: task 2 was started, and main waits in a way that keeps it from being polled.
+        let story = |header: &str, alone: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"peerscope":1,"unit":"ns","meta":{{{header}}}}}
+                {{"ts":1,"task":1,"kind":"task.poll","by":1,"seq":1}}
+                {{"ts":2,"task":1,"kind":"task.spawn","child":2,"thread":1,"src":"main.rs:1"}}
+                {{"ts":3,"task":1,"kind":"chan.recv","chan":"results","thread":1{alone},"src":"main.rs:2"}}
+
+                {verdict}
+                gap blocking-poll: the trace is cut off; what came after its end is unknown
+                "#
+            ));
+        };
+        // That the trace shows all tasks, or that there is no other thread.
+        for (header, alone) in [(r#""tasks":"all""#, ""), ("", r#","alone":true"#)] {
+            story(
+                header,
+                alone,
+                "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and nobody is left who could end that; none can ever go on
+                   main.rs:1 task 2 waits to be polled
+                   main.rs:2 task 1 waits to receive from channel `results`",
+            );
+        }
+        story(
+            "",
+            "",
+            "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and nobody whom the trace shows could end that; none can ever go on
+               main.rs:1 task 2 waits to be polled
+               main.rs:2 task 1 waits to receive from channel `results`",
+        );
+    }
+
+    #[test]
+    fn without_tasks_of_one_thread_there_is_nothing_to_look_at() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"lock.wait","lock":"state"}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 0"}
+
+            idle blocking-poll: no async task is polled
+            "#,
+        );
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"task.poll","by":7,"seq":1}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 0"}
+
+            gap blocking-poll: nothing says which async tasks only one thread can poll
+            "#,
+        );
+    }
+
+    #[test]
+    fn who_merely_pends_is_kept_from_nothing() {
+        // Task 2 waits for a value, and the trace is cut off while task 1 sleeps.
+        on_one_thread(
+            r#"
+            {"ts":10,"task":2,"kind":"chan.recv","chan":"jobs"}
+            {"ts":11,"task":2,"kind":"task.pend"}
+            {"ts":12,"task":1,"kind":"task.poll","by":1,"seq":2}
+            {"ts":13,"task":1,"kind":"sleep","for":1000,"thread":1}"#,
+            "gap blocking-poll: the trace is cut off; what came after its end is unknown",
+        );
+        // Its waker is called when it has ended.
+        on_one_thread(
+            &format!(
+                r#"
+                {{"ts":10,"task":2,"kind":"task.end","how":"ok"}}
+                {{"ts":11,"task":2,"kind":"task.wake","by":3}}
+                {{"ts":12,"task":1,"kind":"task.poll","by":1,"seq":2}}
+                {{"ts":13,"task":1,"kind":"sleep","for":1000,"thread":1}}
+                {{"ts":14,"task":1,"kind":"sleep.end"}}
+                {END}"#
+            ),
+            "clean blocking-poll",
+        );
+    }
+
+    #[test]
+    fn who_is_woken_while_the_thread_is_blocked_waits_as_well() {
+        on_one_thread(
+            &format!(
+                r#"
+                {{"ts":10,"task":2,"kind":"task.pend"}}
+                {{"ts":12,"task":1,"kind":"task.poll","by":1,"seq":2}}
+                {{"ts":13,"task":1,"kind":"sleep","for":1000,"thread":1,"src":"main.rs:9"}}
+                {{"ts":14,"task":2,"kind":"task.wake","by":3}}
+                {{"ts":15,"task":1,"kind":"sleep.end"}}
+                {END}"#
+            ),
+            "warning blocking-poll: task 1 waits for time to pass in the midst of a poll, though task 2 was ready, which only this thread polls
+               main.rs:9 task 1 waits for time to pass
+               task.wake task 2 is ready",
+        );
+    }
+}

@@ -1,0 +1,356 @@
+//! A task waits for something for which nobody is left to care, while the rest has ended well.
+//!
+//! At the end of a program many tasks wait, and need not be told of: workers for work, tickers for time. A test that has passed is
+//! another matter, since the process goes on: what it has left behind adds up. Of a program that has ended, only who waits for
+//! something that nobody else uses any more is mentioned.
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::trace::stops::test_ends;
+use crate::facts::{Facts, Root, Stuck, WaitOn};
+use crate::model::{Event, EventId, TaskId, TestId, Trace};
+use crate::text::enumerate;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "leaked-task",
+    summary: "a task waits for ever for something that nobody else cares for any more",
+    explain: Explain {
+        what_it_is: "\
+A test has passed, and a task that it started is still blocked in a send that no task will receive. Idle workers and the tasks of \
+peers are not reported. In a program that has ended by itself, \
+such a task is mentioned if all who ever used what it waits for have ended before it. (A task that is marked as a daemon may stay.)",
+        why_it_matters: "\
+The task keeps its memory, its locks and its connections as long as the process lives. One a request, and a server that has run for a \
+week has a million. In a test it is mostly the sign of a way out that forgot somebody: a time-out, an error, an early return.",
+        example: "  let (sender, receiver) = sync_channel(0);
+  thread::spawn(move || sender.send(ask_slowly()));
+  match timeout(receiver) {
+      None => return keep(receiver),    // nobody will ever receive: the thread waits for ever
+      ...",
+        how_to_fix: "\
+Tell the task when its work is no longer wanted: close the channel by dropping all of its other end, give it room for the value, or \
+join the task on every way out. If it is to run as long as the process, mark it a daemon.",
+        trace: include_str!("examples/leaked_task.txt"),
+    },
+    needs: &[Need::WaitGraph],
+    judges_by: &[Kind::TaskEnd, Kind::ChanSend, Kind::ChanRecv, Kind::CondWait, Kind::GroupWait, Kind::SemWait],
+    thresholds: &[],
+    idle: |facts| {
+        (!gaps::written(facts, &[Kind::TestEnd, Kind::ProcessEnd])).then_some("nothing is known to have ended")
+    },
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let trace = facts.trace();
+    let stops = facts.stops();
+    let waits = facts.wait_graph().stuck().iter().filter(|stuck| {
+        let (task, begin) = (trace.task(stuck.wait.task), trace.event(stuck.wait.begin));
+        // What can never end has a detector of its own; nor is it a leak that a dead peer's task still waits.
+        stuck.root == Root::Unknown && !task.daemon && object_of(stuck.wait.on).is_some() && stops.of(begin).is_none()
+    });
+    let waits: Vec<&Stuck> = waits.collect();
+    if waits.is_empty() {
+        return Outcome::new(Vec::new(), missing_parts(facts));
+    }
+    let (ends, used) = (test_ends(trace), Used::of(trace, &waits));
+    let findings = waits.iter().filter(|stuck| !used.is_served(stuck)).filter_map(|stuck| {
+        match trace.event(stuck.wait.begin).test().and_then(|test| ends.get(&test)).filter(|(_, passed)| *passed) {
+            // What several tests use, as a pool of workers, outlives them.
+            Some(_) if used.of_wait(stuck).is_some_and(|of| of.is_shared) => None,
+            Some((end, _)) => has_undelivered_value(trace, stuck).then(|| left_by_test(facts, stuck, *end)),
+            None if facts.coverage().cut_off => None,
+            None => bereft(facts, stuck, &used),
+        }
+    });
+    Outcome::new(findings.collect(), missing_parts(facts))
+}
+
+/// Whether the task is blocked in a send. Idle workers and the tasks of peers are ordinary leftovers of a test.
+fn has_undelivered_value(trace: &Trace, stuck: &Stuck) -> bool {
+    matches!(stuck.wait.on, WaitOn::Channel { sends: true, .. }) && trace.event(stuck.wait.begin).peer().is_none()
+}
+
+/// What a wait is for, whichever end of it; nothing if somebody is known who can end it.
+fn object_of(on: WaitOn) -> Option<WaitOn> {
+    match on {
+        WaitOn::Channel { channel, .. } => Some(WaitOn::Channel { channel, sends: false }),
+        WaitOn::Condition(_) | WaitOn::Group(_) | WaitOn::Semaphore(_) => Some(on),
+        _ => None,
+    }
+}
+
+/// What tasks did with the things for which others wait.
+struct Used {
+    by: FxHashMap<WaitOn, Use>,
+}
+
+/// What tasks did with one thing.
+#[derive(Default)]
+struct Use {
+    users: FxHashSet<TaskId>,
+    /// The last deed by which somebody may have been helped: who waits to send on a channel; and whoever else waits.
+    served: [Option<EventId>; 2],
+    /// The test in whose name it was used first, and whether it was used in that of another as well.
+    test: Option<TestId>,
+    is_shared: bool,
+}
+
+const KINDS: [Kind; 15] = [
+    Kind::ChanSend,
+    Kind::ChanSent,
+    Kind::ChanRecv,
+    Kind::ChanReceived,
+    Kind::ChanClose,
+    Kind::CondWait,
+    Kind::CondNotify,
+    Kind::GroupAdd,
+    Kind::GroupDone,
+    Kind::GroupWait,
+    Kind::GroupPass,
+    Kind::SemWait,
+    Kind::SemAcquire,
+    Kind::SemRelease,
+    Kind::CondWake,
+];
+
+impl Used {
+    fn of(trace: &Trace, waits: &[&Stuck]) -> Used {
+        let wanted = waits.iter().filter_map(|stuck| Some((object_of(stuck.wait.on)?, Use::default())));
+        let mut used = Used { by: wanted.collect() };
+        for event in trace.events_of(&KINDS) {
+            let Some(of) = used_by(trace, event).and_then(|object| used.by.get_mut(&object)) else { continue };
+            of.users.extend(event.task());
+            of.is_shared |= event.test().is_some_and(|test| *of.test.get_or_insert(test) != test);
+            for (served, helps) in of.served.iter_mut().zip(serves(event)) {
+                *served = if helps { Some(event.id()) } else { *served };
+            }
+        }
+        used
+    }
+
+    fn of_wait(&self, stuck: &Stuck) -> Option<&Use> {
+        self.by.get(&object_of(stuck.wait.on)?)
+    }
+
+    /// Whether somebody has done since what may have ended the wait: then the task only had no time to say so.
+    fn is_served(&self, stuck: &Stuck) -> bool {
+        let other = usize::from(!matches!(stuck.wait.on, WaitOn::Channel { sends: true, .. }));
+        self.of_wait(stuck).and_then(|of| of.served[other]).is_some_and(|served| served > stuck.wait.begin)
+    }
+
+    /// The others that used it, if all of them have ended.
+    fn gone(&self, trace: &Trace, stuck: &Stuck) -> Option<Vec<TaskId>> {
+        let others =
+            || self.of_wait(stuck).into_iter().flat_map(|of| &of.users).filter(|user| **user != stuck.wait.task);
+        // Of many who wait each is another who has not ended: the first tells.
+        let mut gone: Vec<TaskId> =
+            others().all(|other| trace.task(*other).end.is_some()).then(|| others().copied().collect())?;
+        gone.sort_unstable();
+        Some(gone)
+    }
+}
+
+/// The thing that `event` is about.
+fn used_by(trace: &Trace, event: Event<'_>) -> Option<WaitOn> {
+    let (file, tables) = (event.source(), trace.tables());
+    let channel = |id| Some(WaitOn::Channel { channel: tables.channels.get(file, id?)?, sends: false });
+    let condition = |id| Some(WaitOn::Condition(tables.conditions.get(file, id?)?));
+    let group = |id| Some(WaitOn::Group(tables.groups.get(file, id?)?));
+    let semaphore = |id| Some(WaitOn::Semaphore(tables.semaphores.get(file, id?)?));
+    match event.body() {
+        Body::ChanSend(body) => channel(body.chan),
+        Body::ChanSent(body) => channel(body.chan),
+        Body::ChanRecv(body) => channel(body.chan),
+        Body::ChanReceived(body) => channel(body.chan),
+        Body::ChanClose(body) => channel(body.chan),
+        Body::CondWait(body) => condition(body.cond),
+        Body::CondWake(body) => condition(body.cond),
+        Body::CondNotify(body) => condition(body.cond),
+        Body::GroupAdd(body) => group(body.group),
+        Body::GroupDone(body) => group(body.group),
+        Body::GroupWait(body) => group(body.group),
+        Body::GroupPass(body) => group(body.group),
+        Body::SemWait(body) => semaphore(body.sem),
+        Body::SemAcquire(body) => semaphore(body.sem),
+        Body::SemRelease(body) => semaphore(body.sem),
+        _ => None,
+    }
+}
+
+/// Whether such a deed can end the wait of another who sends on a channel, and of whoever else waits.
+fn serves(event: Event<'_>) -> [bool; 2] {
+    let is_done = |outcome: Option<&str>| outcome.is_none_or(|outcome| outcome == "ok");
+    match event.body() {
+        Body::ChanSent(body) => [false, is_done(body.outcome)],
+        Body::ChanReceived(body) => [is_done(body.outcome), false],
+        Body::ChanClose(_) => [true; 2],
+        Body::SemRelease(body) => [false, body.n != Some(0)],
+        // Who found nobody came before the wait, wherever the file puts it.
+        Body::CondNotify(body) => [false, body.waiters != Some(0)],
+        Body::GroupDone(_) => [false, true],
+        _ => [false; 2],
+    }
+}
+
+const FIX: &str = "end its wait on every way out (close the channel, notify, or join it), or mark it a daemon";
+
+/// A test has passed, and left the task behind.
+fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let test = trace.event(end).test().map_or_else(String::new, |test| format!(" `{}`", trace.tests().name(test)));
+    let title = format!("{}, and test{test} has passed without ending that", words.waiting(facts, &stuck.wait));
+    told(facts, stuck, (end, format!("test{test} has passed")), title, Class::Happened)
+}
+
+/// The program has ended, and before it all who could have ended the wait, as far as the trace shows.
+fn bereft(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Finding> {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let others = used.gone(trace, stuck)?;
+    let last = others.iter().filter_map(|other| trace.task(*other).end).max()?;
+    let who = match &others[..] {
+        [one] => format!("{}, who alone used it beside it, has", words.task(*one)),
+        several => {
+            let some: Vec<_> = several.iter().take(4).map(|task| trace.tasks().id(*task).to_string()).collect();
+            format!(
+                "all others who used it (tasks {}{}) have",
+                enumerate(&some),
+                if several.len() > 4 { ", ..." } else { "" }
+            )
+        }
+    };
+    let title = format!("{} to the program's end, though {who} ended", words.waiting(facts, &stuck.wait));
+    Some(told(facts, stuck, (last, format!("{} ends", words.author(last))), title, Class::Suspected))
+}
+
+fn told(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: String, class: Class) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let mut finding = Finding::new(class, Nature::Habit, stuck.wait.begin, title, FIX);
+    if let Some(spawn) = trace.task(stuck.wait.task).spawn {
+        finding.witness(spawn, format!("{} starts {}", words.author(spawn), words.task(stuck.wait.task)));
+    }
+    finding.witness(stuck.wait.begin, words.waiting(facts, &stuck.wait));
+    finding.witness(end.0, end.1);
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(stuck.wait.task)];
+    // Whoever found out why nobody came tells more than this.
+    finding.suffers = vec![(Object::Task(stuck.wait.task), stuck.wait.begin)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 0"}"#;
+
+    /// A test asks another task, and returns before the answer comes; this happens then.
+    fn gives_up(verdict_of_test: &str, then: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"test":"asks","task":1,"kind":"test.begin","name":"asks"}}
+            {{"ts":2,"test":"asks","task":1,"kind":"chan.new","chan":"answers","capacity":0,"src":"t.rs:1"}}
+            {{"ts":3,"test":"asks","task":1,"kind":"task.spawn","child":2,"src":"t.rs:2"}}
+            {{"ts":4,"test":"asks","task":1,"kind":"chan.recv","chan":"answers","src":"t.rs:3"}}
+            {{"ts":5,"test":"asks","task":1,"kind":"chan.received","chan":"answers","outcome":"timeout","src":"t.rs:3"}}
+            {{"ts":6,"test":"asks","task":2,"kind":"chan.send","chan":"answers","src":"t.rs:9"}}
+            {then}
+            {{"ts":8,"test":"asks","task":1,"kind":"test.end","verdict":"{verdict_of_test}"}}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_test_that_passes_leaves_a_task_behind() {
+        gives_up(
+            "pass",
+            "",
+            "warning leaked-task: task 2 waits to send on channel `answers`, and test `asks` has passed without ending that
+               t.rs:2 task 1 starts task 2
+               t.rs:9 task 2 waits to send on channel `answers`
+               test.end test `asks` has passed
+             clean stuck-task",
+        );
+    }
+
+    #[test]
+    fn who_was_told_only_had_no_time_to_say_so() {
+        let closes = r#"{"ts":7,"test":"asks","task":1,"kind":"chan.close","chan":"answers"}"#;
+        gives_up("pass", closes, "clean leaked-task");
+        gives_up("fail", "", "clean leaked-task");
+    }
+
+    /// Task 2 waits for a value; of task 3, which uses the channel as well, this is the end.
+    fn program(daemon: bool, ends: &str, verdict: &str) {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"task.spawn","child":2,"daemon":{daemon},"src":"main.rs:2"}}
+            {{"ts":2,"task":3,"kind":"chan.sent","chan":"jobs","seq":1}}
+            {{"ts":3,"task":2,"kind":"chan.received","chan":"jobs","seq":1}}
+            {{"ts":4,"task":2,"kind":"chan.recv","chan":"jobs","src":"main.rs:5"}}
+            {ends}
+            {END}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn all_others_have_gone() {
+        let ends = r#"{"ts":5,"task":3,"kind":"task.end","how":"ok"}"#;
+        program(
+            false,
+            ends,
+            "info leaked-task: task 2 waits to receive from channel `jobs` to the program's end, though task 3, who alone used it beside it, has ended
+               main.rs:2 task 1 starts task 2
+               main.rs:5 task 2 waits to receive from channel `jobs`
+               task.end task 3 ends",
+        );
+        program(true, ends, "clean leaked-task");
+        program(false, "", "clean leaked-task");
+    }
+
+    #[test]
+    fn what_was_cut_off_is_unknown() {
+        check(
+            r#"
+            {"ts":1,"task":1,"kind":"chan.recv","chan":"jobs"}
+            {"ts":2,"task":3,"kind":"log","msg":"lives"}
+
+            gap leaked-task: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+
+    #[test]
+    fn an_idle_pool_is_no_leak() {
+        let uses = |verdict: &str, other: &str| {
+            check(&format!(
+                r#"
+                {{"ts":1,"test":"a","task":1,"kind":"test.begin","name":"a"}}
+                {{"ts":2,"test":"a","task":1,"kind":"task.spawn","child":8,"src":"pool.rs:1"}}
+                {{"ts":3,"test":"{other}","task":2,"kind":"chan.sent","chan":"jobs","item":1}}
+                {{"ts":4,"test":"a","task":8,"kind":"chan.received","chan":"jobs","item":1}}
+                {{"ts":5,"test":"a","task":8,"kind":"chan.recv","chan":"jobs","src":"pool.rs:2"}}
+                {{"ts":6,"test":"a","task":1,"kind":"test.end","verdict":"pass"}}
+                {END}
+
+                {verdict}
+                "#
+            ));
+        };
+        uses("clean leaked-task", "b");
+        uses("clean leaked-task", "a");
+    }
+}

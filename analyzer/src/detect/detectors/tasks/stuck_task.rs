@@ -1,0 +1,422 @@
+//! A task that can never go on, or that still waited when the program ended.
+
+use peerscope_format::vocabulary::{Body, Kind};
+
+use crate::describe::Words;
+use crate::detect::chains::{self, LONGEST_STORY, finish, hold, tell};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::trace::stops::test_ends;
+use crate::facts::{Certainty, Cycle, Facts, Root, Stuck, WAITING_KINDS, WaitOn};
+use crate::model::{EventId, TaskId};
+use crate::text::enumerate;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "stuck-task",
+    summary: "a task can never go on, or still waited when the program ended",
+    explain: Explain {
+        what_it_is: "\
+A task whose last deed was to wait, and whose wait nobody can end: it waits, perhaps over several others, for a circle \
+of tasks that wait for each other, for a lock whose holder has ended without releasing it, or for somebody to send or \
+notify where all tasks of the program wait. Pending I/O, a timer, a running untracked thread or an object marked as external can end \
+such a wait, so an idle server is not reported. Nor are daemons, or leftovers of stopped peers and passed tests. A task that was \
+merely still blocked when the program failed is mentioned as `info`.",
+        why_it_matters: "\
+Work that was asked for is never done, and what the task holds is never released. Seen from outside the program hangs, \
+or runs on with a part of it dead, which is noticed much later.",
+        example: "\
+One task ends with the lock in its hands:
+  task 3: lock raft, then panics in a way that does not release it
+  task 7: waits for raft, for ever
+  task 9: waits for a wait group that task 7 was to finish, for ever",
+        how_to_fix: "\
+Follow the chain to its root: it names each task, what it waits for and who could end that. Mend the root (break the \
+circle, release the lock on every way out); the tasks behind it then go on by themselves.",
+        trace: include_str!("examples/stuck_task.txt"),
+    },
+    needs: &[Need::WaitGraph, Need::Holds],
+    judges_by: WAITING_KINDS,
+    thresholds: &[],
+    idle: |facts| facts.waits().all().is_empty().then_some("no task waits for anything"),
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let graph = facts.wait_graph();
+    let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
+    outcome.gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
+    let (mut cut_short, mut asleep) = (Vec::new(), Vec::new());
+    outcome.told_elsewhere = !graph.cycles().is_empty();
+    // By circle: why it may dissolve, and what closed it.
+    let circles = graph.cycles().iter().map(|cycle| (chains::doubt(facts, cycle), chains::closed_at(cycle)));
+    let circles: Vec<_> = circles.collect();
+    let has_failed = has_failed(facts);
+    for stuck in graph.stuck().iter().filter(|stuck| !chains::is_idle(facts, stuck.wait.task)) {
+        match stuck.root {
+            Root::Cycle(place) if !graph.is_in_circle(stuck.wait.task) => {
+                outcome.findings.push(behind(facts, stuck, &graph.cycles()[place], circles[place]));
+            }
+            Root::HolderEnded { task, acquire } => outcome.findings.push(bereft(facts, stuck, task, acquire)),
+            Root::Forsaken(task) if task == stuck.wait.task => outcome.told_elsewhere = true,
+            Root::Forsaken(task) => outcome.findings.push(behind_forsaken(facts, stuck, task)),
+            Root::Standstill if stuck.via.is_none() => asleep.push(stuck),
+            Root::Standstill => outcome.findings.push(behind_sleepers(facts, stuck)),
+            _ if facts.trace().task(stuck.wait.task).daemon => {}
+            // A call that is not waited for elsewhere says little where it stands alone.
+            _ if facts.certainty(&stuck.wait) == Certainty::Doubtful => {}
+            _ if facts.coverage().ends_early => cut_short.push(stuck),
+            _ if has_failed && is_obstructed(facts, stuck) => outcome.findings.push(waiting(facts, stuck)),
+            _ => {}
+        }
+    }
+    let process = |stuck: &&Stuck| facts.trace().tasks().scope(stuck.wait.task);
+    asleep.sort_by_key(process);
+    let of_processes = asleep.chunk_by(|one, other| process(one) == process(other));
+    outcome.findings.extend(of_processes.map(|asleep| standstill(facts, asleep)));
+    outcome.gaps.extend(cut_waits(facts, &cut_short));
+    outcome
+}
+
+/// Whether a test or a process ended in failure.
+fn has_failed(facts: &Facts<'_>) -> bool {
+    let mut ends = facts.trace().events_of(&[Kind::ProcessEnd]);
+    ends.any(|end| matches!(end.body(), Body::ProcessEnd(body) if !matches!(body.how, None | Some("exit" | "exit 0"))))
+        || test_ends(facts.trace()).values().any(|(_, passed)| !passed)
+}
+
+/// Whether the task has work that it cannot do, as opposed to waiting for work, time or the network.
+fn is_obstructed(facts: &Facts<'_>, stuck: &Stuck) -> bool {
+    match stuck.wait.on {
+        WaitOn::Lock(_) | WaitOn::Join(_) | WaitOn::Group(_) | WaitOn::Channel { sends: true, .. } => true,
+        // Every peer has an applier that idles on one.
+        WaitOn::Condition(_) => facts.trace().event(stuck.wait.begin).peer().is_none(),
+        _ => false,
+    }
+}
+
+/// A task outside a circle that waits for one within.
+fn behind(facts: &Facts<'_>, stuck: &Stuck, cycle: &Cycle, (doubt, closed): (Option<&str>, EventId)) -> Finding {
+    let fix = "break the circle at the end of the chain; this task then goes on by itself";
+    let mut finding = chained(facts, stuck, chains::class(doubt), closed, fix);
+    // Whoever tells of the circle names all of it.
+    let tasks = cycle.steps.iter().take(LONGEST_STORY).map(|step| step.wait.task);
+    finding.suffers = tasks.map(|task| (Object::Task(task), stuck.wait.begin)).collect();
+    finding
+}
+
+/// Tasks of one process of which each waits for somebody else to send, notify or the like, and there is nobody else.
+fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
+    let words = Words(facts.trace());
+    let mut parts: Vec<_> = asleep.iter().map(|stuck| words.waiting(facts, &stuck.wait)).collect();
+    if parts.len() > LONGEST_STORY {
+        parts.truncate(LONGEST_STORY);
+        parts.push(format!("{} more wait likewise", asleep.len() - LONGEST_STORY));
+    }
+    let left = if chains::shows_all(facts, asleep[0]) { "nobody is left who" } else { "nobody whom the trace shows" };
+    let title = format!("{}, and {left} could end that", enumerate(&parts));
+    let fix = "find out who should have sent, notified or been done, and why that task ended or waits before it did";
+    let fix = chains::or_mark(facts, asleep[0], fix);
+    let deed = asleep.iter().map(|stuck| stuck.wait.begin).max().unwrap_or(EventId(0));
+    let mut finding = Finding::new(chains::class_if_hung(facts, asleep[0]), Nature::Violation, deed, title, fix);
+    asleep.iter().take(LONGEST_STORY).for_each(|stuck| tell(facts, &stuck.wait, None, &mut finding));
+    finish(facts, &mut finding);
+    finding.acts = asleep.iter().map(|stuck| Object::Task(stuck.wait.task)).collect();
+    finding.suffers = asleep.iter().map(|stuck| (Object::Task(stuck.wait.task), stuck.wait.begin)).collect();
+    finding.suffers.extend(chains::culprit(facts, &asleep[0].wait));
+    finding
+}
+
+/// A task that waits, perhaps over others, for an async one that nobody can wake.
+fn behind_forsaken(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Finding {
+    let fix = "mend the future at the end of the chain, which pends without keeping a waker; this task then goes on by itself";
+    let mut finding = chained(facts, stuck, Class::Happened, stuck.wait.begin, fix);
+    finding.suffers = vec![(Object::Task(forsaken), stuck.wait.begin)];
+    finding
+}
+
+/// A task that waits, perhaps over others, for one of a standstill.
+fn behind_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
+    let fix = "mend the standstill at the end of the chain; this task then goes on by itself";
+    let mut finding = chained(facts, stuck, chains::class_if_hung(facts, stuck), stuck.wait.begin, fix);
+    let last = facts.wait_graph().end(stuck.wait.task).map(|(last, _)| last.wait.task);
+    finding.suffers = last.into_iter().map(|task| (Object::Task(task), stuck.wait.begin)).collect();
+    finding
+}
+
+/// A task whose chain ends in a lock that nobody will ever release.
+fn bereft(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) -> Finding {
+    let words = Words(facts.trace());
+    let end = facts.trace().task(holder).end;
+    let fix = format!("release the lock on every way out of {}; in Rust, let a guard do it", words.author(acquire));
+    let class = chains::class_if_hung(facts, stuck);
+    let mut finding = chained(facts, stuck, class, end.unwrap_or(acquire), &fix);
+    finding.witness(acquire, words.taking(facts, acquire));
+    if let Some(end) = end {
+        finding.witness(end, format!("{} ends without having released it", words.author(end)));
+    }
+    finish(facts, &mut finding);
+    finding.suffers = vec![(Object::Hold(acquire), stuck.wait.begin)];
+    finding
+}
+
+/// A task that merely still waited when the program ended.
+fn waiting(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
+    let fix = "if it was to end before the program, find out who should have ended its wait; else mark it a daemon";
+    let mut finding = chained(facts, stuck, Class::Suspected, stuck.wait.begin, fix);
+    let last = facts.wait_graph().end(stuck.wait.task).filter(|(_, waits)| *waits > 1);
+    // What it waits for itself and what stands at the root: the tasks between have findings of their own, and all holds of
+    // all chains would be quadratic.
+    let ends = [Some(stuck), last.map(|(last, _)| last)].into_iter().flatten();
+    let holds = ends.flat_map(|stuck| &stuck.blockers).filter_map(hold);
+    // Whoever found out why it waits, tells more than this.
+    let own = Object::Task(stuck.wait.task);
+    finding.suffers = holds.chain([own]).map(|object| (object, stuck.wait.begin)).collect();
+    finding
+}
+
+fn chained(facts: &Facts<'_>, stuck: &Stuck, class: Class, root: EventId, fix: &str) -> Finding {
+    let wait = &stuck.wait;
+    let sure = match class {
+        Class::Happened => "can never go on",
+        _ if facts.coverage().cut_off => "waits where the trace ends",
+        _ => "still waited when the program ended",
+    };
+    let title = format!(
+        "{} {sure}: it {}",
+        Words(facts.trace()).waiter(wait),
+        chains::chain(facts, facts.wait_graph(), wait.task)
+    );
+    let mut finding = Finding::new(class, Nature::Violation, wait.begin.max(root), title, fix);
+    tell(facts, wait, stuck.via, &mut finding);
+    // What keeps the one who could help; who helps that one, the title says, and circles have findings of their own.
+    if let Some(next) = stuck.via.and_then(|blocker| facts.wait_graph().of(blocker.task()?)) {
+        finding.witness(next.wait.begin, Words(facts.trace()).waiting(facts, &next.wait));
+    }
+    finish(facts, &mut finding);
+    finding.peers = facts.trace().event(wait.begin).peer().into_iter().collect();
+    finding.acts = vec![Object::Task(wait.task)];
+    finding
+}
+
+/// Waits that end with a trace that was cut off: whether they would have ended is unknown.
+fn cut_waits(facts: &Facts<'_>, stuck: &[&Stuck]) -> Option<Gap> {
+    let first = stuck.first()?;
+    let trace = facts.trace();
+    let mut peers: Vec<_> = stuck.iter().filter_map(|stuck| trace.event(stuck.wait.begin).peer()).collect();
+    peers.sort_unstable();
+    peers.dedup();
+    let who = match stuck.len() - 1 {
+        0 => "a task waits".to_owned(),
+        more => format!("{} tasks wait", more + 1),
+    };
+    let example =
+        format!("{} {}", Words(trace).waiter(&first.wait), chains::chain(facts, facts.wait_graph(), first.wait.task));
+    Some(Gap::of(peers, format!("{who} where the trace is cut off, perhaps not for ever: {example}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    #[test]
+    fn a_task_behind_a_deadlock_is_its_consequence() {
+        check(
+            r#"
+            {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1,"src":"raft.rs:40"}
+            {"ts":15,"peer":0,"task":2,"kind":"lock.wait","lock":"raft","src":"raft.rs:90"}
+            {"ts":20,"peer":0,"task":1,"kind":"lock.wait","lock":"raft","src":"raft.rs:77"}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
+
+            error stuck-task: task 2 of peer 0 can never go on: it waits for lock `raft`, held by task 1 of peer 0, which waits for itself
+              raft.rs:40 task 1 of peer 0 takes lock `raft`
+              raft.rs:90 task 2 of peer 0 waits for lock `raft`
+              raft.rs:77 task 1 of peer 0 waits for lock `raft`
+              because of self-deadlock
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_chain_ends_where_it_enters_a_circle() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"lock.acquire","lock":"a","seq":1,"src":"bank.rs:1"}
+            {"ts":11,"task":2,"kind":"lock.acquire","lock":"b","seq":1,"src":"bank.rs:5"}
+            {"ts":12,"task":3,"kind":"lock.acquire","lock":"c","seq":1,"src":"bank.rs:8"}
+            {"ts":20,"task":1,"kind":"lock.wait","lock":"b","src":"bank.rs:2"}
+            {"ts":21,"task":2,"kind":"lock.wait","lock":"a","src":"bank.rs:6"}
+            {"ts":22,"task":3,"kind":"lock.wait","lock":"b","src":"bank.rs:9"}
+            {"ts":23,"task":4,"kind":"lock.wait","lock":"c","src":"bank.rs:12"}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
+
+            error deadlock-cycle: task 1 and task 2 wait for each other: task 1 waits for lock `b` and task 2 waits for lock `a`
+              bank.rs:1 task 1 takes lock `a`
+              bank.rs:5 task 2 takes lock `b`
+              bank.rs:2 task 1 waits for lock `b`
+              bank.rs:6 task 2 waits for lock `a`
+            error stuck-task: task 3 can never go on: it waits for lock `b`, held by task 2, which is part of the circle of tasks 1 and 2
+              bank.rs:5 task 2 takes lock `b`
+              bank.rs:6 task 2 waits for lock `a`
+              bank.rs:9 task 3 waits for lock `b`
+              because of deadlock-cycle
+            error stuck-task: task 4 can never go on: it waits for lock `c`, held by task 3, which waits for lock `b`, held by task 2, which is part of the circle of tasks 1 and 2
+              bank.rs:8 task 3 takes lock `c`
+              bank.rs:9 task 3 waits for lock `b`
+              bank.rs:12 task 4 waits for lock `c`
+              because of deadlock-cycle
+            "#,
+        );
+    }
+
+    #[test]
+    fn of_a_long_chain_the_ends_are_told() {
+        let event = |task: u32, kind: &str, lock: u32| {
+            format!("{{\"ts\":9,\"task\":{task},\"kind\":\"{kind}\",\"lock\":{lock}}}\n")
+        };
+        let takes = (1..=8).map(|task| event(task, "lock.acquire", task));
+        let waits = (1..=8).map(|lock| event(lock + 1, "lock.wait", lock));
+        let links: String = takes.chain(waits).collect();
+        let trace = crate::testing::trace_from_jsonl(&links);
+        let facts = crate::facts::Facts::new(&trace, &[]);
+        let last = trace.tasks().ids().last().expect("tasks");
+        assert_eq!(
+            super::chains::chain(&facts, facts.wait_graph(), last),
+            "waits for lock `8`, held by task 8, which waits for lock `7`, held by task 7, which waits for lock `6`, \
+             held by task 6, which waits, over 4 more tasks, for task 2, which waits for lock `1`, held by task 1, \
+             which waits for nothing itself"
+        );
+    }
+
+    #[test]
+    fn waiting_at_the_end_is_no_proof() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
+            {"ts":15,"task":2,"kind":"lock.wait","lock":"raft"}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
+
+            info stuck-task: task 2 still waited when the program ended: it waits for lock `raft`, held by task 1, which waits for nothing itself
+              lock.acquire task 1 takes lock `raft`
+              lock.wait task 2 waits for lock `raft`
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_lock_kept_during_a_call_that_nobody_answers_is_the_cause() {
+        check(
+            r#"
+            {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1,"src":"raft.rs:40"}
+            {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1,"src":"raft.rs:52"}
+            {"ts":30,"peer":0,"task":2,"kind":"lock.wait","lock":"raft","src":"raft.rs:90"}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
+
+            info stuck-task: task 2 of peer 0 still waited when the program ended: it waits for lock `raft`, held by task 1 of peer 0, which waits for the reply of Append to peer 1, a request that nobody has received
+              raft.rs:40 task 1 of peer 0 takes lock `raft`
+              raft.rs:52 task 1 of peer 0 waits for the reply of Append to peer 1
+              raft.rs:90 task 2 of peer 0 waits for lock `raft`
+              because of lock-held-across-rpc
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_daemon_may_wait_for_ever() {
+        check(
+            r#"
+            {"ts":5,"task":1,"kind":"task.begin","name":"ticker","daemon":true}
+            {"ts":10,"task":1,"kind":"sleep","for":1000}
+            {"ts":99,"task":9,"kind":"process.end","how":"exit 0"}
+
+            clean stuck-task
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_cut_leaves_waits_open() {
+        check(
+            r#"
+            {"ts":10,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
+            {"ts":15,"task":2,"kind":"lock.wait","lock":"raft"}
+
+            gap stuck-task: the trace is cut off; what came after its end is unknown
+            gap stuck-task: a task waits where the trace is cut off, perhaps not for ever: task 2 waits for lock `raft`, held by task 1, which waits for nothing itself
+            "#,
+        );
+    }
+
+    #[test]
+    fn where_all_wait_nobody_is_left_to_notify() {
+        let story = r#"
+            {"peerscope":1,"unit":"ns","meta":{"tasks":"all"}}
+            {"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:1"}
+            {"ts":11,"task":2,"kind":"lock.wait","lock":"state","src":"main.rs:9"}
+            {"ts":12,"task":1,"kind":"chan.recv","chan":"votes","src":"main.rs:2"}
+            {"ts":13,"task":3,"kind":"cond.wait","cond":"done","src":"main.rs:5"}"#;
+        check(&format!(
+            r#"{story}
+
+            error stuck-task: task 1 waits to receive from channel `votes` and task 3 waits for a notify of condition `done`, and nobody is left who could end that
+              main.rs:2 task 1 waits to receive from channel `votes`
+              main.rs:5 task 3 waits for a notify of condition `done`
+              because of lock-held-across-wait
+              because of channel-without-partner
+            error stuck-task: task 2 can never go on: it waits for lock `state`, held by task 1, which waits to receive from channel `votes`, and nobody is left who could end that
+              main.rs:1 task 1 takes lock `state`
+              main.rs:9 task 2 waits for lock `state`
+              main.rs:2 task 1 waits to receive from channel `votes`
+              because of lock-held-across-wait
+              because of channel-without-partner
+              because of stuck-task
+            gap stuck-task: the trace is cut off; what came after its end is unknown
+            "#
+        ));
+        // Without the promise, only the wording differs.
+        check(&format!(
+            r#"{}
+
+            error stuck-task: task 1 waits to receive from channel `votes` and task 3 waits for a notify of condition `done`, and nobody whom the trace shows could end that
+              main.rs:2 task 1 waits to receive from channel `votes`
+              main.rs:5 task 3 waits for a notify of condition `done`
+              because of lock-held-across-wait
+              because of channel-without-partner
+            error stuck-task: task 2 can never go on: it waits for lock `state`, held by task 1, which waits to receive from channel `votes`, and nobody whom the trace shows could end that
+              main.rs:1 task 1 takes lock `state`
+              main.rs:9 task 2 waits for lock `state`
+              main.rs:2 task 1 waits to receive from channel `votes`
+              because of lock-held-across-wait
+              because of channel-without-partner
+              because of stuck-task
+            gap stuck-task: the trace is cut off; what came after its end is unknown
+            "#,
+            story.replace(r#""tasks":"all""#, "")
+        ));
+        // Somebody runs on, and may notify yet.
+        check(&format!(
+            r#"{story}
+            {{"ts":14,"task":4,"kind":"log","msg":"lives"}}
+
+            gap stuck-task: the trace is cut off; what came after its end is unknown
+            gap stuck-task: 3 tasks wait where the trace is cut off, perhaps not for ever: task 1 waits to receive from channel `votes`
+            "#
+        ));
+    }
+
+    #[test]
+    fn daemons_that_are_left_alone_wait_for_nobody() {
+        check(
+            r#"
+            {"peerscope":1,"unit":"ns","meta":{"tasks":"all"}}
+            {"ts":1,"task":1,"kind":"task.begin","name":"worker","daemon":true}
+            {"ts":2,"task":1,"kind":"chan.recv","chan":"jobs"}
+            {"ts":3,"task":2,"kind":"task.end","how":"ok"}
+
+            gap channel-without-partner: the trace is cut off; what came after its end is unknown
+            gap stuck-task: the trace is cut off; what came after its end is unknown
+            "#,
+        );
+    }
+}

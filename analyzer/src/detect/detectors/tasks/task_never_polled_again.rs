@@ -1,0 +1,372 @@
+//! An async task is ready, and nobody polls it any more.
+//!
+//! Every queue is long now and then. So it counts how often the thread that is to poll the task has polled one and the same other
+//! task since: who stands in a queue comes before whoever joins it later.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::chains::{LONGEST_STORY, finish};
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::{Blocker, Facts, Root, Wait, WaitOn, blocked_thread};
+use crate::model::{Event, EventId, TaskId, Trace};
+
+const ROUNDS: Threshold = Threshold {
+    name: "task-never-polled-again.rounds",
+    what: "how often another task was polled meanwhile",
+    default: 1_000,
+    reason: "tokio looks at its own future first and then at up to 61 others, so that a queue of many thousands is still patience",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "task-never-polled-again",
+    summary: "an async task was woken, and nobody polls it any more",
+    explain: Explain {
+        what_it_is: "\
+An async task was woken, or has just been started, and is never polled again, though it has not ended. Either the thread that is to \
+poll it polls others again and again, and this one never. Or that thread has left its runtime (its `block_on` has returned) and \
+waits for something else: tasks of a runtime with one thread run only as long as somebody blocks on one of its futures. It is a \
+suspicion, unless another task waits for this one.",
+        why_it_matters: "\
+The work of the task stays undone without a word: no error, no panic, and its handle never becomes ready.",
+        example: "  let runtime = Builder::new_current_thread().build()?;
+  runtime.block_on(async { tokio::spawn(serve(requests)) });
+  answers.recv();           // nobody polls `serve` any more",
+        how_to_fix: "\
+Wait for the tasks within `block_on` (join them, or all of a `JoinSet`), or take a runtime with threads of its own. Drive a `LocalSet` \
+as long as it has tasks.",
+        trace: include_str!("examples/task_never_polled_again.txt"),
+    },
+    needs: &[Need::WaitGraph],
+    judges_by: &[Kind::TaskPoll, Kind::TaskWake, Kind::TaskSpawn],
+    thresholds: &[ROUNDS],
+    idle: |facts| (!gaps::written(facts, &[Kind::TaskPoll])).then_some("no async task is polled"),
+    run,
+};
+
+/// A task that is to be polled.
+#[derive(Clone, Copy)]
+struct Ready {
+    task: TaskId,
+    /// `task.wake`, or `task.spawn`.
+    since: EventId,
+    /// Who is to poll it, as far as is known: who did so last, or alone can.
+    thread: TaskId,
+    /// Somebody waits for its end, or for what it holds.
+    behind: Option<Wait>,
+}
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let gaps = missing_parts(facts);
+    if !gaps::written(facts, &[Kind::TaskPoll]) {
+        return Outcome::new(Vec::new(), gaps);
+    }
+    let mut ready = ready_at_end(facts.trace());
+    // Who cannot be polled since another blocks the thread is told with that one; and polls may be among what is missing.
+    let is_hidden = |ready: &Ready| facts.losses().may_hide_own(facts.trace().event(ready.since), EventId(u32::MAX));
+    let is_told = |ready: &Ready| facts.wait_graph().of(ready.task).is_some_and(|stuck| stuck.wait.on == WaitOn::Poll);
+    ready.retain(|ready| !is_told(ready) && !is_hidden(ready));
+    note_who_waits(facts, &mut ready);
+    let others = polled_meanwhile(facts.trace(), &ready);
+    let mut left: FxHashMap<TaskId, Option<Wait>> = FxHashMap::default();
+    let passed_by = ready.iter().zip(others).filter_map(|(ready, other)| match other {
+        Some((other, rounds)) if rounds >= thresholds.value(&ROUNDS) => Some(passed_over(facts, ready, other, rounds)),
+        // Of one thread the same is true for all.
+        _ => {
+            left_behind(facts, ready, (*left.entry(ready.thread).or_insert_with_key(|thread| outside(facts, *thread)))?)
+        }
+    });
+    Outcome::new(passed_by.chain(deserted(facts)).collect(), gaps)
+}
+
+/// Tasks that nobody can poll any more since the only thread of the process has left their runtime, and waits for ever.
+fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
+    let (graph, words) = (facts.wait_graph(), Words(facts.trace()));
+    let mut left: BTreeMap<EventId, Vec<TaskId>> = BTreeMap::new();
+    for stuck in graph.stuck().iter().filter(|stuck| stuck.root == Root::Standstill) {
+        if let [Blocker::Poller { wait, task }] = stuck.blockers[..]
+            && !graph.causes().stalled.contains(&task)
+            && blocked_thread(facts.trace().event(wait)).is_none()
+        {
+            left.entry(wait).or_default().push(stuck.wait.task);
+        }
+    }
+    let tell = |(begin, tasks): (EventId, Vec<TaskId>)| {
+        let wait = facts.waits().began_at(begin)?;
+        let (have, them) = if tasks.len() == 1 { ("has", "it") } else { ("have", "them") };
+        let title = format!(
+            "{} {have} not ended, and nobody polls {them} any more: the only thread has left the runtime, and {}",
+            words.tasks(&tasks),
+            words.waiting(facts, &wait)
+        );
+        let mut finding = Finding::new(Class::Happened, Nature::Violation, begin, title, STAY);
+        for task in tasks.iter().take(LONGEST_STORY) {
+            if let Some(spawn) = facts.trace().task(*task).spawn {
+                finding.witness(spawn, format!("{} starts {}", words.author(spawn), words.task(*task)));
+            }
+        }
+        finding.witness(begin, words.waiting(facts, &wait));
+        finish(facts, &mut finding);
+        finding.acts = tasks.into_iter().chain([wait.task]).map(Object::Task).collect();
+        Some(finding)
+    };
+    left.into_iter().filter_map(tell).collect()
+}
+
+fn note_who_waits(facts: &Facts<'_>, ready: &mut [Ready]) {
+    let places: FxHashMap<TaskId, usize> = ready.iter().enumerate().map(|(place, ready)| (ready.task, place)).collect();
+    let stuck = facts.wait_graph().stuck().iter().filter(|_| !places.is_empty());
+    for (stuck, task) in stuck.flat_map(|stuck| stuck.blockers.iter().map(move |of| (stuck, of.task()))) {
+        if let Some(place) = task.and_then(|task| places.get(&task)) {
+            ready[*place].behind.get_or_insert(stuck.wait);
+        }
+    }
+}
+
+/// Async tasks that have not ended and whose next poll was due when the trace ended.
+fn ready_at_end(trace: &Trace) -> Vec<Ready> {
+    let mut ready: FxHashMap<TaskId, EventId> = FxHashMap::default();
+    let mut threads: FxHashMap<TaskId, TaskId> = FxHashMap::default();
+    for event in trace.events_of(&[Kind::TaskSpawn, Kind::TaskWake, Kind::TaskPoll, Kind::TaskEnd]) {
+        let of = |id| trace.task_of(event, id);
+        match event.body() {
+            Body::TaskSpawn(body) => {
+                if let (Some(child), Some(thread)) = (body.child.and_then(of), body.thread.and_then(of)) {
+                    threads.insert(child, thread);
+                    ready.insert(child, event.id());
+                }
+            }
+            Body::TaskWake(_) => ready.extend(event.task().map(|task| (task, event.id()))),
+            Body::TaskPoll(body) => {
+                threads.extend(event.task().zip(body.by.and_then(of)));
+                event.task().and_then(|task| ready.remove(&task));
+            }
+            _ => _ = event.task().map(|task| ready.remove(&task)),
+        }
+    }
+    let with_thread = |(task, since)| Some(Ready { task, since, thread: *threads.get(&task)?, behind: None });
+    let mut ready: Vec<Ready> = ready.into_iter().filter_map(with_thread).collect();
+    // A waker may be called when its task has long ended.
+    let lives = |task: TaskId| trace.task(task).end.is_none();
+    ready.retain(|ready| ready.thread != ready.task && !trace.task(ready.task).daemon && lives(ready.task));
+    ready.sort_by_key(|ready| ready.since);
+    ready
+}
+
+/// For each, which other task its thread has polled most since, and how often.
+fn polled_meanwhile(trace: &Trace, ready: &[Ready]) -> Vec<Option<(TaskId, u64)>> {
+    /// Of more, the others are likely to have the same story.
+    const MOST: usize = 16;
+    let mut polls: Vec<FxHashMap<TaskId, u64>> = vec![FxHashMap::default(); ready.len().min(MOST)];
+    let polled = if ready.is_empty() { None } else { Some(trace.events_of(&[Kind::TaskPoll])) };
+    for event in polled.into_iter().flatten().filter(|event| event.id() > ready[0].since) {
+        let (Some(task), Some(by)) = (event.task(), poller(event)) else { continue };
+        for (ready, polls) in ready.iter().zip(&mut polls) {
+            if ready.thread == by && ready.since < event.id() {
+                *polls.entry(task).or_default() += 1;
+            }
+        }
+    }
+    let most = |polls: FxHashMap<TaskId, u64>| polls.into_iter().max_by_key(|(task, times)| (*times, *task));
+    let mut most: Vec<_> = polls.into_iter().map(most).collect();
+    most.resize(ready.len(), None);
+    most
+}
+
+fn poller(event: Event<'_>) -> Option<TaskId> {
+    match event.body() {
+        Body::TaskPoll(body) => event.trace().task_of(event, body.by?),
+        _ => None,
+    }
+}
+
+/// Its thread polls others again and again.
+fn passed_over(facts: &Facts<'_>, ready: &Ready, other: TaskId, rounds: u64) -> Finding {
+    let words = Words(facts.trace());
+    let since = format!("though {} was polled {rounds} times since by the same thread", words.task(other));
+    let fix = "drive the set or the executor that it belongs to as long as it has tasks";
+    told(facts, ready, &since, fix)
+}
+
+/// What is said where a thread has left its runtime.
+const STAY: &str = "wait for it within `block_on`, or take a runtime that has threads of its own";
+
+/// For what a thread waits that has left its runtime.
+fn outside(facts: &Facts<'_>, thread: TaskId) -> Option<Wait> {
+    let trace = facts.trace();
+    let wait = facts.wait_graph().of(thread)?.wait;
+    let before = trace.task_events(thread).before(wait.begin);
+    // Where it awaits, or has blocked in the midst of a poll, the wait says so or a pend follows.
+    let scheduling = [Some(Kind::TaskPoll), Some(Kind::TaskPend)];
+    let behind = trace.task_events(thread).after(wait.begin);
+    let pends = behind.iter().any(|event| scheduling.contains(&trace.event(event).kind()));
+    let last = before.iter().rev().map(|event| trace.event(event).kind()).find(|kind| scheduling.contains(kind))?;
+    (!pends && last == Some(Kind::TaskPoll)).then_some(wait)
+}
+
+/// Its thread has left the runtime, and waits for something else.
+fn left_behind(facts: &Facts<'_>, ready: &Ready, wait: Wait) -> Option<Finding> {
+    let words = Words(facts.trace());
+    if ready.since > wait.begin {
+        return None;
+    }
+    let since = format!("and its thread has left the runtime: {}", words.waiting(facts, &wait));
+    let mut finding = told(facts, ready, &since, STAY);
+    finding.witness(wait.begin, words.waiting(facts, &wait));
+    finish(facts, &mut finding);
+    Some(finding)
+}
+
+fn told(facts: &Facts<'_>, ready: &Ready, since: &str, fix: &str) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let who = words.task(ready.task);
+    let is_new = trace.event(ready.since).kind() == Some(Kind::TaskSpawn);
+    let (was, never) = if is_new { ("started", "never polled") } else { ("woken", "never polled again") };
+    let class = if ready.behind.is_some() { Class::Happened } else { Class::Suspected };
+    let title = format!("{who} was {was} and {never}, {since}");
+    let mut finding = Finding::new(class, Nature::Violation, ready.since, title, fix);
+    if let Some(spawn) = trace.task(ready.task).spawn {
+        finding.witness(spawn, format!("{} starts {who}", words.author(spawn)));
+    }
+    finding.witness(ready.since, format!("{who} is woken"));
+    if let Some(behind) = ready.behind {
+        finding.witness(behind.begin, words.waiting(facts, &behind));
+    }
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(ready.task)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99999,"task":9,"kind":"process.end","how":"exit 1"}"#;
+
+    /// Task 2 is woken; then its thread polls task 3 so often, which runs round and round; then this.
+    fn woken(rounds: usize, then: &str, verdict: &str) {
+        let round = |round: usize| {
+            let poll = format!(r#"{{"ts":{},"task":3,"kind":"task.poll","by":1,"seq":{round}}}"#, round + 10);
+            format!(
+                "{poll}\n{}\n",
+                r#"{"ts":9999,"task":3,"kind":"task.pend"}"#.replace("9999", &(round + 10).to_string())
+            )
+        };
+        let rounds: String = (1..=rounds).map(round).collect();
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"task.spawn","child":2,"src":"main.rs:1"}}
+            {{"ts":2,"task":2,"kind":"task.poll","by":1,"seq":1}}
+            {{"ts":3,"task":2,"kind":"task.pend"}}
+            {{"ts":4,"task":2,"kind":"task.wake","by":3}}
+            {rounds}
+            {then}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn others_are_polled_again_and_again() {
+        woken(
+            1_000,
+            END,
+            "info task-never-polled-again: task 2 was woken and never polled again, though task 3 was polled 1000 times since by the same thread
+               main.rs:1 task 1 starts task 2
+               task.wake task 2 is woken",
+        );
+        woken(
+            1_000,
+            &format!(r#"{{"ts":9999,"task":4,"kind":"task.join","child":2,"src":"main.rs:7"}}{}{END}"#, "\n"),
+            "error task-never-polled-again: task 2 was woken and never polled again, though task 3 was polled 1000 times since by the same thread
+               main.rs:1 task 1 starts task 2
+               task.wake task 2 is woken
+               main.rs:7 task 4 waits for the end of task 2",
+        );
+    }
+
+    #[test]
+    fn who_stands_in_a_queue_is_patient() {
+        woken(900, END, "clean task-never-polled-again");
+        let polled = r#"{"ts":9999,"task":2,"kind":"task.poll","by":1,"seq":2}"#;
+        woken(1_000, &format!("{polled}\n{END}"), "clean task-never-polled-again");
+        let cut = "gap task-never-polled-again: the trace is cut off; what came after its end is unknown";
+        woken(1, "", cut);
+    }
+
+    #[test]
+    fn a_thread_leaves_its_runtime_and_waits_for_what_was_left_behind() {
+        let left = |then: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":1,"task":1,"kind":"task.poll","by":1,"seq":1}}
+                {{"ts":2,"task":1,"kind":"task.spawn","child":2,"thread":1,"src":"main.rs:2"}}
+                {{"ts":3,"task":1,"kind":"chan.recv","chan":"answers","src":"main.rs:3"}}
+                {then}
+                {END}
+
+                {verdict}
+                "#
+            ));
+        };
+        left(
+            "",
+            "info task-never-polled-again: task 2 was started and never polled, and its thread has left the runtime: task 1 waits to receive from channel `answers`
+               main.rs:2 task 1 starts task 2
+               main.rs:3 task 1 waits to receive from channel `answers`",
+        );
+        // It awaits the answer, and task 2 has its turn.
+        left(r#"{"ts":4,"task":1,"kind":"task.pend"}"#, "clean task-never-polled-again");
+    }
+
+    #[test]
+    fn the_only_thread_leaves_its_runtime_for_good() {
+        let left = |then: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":1,"task":1,"kind":"task.poll","by":1,"seq":1}}
+                {{"ts":2,"task":1,"kind":"task.spawn","child":2,"thread":1,"src":"main.rs:2"}}
+                {{"ts":3,"task":2,"kind":"task.begin","src":"main.rs:2"}}
+                {{"ts":4,"task":2,"kind":"task.poll","by":1,"seq":1}}
+                {{"ts":5,"task":2,"kind":"sleep","for":1000}}
+                {{"ts":6,"task":2,"kind":"task.pend"}}
+                {{"ts":7,"task":1,"kind":"chan.recv","chan":"answers","alone":true,"src":"main.rs:3"}}
+                {then}
+
+                {verdict}
+                gap task-never-polled-again: the trace is cut off; what came after its end is unknown
+                "#
+            ));
+        };
+        left(
+            "",
+            "error task-never-polled-again: task 2 has not ended, and nobody polls it any more: the only thread has left the runtime, and task 1 waits to receive from channel `answers`
+               main.rs:2 task 1 starts task 2
+               main.rs:3 task 1 waits to receive from channel `answers`",
+        );
+        // A signal handler sends, and it goes on.
+        left(r#"{"ts":8,"task":1,"kind":"chan.received","chan":"answers","seq":1}"#, "");
+    }
+
+    #[test]
+    fn without_async_tasks_there_is_nothing_to_look_at() {
+        check(&format!("{END}\nidle task-never-polled-again: no async task is polled"));
+    }
+
+    #[test]
+    fn a_waker_may_be_called_when_its_task_has_ended() {
+        let ended = r#"{"ts":9999,"task":2,"kind":"task.poll","by":1,"seq":2}
+            {"ts":9999,"task":2,"kind":"task.end","how":"ok"}
+            {"ts":9999,"task":2,"kind":"task.wake","by":3}"#;
+        let others = (0..1_000).map(|_| r#"{"ts":9999,"task":3,"kind":"task.poll","by":1}"#.to_owned() + "\n");
+        let others: String = others.collect();
+        woken(1, &format!("{ended}\n{others}{END}"), "clean task-never-polled-again");
+    }
+}

@@ -1,0 +1,263 @@
+//! A peer was killed, and one of its tasks goes on.
+//!
+//! A task need not notice at once: the kill may come while it sleeps, and then it does one turn more. Only who has
+//! slept and woken since, and sleeps again, was due to look and did not.
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::Facts;
+use crate::facts::trace::stops::Stop;
+use crate::model::{Event, EventId, TaskId, Trace};
+use crate::text::duration::lasting;
+
+const SLEEPS: Threshold = Threshold {
+    name: "task-outlives-kill.sleeps",
+    what: "how many sleeps at one place of the program show that a task does not look",
+    default: 3,
+    reason: "a turn may sleep in two pieces; who sleeps at one place for the third time has come round without a look",
+};
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "task-outlives-kill",
+    summary: "a task goes on as if nothing had happened after its peer was killed",
+    explain: Explain {
+        what_it_is: "\
+A peer was killed or has crashed (`peer.stop`, or a `fault`), and one of its tasks runs on: it sleeps, works, and \
+sleeps again. Nobody can end a thread from outside. It has to look now and then whether it shall end, and this one \
+does not. (A peer that returned by itself may leave tasks behind, and is not meant.)",
+        why_it_matters: "\
+The dead peer still speaks: a ticker of its old life sends heartbeats or starts elections in the name of the peer, \
+beside its next life. Tests fail that have nothing to do with it, and each restart leaves one more task that takes \
+time from the rest.",
+        example: "  fn tick(&self) {
+      loop {
+          self.send_heartbeats();
+          thread::sleep(HEARTBEAT);
+      }                         // never asks whether the peer was killed
+  }",
+        how_to_fix: "\
+Let `kill()` set a flag, and let every loop look at it in each turn, under the lock or as an atomic: \
+`while !self.killed() { ... }`. Look again after each wait. Or let the tasks wait for a channel that `kill()` closes.",
+        trace: include_str!("examples/task_outlives_kill.txt"),
+    },
+    needs: &[Need::Holds],
+    judges_by: &[Kind::PeerStop, Kind::Sleep, Kind::TimerFire, Kind::CondWake, Kind::ChanReceived],
+    thresholds: &[SLEEPS],
+    idle: |facts| (!gaps::written(facts, &[Kind::PeerStop, Kind::Fault])).then_some("no peer is stopped"),
+    run,
+};
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    let trace = facts.trace();
+    let least = usize::try_from(thresholds.value(&SLEEPS)).unwrap_or(usize::MAX).max(1);
+    let stops = facts.stops();
+    let mut sleeps: FxHashMap<TaskId, (Stop, Vec<EventId>)> = FxHashMap::default();
+    // Whoever sleeps elsewhere than before has noticed, and is about to end.
+    let mut places: FxHashMap<TaskId, FxHashSet<Option<&str>>> = FxHashMap::default();
+    let events = if stops.is_empty() { None } else { Some(trace.events_of(&KINDS)) };
+    for event in events.into_iter().flatten().filter(|event| is_by_time(*event)) {
+        let Some(task) = event.task() else { continue };
+        let Some(stop) = stops.before(event).filter(|stop| stop.by_force) else {
+            places.entry(task).or_default().insert(event.src());
+            continue;
+        };
+        // A tester can work in a peer's name for a while, and is none of its tasks.
+        let life = trace.task(task);
+        let is_own = life.peer == event.peer()
+            && trace.event(stop.event).task() != Some(task)
+            && life.first.is_some_and(|first| first < stop.event)
+            && places.get(&task).is_none_or(|places| places.contains(&event.src()));
+        if is_own {
+            sleeps.entry(task).or_insert((stop, Vec::new())).1.push(event.id());
+        }
+    }
+    let mut outliving: Vec<_> =
+        sleeps.into_iter().filter(|(_, (_, sleeps))| comes_round(trace, sleeps, least)).collect();
+    outliving.sort_by_key(|(task, _)| *task);
+    let findings = outliving.iter().map(|(task, (stop, sleeps))| judge(facts, *task, *stop, sleeps)).collect();
+    Outcome::new(findings, missing_parts(facts))
+}
+
+/// The kinds of events that begin a sleep, or end a wait by which a task may do the same.
+const KINDS: [Kind; 4] = [Kind::Sleep, Kind::TimerFire, Kind::CondWake, Kind::ChanReceived];
+
+/// Whether a task lets time pass there: it sleeps, or nothing but time has ended its wait.
+fn is_by_time(event: Event<'_>) -> bool {
+    match event.body() {
+        Body::CondWake(body) => body.outcome == Some("timeout"),
+        Body::ChanReceived(body) => body.outcome == Some("timeout"),
+        _ => true,
+    }
+}
+
+/// Whether the task slept so many times at one place.
+fn comes_round(trace: &Trace, sleeps: &[EventId], least: usize) -> bool {
+    let mut places: FxHashMap<Option<&str>, usize> = FxHashMap::default();
+    sleeps.iter().for_each(|sleep| *places.entry(trace.event(*sleep).src()).or_default() += 1);
+    places.values().any(|times| *times >= least)
+}
+
+fn judge(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let life = trace.task(task);
+    let (first, last) = (sleeps[0], life.last.unwrap_or(sleeps[sleeps.len() - 1]));
+    let who = words.author(first);
+    let lived_on = lasting(trace.event(last).ts().saturating_sub(trace.event(stop.event).ts()));
+    let until = if life.end.is_some() { "" } else { ", and still runs where the trace ends" };
+    let sleeps_or_waits = if trace.event(first).kind() == Some(Kind::Sleep) { "sleeps" } else { "lets time pass" };
+    let title = format!(
+        "{who} goes on for {lived_on} after its peer was killed, and {sleeps_or_waits} {} times more{until}",
+        sleeps.len()
+    );
+    let fix = "let it look in each turn whether its peer was killed, and return then";
+    // A tester disconnects the peers that it kills, so there the task only wastes time.
+    let is_tested = trace.event(first).test().is_some() && gaps::written(facts, &[Kind::Role]);
+    let nature = if is_tested { Nature::Habit } else { Nature::Violation };
+    let mut finding = Finding::new(Class::Happened, nature, first, title, fix);
+    let killed = trace.event(first).peer().map_or_else(|| "its peer".into(), |peer| words.peer(peer));
+    finding.witness(stop.event, format!("{killed} is killed"));
+    finding.witness(first, format!("{who} {sleeps_or_waits} all the same"));
+    if let Some(second) = sleeps.get(1) {
+        finding.witness(*second, format!("{who} has woken, worked, and {sleeps_or_waits} again"));
+    }
+    if life.end.is_some() {
+        finding.witness(last, format!("{who} ends at last"));
+    }
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(task)];
+    finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":90000000,"kind":"process.end","how":"exit 0"}"#;
+
+    /// The ticker of peer 1 sleeps; the peer is stopped so; then the ticker sleeps so many times more.
+    fn stopped(how: &str, sleeps: u32, end: &str, verdict: &str) {
+        let more: String = (0..sleeps)
+            .map(|turn| {
+                let ts = 2_000_000 + turn * 1_000_000;
+                format!(r#"{{"ts":{ts},"peer":1,"task":2,"kind":"sleep","for":900000,"src":"raft.rs:30"}}"#) + "\n"
+            })
+            .collect();
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":1,"kind":"peer.start","how":"fresh"}}
+            {{"ts":2,"peer":1,"task":2,"kind":"sleep","for":900000,"src":"raft.rs:30"}}
+            {{"ts":1000000,"peer":1,"task":1,"kind":"peer.stop","how":"{how}","src":"test.rs:5"}}
+            {more}
+            {end}
+
+            {verdict}
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_ticker_that_never_looks() {
+        stopped(
+            "killed",
+            3,
+            END,
+            "error task-outlives-kill: task 2 of peer 1 goes on for 3.0 ms after its peer was killed, and sleeps 3 times more, and still runs where the trace ends
+               test.rs:5 peer 1 is killed
+               raft.rs:30 task 2 of peer 1 sleeps all the same
+               raft.rs:30 task 2 of peer 1 has woken, worked, and sleeps again",
+        );
+    }
+
+    #[test]
+    fn one_turn_more_is_allowed() {
+        let ends = r#"{"ts":3000000,"peer":1,"task":2,"kind":"task.end","how":"ok"}"#;
+        stopped("killed", 1, &format!("{ends}\n{END}"), "clean task-outlives-kill");
+    }
+
+    #[test]
+    fn one_turn_may_sleep_at_several_places() {
+        let sleep = |ts: u32, line: u32| {
+            format!(r#"{{"ts":{ts},"peer":1,"task":2,"kind":"sleep","for":9,"src":"raft.rs:{line}"}}"#) + "\n"
+        };
+        let turn: String = (31..36).map(|line| sleep(3_000_000 + line, line)).collect();
+        stopped("killed", 1, &format!("{turn}{END}"), "clean task-outlives-kill");
+    }
+
+    #[test]
+    fn a_peer_that_returned_may_leave_tasks() {
+        stopped("returned", 5, END, "clean task-outlives-kill");
+    }
+
+    #[test]
+    fn the_next_life_may_sleep_as_it_likes() {
+        let next = |ts: u32| format!(r#"{{"ts":{ts},"peer":1,"inc":1,"task":3,"kind":"sleep","for":900000}}"#) + "\n";
+        let next: String = (3..9).map(|turn| next(turn * 1_000_000)).collect();
+        stopped("crashed", 0, &format!("{next}{END}"), "clean task-outlives-kill");
+    }
+
+    #[test]
+    fn what_it_does_after_the_cut_is_unknown() {
+        stopped("killed", 1, "", "gap task-outlives-kill: the trace is cut off; what came after its end is unknown");
+    }
+
+    /// The ticker of peer 1 lets time pass `before`; the peer is killed; then the ticker does this four times more.
+    fn ticks(before: &str, after: &str, verdict: &str) {
+        let ticker = |event: &str, ts: u32| format!("{{\"ts\":{ts},\"peer\":1,\"task\":2,{event}}}\n");
+        let more: String = (0..4).map(|turn| ticker(after, 2_000_000 + turn * 1_000_000)).collect();
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":1,"kind":"peer.start","how":"fresh"}}
+            {}
+            {{"ts":1000000,"peer":1,"task":1,"kind":"peer.stop","how":"killed","src":"test.rs:5"}}
+            {more}
+            {END}
+
+            {verdict}
+            "#,
+            ticker(before, 2)
+        ));
+    }
+
+    #[test]
+    fn who_waits_with_a_limit_sleeps_as_well() {
+        let ticks_by = |kind: &str| format!(r#""kind":"{kind}","outcome":"timeout","src":"raft.rs:30""#);
+        for kind in ["cond.wake", "chan.received"] {
+            ticks(
+                &ticks_by(kind),
+                &ticks_by(kind),
+                "error task-outlives-kill: task 2 of peer 1 goes on for 4.0 ms after its peer was killed, and lets time pass 4 times more, and still runs where the trace ends
+                   test.rs:5 peer 1 is killed
+                   raft.rs:30 task 2 of peer 1 lets time pass all the same
+                   raft.rs:30 task 2 of peer 1 has woken, worked, and lets time pass again",
+            );
+        }
+        // It is told something each time.
+        let told = r#""kind":"chan.received","src":"raft.rs:30""#;
+        ticks(told, told, "clean task-outlives-kill");
+    }
+
+    #[test]
+    fn who_sleeps_elsewhere_than_before_has_noticed() {
+        let sleeps = |line: u32| format!(r#""kind":"sleep","for":900000,"src":"raft.rs:{line}""#);
+        ticks(&sleeps(30), &sleeps(70), "clean task-outlives-kill");
+    }
+
+    #[test]
+    fn who_was_killed_before_his_first_sleep_never_looks_either() {
+        ticks(
+            r#""kind":"log","msg":"begins""#,
+            r#""kind":"sleep","for":900000,"src":"raft.rs:30""#,
+            "error task-outlives-kill: task 2 of peer 1 goes on for 4.0 ms after its peer was killed, and sleeps 4 times more, and still runs where the trace ends
+               test.rs:5 peer 1 is killed
+               raft.rs:30 task 2 of peer 1 sleeps all the same
+               raft.rs:30 task 2 of peer 1 has woken, worked, and sleeps again",
+        );
+    }
+}

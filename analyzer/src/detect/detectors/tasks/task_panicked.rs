@@ -1,0 +1,367 @@
+//! A task ended by a panic, and what it left behind.
+//!
+//! A panic that somebody saw (he joined the task, and went on) and that harmed nobody else may have been meant, so it
+//! is no more than mentioned. One of a peer that was killed before it is none of the program's.
+
+use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::describe::Words;
+use crate::detect::chains::finish;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::trace::panics::{Panic, survivors};
+use crate::facts::{Facts, Hold, Root};
+use crate::model::{EventId, LockId, TaskId};
+use crate::text::enumerate;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "task-panicked",
+    summary: "a task ended by a panic, perhaps with others' work in its hands",
+    explain: Explain {
+        what_it_is: "\
+A task (a thread or an async task) met something that it takes for impossible, and ended on the spot: an index beyond \
+the end, an `unwrap` of an error, an arithmetic overflow. What it was to do is left half done. The rest of the program \
+runs on and does not notice, unless somebody joins the task and looks at the result.",
+        why_it_matters: "\
+A lock that it held in Rust becomes poisoned: whoever takes it next gets an error, mostly panics by it in turn, and so \
+the program falls over task by task, each with a message that says nothing of the first. A request that it handled \
+gets no answer, and what it was to signal is never signalled.",
+        example: "  let mut state = self.state.lock().unwrap();
+  let entry = &state.log[index];        // index is beyond the end: the task ends here
+All others from now on:
+  self.state.lock().unwrap()            // panics: PoisonError",
+        how_to_fix: "\
+Mend the first panic, which stands on top; those that came of it are gone then. Where a bad value can come from \
+outside (a message, a file), return an error instead of an `unwrap`. Join tasks and look at their results, so that \
+none is missed.",
+        trace: include_str!("examples/task_panicked.txt"),
+    },
+    needs: &[Need::Holds, Need::Rpcs, Need::WaitGraph],
+    judges_by: &[Kind::TaskEnd],
+    thresholds: &[],
+    idle: |facts| (!gaps::written(facts, &[Kind::TaskEnd])).then_some("no task ends"),
+    run,
+};
+
+/// What a panic left behind.
+#[derive(Default)]
+struct Left {
+    /// Holds of locks that stayed poisoned, each with the acquire of who found it so.
+    poisoned: Vec<(Hold, EventId)>,
+    /// The `rpc.recv` of a request that it was to answer, and the sentence's part that says so.
+    unanswered: Option<(EventId, String)>,
+    /// Whether somebody can never go on because of it, or panicked in turn.
+    harms: bool,
+    /// Who saw that the task had ended, and went on.
+    survivor: Option<EventId>,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let panics = facts.panics();
+    let mut findings = if panics.is_empty() { Vec::new() } else { judge(facts, panics) };
+    // A panic of the test's own task is reported as the test's failure.
+    let failed: FxHashSet<EventId> = facts.failures().iter().map(|failure| failure.event).collect();
+    findings.retain(|finding| !failed.contains(&finding.deed));
+    Outcome { told_elsewhere: findings.len() < panics.len(), ..Outcome::new(findings, missing_parts(facts)) }
+}
+
+fn judge(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Finding> {
+    let trace = facts.trace();
+    let roots = facts.wait_graph().stuck().iter().map(|stuck| stuck.root);
+    let bereave: FxHashSet<TaskId> =
+        roots.filter_map(|root| if let Root::HolderEnded { task, .. } = root { Some(task) } else { None }).collect();
+    let mut left: Vec<Left> = panics.iter().map(|panic| left_behind(facts, panic)).collect();
+    panics.iter().zip(&mut left).for_each(|(panic, left)| left.harms = bereave.contains(&panic.task));
+    note_unanswered(facts, panics, &mut left);
+    left.iter_mut().zip(survivors(facts, panics)).for_each(|(left, survivor)| left.survivor = survivor);
+    let place_of: FxHashMap<TaskId, usize> = panics.iter().enumerate().map(|(at, panic)| (panic.task, at)).collect();
+    let poisoners: FxHashMap<LockId, (usize, EventId)> = left
+        .iter()
+        .enumerate()
+        .rev()
+        .flat_map(|(at, left)| left.poisoned.iter().map(move |(hold, _)| (hold.lock, (at, hold.acquire))))
+        .collect();
+    // Who panics right after he got a poisoned lock, or the result of a task that panicked, does so because of that.
+    let causes: Vec<Option<(Object, EventId)>> = panics
+        .iter()
+        .map(|panic| {
+            let before = trace.previous_in_line(panic.said?)?;
+            let event = trace.event(before);
+            let (cause, object) = match event.body() {
+                Body::LockAcquire(body) if body.outcome == Some("poisoned") => {
+                    let (cause, acquire) = *poisoners.get(&trace.lock_of(event, body.lock?)?)?;
+                    (cause, Object::Hold(acquire))
+                }
+                Body::TaskJoined(body) => {
+                    let child = trace.task_of(event, body.child?)?;
+                    (*place_of.get(&child)?, Object::Task(child))
+                }
+                _ => return None,
+            };
+            left[cause].harms = true;
+            Some((object, before))
+        })
+        .collect();
+    let all = panics.iter().zip(&left).zip(causes);
+    all.map(|((panic, left), cause)| tell(facts, panic, left, cause)).collect()
+}
+
+/// Finds the locks that the task left poisoned.
+fn left_behind(facts: &Facts<'_>, panic: &Panic<'_>) -> Left {
+    let (trace, holds) = (facts.trace(), facts.holds());
+    // Where nothing says when it panicked, one of the locks that it took last.
+    const LAST: usize = 8;
+    let held: Vec<Hold> = match panic.said {
+        Some(said) => holds.held_by_task_at(panic.task, said).collect(),
+        None => holds.of_task(panic.task).rev().take(LAST).collect(),
+    };
+    let is_poisoned =
+        |acquire| trace.event(acquire).typed::<LockAcquire<'_>>().is_some_and(|body| body.outcome == Some("poisoned"));
+    let found = |hold: Hold| {
+        let next = holds.next(&hold)?;
+        (!is_poisoned(hold.acquire) && is_poisoned(next.acquire)).then_some((hold, next.acquire))
+    };
+    Left { poisoned: held.into_iter().filter_map(found).collect(), ..Left::default() }
+}
+
+/// Finds the requests that the tasks had begun to handle and that nobody has answered.
+fn note_unanswered(facts: &Facts<'_>, panics: &[Panic<'_>], left: &mut [Left]) {
+    let trace = facts.trace();
+    if !facts.coverage().writes(Kind::RpcReply) {
+        return;
+    }
+    let place_of: FxHashMap<TaskId, usize> = panics.iter().enumerate().map(|(at, panic)| (panic.task, at)).collect();
+    let open = facts.rpcs().all().filter(|rpc| rpc.replies.is_empty() && rpc.outcome != Some("ok") && !rpc.ambiguous);
+    for rpc in open {
+        for &recv in rpc.recvs {
+            let Some(&place) = trace.event(recv).task().and_then(|task| place_of.get(&task)) else { continue };
+            let (left, panic_end) = (&mut left[place], panics[place].end);
+            // The answer may be among the events that are missing.
+            if facts.losses().may_hide_own(trace.event(recv), panic_end) {
+                continue;
+            }
+            // Who has taken another request has passed the one before on.
+            if left.unanswered.as_ref().is_none_or(|(other, _)| *other < recv) {
+                let caller = rpc.caller.map_or_else(|| "its caller".into(), |caller| Words(trace).peer(caller));
+                left.unanswered = Some((recv, format!("the {} of {caller}", rpc.method.unwrap_or("call"))));
+                left.harms |= rpc.return_.is_none();
+            }
+        }
+    }
+}
+
+fn tell(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Object, EventId)>) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let (deed, who) = (panic.deed(), words.author(panic.deed()));
+    let message = brief(panic.message);
+    let mut parts: Vec<String> = Vec::new();
+    for (hold, _) in &left.poisoned {
+        parts.push(format!("leaves {} poisoned", words.lock(facts, hold.lock, trace.event(deed).peer())));
+    }
+    parts.extend(left.unanswered.iter().map(|(_, request)| format!("never answers {request}")));
+    let survivor = left.survivor.filter(|_| !left.harms);
+    let class = if survivor.is_some() || panic.is_last_word { Class::Suspected } else { Class::Happened };
+    let it = if parts.is_empty() { String::new() } else { format!("; it {}", enumerate(&parts)) };
+    let seen = survivor.map_or_else(String::new, |joined| format!("; {} saw that, and went on", words.author(joined)));
+    let last = if panic.is_last_word { " where the trace ends" } else { "" };
+    let title = format!("{who} panicked{last}{message}{it}{seen}");
+    let place = trace.event(deed).src().map_or_else(String::new, |src| format!(" at {src}"));
+    let fix = format!("mend what panicked{place}; where bad values may come from outside, return an error instead");
+    let mut finding = Finding::new(class, Nature::Violation, deed, title, fix);
+    for (hold, found) in &left.poisoned {
+        finding.witness(hold.acquire, words.taking(facts, hold.acquire));
+        let lock = words.lock(facts, hold.lock, trace.event(*found).peer());
+        finding.witness(*found, format!("{} finds {lock} poisoned", words.author(*found)));
+    }
+    if let Some((recv, request)) = &left.unanswered {
+        finding.witness(*recv, format!("{} begins to handle {request}", words.author(*recv)));
+    }
+    if let Some((_, before)) = cause {
+        finding.witness(
+            before,
+            match trace.event(before).kind() {
+                Some(Kind::TaskJoined) => format!("{} gets the result of a task that panicked", words.author(before)),
+                _ => format!("{} gets a poisoned lock", words.author(before)),
+            },
+        );
+    }
+    finding.witness(deed, format!("{who} panics{message}"));
+    if let Some(joined) = survivor {
+        finding.witness(joined, format!("{} sees its end, and goes on", words.author(joined)));
+    }
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(panic.task)];
+    finding.acts.extend(left.poisoned.iter().map(|(hold, _)| Object::Hold(hold.acquire)));
+    finding.suffers.extend(cause);
+    finding.suffers.push((Object::Panic(deed), deed));
+    finding
+}
+
+/// The first line of a message, and no more than a title bears, behind a colon.
+fn brief(message: &str) -> String {
+    const LONGEST: usize = 100;
+    let line = message.lines().next().unwrap_or_default().trim();
+    match line.char_indices().nth(LONGEST) {
+        _ if line.is_empty() => String::new(),
+        Some((end, _)) => format!(": {}...", &line[..end]),
+        None => format!(": {line}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;
+
+    /// What the recorder says of a panic, before anything is unwound.
+    fn panics(ts: u32, task: u32, message: &str, src: &str) -> String {
+        format!(
+            r#"{{"ts":{ts},"task":{task},"kind":"log","topic":"panic","msg":"panicked: {{message}}","args":{{"message":"{message}"}},"src":"{src}"}}"#
+        )
+    }
+
+    #[test]
+    fn who_takes_the_poisoned_lock_panics_in_turn() {
+        let (first, second) = (panics(11, 1, "no entry 7", "raft.rs:44"), panics(21, 2, "PoisonError", "raft.rs:91"));
+        check(&format!(
+            r#"
+            {{"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"raft.rs:40"}}
+            {first}
+            {{"ts":12,"task":1,"kind":"lock.release","lock":"state","seq":1}}
+            {{"ts":13,"task":1,"kind":"task.end","how":"panic: no entry 7"}}
+            {{"ts":20,"task":2,"kind":"lock.acquire","lock":"state","seq":2,"outcome":"poisoned","src":"raft.rs:90"}}
+            {second}
+            {{"ts":22,"task":2,"kind":"lock.release","lock":"state","seq":2}}
+            {{"ts":23,"task":2,"kind":"task.end","how":"panic: PoisonError"}}
+            {END}
+
+            error task-panicked: task 1 panicked: no entry 7; it leaves lock `state` poisoned
+              raft.rs:40 task 1 takes lock `state`
+              raft.rs:44 task 1 panics: no entry 7
+              raft.rs:90 task 2 finds lock `state` poisoned
+            error task-panicked: task 2 panicked: PoisonError
+              raft.rs:90 task 2 gets a poisoned lock
+              raft.rs:91 task 2 panics: PoisonError
+              because of task-panicked
+            "#
+        ));
+    }
+
+    #[test]
+    fn a_request_in_its_hands_gets_no_answer() {
+        check(&format!(
+            r#"
+            {{"ts":1,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"RequestVote","to":1}}
+            {{"ts":2,"peer":1,"task":2,"kind":"rpc.recv","rpc":1,"src":"raft.rs:80"}}
+            {{"ts":3,"peer":1,"task":2,"kind":"rpc.reply","rpc":1}}
+            {{"ts":4,"peer":0,"task":1,"kind":"rpc.return","rpc":1}}
+            {{"ts":5,"peer":0,"task":1,"kind":"rpc.send","rpc":2,"method":"RequestVote","to":1}}
+            {{"ts":6,"peer":1,"task":3,"kind":"rpc.recv","rpc":2,"src":"raft.rs:80"}}
+            {{"ts":7,"peer":1,"task":3,"kind":"task.end","how":"panic: attempt to subtract with overflow"}}
+            {END}
+
+            error task-panicked: task 3 of peer 1 panicked: attempt to subtract with overflow; it never answers the RequestVote of peer 0
+              raft.rs:80 task 3 of peer 1 begins to handle the RequestVote of peer 0
+              task.end task 3 of peer 1 panics: attempt to subtract with overflow
+            "#
+        ));
+    }
+
+    #[test]
+    fn who_saw_it_and_went_on_may_have_meant_it() {
+        let joined = |then: &str, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":1,"task":2,"kind":"task.end","how":"panic: boom","src":"main.rs:5"}}
+                {{"ts":2,"task":1,"kind":"task.joined","child":2,"src":"main.rs:9"}}
+                {then}
+                {END}
+
+                {verdict}
+                "#
+            ));
+        };
+        joined(
+            r#"{"ts":3,"task":1,"kind":"log","msg":"starts another"}"#,
+            "info task-panicked: task 2 panicked: boom; task 1 saw that, and went on
+               main.rs:5 task 2 panics: boom
+               main.rs:9 task 1 sees its end, and goes on",
+        );
+        joined(
+            r#"{"ts":3,"task":1,"kind":"process.end","how":"exit 1"}"#,
+            "error task-panicked: task 2 panicked: boom
+               main.rs:5 task 2 panics: boom",
+        );
+        let unwraps = panics(3, 1, "called unwrap on Any", "main.rs:9");
+        joined(
+            &format!("{unwraps}\n{{\"ts\":4,\"task\":1,\"kind\":\"task.end\",\"how\":\"ok\"}}"),
+            "info task-panicked: task 2 panicked: boom; task 1 saw that, and went on
+               main.rs:5 task 2 panics: boom
+               main.rs:9 task 1 sees its end, and goes on",
+        );
+        // The end of a program may be told as no task's deed.
+        for whose in [r#""task":1,"#, ""] {
+            joined(
+                &format!("{unwraps}\n{{\"ts\":4,{whose}\"kind\":\"process.end\",\"how\":\"exit 101\"}}"),
+                "error task-panicked: task 2 panicked: boom
+                   main.rs:5 task 2 panics: boom
+                 error task-panicked: task 1 panicked: called unwrap on Any
+                   main.rs:9 task 1 gets the result of a task that panicked
+                   main.rs:9 task 1 panics: called unwrap on Any
+                   because of task-panicked",
+            );
+        }
+    }
+
+    #[test]
+    fn a_peer_that_was_killed_may_fall_over() {
+        for killed in [r#""peer":1,"kind":"peer.stop","how":"killed""#, r#""kind":"fault","what":"crash","peers":[1]"#]
+        {
+            check(&format!(
+                r#"
+                {{"ts":1,"peer":1,"kind":"peer.start","how":"fresh"}}
+                {{"ts":2,{killed}}}
+                {{"ts":3,"peer":1,"task":2,"kind":"task.end","how":"panic: the channel is closed"}}
+                {END}
+
+                clean task-panicked
+                "#
+            ));
+        }
+    }
+
+    #[test]
+    fn a_panic_that_was_caught_ends_no_task() {
+        let caught = panics(1, 1, "caught", "main.rs:5");
+        check(&format!(
+            r#"
+            {caught}
+            {{"ts":2,"task":1,"kind":"log","msg":"goes on"}}
+            {{"ts":3,"task":1,"kind":"task.end","how":"ok"}}
+            {{"ts":4,"task":2,"kind":"task.end","how":"cancelled"}}
+            {END}
+
+            clean task-panicked
+            "#
+        ));
+    }
+
+    #[test]
+    fn where_the_trace_ends_with_a_panic_it_may_have_ended_the_program() {
+        let last = panics(2, 1, "no way out", "main.rs:5");
+        check(&format!(
+            r#"
+            {{"ts":1,"task":2,"kind":"task.end","how":"ok"}}
+            {last}
+
+            info task-panicked: task 1 panicked where the trace ends: no way out
+              main.rs:5 task 1 panics: no way out
+            gap task-panicked: the trace is cut off; what came after its end is unknown
+            "#
+        ));
+    }
+}

@@ -1,0 +1,187 @@
+//! A test failed. The witnesses show the state of its peers at that moment; the linker adds the cause.
+
+use std::cmp::Reverse;
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome, Witness};
+use crate::detect::gaps::{self, missing_parts};
+use crate::detect::linker::TEST_FAILED;
+use crate::facts::trace::failures::Failure;
+use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS};
+use crate::model::{EventId, PeerId, TestId, Trace};
+use crate::text::duration::lasting;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: TEST_FAILED,
+    summary: "a test failed, or the run was stopped at its time limit",
+    explain: Explain {
+        what_it_is: "\
+The trace records that a test failed. If another error precedes the failure in the same test, the failure is listed as its \
+consequence. Otherwise the finding shows each peer's role, term, log end, commitIndex, lastApplied and connection at the moment of \
+the failure, and the last progress that the cluster made.",
+        why_it_matters: "\
+A message such as \"failed to reach agreement\" appears seconds after the bug. The state of the cluster shows which step did not \
+happen: election, replication, commit or apply.",
+        example: "\
+The test submits a command and waits for all peers to apply it. Two of three peers are disconnected, so it times out.",
+        how_to_fix: "\
+Fix the root cause if one is listed. Otherwise start at the last progress: without a connected leader, check the election; if log \
+ends differ, replication; if commitIndex lags, the commit rule; if lastApplied lags, the apply loop.",
+        trace: include_str!("examples/test_failed.txt"),
+    },
+    needs: &[Need::Roles],
+    judges_by: &[Kind::TestEnd],
+    thresholds: &[],
+    idle: |facts| (!gaps::written(facts, &[Kind::TestEnd])).then_some("no test records its verdict"),
+    run,
+};
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let trace = facts.trace();
+    let mut peers: FxHashMap<Option<TestId>, Vec<PeerId>> = FxHashMap::default();
+    trace.peers().ids().for_each(|peer| peers.entry(trace.peers().scope(peer).test).or_default().push(peer));
+    let mut states = PeerStates::new(trace);
+    let mut changes = trace.events_of(STATE_KINDS).peekable();
+    let mut findings = Vec::new();
+    for failure in facts.failures() {
+        while let Some(change) = changes.next_if(|change| change.id() < failure.event) {
+            states.update(change);
+        }
+        // Peers may name no test where only one runs.
+        let peers = peers.get(&trace.event(failure.event).test()).or(peers.get(&None));
+        let cluster: Vec<_> = peers.into_iter().flatten().map(|peer| (*peer, states.get(*peer))).collect();
+        findings.push(finding(facts, failure, &cluster));
+    }
+    Outcome::new(findings, missing_parts(facts))
+}
+
+fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerState<'_>)]) -> Finding {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let message = failure.message.split_whitespace().collect::<Vec<_>>().join(" ");
+    let subject = if failure.name.is_empty() { "the run".to_owned() } else { format!("test `{}`", failure.name) };
+    let title = format!("{subject} failed{}{message}", if message.is_empty() { "" } else { ": " });
+    let progress = last_progress(trace, cluster, failure.event);
+    let fix = match progress {
+        Some(_) => {
+            "read the events after the last progress to see which step did not happen: election, replication, commit or apply"
+        }
+        None => "read the events before the failure",
+    };
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, failure.event, title, fix);
+    finding.witnesses.extend(progress);
+    let active = || cluster.iter().filter_map(|(peer, state)| Some((*peer, *state, state.changed?)));
+    // A test that stops all its peers before it reports the failure is cleaning up.
+    let is_torn_down = active().all(|(_, state, _)| state.is_stopped);
+    for (peer, state, changed) in active() {
+        let name = match trace.peers().scope(peer).cluster {
+            Some(cluster) => format!("{} of cluster `{}`", words.peer(peer), trace.clusters().name(cluster)),
+            None => words.peer(peer),
+        };
+        finding.peers.push(peer);
+        finding.witness(changed, format!("{name}: {}", describe(facts, state, is_torn_down)));
+    }
+    finding.witness(failure.event, "the test fails");
+    finding.witnesses.sort_by_key(|witness| witness.event);
+    finding.suffers.push((Object::Panic(failure.event), failure.event));
+    finding
+}
+
+/// `leader, term 2, log end 7, commit 5, applied 5, connected`, without what the trace never records.
+fn describe(facts: &Facts<'_>, state: &PeerState<'_>, is_torn_down: bool) -> String {
+    let mut parts = vec![state.role.unwrap_or("role unknown").to_owned()];
+    for (name, value, kind) in [
+        ("term", state.term, Kind::TermChange),
+        ("log end", state.log_end, Kind::LogAppend),
+        ("commit", state.commit, Kind::Commit),
+        ("applied", state.applied, Kind::Apply),
+    ] {
+        match value {
+            Some(value) => parts.push(format!("{name} {value}")),
+            None if facts.coverage().writes(kind) => parts.push(format!("{name} none")),
+            None => {}
+        }
+    }
+    let link = match state.link {
+        _ if state.is_stopped && !is_torn_down => Some("stopped"),
+        Some(Link::Disconnected) => Some("disconnected"),
+        Some(Link::Partitioned) => Some("partitioned"),
+        Some(Link::Connected) | None => facts.coverage().writes(Kind::Fault).then_some("connected"),
+    };
+    parts.extend(link.map(str::to_owned));
+    parts.join(", ")
+}
+
+/// The first commit of the highest index; if nothing was committed, the last election won.
+fn last_progress(trace: &Trace, cluster: &[(PeerId, &PeerState<'_>)], failure: EventId) -> Option<Witness> {
+    let commits = cluster.iter().filter_map(|(_, state)| state.highest_commit);
+    let (event, what) = match commits.max_by_key(|(index, event)| (*index, Reverse(*event))) {
+        Some((index, event)) => (event, format!("commits index {index}")),
+        None => (cluster.iter().filter_map(|(_, state)| state.elected).max()?, "becomes leader".to_owned()),
+    };
+    let (then, now) = (trace.event(event), trace.event(failure));
+    let (then, now) = then.sim().zip(now.sim()).unwrap_or((then.ts(), now.ts()));
+    let (ago, who) = (lasting(now.saturating_sub(then)), Words(trace).actor(event));
+    Some(Witness::new(event, format!("last progress, {ago} before the failure: {who} {what}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 101"}"#;
+    const PANIC: &str = r#"{"ts":1,"test":"t","task":1,"kind":"task.begin","name":"t"}
+        {"ts":5,"test":"t","task":1,"kind":"log","topic":"panic","msg":"no\n leader","src":"t.rs:5"}"#;
+
+    #[test]
+    fn a_failed_assertion_is_one_finding_with_its_message_and_line() {
+        let dropped = r#"{"ts":6,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"it panicked"}"#;
+        for verdict in [dropped, ""] {
+            check(&format!(
+                "{PANIC}\n{verdict}\n{END}
+                error test-failed: test `t` failed: no leader
+                  t.rs:5 the test fails
+                told elsewhere task-panicked"
+            ));
+        }
+    }
+
+    #[test]
+    fn a_run_that_hit_its_time_limit_failed() {
+        check(&format!(
+            r#"{{"peerscope":1,"unit":"ns","meta":{{"stopped_at":9,"stopped_why":"time-limit"}}}}
+            {{"ts":1,"task":1,"kind":"log","msg":"working"}}
+            error test-failed: the run failed: it was stopped at its time limit
+              log the test fails
+            gap test-failed: {}"#,
+            crate::detect::gaps::CUT_OFF
+        ));
+    }
+
+    #[test]
+    fn an_expected_panic_is_no_failure() {
+        check(&format!("{PANIC}\n{}\nidle test-failed: no test records its verdict", END.replace("101", "0")));
+    }
+
+    #[test]
+    fn only_errors_of_the_same_test_are_causes() {
+        check(&format!(
+            r#"
+            {{"ts":1,"test":"a","task":3,"kind":"lock.acquire","lock":"m"}}
+            {{"ts":3,"test":"a","task":1,"kind":"test.end","verdict":"fail","why":"timeout"}}
+            {{"ts":3,"test":"a","task":3,"kind":"lock.wait","lock":"m"}}
+            {{"ts":4,"test":"b","task":2,"kind":"test.end","verdict":"fail"}}
+            {{"ts":5,"test":"c","task":4,"kind":"test.end","verdict":"pass"}}
+            {END}
+            error test-failed: test `a` failed: timeout
+              test.end the test fails
+              because of self-deadlock
+            error test-failed: test `b` failed
+              test.end the test fails"#
+        ));
+    }
+}

@@ -1,0 +1,31 @@
+//! Programs in which nothing can go wrong are told so, however they are run.
+
+use proptest::prelude::*;
+
+use crate::detect::detector::Thresholds;
+use crate::detect::finding::Class;
+use crate::detect::run as judge;
+use crate::facts::Facts;
+use crate::test_support::program::{cases, correct_programs, run, schedules};
+use crate::testing::trace_from_jsonl;
+
+proptest! {
+    #![proptest_config(cases(1_000))]
+
+    #[test]
+    fn nothing_has_happened_and_nothing_is_predicted(program in correct_programs(), schedule in schedules()) {
+        let mut choices = schedule.iter();
+        let run = run(&program, |_| choices.next().copied().unwrap_or(0).into());
+        prop_assert!(run.blocked.is_empty(), "that program can hang:\n{}", run.story);
+        let end = format!(r#"{{"ts":{},"task":0,"kind":"process.end","how":"exit 0"}}"#, run.story.lines().count());
+        let trace = trace_from_jsonl(&format!("{}{end}\n", run.story));
+        let verdict = judge(&Facts::new(&trace, &[]), &Thresholds::predicting(), |_| true);
+        for linked in &verdict.findings {
+            prop_assert!(linked.finding.class == Class::Suspected, "{}\n{}", linked.finding.title, run.story);
+        }
+        let is_judged = |detector: &str| verdict.clean.contains(&detector) || verdict.idle.iter().any(|(name, _)| *name == detector);
+        for detector in ["data-race", "lock-order-inversion", "deadlock-cycle"] {
+            prop_assert!(is_judged(detector), "{detector} says nothing: {:?}", verdict.gaps);
+        }
+    }
+}

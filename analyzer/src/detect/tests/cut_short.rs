@@ -1,0 +1,85 @@
+//! A trace that is cut off shows what happened until then, and nothing of what did not happen: whatever a detector misses in
+//! it may have come right after. So none of them calls it clean, or says that there was nothing to look at.
+
+use proptest::prelude::*;
+
+use crate::detect::detector::Thresholds;
+use crate::detect::finding::Severity;
+use crate::detect::{Verdict, run as judge};
+use crate::facts::Facts;
+use crate::test_support::program::{cases, programs, run, schedules};
+use crate::test_support::raft;
+use crate::testing::trace_and_problems;
+
+/// The verdict on the part of `story` that ends at `end`, be it amid a line. `None` if that has no whole event.
+fn cut(story: &str, end: usize) -> Option<Verdict> {
+    // Behind it stands the one event that says that the trace is whole.
+    let events = &story[..story.trim_end().rfind('\n')?];
+    let header = events.find('\n')?;
+    let end = header + 1 + end % (events.len() - header);
+    let (trace, problems) = trace_and_problems(&[story.get(..end)?]);
+    (!trace.is_empty()).then(|| judge(&Facts::new(&trace, &problems), &Thresholds::default(), |_| true))
+}
+
+fn claims(verdict: &Verdict) -> Vec<&'static str> {
+    verdict.clean.iter().copied().chain(verdict.idle.iter().map(|(name, _)| *name)).collect()
+}
+
+proptest! {
+    #![proptest_config(cases(200))]
+
+    #[test]
+    fn of_a_program(program in programs(), schedule in schedules(), end in any::<prop::sample::Index>()) {
+        let mut choices = schedule.iter();
+        let run = run(&program, |_| choices.next().copied().unwrap_or(0).into());
+        let story = format!("{}{{\"ts\":99999,\"kind\":\"process.end\",\"how\":\"exit 0\"}}\n", run.story);
+        let verdict = cut(&story, end.index(story.len()));
+        prop_assert_eq!(verdict.map(|verdict| claims(&verdict)).unwrap_or_default(), [""; 0], "{}", story);
+    }
+
+    #[test]
+    fn of_a_raft(seed in any::<u16>(), end in any::<prop::sample::Index>()) {
+        let story = format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{}", raft::run(seed.into(), None).story);
+        let verdict = cut(&story, end.index(story.len()));
+        prop_assert_eq!(verdict.map(|verdict| claims(&verdict)).unwrap_or_default(), [""; 0], "seed {}", seed);
+    }
+}
+
+/// The errors in `events`, by detector and title.
+fn errors(events: &str) -> Vec<(&'static str, String)> {
+    let (trace, problems) = trace_and_problems(&[events]);
+    let findings = judge(&Facts::new(&trace, &problems), &Thresholds::default(), |_| true).findings.into_iter();
+    let errors = findings.filter(|linked| linked.finding.severity() == Severity::Error);
+    errors.map(|linked| (linked.detector, linked.finding.title)).collect()
+}
+
+/// Compares each prefix with a run that ends normally at the same point. An error counts if the rest of the run confirms it:
+/// a log that is being rewritten where the prefix ends is not lost.
+#[test]
+fn a_truncated_trace_reports_what_a_whole_one_reports_up_to_that_point() {
+    const END: &str = r#"{"ts":999999999999,"kind":"process.end","how":"exit 0"}"#;
+    let seeds = std::env::var("PEERSCOPE_PREFIX_SEEDS").map_or(1, |seeds| seeds.parse().expect("a number"));
+    let (mut compared, mut missed) = (0, Vec::new());
+    for (seed, (fault, _)) in (0..seeds).flat_map(|seed| raft::Fault::ALL.map(|fault| (seed, fault))) {
+        let story = raft::run(seed, Some(fault)).story;
+        let lines: Vec<_> = story.lines().filter(|line| !line.contains("process.end")).collect();
+        let (trace, problems) = trace_and_problems(&[&story]);
+        let whole = judge(&Facts::new(&trace, &problems), &Thresholds::default(), |_| true).findings;
+        let Some(first) = whole.iter().find(|linked| linked.finding.severity() == Severity::Error) else { continue };
+        let witnesses = first.finding.witnesses.iter().map(|witness| witness.event.0 as usize + 1);
+        // A peer that is still reading its disk may yet restore the rest.
+        let is_restoring = |end: &usize| lines.get(end - 1).is_some_and(|line| line.contains("restored"));
+        for end in witnesses.chain([lines.len()]).filter(|end| !is_restoring(end)) {
+            let prefix = lines[..end.min(lines.len())].join("\n");
+            let truncated = errors(&prefix);
+            for (detector, title) in errors(&format!("{prefix}\n{END}")) {
+                compared += 1;
+                let is_confirmed = whole.iter().any(|linked| linked.detector == detector);
+                if is_confirmed && truncated.iter().all(|(found, _)| *found != detector) {
+                    missed.push(format!("{fault:?}, seed {seed}, {end} events: {detector}: {title}"));
+                }
+            }
+        }
+    }
+    assert!(compared > 0 && missed.is_empty(), "of {compared} errors: {missed:#?}");
+}

@@ -1,0 +1,137 @@
+//! What happened in which order, the edges say. How a file puts events of different tasks that nothing orders, it puts by
+//! chance: so no finding may hang on that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use serde_json::Value;
+
+use crate::detect::detector::Thresholds;
+use crate::detect::run as judge;
+use crate::facts::Facts;
+use crate::model::{Dense, EventId, Trace};
+use crate::test_support::program::{Program, cases, programs, run, schedules, sharing_programs};
+use crate::test_support::raft::{self, Fault};
+use crate::testing::trace_from_jsonl;
+
+/// Which event stands before which in every order: those of one task, and what gives before what takes. So do accesses of one variable
+/// and values of one channel, as their numbers say who was first, and what is nobody's deed (a fault, a client's call), which
+/// only its time puts among the others.
+fn fixed(trace: &Trace, events: &[Value]) -> Vec<(usize, usize)> {
+    let mut fixed: Vec<_> = trace.edges().iter().map(|edge| (edge.giver.index(), edge.taker.index())).collect();
+    let mut last: BTreeMap<String, usize> = BTreeMap::new();
+    let mut since: Vec<usize> = Vec::new();
+    for (place, event) in events.iter().enumerate() {
+        let id = EventId(place as u32);
+        fixed.extend(trace.previous_in_line(id).map(|before| (before.index(), place)));
+        for object in ["var", "chan"].into_iter().filter(|object| event.get(object).is_some()) {
+            let before = last.insert(format!("{object} {}", event[object]), place);
+            fixed.extend(before.map(|before| (before, place)));
+        }
+        if trace.event(id).line().is_none() {
+            fixed.extend(since.drain(..).map(|before| (before, place)));
+            last.insert("nobody".into(), place);
+        }
+        fixed.extend(last.get("nobody").filter(|nobody| **nobody != place).map(|nobody| (*nobody, place)));
+        since.push(place);
+    }
+    fixed
+}
+
+/// The story in another order, as `choices` put what is free. Its times are the same, each with another event.
+fn retold(story: &str, choices: &[u8]) -> String {
+    let (header, lines) = story.split_once('\n').expect("a story has a header");
+    let events: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    let (mut missing, mut followers) = (vec![0; events.len()], vec![Vec::new(); events.len()]);
+    for (before, after) in fixed(&trace_from_jsonl(story), &events) {
+        missing[after] += 1;
+        followers[before].push(after);
+    }
+    let mut ready: Vec<usize> = (0..events.len()).filter(|event| missing[*event] == 0).collect();
+    let mut choices = choices.iter().cycle();
+    let mut told = format!("{header}\n");
+    for time in &events {
+        let choice = choices.next().copied().unwrap_or(0);
+        let next = ready.remove(usize::from(choice) % ready.len());
+        for follower in &followers[next] {
+            missing[*follower] -= 1;
+            ready.extend((missing[*follower] == 0).then_some(*follower));
+        }
+        let mut event = events[next].clone();
+        event["ts"] = time["ts"].clone();
+        told.push_str(&format!("{event}\n"));
+    }
+    told
+}
+
+/// By detector: the classes of what it found, and the lines of the source that prove it.
+///
+/// Races that did not happen are not looked for: that search cuts other runs out of the one there is, and of thousands of such races one
+/// is found in one order only.
+fn found(story: &str) -> BTreeMap<&'static str, BTreeSet<String>> {
+    let trace = trace_from_jsonl(story);
+    let verdict = judge(&Facts::new(&trace, &[]), &Thresholds::default(), |_| true);
+    let mut found: BTreeMap<&'static str, BTreeSet<String>> = BTreeMap::new();
+    for linked in &verdict.findings {
+        let events = linked.finding.witnesses.iter().map(|witness| trace.event(witness.event));
+        // Where several events prove the same it tells one of them, and that may be another one: who waited for the lock longest,
+        // whose turn at which lock kept two accesses apart, who was the last to leave, which way leads into a deadlock.
+        let counts = |kind: &str| match linked.detector {
+            "lock-held-across-rpc" => kind != "lock.wait",
+            "data-race" => kind.starts_with("var."),
+            "leaked-task" => kind != "task.end",
+            "stuck-task" => false,
+            _ => true,
+        };
+        let lines =
+            events.filter(|event| counts(event.kind_name())).map(|event| event.src().unwrap_or(event.kind_name()));
+        let lines: BTreeSet<&str> = lines.collect();
+        found.entry(linked.detector).or_default().insert(format!("{} {lines:?}", linked.finding.class.name()));
+    }
+    found
+}
+
+fn is_found_in_any_order(program: &Program, schedule: &[u8], choices: &[u8]) -> Result<(), TestCaseError> {
+    let mut schedule = schedule.iter();
+    let story = run(program, |_| schedule.next().copied().unwrap_or(0).into()).story;
+    let other = retold(&story, choices);
+    prop_assert_eq!(found(&story), found(&other), "{}\nand\n{}", story, other);
+    Ok(())
+}
+
+fn choices() -> impl Strategy<Value = Vec<u8>> {
+    proptest::collection::vec(any::<u8>(), 1..100)
+}
+
+/// So many cases, the same each time.
+fn fixed_cases(usual: u32) -> ProptestConfig {
+    ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..cases(usual) }
+}
+
+proptest! {
+    #![proptest_config(fixed_cases(500))]
+
+    #[test]
+    fn of_programs(program in programs(), schedule in schedules(), choices in choices()) {
+        is_found_in_any_order(&program, &schedule, &choices)?;
+    }
+
+    #[test]
+    fn of_programs_that_share_variables(program in sharing_programs(), schedule in schedules(), choices in choices()) {
+        is_found_in_any_order(&program, &schedule, &choices)?;
+    }
+}
+
+proptest! {
+    #![proptest_config(fixed_cases(40))]
+
+    #[test]
+    fn of_rafts_with_a_mistake(seed in any::<u16>(), fault in 0..Fault::ALL.len(), choices in choices()) {
+        // All in one task would have one order.
+        let events = raft::run(seed.into(), Some(Fault::ALL[fault].0)).story.replace("\"task\":1,", "");
+        let story = format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{events}");
+        let detectors = |story: &str| found(story).into_keys().collect::<Vec<_>>();
+        prop_assert_eq!(detectors(&story), detectors(&retold(&story, &choices)), "{:?}", Fault::ALL[fault]);
+    }
+}

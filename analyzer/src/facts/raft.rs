@@ -1,0 +1,15 @@
+//! Facts about Raft: roles, votes, logs, commits and round trips.
+
+pub(crate) mod accounts;
+pub(crate) mod advances;
+pub(crate) mod ballots;
+pub(crate) mod changes;
+pub(crate) mod configs;
+pub(crate) mod exchanges;
+pub(crate) mod histories;
+pub(crate) mod logs;
+pub(crate) mod quorums;
+pub(crate) mod roles;
+pub(crate) mod rounds;
+pub(crate) mod states;
+pub(crate) mod steps;

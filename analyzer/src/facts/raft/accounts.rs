@@ -1,0 +1,161 @@
+//! Accounts: from which term on the trace shows all that a peer did.
+//!
+//! Terms never fall. So whoever was seen in one term, or before it had any, did all that it did in later terms within
+//! the trace. What is proved by something that a peer did *not* do stands on that: that it did not vote, that an entry
+//! never came into its log.
+
+use peerscope_format::value::Term;
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
+
+use crate::facts::Coverage;
+use crate::model::{Dense, Event, PeerId, SourceId, Trace};
+
+/// Of each peer: the first term of which the trace shows all.
+#[derive(Debug, Default)]
+pub struct Accounts {
+    /// By peer.
+    since: Vec<Since>,
+    /// By peer: the only file in which it writes.
+    files: Vec<Option<SourceId>>,
+    cut_off: bool,
+}
+
+/// What is known of where a peer begins.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Since {
+    /// It was in this term when it first spoke of one.
+    first: Option<Term>,
+    /// Whether there is more to come that it read back from its disk.
+    settled: bool,
+    start: Start,
+}
+
+/// How the peer's first incarnation in the trace began.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Start {
+    /// Nothing says it.
+    #[default]
+    Unseen,
+    /// As a new peer.
+    Fresh,
+    /// With what an earlier one left.
+    Later,
+}
+
+impl Accounts {
+    /// Finds where peers begin.
+    pub(crate) fn new(trace: &Trace, coverage: &Coverage) -> Self {
+        let mut since = vec![Since::default(); trace.peers().len()];
+        // How many peers have yet to say their first term. Most do so at once.
+        let speaking: FxHashSet<PeerId> =
+            trace.scopes().iter().filter(|scope| scope.term.is_some()).filter_map(|scope| scope.peer).collect();
+        let mut open = speaking.len();
+        for event in trace.events() {
+            if open == 0 {
+                break;
+            }
+            if let Some(since) = event.peer().map(|peer| &mut since[peer.index()])
+                && !since.settled
+            {
+                since.take_in(event);
+                open -= usize::from(since.settled);
+            }
+        }
+        let is_lossy = coverage.lost_for_all || coverage.has_holes;
+        for (index, since) in since.iter_mut().enumerate() {
+            if is_lossy || coverage.peer(PeerId::from_index(index)).lost {
+                *since = Since::default();
+            }
+        }
+        Accounts { since, files: files(trace), cut_off: coverage.cut_off }
+    }
+
+    /// The first term of which the trace shows all that the peer did; `None` if there is none.
+    pub fn since(&self, peer: PeerId) -> Option<Term> {
+        let Since { first, start, .. } = self.since[peer.index()];
+        match first? {
+            // A new peer comes from term 0, whether it says so or not.
+            Term(0 | 1) if start == Start::Fresh => Some(Term(1)),
+            Term(first) => first.checked_add(1).map(Term),
+        }
+    }
+
+    /// Whether the peer may have done something before `event` that was written behind the end of a file.
+    pub fn may_lack_end(&self, peer: PeerId, event: Event<'_>) -> bool {
+        self.cut_off && self.files[peer.index()] != Some(event.source())
+    }
+}
+
+impl Since {
+    fn take_in(&mut self, event: Event<'_>) {
+        if event.kind() == Some(Kind::PeerStart)
+            && let Body::PeerStart(body) = event.body()
+        {
+            let how = if body.how == Some("fresh") { Start::Fresh } else { Start::Later };
+            if self.start == Start::Unseen && self.first.is_none() {
+                self.start = how;
+                // Whoever goes on with what is on its disk has not read it yet.
+                self.first = event.term().filter(|_| how == Start::Fresh);
+            }
+            return;
+        }
+        let Some(term) = event.term() else { return };
+        if event.restored() {
+            self.first = self.first.max(Some(term));
+            return;
+        }
+        // Peers may begin in term 0 before they have read theirs.
+        if self.start == Start::Later && term == Term(0) {
+            return;
+        }
+        self.first = self.first.or(Some(term));
+        self.settled = term > Term(0);
+    }
+}
+
+/// By peer: the file that has all its events, if one has.
+fn files(trace: &Trace) -> Vec<Option<SourceId>> {
+    let mut files: Vec<Result<Option<SourceId>, ()>> = vec![Ok(None); trace.peers().len()];
+    for scope in trace.scopes() {
+        if let Some(file) = scope.peer.map(|peer| &mut files[peer.index()]) {
+            *file = match *file {
+                Ok(None) => Ok(Some(scope.source)),
+                Ok(Some(one)) if one == scope.source => Ok(Some(one)),
+                _ => Err(()),
+            };
+        }
+    }
+    files.into_iter().map(|file| file.ok().flatten()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::facts::Facts;
+    use crate::testing::trace_from_jsonl;
+
+    /// The first term that the trace shows whole of peer 0.
+    fn since(story: &str) -> Option<u64> {
+        let trace = trace_from_jsonl(story);
+        Facts::new(&trace, &[]).accounts().since(PeerId(0)).map(|term| term.0)
+    }
+
+    #[test]
+    fn whoever_was_seen_in_a_term_did_all_of_later_ones_in_the_trace() {
+        let start = |how: &str| format!("{{\"ts\":1,\"peer\":0,\"kind\":\"peer.start\",\"how\":\"{how}\"}}\n");
+        let role =
+            |term: u32| format!("{{\"ts\":2,\"peer\":0,\"term\":{term},\"kind\":\"role\",\"role\":\"follower\"}}\n");
+        assert_eq!(since(&role(0)), Some(1));
+        assert_eq!(since(&role(4)), Some(5), "it may have voted in term 4 before");
+        assert_eq!(since(&(start("fresh") + &role(1))), Some(1));
+        assert_eq!(since(&(start("restarted") + &role(1))), Some(2));
+        assert_eq!(since(&(start("restarted") + &role(0) + &role(7))), Some(8), "it had not read its term yet");
+        let read = r#"{"ts":1,"peer":0,"term":3,"kind":"term","restored":true}"#;
+        assert_eq!(since(&format!("{}{read}\n{}", start("fresh"), role(9))), Some(4));
+        assert_eq!(since(&start("fresh")), None);
+        let new = start("fresh").replace("\"peer\":0", "\"peer\":0,\"term\":0");
+        assert_eq!(since(&(new + &role(7))), Some(1), "it joined others that were in term 7");
+        assert_eq!(since(&format!("{}{{\"ts\":3,\"peer\":0,\"kind\":\"lost\",\"events\":1}}", role(0))), None);
+    }
+}

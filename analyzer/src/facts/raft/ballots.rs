@@ -1,0 +1,138 @@
+//! Votes: who gave which, in which term.
+
+use peerscope_format::value::{FromValue, Id, Term, ValueRef};
+use peerscope_format::vocabulary::{Kind, RpcReply};
+
+use crate::facts::trace::lives::Lives;
+use crate::model::{Event, EventId, PeerId, Trace};
+
+/// A vote that a peer gave.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ballot {
+    /// Who gave it.
+    pub voter: PeerId,
+    /// In which term.
+    pub term: Term,
+    /// To whom.
+    pub candidate: PeerId,
+    /// Where.
+    pub event: EventId,
+    /// Whether it was read back from disk: then it was given before.
+    pub restored: bool,
+}
+
+/// All votes of a trace whose term is known.
+#[derive(Debug, Default)]
+pub struct Ballots {
+    /// By voter and term, in the trace's order.
+    all: Vec<Ballot>,
+    /// Places in `all`, by candidate and term.
+    by_candidate: Vec<u32>,
+    /// Peers some of whose votes do not say the term, or for whom: it may have been any.
+    unreadable: Vec<PeerId>,
+}
+
+/// The vote in a `vote` or `persist` event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Voted {
+    /// The field is missing or unreadable.
+    Unrecorded,
+    /// Explicitly no vote: null, an empty string or a negative number.
+    Nobody,
+    For(PeerId),
+}
+
+impl Voted {
+    pub(crate) fn of(event: Event<'_>) -> Voted {
+        let field = if event.kind() == Some(Kind::Persist) { "vote" } else { "for" };
+        let Some((.., value)) = event.record().fields().find(|(name, ..)| *name == field) else {
+            return Voted::Unrecorded;
+        };
+        match (value, Id::from_value(value)) {
+            (ValueRef::Null, _) | (_, Some(Id::Negative(_) | Id::Text(""))) => Voted::Nobody,
+            (_, id) => id.and_then(|id| event.trace().peer_of(event, id)).map_or(Voted::Unrecorded, Voted::For),
+        }
+    }
+
+    pub(crate) fn candidate(self) -> Option<PeerId> {
+        if let Voted::For(candidate) = self { Some(candidate) } else { None }
+    }
+}
+
+/// The term that a `vote` event belongs to. `voted_for = me; term += 1` stamps the vote with the old term, so a term that the
+/// task adopts before it unlocks, saves or sends the vote takes precedence.
+pub(crate) fn vote_term(vote: Event<'_>) -> Option<Term> {
+    const LOOKAHEAD: usize = 64;
+    let (trace, mut term) = (vote.trace(), vote.term());
+    let rest = std::iter::successors(trace.next_in_line(vote.id()), |at| trace.next_in_line(*at));
+    for event in rest.take(LOOKAHEAD).map(|at| trace.event(at)).take_while(|_| !vote.restored()) {
+        match event.kind() {
+            Some(Kind::LockRelease) => return term,
+            Some(Kind::Log | Kind::TimerSet | Kind::TimerStop | Kind::TaskSpawn | Kind::CondNotify) => {}
+            _ if event.peer() != vote.peer() => break,
+            Some(Kind::LogAppend | Kind::LogTruncate | Kind::Snapshot | Kind::Config | Kind::Commit | Kind::Apply) => {}
+            Some(Kind::Role | Kind::TermChange) => term = term.max(event.term()),
+            Some(Kind::Persist) if Voted::of(event) == Voted::of(vote) => return term,
+            Some(Kind::Persist) if Voted::of(event) == Voted::Unrecorded => {}
+            Some(Kind::RpcSend | Kind::MsgSend) if Voted::of(vote).candidate() == vote.peer() => return term,
+            _ if event.typed::<RpcReply<'_>>().is_some_and(|reply| reply.granted == Some(true)) => return term,
+            _ => break,
+        }
+    }
+    vote.term()
+}
+
+impl Ballots {
+    pub(crate) fn new(trace: &Trace) -> Self {
+        let mut lives = Lives::new(trace);
+        let (mut all, mut unreadable) = (Vec::new(), Vec::new());
+        for event in trace.events_of(&[Kind::Vote, Kind::PeerStart]) {
+            let Some(voter) = event.peer().filter(|_| !lives.is_over(event)) else { continue };
+            if event.kind() != Some(Kind::Vote) {
+                continue;
+            }
+            match (vote_term(event), Voted::of(event)) {
+                (Some(term), Voted::For(candidate)) => {
+                    all.push(Ballot { voter, term, candidate, event: event.id(), restored: event.restored() });
+                }
+                (_, Voted::Nobody) => {}
+                _ => unreadable.push(voter),
+            }
+        }
+        // A program that records only the votes it restores does not show the ones it casts.
+        if all.iter().all(|ballot| ballot.restored) {
+            unreadable.extend(trace.events_of(&[Kind::Vote]).filter_map(Event::peer));
+        }
+        unreadable.sort_unstable();
+        unreadable.dedup();
+        all.sort_by_key(|ballot| (ballot.voter, ballot.term));
+        let mut by_candidate: Vec<u32> = (0..all.len() as u32).collect();
+        by_candidate.sort_by_key(|place| (all[*place as usize].candidate, all[*place as usize].term));
+        Ballots { all, by_candidate, unreadable }
+    }
+
+    /// Peers some of whose votes do not say the term, or for whom.
+    pub fn unreadable(&self) -> &[PeerId] {
+        &self.unreadable
+    }
+
+    /// The votes of each peer in each term, in the trace's order.
+    pub fn by_term(&self) -> impl Iterator<Item = &[Ballot]> {
+        self.all.chunk_by(|one, other| (one.voter, one.term) == (other.voter, other.term))
+    }
+
+    /// The votes that `voter` gave in `term`, in the trace's order.
+    pub fn of(&self, voter: PeerId, term: Term) -> &[Ballot] {
+        let begin = self.all.partition_point(|ballot| (ballot.voter, ballot.term) < (voter, term));
+        let end = self.all.partition_point(|ballot| (ballot.voter, ballot.term) <= (voter, term));
+        &self.all[begin..end]
+    }
+
+    /// The votes that `candidate` got in `term`.
+    pub fn cast_for(&self, candidate: PeerId, term: Term) -> impl Iterator<Item = &Ballot> {
+        let key = |place: &u32| (self.all[*place as usize].candidate, self.all[*place as usize].term);
+        let begin = self.by_candidate.partition_point(|place| key(place) < (candidate, term));
+        let end = self.by_candidate.partition_point(|place| key(place) <= (candidate, term));
+        self.by_candidate[begin..end].iter().map(|place| &self.all[*place as usize])
+    }
+}

@@ -1,0 +1,180 @@
+//! Configurations: who votes, in whose view, from which event on; and what a quorum is.
+
+use peerscope_format::value::{IdSets, Ids};
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::facts::Losses;
+use crate::model::{Event, EventId, PeerId, PeerScope, Trace};
+
+/// Who votes: a quorum has a majority of each set. There are several while a joint configuration is in force.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Config {
+    /// Each in order, and none empty.
+    sets: Vec<Vec<PeerId>>,
+}
+
+impl Config {
+    /// `None` if there is no set of voters.
+    fn new(trace: &Trace, event: Event<'_>, voters: Option<Ids<'_>>, joint: Option<IdSets<'_>>) -> Option<Config> {
+        let joint = joint.iter().flat_map(|sets| sets.iter());
+        let sets = voters.into_iter().chain(joint).map(|ids| {
+            let mut set: Vec<_> = ids.iter().filter_map(|id| trace.peer_of(event, id)).collect();
+            set.sort_unstable();
+            set.dedup();
+            set
+        });
+        let mut sets: Vec<_> = sets.filter(|set| !set.is_empty()).collect();
+        sets.sort();
+        sets.dedup();
+        (!sets.is_empty()).then_some(Config { sets })
+    }
+
+    /// The sets of voters, those of each in order.
+    pub fn sets(&self) -> &[Vec<PeerId>] {
+        &self.sets
+    }
+
+    fn has(&self, peer: PeerId) -> bool {
+        self.sets.iter().any(|set| set.binary_search(&peer).is_ok())
+    }
+
+    /// Whether `peer` alone is a quorum.
+    pub fn is_alone(&self, peer: PeerId) -> bool {
+        self.sets.iter().all(|set| *set == [peer])
+    }
+}
+
+/// The configurations of a trace; each is known by its place among all that are different.
+#[derive(Debug, Default)]
+pub struct Configs {
+    all: Vec<Config>,
+    /// By peer: from which event on which is in force; `None` = it is unknown.
+    by_peer: FxHashMap<PeerId, Vec<(EventId, Option<u32>)>>,
+    /// By cluster: the only one that anybody ever named; `None` if there were several.
+    only: FxHashMap<PeerScope, Option<u32>>,
+}
+
+impl Configs {
+    pub(crate) fn new(trace: &Trace, losses: &Losses) -> Self {
+        let mut configs = Configs::default();
+        let mut places: FxHashMap<Config, u32> = FxHashMap::default();
+        // By peer: whether what is in force was said by a `config`, which a restart may have forgotten.
+        let mut changed: FxHashMap<PeerId, bool> = FxHashMap::default();
+        // Who ever writes a `config`, and in which clusters.
+        let telling: FxHashSet<_> = trace.events_of(&[Kind::Config]).filter_map(Event::peer).collect();
+        let changing: FxHashSet<_> = telling.iter().map(|peer| trace.peers().scope(*peer)).collect();
+        for event in trace.events_of(&[Kind::PeerStart, Kind::Config, Kind::Lost]) {
+            // Where membership changes, it may have done so in what was lost.
+            for peer in losses.concerned(event).filter(|peer| changing.contains(&trace.peers().scope(*peer))) {
+                configs.by_peer.entry(peer).or_default().push((event.id(), None));
+            }
+            let Some(peer) = event.peer() else { continue };
+            let (said, is_change) = match event.body() {
+                Body::PeerStart(body) if body.members.is_some() => {
+                    (Config::new(trace, event, body.members, None), false)
+                }
+                Body::Config(body) => (Config::new(trace, event, body.voters, body.joint), true),
+                _ => continue,
+            };
+            let mut said = said.map(|config| {
+                *places.entry(config).or_insert_with_key(|config| {
+                    configs.all.push(config.clone());
+                    configs.all.len() as u32 - 1
+                })
+            });
+            configs
+                .only
+                .entry(trace.peers().scope(peer))
+                .and_modify(|only| *only = only.filter(|_| *only == said))
+                .or_insert(said);
+            let in_force = configs.by_peer.entry(peer).or_default();
+            let before = in_force.last().and_then(|(_, config)| *config);
+            let had_changed = changed.insert(peer, is_change).unwrap_or(false);
+            if !is_change && had_changed && before != said {
+                said = None;
+            }
+            if in_force.is_empty() || before != said {
+                in_force.push((event.id(), said));
+            }
+        }
+        // Where membership changes, whoever never says so goes by nobody knows what; and so does who was no member at
+        // first.
+        let is_member = |peer: PeerId, config: u32| configs.all[config as usize].has(peer);
+        configs.by_peer.retain(|peer, in_force| {
+            let stays = !changing.contains(&trace.peers().scope(*peer))
+                && in_force.iter().filter_map(|(_, config)| *config).all(|config| is_member(*peer, config));
+            stays || telling.contains(peer)
+        });
+        configs
+    }
+
+    /// What `peer` goes by right after `event`, as far as it says so.
+    pub fn at(&self, peer: PeerId, event: EventId) -> Option<u32> {
+        let in_force = self.by_peer.get(&peer)?;
+        let known = in_force.partition_point(|(since, _)| *since <= event);
+        in_force[known.checked_sub(1)?].1
+    }
+
+    /// The configuration of the peer's cluster, if it never changed, all who spoke had the same view, and `peer` votes.
+    pub fn only(&self, trace: &Trace, peer: PeerId) -> Option<u32> {
+        let only = self.only.get(&trace.peers().scope(peer)).copied().flatten()?;
+        self.get(only).has(peer).then_some(only)
+    }
+
+    /// The configuration with this number.
+    ///
+    /// # Panics
+    /// If it is of another trace.
+    pub fn get(&self, config: u32) -> &Config {
+        &self.all[config as usize]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::facts::Facts;
+    use crate::testing::trace_from_jsonl;
+
+    #[test]
+    fn a_change_of_members_may_be_lost() {
+        let trace = trace_from_jsonl(
+            r#"
+            {"ts":1,"peer":1,"kind":"config","voters":[1,2,3]}
+            {"ts":2,"peer":1,"kind":"lost","events":1}
+            {"ts":3,"peer":1,"kind":"config","voters":[1,2]}
+            "#,
+        );
+        let facts = Facts::new(&trace, &[]);
+        assert_eq!([0, 1, 2].map(|at| facts.configs().at(PeerId(0), EventId(at)).is_some()), [true, false, true]);
+    }
+
+    #[test]
+    fn a_configuration_is_in_force_until_the_next_and_a_restart_may_forget_it() {
+        let trace = trace_from_jsonl(
+            r#"
+            {"ts":1,"peer":1,"kind":"peer.start","members":[1,2,3]}
+            {"ts":2,"peer":1,"kind":"config","voters":[2,3,4],"joint":[[1,2,3]],"learners":[5]}
+            {"ts":3,"peer":1,"kind":"config","voters":[2,3,4]}
+            {"ts":4,"peer":1,"inc":1,"kind":"peer.start","members":[1,2,3]}
+            {"ts":5,"peer":1,"inc":1,"kind":"config","voters":[4,3,2]}
+            "#,
+        );
+        let facts = Facts::new(&trace, &[]);
+        let in_force = |at: u32| {
+            facts.configs().at(PeerId(0), EventId(at)).map(|config| facts.configs().get(config).sets().to_vec())
+        };
+        let names = |at| {
+            in_force(at).map(|sets| {
+                let name = |peer: &PeerId| trace.peers().name(*peer).into_owned();
+                sets.iter().map(|set| set.iter().map(name).collect::<String>()).collect::<Vec<_>>()
+            })
+        };
+        assert_eq!(names(0), Some(vec!["123".into()]));
+        assert_eq!(names(1), Some(vec!["123".into(), "234".into()]));
+        assert_eq!(names(2), Some(vec!["234".into()]));
+        assert_eq!((names(3), names(4)), (None, names(2)));
+        assert_eq!(facts.configs().only(&trace, PeerId(0)), None);
+    }
+}

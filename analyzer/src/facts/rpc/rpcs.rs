@@ -1,0 +1,402 @@
+//! RPCs: request, handler, answer and use of each as one object with its fate.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::value::{Id, Term};
+use peerscope_format::vocabulary::{Kind, ReplyUsed, RpcRecv, RpcReply, RpcReturn, RpcSend};
+use rustc_hash::FxHashSet;
+
+use crate::facts::store::packed::{OrNone, TextId, Texts, at, behind};
+use crate::model::packed::{Packed, Packer};
+use crate::model::{Dense, Event, EventId, EventLists, Grouped, PeerId, RpcId, Trace};
+
+/// One remote procedure call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rpc<'a> {
+    /// Which.
+    pub id: RpcId,
+    /// What is called.
+    pub method: Option<&'a str>,
+    /// Who calls.
+    pub caller: Option<PeerId>,
+    /// Who is called.
+    pub callee: Option<PeerId>,
+    /// `rpc.send`; `None` if it is not in the trace.
+    pub send: Option<EventId>,
+    /// `rpc.recv`; several if the network duplicated the request.
+    pub recvs: &'a [EventId],
+    /// `rpc.reply`, at most one a handler.
+    pub replies: &'a [EventId],
+    /// `rpc.return`; `None` if the caller never had an outcome.
+    pub return_: Option<EventId>,
+    /// How it returned: `ok timeout error dropped`; `None` without an `rpc.return`.
+    pub outcome: Option<&'a str>,
+    /// `reply.used`.
+    pub used: &'a [EventId],
+    /// The term that the request carries.
+    pub msg_term: Option<Term>,
+    /// Whether it was sent more than once under one id, which ids must not: which reply is to which request is unknown.
+    pub ambiguous: bool,
+}
+
+/// All RPCs of a trace.
+#[derive(Debug, Default)]
+pub struct Rpcs<'t> {
+    rows: Rows,
+    /// Methods and outcomes.
+    texts: Texts<'t>,
+    /// By RPC, by [`List`]: its events.
+    listed: Vec<EventId>,
+    /// By line: the events with which it began to handle requests.
+    recvs_by_line: EventLists,
+    /// Those that were sent more than once under one id.
+    ambiguous: Vec<RpcId>,
+    nameless: BTreeMap<Option<PeerId>, usize>,
+    /// Methods of which a call has timed out.
+    timed_out: FxHashSet<Option<&'t str>>,
+}
+
+/// The RPCs but for their lists, as numbers.
+#[derive(Debug, Default)]
+struct Rows {
+    /// Some event, before which none of the RPC stands; how far [`behind`] that are the request and the outcome; where in
+    /// `Rpcs::listed` the lists begin.
+    steps: Packed<4>,
+    /// How long the first lists are, the last of which ends where those of the next RPC begin; method and outcome.
+    said: Packed<4>,
+    /// Caller and callee, the term of the request, and what [`Row::flags`] says.
+    whose: Packed<4>,
+}
+
+/// An RPC but for its lists; what they mean, [`Rpc`] says.
+#[derive(Clone, Copy, Debug, Default)]
+struct Row {
+    msg_term: u64,
+    has_msg_term: bool,
+    ambiguous: bool,
+    method: OrNone<TextId>,
+    outcome: OrNone<TextId>,
+    caller: OrNone<PeerId>,
+    callee: OrNone<PeerId>,
+    /// The first event that names it.
+    first: OrNone<EventId>,
+    send: OrNone<EventId>,
+    return_: OrNone<EventId>,
+}
+
+impl Row {
+    fn flags(&self) -> u64 {
+        u64::from(self.has_msg_term) | u64::from(self.ambiguous) << 1
+    }
+
+    fn msg_term(&self) -> Option<Term> {
+        self.has_msg_term.then_some(Term(self.msg_term))
+    }
+
+    fn set_msg_term(&mut self, term: Option<Term>) {
+        self.has_msg_term = term.is_some();
+        self.msg_term = term.map_or(0, |term| term.0);
+    }
+}
+
+impl Rows {
+    /// Packs `rows`, whose `lists` hold their events.
+    fn new(rows: &[Row], lists: &Grouped<EventId>) -> Rows {
+        let (mut steps, mut said, mut whose) = (Packer::default(), Packer::default(), Packer::default());
+        let mut first = EventId(0);
+        for (rpc, row) in rows.iter().enumerate() {
+            // One that no event names takes the place of the one before, which is near that of the next.
+            first = row.first.get().unwrap_or(first);
+            let list = |list: List| lists.range(list.of(RpcId::from_index(rpc)));
+            let begin = list(List::Recvs).start as u64;
+            steps.push([first.0.into(), behind(first, row.send.get()), behind(first, row.return_.get()), begin]);
+            let count = |which: List| list(which).len() as u64;
+            said.push([count(List::Recvs), count(List::Replies), row.method.number(), row.outcome.number()]);
+            whose.push([row.caller.number(), row.callee.number(), row.msg_term, row.flags()]);
+        }
+        Rows { steps: steps.finish(), said: said.finish(), whose: whose.finish() }
+    }
+
+    fn len(&self) -> usize {
+        self.steps.len()
+    }
+
+    /// Where the RPC's lists begin; for the one behind the last, where they all end.
+    fn begin(&self, rpc: usize, all: usize) -> usize {
+        if rpc < self.len() { self.steps.get(rpc, 3) as usize } else { all }
+    }
+}
+
+/// The lists of an RPC.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum List {
+    Recvs,
+    Replies,
+    Used,
+}
+
+const LISTS: usize = List::Used as usize + 1;
+
+impl List {
+    fn of(self, rpc: RpcId) -> usize {
+        rpc.index() * LISTS + self as usize
+    }
+}
+
+impl<'t> Rpcs<'t> {
+    /// Finds all RPCs of `trace`.
+    pub fn new(trace: &'t Trace) -> Self {
+        let mut rows = vec![Row::default(); trace.tables().rpcs.len()];
+        let mut texts = Texts::default();
+        let listed = trace.count_of(&[Kind::RpcRecv, Kind::RpcReply, Kind::ReplyUsed]);
+        let mut found: Vec<(RpcId, List, EventId)> = Vec::with_capacity(listed);
+        let mut nameless = BTreeMap::new();
+        let kinds = [Kind::RpcSend, Kind::RpcRecv, Kind::RpcReply, Kind::RpcReturn, Kind::ReplyUsed];
+        for event in trace.events_of(&kinds) {
+            if !note(trace, event, &mut rows, &mut texts, &mut found) {
+                *nameless.entry(event.peer()).or_default() += 1;
+            }
+        }
+        let ambiguous = rows.iter().enumerate().filter(|(_, row)| row.ambiguous);
+        let ambiguous = ambiguous.map(|(index, _)| RpcId::from_index(index)).collect();
+        let lists = Grouped::new(rows.len() * LISTS, || found.iter().map(|(rpc, list, event)| (list.of(*rpc), *event)));
+        let recvs_by_line = EventLists::new(trace.line_count(), || {
+            let recvs = found.iter().filter(|(_, list, _)| *list == List::Recvs);
+            recvs.filter_map(|(.., recv)| Some((trace.event(*recv).line()?.index(), *recv)))
+        });
+        drop(found);
+        let timed_out = rows.iter().filter(|row| texts.get(row.outcome) == Some("timeout"));
+        let timed_out = timed_out.map(|row| texts.get(row.method)).collect();
+        let rows = Rows::new(&rows, &lists);
+        Rpcs { rows, texts, listed: lists.into_values(), recvs_by_line, ambiguous, nameless, timed_out }
+    }
+
+    /// How many RPCs there are.
+    pub fn len(&self) -> usize {
+        self.rows.len()
+    }
+
+    /// Whether there is none.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// All RPCs, in the order of their ids.
+    pub fn all(&self) -> impl ExactSizeIterator<Item = Rpc<'_>> {
+        (0..self.rows.len()).map(|index| self.get(RpcId::from_index(index)))
+    }
+
+    /// The RPCs that were sent more than once under one id, in the order of their ids.
+    pub fn ambiguous(&self) -> impl Iterator<Item = Rpc<'_>> {
+        self.ambiguous.iter().map(|rpc| self.get(*rpc))
+    }
+
+    /// How many events of requests and answers name no RPC, by who wrote them: nothing says which belong together.
+    pub fn nameless(&self) -> &BTreeMap<Option<PeerId>, usize> {
+        &self.nameless
+    }
+
+    /// Whether a call of this method has timed out.
+    pub fn has_timed_out(&self, method: Option<&str>) -> bool {
+        self.timed_out.contains(&method)
+    }
+
+    /// Whether `recv`'s task may still handle its request right after `now`: until it takes the next one. (Whether it has
+    /// answered is another question.)
+    pub(crate) fn is_handled_at(&self, trace: &Trace, recv: EventId, now: EventId) -> bool {
+        let Some(line) = trace.event(recv).line() else { return true };
+        self.recvs_by_line.of(line.index()).after(recv).first().is_none_or(|next| next > now)
+    }
+
+    /// The RPC with this id.
+    ///
+    /// # Panics
+    /// If `id` is of another trace.
+    pub fn get(&self, id: RpcId) -> Rpc<'_> {
+        let rows = &self.rows;
+        let [first, send, return_, begin] = rows.steps.row(id.index());
+        let [recvs, replies, method, outcome] = rows.said.row(id.index());
+        let [caller, callee, msg_term, flags] = rows.whose.row(id.index());
+        let first = EventId(first as u32);
+        let lists = &self.listed[begin as usize..rows.begin(id.index() + 1, self.listed.len())];
+        let (recvs, rest) = lists.split_at(recvs as usize);
+        let (replies, used) = rest.split_at(replies as usize);
+        Rpc {
+            id,
+            method: self.texts.get(OrNone::of_number(method)),
+            caller: OrNone::of_number(caller).get(),
+            callee: OrNone::of_number(callee).get(),
+            send: at(first, send),
+            recvs,
+            replies,
+            return_: at(first, return_),
+            outcome: self.texts.get(OrNone::of_number(outcome)),
+            used,
+            msg_term: (flags & 1 == 1).then_some(Term(msg_term)),
+            ambiguous: flags & 2 == 2,
+        }
+    }
+}
+
+/// What an event says of its RPC.
+struct Said<'t> {
+    rpc: Option<Id<'t>>,
+    method: Option<&'t str>,
+    caller: Option<Id<'t>>,
+    callee: Option<Id<'t>>,
+    msg_term: Option<Term>,
+    outcome: Option<&'t str>,
+}
+
+impl<'t> Said<'t> {
+    fn of(event: Event<'t>, kind: Kind) -> Option<Said<'t>> {
+        let said = |rpc, method, [caller, callee]: [Option<Id<'t>>; 2], msg_term| {
+            Some(Said { rpc, method, caller, callee, msg_term, outcome: None })
+        };
+        match kind {
+            Kind::RpcSend => {
+                let RpcSend { rpc, method, from, to, msg_term, .. } = event.typed()?;
+                said(rpc, method, [from, to], msg_term)
+            }
+            Kind::RpcRecv => {
+                let RpcRecv { rpc, method, from, to, msg_term, .. } = event.typed()?;
+                said(rpc, method, [from, to], msg_term)
+            }
+            Kind::RpcReply => {
+                let RpcReply { rpc, method, from, to, .. } = event.typed()?;
+                said(rpc, method, [to, from], None)
+            }
+            Kind::RpcReturn => {
+                let RpcReturn { rpc, method, from, to, outcome, .. } = event.typed()?;
+                Some(Said { outcome, ..said(rpc, method, [to, from], None)? })
+            }
+            Kind::ReplyUsed => said(event.typed::<ReplyUsed<'t>>()?.rpc, None, [None; 2], None),
+            _ => None,
+        }
+    }
+}
+
+/// Enters what `event` says of its RPC. The request's own event speaks first; the others fill in what it left open. `false` if
+/// it is a request or an answer that does not say of which.
+fn note<'t>(
+    trace: &'t Trace,
+    event: Event<'t>,
+    rows: &mut [Row],
+    texts: &mut Texts<'t>,
+    found: &mut Vec<(RpcId, List, EventId)>,
+) -> bool {
+    let Some((kind, said)) = event.kind().and_then(|kind| Some((kind, Said::of(event, kind)?))) else { return true };
+    let is_named = said.rpc.is_some() || kind == Kind::ReplyUsed;
+    let Some(rpc) = said.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return is_named };
+    let row = &mut rows[rpc.index()];
+    row.first.fill(Some(event.id()));
+    // Whoever writes the event is the one or the other, whatever the event says.
+    let (mut is_caller, mut is_callee) = (false, false);
+    match kind {
+        Kind::RpcSend => {
+            row.ambiguous = row.send.get().is_some();
+            row.send.fill(Some(event.id()));
+            row.set_msg_term(said.msg_term.or(row.msg_term()));
+            is_caller = true;
+        }
+        Kind::RpcRecv => {
+            found.push((rpc, List::Recvs, event.id()));
+            row.set_msg_term(row.msg_term().or(said.msg_term));
+            is_callee = true;
+        }
+        Kind::RpcReply => {
+            found.push((rpc, List::Replies, event.id()));
+            is_callee = true;
+        }
+        Kind::RpcReturn if row.return_.get().is_none() => {
+            row.return_.fill(Some(event.id()));
+            row.outcome.fill(Some(texts.intern(said.outcome.unwrap_or("ok"))));
+            is_caller = true;
+        }
+        Kind::ReplyUsed => found.push((rpc, List::Used, event.id())),
+        _ => {}
+    }
+    if row.method.get().is_none() {
+        row.method.fill(said.method.map(|method| texts.intern(method)));
+    }
+    let peer = |is_own: bool, named: Option<Id<'_>>| {
+        event.peer().filter(|_| is_own).or_else(|| named.and_then(|id| trace.peer_of(event, id)))
+    };
+    if row.caller.get().is_none() {
+        row.caller.fill(peer(is_caller, said.caller));
+    }
+    if row.callee.get().is_none() {
+        row.callee.fill(peer(is_callee, said.callee));
+    }
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const WORDS: [&str; 3] = ["ok", "AppendEntries", "RequestVote"];
+
+    /// Where events stand, whose they are, what was called, and how many events each list has.
+    type Said = ([Option<u16>; 2], [Option<u32>; 2], [Option<u8>; 2], Option<u64>, [usize; LISTS]);
+
+    fn said() -> impl Strategy<Value = Said> {
+        let lists = prop::array::uniform(0..3_usize);
+        (any::<[Option<u16>; 2]>(), any::<[Option<u32>; 2]>(), any::<[Option<u8>; 2]>(), any::<Option<u64>>(), lists)
+    }
+
+    proptest! {
+        #[test]
+        fn rpcs_come_out_as_they_went_in(all in prop::collection::vec(said(), 0..200)) {
+            let mut texts = Texts::default();
+            let words = WORDS.map(|word| texts.intern(word));
+            let word = |word: Option<u8>| word.map(|word| usize::from(word) % WORDS.len());
+            let id = |peer: Option<u32>| peer.filter(|peer| *peer != u32::MAX).map(PeerId);
+            let event = |rpc: usize, behind: Option<u16>| behind.map(|behind| EventId(rpc as u32 * 3 + u32::from(behind)));
+            let rows: Vec<Row> = all.iter().enumerate().map(|(rpc, ([send, back], [caller, callee], [method, outcome], term, _))| {
+                let (send, back) = (event(rpc, *send), event(rpc, *back));
+                let mut row = Row {
+                    ambiguous: rpc % 5 == 0,
+                    method: word(*method).map(|word| words[word]).into(),
+                    outcome: word(*outcome).map(|word| words[word]).into(),
+                    caller: id(*caller).into(),
+                    callee: id(*callee).into(),
+                    first: send.into_iter().chain(back).min().into(),
+                    send: send.into(),
+                    return_: back.into(),
+                    ..Row::default()
+                };
+                row.set_msg_term(term.map(Term));
+                row
+            }).collect();
+            let lists = Grouped::new(rows.len() * LISTS, || {
+                all.iter().flat_map(|said| said.4).enumerate().flat_map(|(list, count)| {
+                    (0..count).map(move |event| (list, EventId((list * 10 + event) as u32)))
+                })
+            });
+            let packed = Rows::new(&rows, &lists);
+            let plain = lists.clone();
+            let rpcs = Rpcs { rows: packed, texts, listed: lists.into_values(), ..Rpcs::default() };
+            prop_assert_eq!(rpcs.len(), all.len());
+            for (index, ([send, back], [caller, callee], [method, outcome], term, _)) in all.iter().enumerate() {
+                let rpc = RpcId::from_index(index);
+                prop_assert_eq!(rpcs.get(rpc), Rpc {
+                    id: rpc,
+                    method: word(*method).map(|word| WORDS[word]),
+                    caller: id(*caller),
+                    callee: id(*callee),
+                    send: event(index, *send),
+                    recvs: plain.of(List::Recvs.of(rpc)),
+                    replies: plain.of(List::Replies.of(rpc)),
+                    return_: event(index, *back),
+                    outcome: word(*outcome).map(|word| WORDS[word]),
+                    used: plain.of(List::Used.of(rpc)),
+                    msg_term: term.map(Term),
+                    ambiguous: index % 5 == 0,
+                });
+            }
+        }
+    }
+}

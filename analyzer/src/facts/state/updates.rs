@@ -1,0 +1,66 @@
+//! Whether somebody may have written to a variable between a read and the write that was made of it.
+//!
+//! Variables that count their writes say it. Of the others only the order of events does: nobody has if each write came after the one
+//! before it, and the read after the last of those.
+
+use peerscope_format::vocabulary::{Kind, VarRead, VarWrite};
+use rustc_hash::FxHashMap;
+
+use crate::facts::Facts;
+use crate::model::{Dense, Event, EventId, LineId, VariableId};
+
+/// A write to a variable that counts none.
+struct Write {
+    variable: VariableId,
+    event: EventId,
+    /// The last read before it, by the same task; itself if there was none.
+    made_of: EventId,
+}
+
+/// Whether that is so of any variable that counts no writes.
+pub(crate) fn may_be_stale(facts: &Facts<'_>) -> bool {
+    let (writes, is_updated) = uncounted_writes(facts);
+    let mut last: FxHashMap<VariableId, EventId> = FxHashMap::default();
+    writes.iter().filter(|write| is_updated[write.variable.index()]).any(|write| {
+        let before = last.insert(write.variable, write.event);
+        before.is_some_and(|before| !facts.order().before(before, write.made_of))
+    })
+}
+
+/// All such writes in the trace's order, and by variable whether any of them was made of a read.
+fn uncounted_writes(facts: &Facts<'_>) -> (Vec<Write>, Vec<bool>) {
+    let trace = facts.trace();
+    let mut reads: FxHashMap<(LineId, VariableId), EventId> = FxHashMap::default();
+    let (mut writes, mut is_updated) = (Vec::new(), vec![false; trace.tables().variables.len()]);
+    for event in trace.events_of(&[Kind::VarRead, Kind::VarWrite]) {
+        let Some(variable) = uncounted(event) else { continue };
+        let key = event.line().map(|line| (line, variable));
+        if event.kind() == Some(Kind::VarRead) {
+            key.into_iter().for_each(|key| _ = reads.insert(key, event.id()));
+            continue;
+        }
+        let read = key.and_then(|key| reads.remove(&key)).filter(|read| !is_one_step(trace.event(*read), event));
+        is_updated[variable.index()] |= read.is_some();
+        writes.push(Write { variable, event: event.id(), made_of: read.unwrap_or(event.id()) });
+    }
+    (writes, is_updated)
+}
+
+/// The variable that an event accesses without a version.
+fn uncounted(event: Event<'_>) -> Option<VariableId> {
+    let (id, version) = match event.typed::<VarRead<'_>>() {
+        Some(read) => (read.var, read.version),
+        None => event.typed::<VarWrite<'_>>().map(|write| (write.var, write.version))?,
+    };
+    event.trace().tables().variables.get(event.source(), id.filter(|_| version.is_none())?)
+}
+
+/// Whether an atomic operation, such as `fetch_add`, did both: it reads and writes at one place and in one order.
+fn is_one_step(read: Event<'_>, write: Event<'_>) -> bool {
+    let of_read = read.typed::<VarRead<'_>>().and_then(|read| read.atomic);
+    let of_write = || write.typed::<VarWrite<'_>>().and_then(|write| write.atomic);
+    of_read.is_some()
+        && of_read == of_write()
+        && read.src() == write.src()
+        && read.trace().next_in_line(read.id()) == Some(write.id())
+}

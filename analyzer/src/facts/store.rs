@@ -1,0 +1,4 @@
+//! Compact storage for facts.
+
+pub(crate) mod list;
+pub(crate) mod packed;

@@ -1,0 +1,125 @@
+//! Lists of facts that are kept as numbers: each is put together when somebody asks for it.
+
+use std::fmt;
+use std::ops::Range;
+
+/// Where facts of one sort are kept.
+pub trait Store {
+    /// What they are.
+    type Fact;
+
+    /// The fact at `place`.
+    ///
+    /// # Panics
+    /// If there is none.
+    fn fact(&self, place: usize) -> Self::Fact;
+}
+
+/// Facts in their order, from either end.
+pub struct List<'s, S> {
+    store: &'s S,
+    places: Range<usize>,
+}
+
+impl<'s, S: Store> List<'s, S> {
+    pub(crate) fn new(store: &'s S, places: Range<usize>) -> Self {
+        List { store, places }
+    }
+
+    /// Whether there is none left.
+    pub fn is_empty(&self) -> bool {
+        self.places.is_empty()
+    }
+
+    /// The one at `index`, if there are so many.
+    pub fn get(&self, index: usize) -> Option<S::Fact> {
+        self.clone().nth(index)
+    }
+
+    /// The same facts, as a slice gives them.
+    pub fn iter(&self) -> List<'s, S> {
+        self.clone()
+    }
+}
+
+impl<S> Clone for List<'_, S> {
+    fn clone(&self) -> Self {
+        List { store: self.store, places: self.places.clone() }
+    }
+}
+
+impl<S: Store> Iterator for List<'_, S> {
+    type Item = S::Fact;
+
+    #[inline]
+    fn next(&mut self) -> Option<S::Fact> {
+        self.places.next().map(|place| self.store.fact(place))
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        self.places.size_hint()
+    }
+
+    /// What is passed over is not put together.
+    fn nth(&mut self, count: usize) -> Option<S::Fact> {
+        self.places.nth(count).map(|place| self.store.fact(place))
+    }
+}
+
+impl<S: Store> DoubleEndedIterator for List<'_, S> {
+    fn next_back(&mut self) -> Option<S::Fact> {
+        self.places.next_back().map(|place| self.store.fact(place))
+    }
+}
+
+impl<S: Store> ExactSizeIterator for List<'_, S> {}
+
+impl<S: Store<Fact: fmt::Debug>> fmt::Debug for List<'_, S> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.debug_list().entries(self.iter()).finish()
+    }
+}
+
+/// The first place in `places` of which `is_before` says no: as [`slice::partition_point`], for what is no slice.
+pub(crate) fn partition_point(places: Range<usize>, is_before: impl Fn(usize) -> bool) -> usize {
+    let Range { mut start, mut end } = places;
+    while start < end {
+        let middle = start + (end - start) / 2;
+        if is_before(middle) {
+            start = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    start
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl Store for Vec<u32> {
+        type Fact = u32;
+
+        fn fact(&self, place: usize) -> u32 {
+            self[place]
+        }
+    }
+
+    #[test]
+    fn a_list_is_as_a_slice() {
+        let all: Vec<u32> = (0..20).map(|number| number * number).collect();
+        let list = List::new(&all, 5..15);
+        let slice = &all[5..15];
+        assert!(list.iter().eq(slice.iter().copied()) && list.iter().rev().eq(slice.iter().rev().copied()));
+        assert_eq!((list.len(), list.is_empty(), List::new(&all, 3..3).is_empty()), (10, false, true));
+        for count in 0..12 {
+            assert_eq!(list.get(count), slice.get(count).copied());
+            assert!(list.iter().skip(count).eq(slice.iter().skip(count).copied()));
+        }
+        for bound in 0..400 {
+            let expected = 5 + slice.partition_point(|number| *number < bound);
+            assert_eq!(partition_point(5..15, |place| all[place] < bound), expected);
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! Optional ids, events and texts in few bytes, for the rows of facts: there is one for each hold, wait and RPC.
+
+use std::marker::PhantomData;
+
+use rustc_hash::FxHashMap;
+
+use crate::model::packed::{Packed, Packer};
+use crate::model::{Dense, EventId};
+
+/// An id that may be missing: an `Option` would take twice the memory. No table has a row of the last number.
+#[derive(Debug)]
+pub(crate) struct OrNone<I>(u32, PhantomData<I>);
+
+impl<I> Clone for OrNone<I> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<I> Copy for OrNone<I> {}
+
+impl<I> Default for OrNone<I> {
+    fn default() -> Self {
+        OrNone(u32::MAX, PhantomData)
+    }
+}
+
+impl<I: Dense> From<Option<I>> for OrNone<I> {
+    #[inline]
+    fn from(id: Option<I>) -> Self {
+        id.map_or_else(OrNone::default, |id| OrNone(id.index() as u32, PhantomData))
+    }
+}
+
+impl<I: Dense> OrNone<I> {
+    #[inline]
+    pub(crate) fn get(self) -> Option<I> {
+        (self.0 != u32::MAX).then(|| I::from_index(self.0 as usize))
+    }
+
+    /// Itself as a number that is small where the id is, for a [`Packed`].
+    #[inline]
+    pub(crate) fn number(self) -> u64 {
+        u64::from(self.0.wrapping_add(1))
+    }
+
+    /// What [`OrNone::number`] has made a number of.
+    #[inline]
+    pub(crate) fn of_number(number: u64) -> Self {
+        OrNone((number as u32).wrapping_sub(1), PhantomData)
+    }
+
+    /// Sets it unless it is there already.
+    #[inline]
+    pub(crate) fn fill(&mut self, id: Option<I>) {
+        if self.0 == u32::MAX {
+            *self = id.into();
+        }
+    }
+}
+
+/// How far behind `begin` an event stands, plus one; 0 = there is none.
+#[inline]
+pub(crate) fn behind(begin: EventId, event: Option<EventId>) -> u64 {
+    event.map_or(0, |event| u64::from(event.0 - begin.0) + 1)
+}
+
+/// The event of which [`behind`] has made a number.
+#[inline]
+pub(crate) fn at(begin: EventId, behind: u64) -> Option<EventId> {
+    behind.checked_sub(1).map(|behind| EventId(begin.0 + behind as u32))
+}
+
+/// In the course of which facts events are missing, and from where on. Takes next to nothing where that is so of none.
+#[derive(Debug, Default)]
+pub(crate) struct Lost {
+    /// By the fact's place: how far [`behind`] its begin. Shorter than the facts where nothing is missing of all later ones.
+    behind: Packed<1>,
+}
+
+impl Lost {
+    /// From where on the fact at `place`, which began with `begin`, is not known to go on.
+    #[inline]
+    pub(crate) fn of(&self, place: usize, begin: EventId) -> Option<EventId> {
+        if place < self.behind.len() { at(begin, self.behind.get(place, 0)) } else { None }
+    }
+}
+
+/// Takes in a [`Lost`], fact by fact.
+#[derive(Default)]
+pub(crate) struct LostPacker(Packer<1>);
+
+impl LostPacker {
+    /// Notes that the fact at `place`, which stands behind all that it has notes of, is `lost` there.
+    #[inline]
+    pub(crate) fn note(&mut self, place: usize, begin: EventId, lost: Option<EventId>) {
+        if lost.is_some() {
+            self.0.extend(std::iter::repeat_n([0], place - self.0.len()));
+            self.0.push([behind(begin, lost)]);
+        }
+    }
+
+    pub(crate) fn finish(self) -> Lost {
+        Lost { behind: self.0.finish() }
+    }
+}
+
+/// A place in [`Texts`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct TextId(u32);
+
+impl Dense for TextId {
+    fn from_index(index: usize) -> Self {
+        TextId(index as u32)
+    }
+
+    fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+
+/// Texts of a trace that many rows share.
+#[derive(Debug, Default)]
+pub(crate) struct Texts<'t> {
+    all: Vec<&'t str>,
+    places: FxHashMap<&'t str, TextId>,
+}
+
+impl<'t> Texts<'t> {
+    pub(crate) fn intern(&mut self, text: &'t str) -> TextId {
+        *self.places.entry(text).or_insert_with(|| {
+            self.all.push(text);
+            TextId::from_index(self.all.len() - 1)
+        })
+    }
+
+    pub(crate) fn get(&self, id: OrNone<TextId>) -> Option<&'t str> {
+        id.get().map(|id| self.all[id.index()])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_packed_comes_out_again_and_the_first_to_fill_it_stays() {
+        let mut packed = OrNone::default();
+        assert_eq!(packed.get(), None::<EventId>);
+        packed.fill(None);
+        packed.fill(Some(EventId(0)));
+        packed.fill(Some(EventId(1)));
+        assert_eq!(packed.get(), Some(EventId(0)));
+        assert_eq!(OrNone::from(Some(EventId(u32::MAX - 1))).get(), Some(EventId(u32::MAX - 1)));
+        assert_eq!(size_of::<OrNone<EventId>>(), 4);
+        for id in [None, Some(EventId(0)), Some(EventId(u32::MAX - 1))] {
+            assert_eq!(OrNone::of_number(OrNone::from(id).number()).get(), id);
+        }
+        assert_eq!(OrNone::from(None::<EventId>).number(), 0);
+    }
+
+    #[test]
+    fn what_is_lost_is_found_at_its_place_and_nowhere_else() {
+        let lost = [None, Some(EventId(7)), None, None, Some(EventId(4)), None];
+        let mut packer = LostPacker::default();
+        lost.iter().enumerate().for_each(|(place, lost)| packer.note(place, EventId(place as u32), *lost));
+        let packed = packer.finish();
+        assert_eq!(lost, std::array::from_fn(|place| packed.of(place, EventId(place as u32))));
+        assert_eq!(packed.behind.len(), 5);
+    }
+
+    #[test]
+    fn equal_texts_have_one_place() {
+        let mut texts = Texts::default();
+        let ids = ["a", "b", "a"].map(|text| texts.intern(text));
+        assert_eq!(ids.map(Dense::index), [0, 1, 0]);
+        assert_eq!(texts.get(Some(ids[1]).into()), Some("b"));
+        assert_eq!(texts.get(OrNone::default()), None);
+    }
+}

@@ -1,0 +1,256 @@
+//! Condition variables: who was told when, and what a task had looked at before it decided to wait.
+//!
+//! What a program waits for stands in variables of its own. Where these are tracked, a trace shows that a task waits
+//! for a change which has been made already, or goes on though nothing has changed. What lies within the lock itself is
+//! not seen.
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::facts::state::versions::value;
+use crate::facts::{Facts, Root, Wait, WaitOn};
+use crate::model::{ConditionId, Event, EventId, LineId, LockId, VariableId};
+
+/// One notify.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Notify {
+    /// `cond.notify`.
+    pub(crate) event: EventId,
+    /// Whether all are woken.
+    pub(crate) all: bool,
+    /// How many waited, where that is known.
+    pub(crate) waiters: Option<u64>,
+    /// Its number, where it has one.
+    pub(crate) seq: Option<u64>,
+}
+
+/// All notifies of one condition variable.
+#[derive(Debug, Default)]
+pub(crate) struct Notified {
+    /// In the trace's order.
+    pub(crate) all: Vec<Notify>,
+    /// By line, the last for which somebody may have waited: whoever waits longer than these came first.
+    last_heard: FxHashMap<Result<LineId, EventId>, EventId>,
+}
+
+impl Notified {
+    /// By condition variable.
+    pub(crate) fn of(facts: &Facts<'_>) -> FxHashMap<ConditionId, Notified> {
+        let trace = facts.trace();
+        let mut found: FxHashMap<ConditionId, Notified> = FxHashMap::default();
+        for event in trace.events_of(&[Kind::CondNotify]) {
+            let Body::CondNotify(body) = event.body() else { continue };
+            let condition = body.cond.and_then(|id| trace.tables().conditions.get(event.source(), id));
+            let Some(of) = condition.map(|condition| found.entry(condition).or_default()) else { continue };
+            let all = body.all.unwrap_or(false);
+            of.all.push(Notify { event: event.id(), all, waiters: body.waiters, seq: body.seq });
+            if body.waiters != Some(0) {
+                of.last_heard.insert(event.line().ok_or(event.id()), event.id());
+            }
+        }
+        found
+    }
+
+    /// Whether all of them are known to have been made before `wait` began: nobody waited then, or their order says it.
+    pub(crate) fn came_before(&self, facts: &Facts<'_>, wait: &Wait) -> bool {
+        self.last_heard.values().all(|notify| facts.order().before(*notify, wait.begin))
+    }
+
+    /// Those behind `event`, in the trace's order.
+    pub(crate) fn behind(&self, event: EventId) -> &[Notify] {
+        &self.all[self.all.partition_point(|notify| notify.event <= event)..]
+    }
+}
+
+/// The condition variable that `wait` is for, if it is for one.
+pub(crate) fn condition(wait: &Wait) -> Option<ConditionId> {
+    match wait.on {
+        WaitOn::Condition(condition) => Some(condition),
+        _ => None,
+    }
+}
+
+/// Those who wait for a condition variable where the trace ends, and do not give up by themselves.
+pub(crate) fn unfinished(facts: &Facts<'_>) -> impl Iterator<Item = (Wait, ConditionId)> {
+    let gives_up =
+        |wait: &Wait| facts.wait_graph().of(wait.task).is_some_and(|stuck| stuck.root == Root::Sleeping(wait.task));
+    let waits = facts.waits().unfinished().filter_map(|wait| Some((wait, condition(&wait)?)));
+    waits.filter(move |(wait, _)| !gives_up(wait) && !crate::detect::chains::is_idle(facts, wait.task))
+}
+
+/// A variable that a task looked at.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Look {
+    /// `var.read`.
+    pub(crate) event: EventId,
+    pub(crate) variable: VariableId,
+    /// The write that it saw, where that is known.
+    version: Option<u64>,
+}
+
+impl Look {
+    /// What `event` read, if it read anything.
+    pub(crate) fn of(event: Event<'_>) -> Option<Look> {
+        let Body::VarRead(body) = event.body() else { return None };
+        let variable = event.trace().tables().variables.get(event.source(), body.var?)?;
+        Some(Look { event: event.id(), variable, version: body.version })
+    }
+}
+
+/// What a task looked at before it decided to wait.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Looks {
+    /// The last look at each variable, the latest first.
+    pub(crate) all: Vec<Look>,
+    /// Whether it looked while it had the lock that it then gave up.
+    pub(crate) under_lock: bool,
+    /// That lock.
+    pub(crate) lock: Option<LockId>,
+}
+
+/// How far back it is sought what a task looked at.
+const FARTHEST: usize = 64;
+
+impl Looks {
+    /// What was looked at.
+    pub(crate) fn variables(&self) -> impl Iterator<Item = VariableId> {
+        self.all.iter().map(|look| look.variable)
+    }
+
+    /// Whether `read` is something newer than what was looked at, whoever wrote it.
+    pub(crate) fn are_outdated_by(&self, read: &Look) -> bool {
+        self.all.iter().any(|look| look.variable == read.variable && look.version < read.version)
+    }
+
+    /// Before `wait`, which is for a condition variable: since the task took the lock; if it looked at nothing since,
+    /// right before it took it.
+    pub(crate) fn before(facts: &Facts<'_>, wait: &Wait) -> Looks {
+        let trace = facts.trace();
+        let begin = trace.event(wait.begin);
+        let lock = match begin.body() {
+            Body::CondWait(body) => body.lock.and_then(|id| trace.lock_of(begin, id)),
+            _ => None,
+        };
+        let mut looks = Looks { lock, under_lock: true, all: Vec::new() };
+        for event in trace.task_events(wait.task).before(wait.begin).iter().rev().take(FARTHEST) {
+            let event = trace.event(event);
+            match event.body() {
+                Body::VarRead(_) => {
+                    let is_fresh = |new: &Look| looks.all.iter().all(|look| look.variable != new.variable);
+                    let look = Look::of(event).filter(is_fresh);
+                    looks.all.extend(look);
+                }
+                Body::LockAcquire(body)
+                    if lock.is_some() && body.lock.and_then(|id| trace.lock_of(event, id)) == lock =>
+                {
+                    if !looks.under_lock || !looks.all.is_empty() {
+                        break;
+                    }
+                    looks.under_lock = false;
+                }
+                Body::LockWait(_) => {}
+                _ if event.kind().is_some_and(is_aside) => {}
+                _ if !looks.under_lock => break,
+                _ => {}
+            }
+        }
+        looks
+    }
+}
+
+/// Whether an event of this kind is no deed of the program's own: it names something, says something, or is the
+/// scheduler's.
+fn is_aside(kind: Kind) -> bool {
+    use Kind::{Log, SpanEnter, SpanExit, TaskPend, TaskPoll, TaskWake};
+    kind.introduces() || matches!(kind, Log | SpanEnter | SpanExit | TaskPend | TaskPoll | TaskWake)
+}
+
+/// Writes of some variables.
+#[derive(Debug, Default)]
+pub(crate) struct Writes {
+    /// By variable: version and event, by version where there is one, else in the trace's order.
+    all: FxHashMap<VariableId, Vec<(Option<u64>, EventId)>>,
+}
+
+impl Writes {
+    /// Those of the `wanted` variables.
+    pub(crate) fn of(facts: &Facts<'_>, wanted: &FxHashSet<VariableId>) -> Writes {
+        let mut writes = Writes::default();
+        if wanted.is_empty() {
+            return writes;
+        }
+        let trace = facts.trace();
+        for event in trace.events_of(&[Kind::VarWrite]) {
+            let Body::VarWrite(body) = event.body() else { continue };
+            let variable = body.var.and_then(|id| trace.tables().variables.get(event.source(), id));
+            if let Some(variable) = variable.filter(|variable| wanted.contains(variable)) {
+                writes.all.entry(variable).or_default().push((body.version, event.id()));
+            }
+        }
+        writes.all.values_mut().for_each(|writes| writes.sort_unstable());
+        writes
+    }
+
+    /// The last write of what was looked at, if another task made it, the look saw an earlier one, and the value
+    /// differs. Where events are missing since, nobody knows which was the last.
+    pub(crate) fn missed(&self, facts: &Facts<'_>, look: &Look) -> Option<EventId> {
+        let trace = facts.trace();
+        if facts.losses().may_hide(trace.event(look.event), EventId(u32::MAX)) {
+            return None;
+        }
+        let [write, read] = [self.last_since(look)?, look.event].map(|event| trace.event(event));
+        (write.task() != read.task() && value(write) != value(read)).then_some(write.id())
+    }
+
+    /// The last write of what was looked at, if the look saw an earlier one.
+    fn last_since(&self, look: &Look) -> Option<EventId> {
+        let (version, write) = *self.all.get(&look.variable)?.last()?;
+        let is_newer = match (look.version, version) {
+            (Some(seen), Some(version)) => seen < version,
+            _ => look.event < write,
+        };
+        is_newer.then_some(write)
+    }
+
+    /// Whether nothing of what was looked at has changed again since `notify` told of a change: else somebody may have
+    /// used up what it told.
+    pub(crate) fn are_as_told(&self, facts: &Facts<'_>, looks: &Looks, notify: EventId) -> bool {
+        let mut last = looks.all.iter().filter_map(|look| self.last_since(look));
+        last.all(|write| facts.order().before(write, notify))
+    }
+
+    /// Whether `read` saw what another task wrote since `since`.
+    pub(crate) fn are_news(&self, facts: &Facts<'_>, read: &Look, since: EventId) -> bool {
+        let writes = self.all.get(&read.variable).map_or(&[][..], |writes| writes);
+        let known = writes.partition_point(|(version, write)| match read.version.zip(*version) {
+            Some((seen, version)) => version <= seen,
+            None => *write < read.event,
+        });
+        let last = known.checked_sub(1).map(|last| writes[last].1).filter(|last| *last > since);
+        last.is_some_and(|last| facts.trace().event(last).task() != facts.trace().event(read.event).task())
+    }
+
+    /// Whether nobody else wrote what was looked at until `event`, as far as versions say it.
+    pub(crate) fn is_unchanged(&self, facts: &Facts<'_>, look: &Look, event: EventId) -> bool {
+        let writes = self.all.get(&look.variable).map_or(&[][..], |writes| writes);
+        let is_counted = look.version.is_some() && writes.first().is_none_or(|(version, _)| version.is_some());
+        if !is_counted || facts.losses().may_hide(facts.trace().event(look.event), event) {
+            return false;
+        }
+        let newer = &writes[writes.partition_point(|(version, _)| *version <= look.version)..];
+        let own = facts.trace().event(look.event).task();
+        // Those behind the next one came later than it.
+        let next = newer.iter().take(FARTHEST).find(|(_, write)| facts.trace().event(*write).task() != own);
+        next.map_or(newer.len() < FARTHEST, |(_, write)| facts.order().before(event, *write))
+    }
+}
+
+/// The begin of the wait that the `cond.wake` at `wake` ended.
+pub(crate) fn wait_of(facts: &Facts<'_>, wake: EventId) -> Option<Wait> {
+    let trace = facts.trace();
+    let before = trace.task_events(trace.event(wake).task()?).before(wake);
+    // Between them stand the release that is implied, and the scheduling of an async task.
+    let mut before = before.iter().rev().take(8).map(|event| trace.event(event));
+    let begin = before.find(|event| event.kind() == Some(Kind::CondWait))?;
+    facts.waits().began_at(begin.id())
+}

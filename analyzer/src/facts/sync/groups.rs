@@ -1,0 +1,59 @@
+//! Wait groups: all that was done to each, in the trace's order.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::{Body, Kind};
+
+use crate::facts::Facts;
+use crate::model::{EventId, GroupId};
+
+/// The kinds by which groups are judged.
+pub(crate) const KINDS: &[Kind] = &[Kind::GroupNew, Kind::GroupAdd, Kind::GroupDone, Kind::GroupWait, Kind::GroupPass];
+
+/// What was done to one group.
+#[derive(Debug, Default)]
+pub(crate) struct Group {
+    /// Its count when it was made, where that is known. Barriers and latches begin above zero.
+    pub(crate) initial: Option<i64>,
+    pub(crate) changes: Vec<Change>,
+    /// Of each pass: where, and the number of the last change that it saw.
+    pub(crate) passes: Vec<(EventId, Option<u64>)>,
+}
+
+/// A change of a group's count.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Change {
+    pub(crate) event: EventId,
+    /// How much the count rose; negative if it fell.
+    pub(crate) by: i64,
+    /// The count after it, where that is known.
+    pub(crate) now: Option<i64>,
+    /// Its number, where it has one.
+    pub(crate) seq: Option<u64>,
+}
+
+/// All groups. `idle` for those who judge them is [`unused`].
+pub(crate) fn all(facts: &Facts<'_>) -> BTreeMap<GroupId, Group> {
+    let trace = facts.trace();
+    let mut groups: BTreeMap<GroupId, Group> = BTreeMap::new();
+    for event in trace.events_of(KINDS) {
+        let (id, change) = match event.body() {
+            Body::GroupNew(body) => (body.group, None),
+            Body::GroupAdd(body) => (body.group, Some((body.n.unwrap_or(1), body.now, body.seq))),
+            Body::GroupDone(body) => (body.group, Some((body.n.unwrap_or(1).saturating_neg(), body.now, body.seq))),
+            Body::GroupPass(body) => (body.group, None),
+            _ => continue,
+        };
+        let Some(group) = id.and_then(|id| trace.tables().groups.get(event.source(), id)) else { continue };
+        let group = groups.entry(group).or_default();
+        group.changes.extend(change.map(|(by, now, seq)| Change { event: event.id(), by, now, seq }));
+        match event.body() {
+            Body::GroupNew(body) => group.initial = body.n,
+            Body::GroupPass(body) if matches!(body.outcome, None | Some("ok")) => {
+                group.passes.push((event.id(), body.seq));
+            }
+            _ => {}
+        }
+    }
+    groups
+}

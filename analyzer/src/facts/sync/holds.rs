@@ -1,0 +1,352 @@
+//! Holds: who had which lock, from which event to which; and whose the locks are.
+//!
+//! A lock belongs to the peer in whose name more than half of its acquisitions were made; those of tasks outside any peer
+//! (a test that looks on) do not count. Where no peer has that many, the lock is nobody's.
+//!
+//! A hold ends with the `lock.release` that names it by `seq`, with one that must mean it, or with a later grant that it
+//! would have excluded, which proves that it is over. Where events are missing after its begin ([`Hold::lost`]), it is not
+//! known to go on: its release may be among them.
+
+mod hands;
+mod index;
+mod spans;
+mod walk;
+
+use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use self::hands::Hands;
+use self::index::Index;
+use self::spans::Spans;
+use self::walk::Walk;
+use crate::facts::store::list::{List, Store, partition_point};
+use crate::facts::trace::losses::Losses;
+use crate::model::{Dense, EventId, LineId, LockId, PeerId, TaskId, Trace};
+
+/// How a lock is held or wanted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Mode {
+    /// Alone.
+    Exclusive,
+    /// Beside others that read.
+    Shared,
+    /// Beside others that read, with the right to become exclusive when they have gone.
+    Upgradable,
+}
+
+impl Mode {
+    /// The mode that a `lock.*` event names; without one, the lock is exclusive.
+    pub fn of(name: Option<&str>) -> Mode {
+        match name {
+            Some("shared") => Mode::Shared,
+            Some("upgradable") => Mode::Upgradable,
+            _ => Mode::Exclusive,
+        }
+    }
+
+    /// Whether two tasks can have a lock in these modes at the same time.
+    pub fn goes_with(self, other: Mode) -> bool {
+        matches!((self, other), (Mode::Shared, Mode::Shared | Mode::Upgradable) | (Mode::Upgradable, Mode::Shared))
+    }
+}
+
+/// Whom a read-write lock lets in first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Policy {
+    /// Writers: as long as one waits, nobody else comes to read.
+    WriterFirst,
+    /// Readers: they pass a writer who waits.
+    ReaderFirst,
+    /// Whoever came first.
+    Fair,
+}
+
+/// One hold of a lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Hold {
+    /// The lock.
+    pub lock: LockId,
+    /// Who took it.
+    pub task: Option<TaskId>,
+    /// Whose line took it: the task's, or that of a peer which names no task.
+    pub line: Option<LineId>,
+    /// `lock.wait`, if the task had to wait.
+    pub wait: Option<EventId>,
+    /// `lock.acquire`.
+    pub acquire: EventId,
+    /// What ended it: `lock.release`, by whomever, or the grant that proves that it is over; `None` if the trace ends
+    /// first.
+    pub release: Option<EventId>,
+    /// Where events are missing in the course of it: from there on it is not known to go on.
+    pub lost: Option<EventId>,
+    /// How it began; `lock.upgrade` and `lock.downgrade` change that, see [`Holds::mode_at`].
+    pub mode: Mode,
+}
+
+impl Hold {
+    /// Whether the lock is known to be held right after `event` by this hold.
+    pub fn covers(&self, event: EventId) -> bool {
+        self.acquire <= event && self.end().is_none_or(|end| event < end)
+    }
+
+    /// Whether it is known to go on at the trace's end.
+    pub fn is_open(&self) -> bool {
+        self.end().is_none()
+    }
+
+    /// Whether whoever asked for the lock would not have waited for ever.
+    pub(crate) fn gives_up(&self, trace: &Trace) -> bool {
+        let body = trace.event(self.acquire).typed::<LockAcquire<'_>>();
+        body.is_some_and(|body| body.limit.is_some())
+    }
+
+    /// The event before which it is known to go on.
+    fn end(&self) -> Option<EventId> {
+        self.lost.or(self.release)
+    }
+}
+
+/// All holds of a trace.
+#[derive(Debug)]
+pub struct Holds<'t> {
+    trace: &'t Trace,
+    /// In the order of their acquires.
+    spans: Spans,
+    by_lock: Index,
+    by_line: Index,
+    hands: Hands,
+    /// By task: its line.
+    lines: Vec<Option<LineId>>,
+    /// Changes of mode, by the acquire of their hold, in the trace's order.
+    changes: FxHashMap<EventId, Vec<(EventId, Mode)>>,
+    /// By lock: whose it is.
+    owners: Vec<Option<PeerId>>,
+    /// Locks that share their name and their owner with another.
+    namesakes: FxHashSet<LockId>,
+    /// Locks of a name of which one was released by another task than took it.
+    passed_on: FxHashSet<LockId>,
+    /// Of read-write locks that say it.
+    policies: FxHashMap<LockId, Policy>,
+}
+
+impl Store for Holds<'_> {
+    type Fact = Hold;
+
+    fn fact(&self, place: usize) -> Hold {
+        self.spans.hold(self.trace, place)
+    }
+}
+
+impl<'t> Holds<'t> {
+    /// Finds all holds of `trace`, of which `losses` are missing.
+    pub(crate) fn new(trace: &'t Trace, losses: &Losses) -> Self {
+        let mut walk = Walk::new(trace);
+        for event in trace.events_of(&Walk::KINDS) {
+            walk.event(event);
+        }
+        let found = std::mem::take(&mut walk.all).into_iter().enumerate();
+        let spans = Spans::new(found.map(|(place, span)| {
+            let lost = || losses.between(trace.event(span.acquire), span.release());
+            (span, if walk.is_exact(place) { None } else { lost() })
+        }));
+        let by_lock = Index::new(trace.locks().len(), &spans, |place| Some(spans.lock(place).index()));
+        let by_line = Index::new(trace.line_count(), &spans, |place| walk.line(place).map(Dense::index));
+        let hands = Hands::new(trace, &spans, |place| walk.line(place));
+        let lines = trace.tasks().ids().map(|task| trace.task(task).line).collect();
+        let takers: Vec<_> = walk.locks.iter().map(|lock| lock.takers).collect();
+        let owners = owners(trace, &takers, &spans, &by_lock);
+        let namesakes = namesakes(trace, &owners);
+        let passed_on = of_the_same_name(trace, |lock| walk.locks[lock.index()].passed_on);
+        let (changes, policies) = (walk.changes, policies(trace));
+        Holds { trace, spans, by_lock, by_line, hands, lines, changes, owners, namesakes, passed_on, policies }
+    }
+
+    /// All holds in the order of their acquires.
+    pub fn all(&self) -> List<'_, Self> {
+        List::new(self, 0..self.spans.len())
+    }
+
+    /// The acquires of those who had to wait for their lock, in the trace's order. No hold is put together for that.
+    pub fn waited(&self) -> impl Iterator<Item = EventId> {
+        (0..self.spans.len()).filter(|place| self.spans.has_waited(*place)).map(|place| self.spans.acquire(place))
+    }
+
+    /// The holds that began after `event`, in the order of their acquires.
+    pub fn after(&self, event: EventId) -> List<'_, Self> {
+        let count = self.spans.len();
+        List::new(self, partition_point(0..count, |place| self.spans.acquire(place) <= event)..count)
+    }
+
+    /// The holds of `lock` in the order of their acquires.
+    pub fn of_lock(&self, lock: LockId) -> impl DoubleEndedIterator<Item = Hold> + ExactSizeIterator {
+        self.by_lock.range(lock.index()).map(|entry| self.fact(self.by_lock.place(entry)))
+    }
+
+    /// The next hold of the same lock.
+    pub fn next(&self, hold: &Hold) -> Option<Hold> {
+        self.of_lock_after(hold.lock, hold.acquire).next()
+    }
+
+    /// The holds of `lock` that began after `event`, in the order of their acquires.
+    pub fn of_lock_after(&self, lock: LockId, event: EventId) -> impl Iterator<Item = Hold> {
+        let entries = self.by_lock.range(lock.index());
+        (self.known(lock, event)..entries.end).map(|entry| self.fact(self.by_lock.place(entry)))
+    }
+
+    /// The holds of `lock` that began at `event` or before, the youngest first.
+    pub fn of_lock_until(&self, lock: LockId, event: EventId) -> impl Iterator<Item = Hold> {
+        let entries = self.by_lock.range(lock.index());
+        (entries.start..self.known(lock, event)).rev().map(|entry| self.fact(self.by_lock.place(entry)))
+    }
+
+    /// Where the holds of `lock` end in its index that began at `event` or before.
+    fn known(&self, lock: LockId, event: EventId) -> usize {
+        let acquire = |entry| self.spans.acquire(self.by_lock.place(entry));
+        partition_point(self.by_lock.range(lock.index()), |entry| acquire(entry) <= event)
+    }
+
+    /// The holds that `task` took, in the order of their acquires.
+    pub fn of_task(&self, task: TaskId) -> impl DoubleEndedIterator<Item = Hold> + ExactSizeIterator {
+        self.by_line.range(self.group(task)).map(|entry| self.fact(self.by_line.place(entry)))
+    }
+
+    /// The holds of `lock` that cover `event` (see [`Hold::covers`]), the youngest first.
+    pub fn holders_at(&self, lock: LockId, event: EventId) -> impl Iterator<Item = Hold> {
+        self.by_lock.covering(&self.spans, lock.index(), event).map(|place| self.fact(place))
+    }
+
+    /// The holds of `lock` that are known to go on at the trace's end, the youngest first.
+    pub fn still_held(&self, lock: LockId) -> impl Iterator<Item = Hold> {
+        self.holders_at(lock, EventId(u32::MAX))
+    }
+
+    /// The holds that `task` took and that cover `event`, the youngest first.
+    pub fn held_by_task_at(&self, task: TaskId, event: EventId) -> impl Iterator<Item = Hold> {
+        self.held_by(self.group(task), event)
+    }
+
+    /// The holds that `line` took, a task's or that of a peer which names none, and that cover `event`, the youngest
+    /// first.
+    pub fn held_by_line_at(&self, line: LineId, event: EventId) -> impl Iterator<Item = Hold> {
+        self.held_by(line.index(), event)
+    }
+
+    fn held_by(&self, line: usize, event: EventId) -> impl Iterator<Item = Hold> {
+        let is_own = || self.trace.event(event).line().is_some_and(|own| own.index() == line);
+        let has_none = self.hands.are_empty(event) && is_own();
+        let covering = (!has_none).then(|| self.by_line.covering(&self.spans, line, event));
+        covering.into_iter().flatten().map(|place| self.fact(place))
+    }
+
+    /// Whether tasks release what others took, of this lock or of another with its name: then who waits for a lock of
+    /// his own may yet be helped.
+    pub fn released_by_others(&self, lock: LockId) -> bool {
+        self.passed_on.contains(&lock)
+    }
+
+    /// Whom the lock lets in first, if it says so.
+    pub fn policy(&self, lock: LockId) -> Option<Policy> {
+        self.policies.get(&lock).copied()
+    }
+
+    /// The group of a task's holds; beyond all groups if it wrote nothing.
+    fn group(&self, task: TaskId) -> usize {
+        self.lines[task.index()].map_or(usize::MAX - 1, Dense::index)
+    }
+
+    /// The hold that began with `acquire`.
+    pub fn began_at(&self, acquire: EventId) -> Option<Hold> {
+        let place = partition_point(0..self.spans.len(), |place| self.spans.acquire(place) < acquire);
+        (place < self.spans.len() && self.spans.acquire(place) == acquire).then(|| self.fact(place))
+    }
+
+    /// In which mode `hold` has its lock right after `event`.
+    pub fn mode_at(&self, hold: &Hold, event: EventId) -> Mode {
+        let changes = self.changes.get(&hold.acquire).map_or(&[][..], |changes| changes);
+        let known = changes.partition_point(|(change, _)| *change <= event);
+        known.checked_sub(1).map_or(hold.mode, |last| changes[last].1)
+    }
+
+    /// The peer to which `lock` belongs (see the module's words on that).
+    pub fn owner(&self, lock: LockId) -> Option<PeerId> {
+        self.owners[lock.index()]
+    }
+
+    /// Whether another lock has the same name and the same owner, so that only their ids tell them apart.
+    pub fn has_namesake(&self, lock: LockId) -> bool {
+        self.namesakes.contains(&lock)
+    }
+}
+
+fn policies(trace: &Trace) -> FxHashMap<LockId, Policy> {
+    let said = trace.events_saying(&[Kind::LockNew], "policy").filter_map(|event| {
+        let Body::LockNew(body) = event.body() else { return None };
+        let policy = match body.policy? {
+            "writer-first" => Policy::WriterFirst,
+            "reader-first" => Policy::ReaderFirst,
+            "fair" => Policy::Fair,
+            _ => return None,
+        };
+        Some((trace.lock_of(event, body.lock?)?, policy))
+    });
+    said.collect()
+}
+
+/// How many of a lock's acquisitions were whose. The walk leaves the only peer that can have more than half of them
+/// (whoever outnumbers all others together outlasts them); where others took the lock as well, it is counted.
+#[derive(Clone, Copy, Debug, Default)]
+struct Takers {
+    candidate: Option<PeerId>,
+    balance: u32,
+    all: u32,
+}
+
+impl Takers {
+    fn add(&mut self, peer: PeerId) {
+        self.all += 1;
+        if self.balance == 0 {
+            self.candidate = Some(peer);
+        }
+        if self.candidate == Some(peer) {
+            self.balance += 1;
+        } else {
+            self.balance -= 1;
+        }
+    }
+}
+
+/// By lock: the peer with more than half of its acquisitions.
+fn owners(trace: &Trace, takers: &[Takers], spans: &Spans, by_lock: &Index) -> Vec<Option<PeerId>> {
+    let owner = |(lock, takers): (usize, &Takers)| {
+        let candidate = takers.candidate?;
+        if takers.balance == takers.all {
+            return Some(candidate);
+        }
+        let acquires = by_lock.range(lock).map(|entry| spans.acquire(by_lock.place(entry)));
+        let own = acquires.filter(|acquire| trace.event(*acquire).peer() == Some(candidate)).count();
+        (own > takers.all as usize / 2).then_some(candidate)
+    };
+    takers.iter().enumerate().map(owner).collect()
+}
+
+fn namesakes(trace: &Trace, owners: &[Option<PeerId>]) -> FxHashSet<LockId> {
+    let mut first: FxHashMap<_, LockId> = FxHashMap::default();
+    let mut found = FxHashSet::default();
+    for (lock, owner) in trace.locks().ids().zip(owners) {
+        let other = *first.entry((trace.locks().name(lock), owner)).or_insert(lock);
+        if other != lock {
+            found.extend([other, lock]);
+        }
+    }
+    found
+}
+
+/// The locks whose name, in their file, is that of a lock of which `is_so` says yes.
+fn of_the_same_name(trace: &Trace, is_so: impl Fn(LockId) -> bool) -> FxHashSet<LockId> {
+    let key = |lock: LockId| (trace.locks().scope(lock), trace.locks().name(lock));
+    let names: FxHashSet<_> = trace.locks().ids().filter(|lock| is_so(*lock)).map(key).collect();
+    if names.is_empty() {
+        return FxHashSet::default();
+    }
+    trace.locks().ids().filter(|lock| names.contains(&key(*lock))).collect()
+}

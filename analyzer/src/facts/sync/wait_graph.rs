@@ -1,0 +1,503 @@
+//! Who waits for whom, through locks, joins and RPCs across peers, at one moment of the trace.
+//!
+//! A task that waits for a lock needs all its holders to let go; one that waits for an RPC needs any of its handlers to
+//! answer (the network may have duplicated the request). A task is *helpless* if by that it can never go on: whoever
+//! could help is helpless as well, or has ended with the lock. Circles are sought among the helpless alone, so that a
+//! way round that somebody can still break is none.
+//!
+//! A notify, a value, a free place in a channel, a permit, the last of a group: those may come from anybody who can reach
+//! the object, and who can, no trace says. So whoever waits for such a thing is helpless only if all of its process are:
+//! a *standstill*. The exception is a cycle through the known [partners] of long waits. [`Facts::outlook`] gives the verdict.
+//!
+//! An async task waits to be [polled](polls) where that cannot come, whatever it waits for itself.
+
+mod anybody;
+mod causes;
+mod circles;
+pub(crate) mod doubts;
+mod helpless;
+mod objects;
+mod outlook;
+mod partners;
+mod polls;
+mod processes;
+mod schedule;
+
+use peerscope_format::value::FromValue;
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use self::causes::Causes;
+pub(crate) use self::causes::Unpolled;
+use self::objects::Objects;
+pub use self::outlook::Outlook;
+pub(crate) use self::polls::blocked_thread;
+use self::processes::Process;
+use self::schedule::Schedule;
+use crate::facts::trace::stops::{Stops, test_ends};
+use crate::facts::{Facts, Hold, Mode, Policy, Wait, WaitOn};
+use crate::model::{Event, EventId, LockId, RpcId, SourceId, TaskId, TestId};
+
+/// Readers of one lock that a wait is said to be for at most: the youngest. More would make the graph quadratic. (The
+/// others are taken to let go in time.)
+const MAX_HOLDERS: usize = 64;
+
+/// Whom a wait is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Blocker {
+    /// The lock is held.
+    Holder {
+        /// The `lock.acquire` of the hold.
+        acquire: EventId,
+        /// Who took it.
+        task: Option<TaskId>,
+    },
+    /// The joined task has not ended.
+    Child(TaskId),
+    /// The only thread that can poll the task is blocked in the midst of another's poll.
+    Poller {
+        /// What began the wait that blocks it.
+        wait: EventId,
+        /// Who waits there.
+        task: TaskId,
+    },
+    /// The RPC's handler has not answered.
+    Handler {
+        /// `rpc.recv`.
+        recv: EventId,
+        /// Who handles it.
+        task: Option<TaskId>,
+    },
+}
+
+impl Blocker {
+    /// The task that must move.
+    pub fn task(&self) -> Option<TaskId> {
+        match *self {
+            Blocker::Child(task) | Blocker::Poller { task, .. } => Some(task),
+            Blocker::Holder { task, .. } | Blocker::Handler { task, .. } => task,
+        }
+    }
+}
+
+/// What a chain of waits ends in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Root {
+    /// A cycle: a place in [`WaitGraph::cycles`].
+    Cycle(usize),
+    /// The lock's holder has ended without releasing it.
+    HolderEnded {
+        /// Who.
+        task: TaskId,
+        /// The `lock.acquire` of its hold.
+        acquire: EventId,
+    },
+    /// A standstill: somebody would have to send, notify or the like, and all tasks of the process wait and can never go
+    /// on.
+    Standstill,
+    /// An async task whose last poll left nobody a way to wake it.
+    Forsaken(TaskId),
+    /// A task that waits for nothing.
+    Running(TaskId),
+    /// A task that sleeps, or whose wait has a time limit.
+    Sleeping(TaskId),
+    /// An RPC that nobody has received.
+    NotHandled(RpcId),
+    /// The trace does not say whom the last task waits for.
+    Unknown,
+}
+
+/// A task that waits, and what becomes of its chain.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Stuck {
+    /// The wait; for a select, that of its first case.
+    pub wait: Wait,
+    /// Whom it waits for; several where readers share a lock. Empty: see `root`.
+    pub blockers: Vec<Blocker>,
+    /// What its chain ends in.
+    pub root: Root,
+    /// Whether one of them is enough to let it go on, and not all must.
+    pub needs_any: bool,
+    /// The blocker along which its chain goes on; one of `blockers`.
+    pub via: Option<Blocker>,
+}
+
+/// One task of a cycle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Step {
+    /// The task's wait.
+    pub wait: Wait,
+    /// The task that the next step is about, and why this one waits for it.
+    pub blocker: Blocker,
+}
+
+/// Tasks that wait for each other in a circle.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Cycle {
+    /// The steps, the task with the earliest wait first; the last waits for the first.
+    pub steps: Vec<Step>,
+}
+
+/// Who waits for whom.
+#[derive(Clone, Debug, Default)]
+pub struct WaitGraph {
+    stuck: Vec<Stuck>,
+    cycles: Vec<Cycle>,
+    /// By place in `stuck`.
+    outlooks: Vec<Outlook>,
+    causes: Causes,
+    /// Processes that are known to have no waker outside the trace.
+    closed: FxHashSet<SourceId>,
+    /// By lock: the first of those who wait to have it alone, without a limit.
+    writers: FxHashMap<LockId, Wait>,
+    /// By place in `stuck`.
+    ends: Vec<End>,
+}
+
+/// Where a task's chain ends, or enters a circle.
+#[derive(Clone, Copy, Debug, Default)]
+struct End {
+    /// The place of the last who waits before that.
+    last: u32,
+    /// How many waits that is, from the task's own on.
+    waits: u32,
+    /// Whether the task itself is one of a circle.
+    is_in_circle: bool,
+}
+
+impl WaitGraph {
+    /// The graph at the end of the trace.
+    pub fn at_end(facts: &Facts<'_>) -> Self {
+        let unfinished = facts.waits().unfinished().collect();
+        Self::of_waits(facts, unfinished, EventId(u32::MAX))
+    }
+
+    /// The graph right after `event`.
+    pub fn at(facts: &Facts<'_>, event: EventId) -> Self {
+        let open = facts.waits().begun_by(event).filter(|wait| wait.covers(event)).collect();
+        Self::of_waits(facts, open, event)
+    }
+
+    /// The tasks that wait, in the order of their ids.
+    pub fn stuck(&self) -> &[Stuck] {
+        &self.stuck
+    }
+
+    /// The task's wait and what becomes of it, if it waits.
+    pub fn of(&self, task: TaskId) -> Option<&Stuck> {
+        self.place(task).map(|place| &self.stuck[place])
+    }
+
+    /// The waits from `task` on, each for the next one's task, up to the root or once round a cycle. A chain may have all tasks in
+    /// it: who asks for many takes [`WaitGraph::end`].
+    pub fn chain(&self, task: TaskId) -> Vec<&Stuck> {
+        let mut seen = FxHashSet::default();
+        let mut chain = Vec::new();
+        let mut next = self.place(task);
+        while let Some(place) = next.filter(|place| seen.insert(*place)) {
+            let stuck = &self.stuck[place];
+            chain.push(stuck);
+            next = stuck.via.and_then(|blocker| self.place(blocker.task()?));
+        }
+        chain
+    }
+
+    /// The last wait of the chain from `task` on before it enters a circle, and how many waits it has up to there; of a task of a circle
+    /// its own.
+    pub fn end(&self, task: TaskId) -> Option<(&Stuck, usize)> {
+        let end = self.ends[self.place(task)?];
+        Some((&self.stuck[end.last as usize], end.waits as usize))
+    }
+
+    /// Whether the task is one of a circle.
+    pub fn is_in_circle(&self, task: TaskId) -> bool {
+        self.place(task).is_some_and(|place| self.ends[place].is_in_circle)
+    }
+
+    /// The cycles, ordered by the earliest wait of each. Where several cycles share tasks (readers of one lock), the
+    /// shortest through the task that waits longest stands for all of them.
+    pub fn cycles(&self) -> &[Cycle] {
+        &self.cycles
+    }
+
+    /// Whether `wait` is one of a cycle.
+    pub fn is_in_cycle(&self, wait: &Wait) -> bool {
+        self.place(wait.task)
+            .is_some_and(|place| self.ends[place].is_in_circle && self.stuck[place].wait.begin == wait.begin)
+    }
+
+    /// The writer who keeps `wait` from reading `lock` beside others that read it.
+    pub(crate) fn writer_before(&self, facts: &Facts<'_>, wait: &Wait, lock: LockId) -> Option<Wait> {
+        let first = self.writers.get(&lock).filter(|writer| writer.task != wait.task)?;
+        let keeps_out = match facts.holds().policy(lock) {
+            Some(Policy::WriterFirst) => true,
+            Some(Policy::ReaderFirst) => false,
+            Some(Policy::Fair) | None => first.begin < wait.begin,
+        };
+        keeps_out.then_some(*first)
+    }
+
+    /// Whether the process is known to have no waker outside the trace.
+    pub(crate) fn is_closed(&self, process: SourceId) -> bool {
+        self.closed.contains(&process)
+    }
+
+    /// The causes of hangs that are not plain cycles.
+    pub(crate) fn causes(&self) -> &Causes {
+        &self.causes
+    }
+
+    fn place(&self, task: TaskId) -> Option<usize> {
+        self.stuck.binary_search_by_key(&task, |stuck| stuck.wait.task).ok()
+    }
+
+    /// The graph of `waits`, which are open right after `now`, in the order of their begins.
+    fn of_waits(facts: &Facts<'_>, mut waits: Vec<Wait>, now: EventId) -> Self {
+        waits.sort_by_key(|wait| wait.task);
+        let trace = facts.trace();
+        let strangers = trace.tasks().ids().map(|task| trace.task(task)).filter(|life| life.spawn.is_none());
+        let mut moment = Moment {
+            facts,
+            now,
+            limited: limited(facts, &waits),
+            alone: polls::alone(trace, &waits),
+            processes: Process::all(facts, now),
+            stops: facts.stops(),
+            tests: test_ends(trace),
+            last_stranger: strangers.filter_map(|life| life.begin).max(),
+            schedule: Schedule::default(),
+            objects: Objects::default(),
+        };
+        moment.schedule = Schedule::of(&moment, &mut waits);
+        moment.objects = Objects::of(&moment, &waits);
+        let mut graph = WaitGraph {
+            stuck: polls::unpolled(&moment, &waits),
+            writers: moment.writers(&waits),
+            ..WaitGraph::default()
+        };
+        // What these wait for themselves would not help them.
+        waits.retain(|wait| graph.of(wait.task).is_none());
+        for cases in waits.chunk_by(|one, other| one.task == other.task) {
+            let (blockers, root) = moment.blockers(&graph, cases);
+            let needs_any = cases.len() > 1 || matches!(cases[0].on, WaitOn::Rpc(_));
+            let blocked = cases
+                .iter()
+                .find(|wait| needs_any && !blockers.is_empty() && !moment.of_case(&graph, wait).0.is_empty());
+            graph.stuck.push(Stuck { wait: *blocked.unwrap_or(&cases[0]), blockers, root, needs_any, via: None });
+        }
+        graph.stuck.sort_by_key(|stuck| stuck.wait.task);
+        let (helpless, awake) = graph.find_helpless(&moment, &waits);
+        graph.find_cycles(&moment, &helpless);
+        graph.find_ends();
+        graph.find_outlooks(&moment, &awake);
+        graph.find_causes(&moment, &waits);
+        graph
+    }
+
+    /// The place of the one whom `blocker` names, if it waits itself.
+    fn next(&self, blocker: Blocker) -> Option<usize> {
+        blocker.task().and_then(|task| self.place(task))
+    }
+}
+
+/// Whether `event` has the extra field `name` set to true.
+fn flag(event: Event<'_>, name: &str) -> bool {
+    event.record().fields().any(|(field, _, value)| field == name && bool::from_value(value) == Some(true))
+}
+
+/// In which mode the wait wants its lock.
+pub(crate) fn wanted(facts: &Facts<'_>, wait: &Wait) -> Option<Mode> {
+    match facts.trace().event(wait.begin).body() {
+        Body::LockWait(body) => Some(Mode::of(body.mode)),
+        _ => None,
+    }
+}
+
+/// The facts right after one event.
+struct Moment<'f, 't> {
+    facts: &'f Facts<'t>,
+    now: EventId,
+    /// Source lines at which waits that begin with such an event have a time limit.
+    limited: FxHashSet<(&'t str, Kind)>,
+    /// Processes whose only thread is blocked, and by which wait.
+    alone: Vec<(SourceId, Wait)>,
+    processes: Vec<Process>,
+    stops: &'f Stops,
+    tests: FxHashMap<TestId, (EventId, bool)>,
+    /// The latest begin of a task whose spawn was not recorded.
+    last_stranger: Option<EventId>,
+    schedule: Schedule,
+    objects: Objects,
+}
+
+/// Which sorts of waits have timed out at which lines: those that are open there will as well. Not every emitter says of a wait
+/// that it has a limit before it has ended by it. (Who has waited for a notify in vain waits at the same line for his lock, and
+/// for that without a limit.)
+fn limited<'t>(facts: &Facts<'t>, waits: &[Wait]) -> FxHashSet<(&'t str, Kind)> {
+    if waits.is_empty() {
+        return FxHashSet::default();
+    }
+    let ends = [Kind::LockAcquire, Kind::SemAcquire, Kind::CondWake, Kind::ChanSent, Kind::ChanReceived];
+    let timed_out = facts.trace().events_saying(&ends, "outcome").filter_map(|event| {
+        let (outcome, begin) = match event.body() {
+            Body::LockAcquire(body) => (body.outcome, Kind::LockWait),
+            Body::SemAcquire(body) => (body.outcome, Kind::SemWait),
+            Body::CondWake(body) => (body.outcome, Kind::CondWait),
+            Body::ChanSent(body) => (body.outcome, Kind::ChanSend),
+            Body::ChanReceived(body) => (body.outcome, Kind::ChanRecv),
+            _ => return None,
+        };
+        (outcome == Some("timeout")).then_some((event.src()?, begin))
+    });
+    timed_out.collect()
+}
+
+impl Moment<'_, '_> {
+    /// Whom the waits of one task (cases of a select, mostly one) are for; and the root, if it is for nobody.
+    fn blockers(&self, graph: &WaitGraph, cases: &[Wait]) -> (Vec<Blocker>, Root) {
+        let first = cases[0];
+        if cases.iter().any(|wait| self.is_limited(wait)) {
+            return (Vec::new(), Root::Sleeping(first.task));
+        }
+        let (mut all, mut of_all) = (Vec::new(), Root::Unknown);
+        for wait in cases {
+            match self.of_case(graph, wait) {
+                (_, Root::Standstill) => of_all = Root::Standstill,
+                // Whoever may be helped by somebody whom the trace does not name is not known to be stuck.
+                (blockers, root) if blockers.is_empty() => return (blockers, root),
+                (blockers, _) => all.extend(blockers),
+            }
+        }
+        (all, of_all)
+    }
+
+    /// Whether the wait ends by itself.
+    fn is_limited(&self, wait: &Wait) -> bool {
+        let begin = self.facts.trace().event(wait.begin);
+        if wait.on == WaitOn::Poll {
+            return false;
+        }
+        matches!(wait.on, WaitOn::Sleep { .. } | WaitOn::Timer(_))
+            || self.says_limit(wait)
+            || begin.src().zip(begin.kind()).is_some_and(|place| self.limited.contains(&place))
+    }
+
+    /// Whether the wait itself says that it ends when its time is over.
+    fn says_limit(&self, wait: &Wait) -> bool {
+        let limit = match self.facts.trace().event(wait.begin).body() {
+            Body::LockWait(body) => body.limit,
+            Body::CondWait(body) => body.limit,
+            Body::ChanSend(body) => body.limit,
+            Body::ChanRecv(body) => body.limit,
+            Body::SemWait(body) => body.limit,
+            _ => None,
+        };
+        limit.is_some()
+    }
+
+    fn of_case(&self, graph: &WaitGraph, wait: &Wait) -> (Vec<Blocker>, Root) {
+        match wait.on {
+            WaitOn::Lock(_) if self.objects.unclaimed(self, wait.on).is_some() => self.by_any_task(wait),
+            WaitOn::Lock(lock) => (self.holders(graph, wait, lock), Root::Unknown),
+            WaitOn::Join(child) if self.has_ended(child) => (Vec::new(), Root::Running(wait.task)),
+            WaitOn::Join(child) => (vec![Blocker::Child(child)], Root::Unknown),
+            WaitOn::Rpc(rpc) => self.handlers(rpc),
+            WaitOn::Condition(_) | WaitOn::Channel { .. } | WaitOn::Group(_) | WaitOn::Semaphore(_) | WaitOn::Poll => {
+                self.by_any_task(wait)
+            }
+            WaitOn::Sleep { .. } | WaitOn::Timer(_) => (Vec::new(), Root::Sleeping(wait.task)),
+        }
+    }
+
+    /// A wait that any task of the process could end, unless the waiting task needs no help.
+    fn by_any_task(&self, wait: &Wait) -> (Vec<Blocker>, Root) {
+        let continues = self.schedule.active.contains(&wait.task) || self.objects.ends_unaided(self, wait);
+        (Vec::new(), if continues { Root::Unknown } else { Root::Standstill })
+    }
+
+    /// Who keeps the lock from `wait`. An upgradable hold of the task itself is what it wants to upgrade; it waits for the others.
+    /// And readers keep nobody from reading, unless a writer waits in between.
+    fn holders(&self, graph: &WaitGraph, wait: &Wait, lock: LockId) -> Vec<Blocker> {
+        let facts = self.facts;
+        let wanted = wanted(facts, wait).unwrap_or(Mode::Exclusive);
+        let queues = wanted != Mode::Exclusive && graph.writer_before(facts, wait, lock).is_some();
+        let keeps = |hold: &Hold| {
+            let mode = facts.holds().mode_at(hold, self.now);
+            let upgrades = hold.task == Some(wait.task) && wanted == Mode::Exclusive && mode == Mode::Upgradable;
+            !upgrades && (queues || !mode.goes_with(wanted))
+        };
+        let holds = facts.holds().holders_at(lock, self.now).take(MAX_HOLDERS).filter(keeps);
+        let mut holders: Vec<_> =
+            holds.map(|hold| Blocker::Holder { acquire: hold.acquire, task: hold.task }).collect();
+        holders.reverse();
+        holders
+    }
+
+    /// By lock: the first of `waits` that is to have it alone, and lasts until that is so. Readers may have to let him pass.
+    fn writers(&self, waits: &[Wait]) -> FxHashMap<LockId, Wait> {
+        let mut writers: FxHashMap<LockId, Wait> = FxHashMap::default();
+        for wait in waits.iter().filter(|wait| wanted(self.facts, wait) == Some(Mode::Exclusive)) {
+            if let WaitOn::Lock(lock) = wait.on
+                && !self.is_limited(wait)
+            {
+                let first = writers.entry(lock).or_insert(*wait);
+                *first = if wait.begin < first.begin { *wait } else { *first };
+            }
+        }
+        writers
+    }
+
+    fn handlers(&self, rpc: RpcId) -> (Vec<Blocker>, Root) {
+        let rpc = self.facts.rpcs().get(rpc);
+        let trace = self.facts.trace();
+        let seen = |events: &[EventId]| events.partition_point(|event| *event <= self.now);
+        let (recvs, replies) = (&rpc.recvs[..seen(rpc.recvs)], &rpc.replies[..seen(rpc.replies)]);
+        if recvs.is_empty() {
+            return (Vec::new(), if replies.is_empty() { Root::NotHandled(rpc.id) } else { Root::Unknown });
+        }
+        if !replies.is_empty() {
+            // An answer is on its way or was lost; the trace does not say which.
+            return (Vec::new(), Root::Unknown);
+        }
+        let handler = |recv: &EventId| Blocker::Handler { recv: *recv, task: trace.event(*recv).task() };
+        // The same request again takes the place of the first in its line.
+        let mut lines = FxHashSet::default();
+        let mut recvs: Vec<_> = recvs
+            .iter()
+            .rev()
+            .filter(|recv| trace.event(**recv).line().is_none_or(|line| lines.insert(line)))
+            .collect();
+        recvs.reverse();
+        // Who has taken another request has passed this one on, or answered it without a word.
+        if recvs.iter().all(|recv| self.facts.rpcs().is_handled_at(trace, **recv, self.now)) {
+            (recvs.into_iter().map(handler).collect(), Root::Unknown)
+        } else {
+            (Vec::new(), Root::Unknown)
+        }
+    }
+
+    /// What a chain ends in if it comes to `blocker`, whose task does not wait.
+    fn end_of_chain(&self, blocker: Blocker) -> Root {
+        let Some(task) = blocker.task() else { return Root::Unknown };
+        match blocker {
+            Blocker::Holder { acquire, .. } if self.has_ended(task) => Root::HolderEnded { task, acquire },
+            _ if self.has_ended(task) => Root::Unknown,
+            _ => Root::Running(task),
+        }
+    }
+
+    /// Whether the only thread of the process is blocked.
+    fn is_alone(&self, process: SourceId) -> bool {
+        self.alone.binary_search_by_key(&process, |(process, _)| *process).is_ok()
+    }
+
+    /// Whether the task has been started, and has not ended.
+    fn lives(&self, task: TaskId) -> bool {
+        let life = self.facts.trace().task(task);
+        life.spawn.into_iter().chain(life.first).any(|event| event <= self.now) && !self.has_ended(task)
+    }
+
+    fn has_ended(&self, task: TaskId) -> bool {
+        self.facts.trace().task(task).end.is_some_and(|end| end <= self.now)
+    }
+}

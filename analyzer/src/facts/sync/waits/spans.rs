@@ -1,0 +1,154 @@
+//! Waits as numbers, without what the events that began them say themselves.
+
+use peerscope_format::vocabulary::Sleep;
+
+use super::{Wait, WaitOn};
+use crate::facts::store::packed::{Lost, LostPacker, at, behind};
+use crate::model::packed::{Packed, Packer};
+use crate::model::{
+    ChannelId, ConditionId, Dense, EventId, GroupId, LockId, RpcId, SemaphoreId, TaskId, TimerId, Trace,
+};
+
+/// The waits of a trace in the order of their begins.
+#[derive(Debug, Default)]
+pub(super) struct Spans {
+    /// The begin; how far behind it the end is, plus one (0 = it has none); what the wait is for, see [`number`].
+    rows: Packed<3>,
+    lost: Lost,
+}
+
+/// Columns of `rows`.
+const BEGIN: usize = 0;
+const END: usize = 1;
+
+/// How many bits say what sort of thing a wait is for.
+const SORT_BITS: u32 = 4;
+
+impl Spans {
+    pub(super) fn new(found: impl Iterator<Item = Wait>) -> Spans {
+        let (mut rows, mut lost) = (Packer::default(), LostPacker::default());
+        for (place, wait) in found.enumerate() {
+            lost.note(place, wait.begin, wait.lost);
+            rows.push([wait.begin.0.into(), behind(wait.begin, wait.end), number(wait.on)]);
+        }
+        Spans { rows: rows.finish(), lost: lost.finish() }
+    }
+
+    #[inline]
+    pub(super) fn len(&self) -> usize {
+        self.rows.len()
+    }
+
+    #[inline]
+    pub(super) fn begin(&self, place: usize) -> EventId {
+        EventId(self.rows.get(place, BEGIN) as u32)
+    }
+
+    /// Whether the task is known to wait at the trace's end.
+    #[inline]
+    pub(super) fn is_open(&self, place: usize) -> bool {
+        self.rows.get(place, END) == 0 && self.lost.of(place, EventId(0)).is_none()
+    }
+
+    /// The whole wait, which is one of `trace`.
+    pub(super) fn wait(&self, trace: &Trace, place: usize) -> Wait {
+        let [begin, end, on] = self.rows.row(place);
+        let begin = EventId(begin as u32);
+        let event = trace.event(begin);
+        Wait {
+            task: event.task().expect("only tasks wait"),
+            begin,
+            end: at(begin, end),
+            lost: self.lost.of(place, begin),
+            on: of_number(on, || event.typed::<Sleep<'_>>().and_then(|sleep| sleep.duration)),
+        }
+    }
+}
+
+/// What a wait is for: its sort in the lower bits, above them its row in the table of that sort. Of a sleep the event says how
+/// long.
+fn number(on: WaitOn) -> u64 {
+    let (sort, row) = match on {
+        WaitOn::Lock(lock) => (0, lock.index()),
+        WaitOn::Join(task) => (1, task.index()),
+        WaitOn::Rpc(rpc) => (2, rpc.index()),
+        WaitOn::Sleep { .. } => (3, 0),
+        WaitOn::Condition(condition) => (4, condition.index()),
+        WaitOn::Channel { channel, sends: false } => (5, channel.index()),
+        WaitOn::Channel { channel, sends: true } => (6, channel.index()),
+        WaitOn::Group(group) => (7, group.index()),
+        WaitOn::Semaphore(semaphore) => (8, semaphore.index()),
+        WaitOn::Timer(timer) => (9, timer.index()),
+        WaitOn::Poll => (10, 0),
+    };
+    (row as u64) << SORT_BITS | sort
+}
+
+/// What [`number`] has made a number of; `for_ns` says how long a sleep is.
+fn of_number(number: u64, for_ns: impl Fn() -> Option<u64>) -> WaitOn {
+    let row = (number >> SORT_BITS) as usize;
+    match number & ((1 << SORT_BITS) - 1) {
+        0 => WaitOn::Lock(LockId::from_index(row)),
+        1 => WaitOn::Join(TaskId::from_index(row)),
+        2 => WaitOn::Rpc(RpcId::from_index(row)),
+        4 => WaitOn::Condition(ConditionId::from_index(row)),
+        sort @ 5..=6 => WaitOn::Channel { channel: ChannelId::from_index(row), sends: sort == 6 },
+        7 => WaitOn::Group(GroupId::from_index(row)),
+        8 => WaitOn::Semaphore(SemaphoreId::from_index(row)),
+        9 => WaitOn::Timer(TimerId::from_index(row)),
+        10 => WaitOn::Poll,
+        _ => WaitOn::Sleep { for_ns: for_ns() },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::testing::trace_from_jsonl;
+
+    proptest! {
+        #[test]
+        fn waits_come_out_as_they_went_in(
+            waits in prop::collection::vec((any::<u32>(), any::<[Option<u16>; 2]>()), 0..150)
+        ) {
+            let sleep = |event: usize| format!("{{\"ts\":{event},\"task\":{},\"kind\":\"sleep\",\"for\":{event}}}\n", event % 7);
+            let trace = trace_from_jsonl(&(0..150).map(sleep).collect::<String>());
+            let plain = (0..).zip(&waits).map(|(begin, (group, [end, lost]))| Wait {
+                task: trace.event(EventId(begin)).task().expect("each names one"),
+                begin: EventId(begin),
+                end: end.map(|behind| EventId(begin + u32::from(behind))),
+                lost: lost.map(|behind| EventId(begin + u32::from(behind))),
+                on: if group % 3 == 0 { WaitOn::Sleep { for_ns: Some(begin.into()) } } else { WaitOn::Group(GroupId(*group)) },
+            });
+            let plain: Vec<Wait> = plain.collect();
+            let spans = Spans::new(plain.iter().copied());
+            prop_assert_eq!(spans.len(), plain.len());
+            for (place, wait) in plain.iter().enumerate() {
+                prop_assert_eq!(spans.wait(&trace, place), *wait);
+                prop_assert_eq!((spans.begin(place), spans.is_open(place)), (wait.begin, wait.is_open()));
+            }
+        }
+    }
+
+    #[test]
+    fn what_a_wait_is_for_comes_out_as_it_went_in() {
+        for row in [0, 1, u32::MAX] {
+            let all = [
+                WaitOn::Lock(LockId(row)),
+                WaitOn::Join(TaskId(row)),
+                WaitOn::Rpc(RpcId(row)),
+                WaitOn::Sleep { for_ns: Some(row.into()) },
+                WaitOn::Condition(ConditionId(row)),
+                WaitOn::Channel { channel: ChannelId(row), sends: false },
+                WaitOn::Channel { channel: ChannelId(row), sends: true },
+                WaitOn::Group(GroupId(row)),
+                WaitOn::Semaphore(SemaphoreId(row)),
+                WaitOn::Timer(TimerId(row)),
+                WaitOn::Poll,
+            ];
+            assert_eq!(all, all.map(|on| of_number(number(on), || Some(row.into()))));
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Panics that ended tasks: whose, where they were said, and who saw them and went on.
+
+use peerscope_format::filter::PANIC_TOPIC;
+use peerscope_format::value::FromValue;
+use peerscope_format::vocabulary::{Body, Kind, TaskJoined};
+use rustc_hash::FxHashMap;
+
+use crate::facts::Facts;
+use crate::model::{Event, EventId, TaskId, Trace};
+
+/// A panic that ended a task.
+pub(crate) struct Panic<'t> {
+    pub(crate) task: TaskId,
+    /// Where it was said: before anything was unwound.
+    pub(crate) said: Option<EventId>,
+    /// The task's last word.
+    pub(crate) end: EventId,
+    pub(crate) message: &'t str,
+    /// Nothing shows that it ended the task but that the trace ends there.
+    pub(crate) is_last_word: bool,
+}
+
+impl Panic<'_> {
+    /// Where it came about.
+    pub(crate) fn deed(&self) -> EventId {
+        self.said.unwrap_or(self.end)
+    }
+}
+
+/// All panics that ended a task, or the program with it.
+pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
+    let trace = facts.trace();
+    let mut panics = Vec::new();
+    for event in trace.events_of(&[Kind::TaskEnd, Kind::ProcessEnd]) {
+        let end = event.id();
+        match event.body() {
+            Body::TaskEnd(body) => {
+                let Some(task) = event.task() else { continue };
+                let Some(message) = body.how.and_then(|how| how.strip_prefix("panic")) else { continue };
+                let message = message.trim_start_matches([':', ' ']);
+                panics.push(Panic { task, said: said(trace, event), end, message, is_last_word: false });
+            }
+            // What a Rust program ends with if its main thread panics.
+            Body::ProcessEnd(body) if matches!(body.how, Some("panic" | "exit 101")) => {
+                let said = said(trace, event).or_else(|| last_said(trace, event));
+                let Some((said, task)) = said.and_then(|said| Some((said, trace.event(said).task()?))) else {
+                    continue;
+                };
+                let message = message(trace.event(said));
+                panics.push(Panic { task, said: Some(said), end, message, is_last_word: false });
+            }
+            _ => {}
+        }
+    }
+    if facts.coverage().cut_off {
+        let last_words = trace.tasks().ids().filter_map(|task| Some((task, trace.task(task).last?)));
+        let said = last_words.filter(|(_, last)| is_panic(trace.event(*last)));
+        panics.extend(said.map(|(task, last)| Panic {
+            task,
+            said: Some(last),
+            end: last,
+            message: message(trace.event(last)),
+            is_last_word: true,
+        }));
+    }
+    let stops = facts.stops();
+    panics.retain(|panic| !stops.before(trace.event(panic.deed())).is_some_and(|stop| stop.by_force));
+    panics.sort_by_key(Panic::deed);
+    panics
+}
+
+fn is_panic(event: Event<'_>) -> bool {
+    event.kind() == Some(Kind::Log) && event.topic() == Some(PANIC_TOPIC)
+}
+
+/// Whether whoever wrote `event` went on after it, rather than falling by a panic.
+pub(crate) fn goes_on(trace: &Trace, event: EventId) -> bool {
+    let next = trace.next_in_line(event).map(|next| trace.event(next));
+    next.is_some_and(|next| match next.body() {
+        Body::TaskEnd(body) => body.how.is_none_or(|how| how == "ok"),
+        Body::ProcessEnd(body) => body.how.is_none_or(|how| how == "exit 0"),
+        _ => !is_panic(next),
+    })
+}
+
+/// How many events a task's destructors are taken to write at most.
+const LONGEST_UNWINDING: usize = 1_000;
+
+/// The line of the log that says the panic by which `end` came about.
+fn said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
+    let before = trace.line_events(end.line()?).before(end.id());
+    before.iter().rev().take(LONGEST_UNWINDING).find(|event| is_panic(trace.event(*event)))
+}
+
+/// The same where the program's end is no task's deed: the last panic of a task of that program that never said its end, which
+/// only the main thread can be.
+fn last_said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
+    let unended = trace.tasks().ids().filter(|task| trace.task(*task).end.is_none());
+    let of_program = unended.filter(|task| trace.tasks().scope(*task) == end.source());
+    of_program.filter_map(|task| last_panic(trace, task, end.id())).max()
+}
+
+/// The last panic of `task` that may still have been unwinding at `before`.
+pub(crate) fn last_panic(trace: &Trace, task: TaskId, before: EventId) -> Option<EventId> {
+    let events = trace.task_events(task).before(before).iter().rev().take(LONGEST_UNWINDING);
+    events.into_iter().find(|event| is_panic(trace.event(*event)))
+}
+
+/// The message of a recorded panic.
+pub(crate) fn message(event: Event<'_>) -> &str {
+    let Body::Log(body) = event.body() else { return "" };
+    let message = body.args.and_then(|args| args.get("message")).and_then(<&str>::from_value);
+    message.or(body.msg).unwrap_or_default()
+}
+
+/// For each, who joined its task and went on: with something else than a panic, or with one that was caught.
+pub(crate) fn survivors(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Option<EventId>> {
+    let trace = facts.trace();
+    let mut survivors = vec![None; panics.len()];
+    let place_of: FxHashMap<TaskId, usize> = panics.iter().enumerate().map(|(at, panic)| (panic.task, at)).collect();
+    for event in trace.events_of(&[Kind::TaskJoined]) {
+        let child = event.typed::<TaskJoined<'_>>().and_then(|body| trace.task_of(event, body.child?));
+        let Some(place) = child.and_then(|child| place_of.get(&child)) else { continue };
+        let next = trace.next_in_line(event.id()).map(|next| trace.event(next));
+        // Whoever ends by it, or the program with it, did not go on.
+        let went_on = next.is_some_and(|next| match next.body() {
+            _ if is_panic(next) => {
+                let ended = next.task().is_none_or(|task| place_of.contains_key(&task));
+                !ended && !facts.coverage().cut_off
+            }
+            Body::TaskEnd(body) => body.how.is_none_or(|how| how == "ok"),
+            Body::ProcessEnd(body) => body.how.is_none_or(|how| how == "exit 0"),
+            _ => true,
+        });
+        if went_on {
+            survivors[*place] = Some(event.id());
+        }
+    }
+    survivors
+}

@@ -1,0 +1,118 @@
+//! Detectors before the judge: a correct Raft raises no alarm, and a mistake that took effect is found.
+
+use std::collections::BTreeSet;
+
+use super::{Fault, Run, run};
+use crate::detect::detector::Thresholds;
+use crate::detect::{self, Verdict};
+use crate::facts::Facts;
+use crate::read::ProblemKind;
+use crate::testing::trace_and_problems;
+
+/// How many seeds a test tries: so many, or as many as `PROPTEST_CASES` says.
+pub(super) fn seeds(usual: u64) -> std::ops::Range<u64> {
+    let asked = std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok());
+    0..asked.unwrap_or(usual)
+}
+
+fn judge(run: &Run) -> Verdict {
+    judge_story(&run.story, &[])
+}
+
+/// Judges a trace of which reading it says that it has these problems.
+fn judge_story(story: &str, expected: &[ProblemKind]) -> Verdict {
+    let (trace, problems) = trace_and_problems(&[story]);
+    let kinds: Vec<_> = problems.iter().map(|problem| problem.kind).collect();
+    assert_eq!(kinds, expected, "{problems:?}");
+    let facts = Facts::new(&trace, &problems);
+    detect::run(&facts, &Thresholds::default(), |_| true)
+}
+
+/// What was found, a line each.
+fn alarms(verdict: &Verdict) -> Vec<(&'static str, &str)> {
+    verdict.findings.iter().map(|found| (found.detector, found.finding.title.as_str())).collect()
+}
+
+#[test]
+fn a_correct_raft_raises_no_alarm() {
+    let mut served = 0;
+    for seed in seeds(1_000) {
+        let run = run(seed, None);
+        assert_eq!(run.broken, BTreeSet::new(), "seed {seed}: the simulator itself is wrong");
+        assert_eq!(alarms(&judge(&run)), [], "seed {seed}");
+        served += run.served;
+    }
+    assert!(served > 10_000, "clients are served: {served}");
+}
+
+/// The run's trace with one or two of its events lost, as its recorder would say.
+fn with_losses(run: &Run, seed: u64) -> String {
+    let mut lines: Vec<String> = run.story.lines().map(str::to_owned).collect();
+    for place in [1, 2].map(|factor| (seed + 1) * factor * 7_919 % lines.len() as u64) {
+        let Some((begin, _)) = lines[place as usize].split_once(r#""kind":"#) else { continue };
+        lines[place as usize] = format!(r#"{begin}"kind":"lost","events":1}}"#);
+    }
+    lines.join("\n")
+}
+
+/// What judges by logs, and by commit and apply indexes.
+const OF_LOGS: [&str; 13] = [
+    "apply-divergence",
+    "apply-gap",
+    "apply-repeated",
+    "commit-beyond-log",
+    "commit-of-older-term-by-counting",
+    "commit-regression",
+    "commit-without-quorum",
+    "committed-entry-lost",
+    "confirmed-entry-lost",
+    "leader-misses-committed-entry",
+    "log-divergence",
+    "snapshot-regression",
+    "uncommitted-entry-applied",
+];
+
+#[test]
+fn a_correct_raft_of_which_events_were_lost_raises_no_alarm() {
+    for seed in seeds(400) {
+        let verdict = judge_story(&with_losses(&run(seed, None), seed), &[ProblemKind::Lost]);
+        let alarms: Vec<_> = alarms(&verdict).into_iter().filter(|(name, _)| OF_LOGS.contains(name)).collect();
+        assert_eq!(alarms, [], "seed {seed}");
+    }
+}
+
+/// What follows from other mistakes in ways that the judge does not follow up.
+const CONSEQUENCES: [&str; 3] = ["follower-never-catches-up", "deposed-leader-serves", "not-linearizable"];
+
+/// Where the evidence is what a peer did *not* do. One that never writes a vote or an entry may be one that says nothing of them, so
+/// that it is right to give a gap instead.
+const BY_ABSENCE: [&str; 3] = ["apply-gap", "commit-without-quorum", "leader-without-majority"];
+
+#[test]
+fn a_mistake_that_took_effect_is_found() {
+    for (fault, name) in Fault::ALL {
+        let (mut harmful, mut found) = (0, 0);
+        for seed in seeds(50) {
+            let run = run(seed, Some(fault));
+            let verdict = judge(&run);
+            for (detector, title) in alarms(&verdict) {
+                // A leader that reads from local state also does so right after its election.
+                let follows = (name, detector) == ("deposed-leader-serves", "read-before-own-commit")
+                    || CONSEQUENCES.contains(&detector) && !run.broken.is_empty();
+                let broken = &run.broken;
+                assert!(
+                    broken.contains(detector) || follows,
+                    "{name}, seed {seed}: {detector}: {title}, but {broken:?}"
+                );
+            }
+            if run.broken.contains(name) {
+                let is_found = alarms(&verdict).iter().any(|(detector, _)| *detector == name);
+                let has_gap = BY_ABSENCE.contains(&name) && verdict.gaps.iter().any(|(detector, _)| *detector == name);
+                assert!(is_found || has_gap, "{name}, seed {seed}: it is not found");
+                harmful += 1;
+                found += usize::from(is_found);
+            }
+        }
+        assert!(harmful > 0 && found * 5 >= harmful * 4, "{name}: {found} found of {harmful}");
+    }
+}

@@ -1,0 +1,91 @@
+//! Parses and prints durations, which are counted in nanoseconds.
+
+/// Parses a number with a unit: `250ns`, `12.5us` or `12.5 µs`, `3ms`, `1.5s`, `2min` or `2m`, `1h`.
+pub fn parse(text: &str) -> Option<u64> {
+    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.')?);
+    let scale = match unit.trim_start() {
+        "ns" => 1.0,
+        "us" | "µs" | "μs" => 1e3,
+        "ms" => 1e6,
+        "s" => 1e9,
+        "m" | "min" => 60e9,
+        "h" => 3600e9,
+        _ => return None,
+    };
+    Some((number.parse::<f64>().ok()? * scale).round() as u64)
+}
+
+/// Prints a duration in a suitable unit: `35 ns`, `1.204 ms`, `12.3 s`, `2 m 03 s`. Further digits are truncated.
+pub fn format(ns: u64) -> String {
+    match ns {
+        0..1_000 => format!("{ns} ns"),
+        1_000..1_000_000 => format!("{} µs", decimal(ns, 1_000)),
+        1_000_000..1_000_000_000 => format!("{} ms", decimal(ns, 1_000_000)),
+        1_000_000_000..60_000_000_000 => format!("{} s", decimal(ns, 1_000_000_000)),
+        _ => {
+            let seconds = ns / 1_000_000_000;
+            let (minutes, hours) = (seconds / 60, seconds / 3600);
+            match hours {
+                0 => format!("{minutes} m {:02} s", seconds % 60),
+                1..24 => format!("{hours} h {:02} m", minutes % 60),
+                _ => format!("{} d {:02} h", hours / 24, hours % 24),
+            }
+        }
+    }
+}
+
+/// `ns / unit` to the thousandth, without zeros at the end.
+fn decimal(ns: u64, unit: u64) -> String {
+    let (whole, thousandths) = (ns / unit, ns % unit * 1000 / unit);
+    let text = format!("{whole}.{thousandths:03}");
+    text.trim_end_matches('0').trim_end_matches('.').to_owned()
+}
+
+/// Nanoseconds as milliseconds.
+pub(crate) fn ms(ns: u64) -> String {
+    format!("{}.{:03} ms", ns / 1_000_000, ns / 1_000 % 1_000)
+}
+
+/// A span of time for somebody who waits: in three digits or so.
+pub(crate) fn lasting(ns: u64) -> String {
+    let (ms, s) = (ns / 1_000_000, ns / 1_000_000_000);
+    match s {
+        0 if ms < 10 => format!("{}.{} ms", ms, ns / 100_000 % 10),
+        0 => format!("{ms} ms"),
+        1..60 => format!("{s}.{} s", ms / 100 % 10),
+        60..3600 => format!("{} min {} s", s / 60, s % 60),
+        _ => format!("{} h {} min", s / 3600, s / 60 % 60),
+    }
+}
+
+/// A span of time in the unit that suits it.
+pub(crate) fn span(ns: u64) -> String {
+    match ns {
+        0..1_000 => format!("{ns} ns"),
+        1_000..1_000_000 => format!("{}.{:03} us", ns / 1_000, ns % 1_000),
+        _ => ms(ns),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn a_duration_needs_a_number_and_a_unit() {
+        assert_eq!(["2min", "12.5µs"].map(parse), [Some(120_000_000_000), Some(12_500)]);
+        assert_eq!(["", "5", "s", "-1s", "1.2.3s", "1 day"].map(parse), [None; 6]);
+    }
+
+    proptest! {
+        #![proptest_config(crate::test_support::program::cases(256))]
+
+        #[test]
+        fn printed_durations_parse_to_within_a_thousandth(ns in 0..60_000_000_000_u64, shift in 0..36_u32) {
+            let ns = ns >> shift;
+            prop_assert!(ns - parse(&format(ns)).unwrap() <= ns / 1_000);
+        }
+    }
+}
