@@ -4,6 +4,9 @@ use peerscope_format::value::Term;
 
 use crate::model::{EventId, PeerId, PeerScope, RpcId, TaskId, VariableId};
 
+/// The detector whose findings any earlier error of the same test can explain.
+pub(crate) const TEST_FAILED: &str = "test-failed";
+
 /// How sure a finding is, and of what.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {

@@ -10,12 +10,10 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::finding::{Finding, Object, Severity};
+use super::finding::{Class, Finding, Object, Severity, TEST_FAILED};
+use super::registry;
 use crate::facts::Facts;
 use crate::model::{ClusterId, EventId, PeerId, TestId, Trace};
-
-/// The detector whose findings any earlier error of the same test can explain.
-pub(crate) const TEST_FAILED: &str = "test-failed";
 
 /// A finding of a detector, before numbering.
 #[derive(Clone, Debug)]
@@ -94,19 +92,39 @@ fn causes(facts: &Facts<'_>, raised: &[Raised]) -> Vec<Vec<usize>> {
     causes
 }
 
-/// For each failed test, the first error of each detector that began before the failure; for other findings, nothing. An error that leaves a
-/// task or a lock unusable explains the failure by itself, whereas a run may survive the others.
+/// How well a finding explains the failure of its test.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Explains {
+    /// A hazard that was observed.
+    Possibly,
+    /// An error that a run may survive.
+    Probably,
+    /// An error that leaves a task or a lock unusable.
+    Fully,
+}
+
+fn explains(Raised { detector, finding }: &Raised) -> Option<Explains> {
+    let is_fatal = finding.acts.iter().any(|object| matches!(object, Object::Task(_) | Object::Hold(_)));
+    // A Raft warning means that the run was not harmed.
+    let is_raft = || registry::find(detector).is_some_and(|detector| detector.matches("raft"));
+    match finding.severity() {
+        _ if *detector == TEST_FAILED => None,
+        Severity::Error => Some(if is_fatal { Explains::Fully } else { Explains::Probably }),
+        _ => (finding.class == Class::Happened && !is_raft()).then_some(Explains::Possibly),
+    }
+}
+
+/// For each failed test, the findings that began before the failure and explain it best, one per detector. For other findings,
+/// nothing.
 fn causes_of_failed_tests(trace: &Trace, raised: &[Raised]) -> Vec<Vec<usize>> {
-    let is_fatal = |place: &usize| {
-        raised[*place].finding.acts.iter().any(|object| matches!(object, Object::Task(_) | Object::Hold(_)))
-    };
+    let ranks: Vec<Option<Explains>> = raised.iter().map(explains).collect();
     // Peers may name no test where only one runs.
     let test_of = |finding: &Finding| trace.event(finding.deed).test().filter(|_| trace.tests().len() > 1);
     let mut errors: HashMap<Option<TestId>, Vec<usize>> = HashMap::new();
     for (place, Raised { detector, finding }) in raised.iter().enumerate() {
-        if *detector != TEST_FAILED && finding.severity() == Severity::Error {
+        if ranks[place].is_some() {
             let earlier = errors.entry(test_of(finding)).or_default();
-            if earlier.iter().all(|other| raised[*other].detector != *detector) {
+            if earlier.iter().all(|other| raised[*other].detector != *detector || ranks[*other] < ranks[place]) {
                 earlier.push(place);
             }
         }
@@ -119,9 +137,8 @@ fn causes_of_failed_tests(trace: &Trace, raised: &[Raised]) -> Vec<Vec<usize>> {
             cause.witnesses.first().map_or(cause.deed, |first| first.event) <= finding.deed
         };
         let mut causes: Vec<usize> = errors.into_iter().flatten().copied().filter(began_before).collect();
-        if causes.iter().any(is_fatal) {
-            causes.retain(is_fatal);
-        }
+        let best = causes.iter().map(|place| ranks[*place]).max();
+        causes.retain(|place| Some(ranks[*place]) == best);
         causes
     };
     raised.iter().map(causes).collect()

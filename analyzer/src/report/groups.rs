@@ -5,8 +5,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::{FindingNote, Report};
-use crate::detect::finding::Severity;
-use crate::detect::linker::TEST_FAILED;
+use crate::detect::finding::{Severity, TEST_FAILED};
 
 /// The occurrences of one bug. Every index refers to [`Report::findings`].
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,9 +9,8 @@ use std::io::{self, Write};
 use super::escape::clip;
 use super::style::{Ink, Pen, Style};
 use super::{Detail, Format, Group, Report};
-use crate::detect::finding::Severity;
+use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::gaps::CUT_OFF;
-use crate::detect::linker::TEST_FAILED;
 use crate::text::count;
 
 /// Where lines of running text are broken.
@@ -73,11 +72,8 @@ fn verdict(pen: &mut Pen<'_>, report: &Report, groups: &[Group]) -> io::Result<(
     let mut line = match groups.first().map(|group| &report.findings[group.shown]) {
         Some(first) => {
             let at = first.src().map_or_else(String::new, |src| format!(" at {}", clip(src, 120)));
-            let label = if groups[1..].iter().all(|group| group.depth > 0) && first.detector != TEST_FAILED {
-                "root cause"
-            } else {
-                "first"
-            };
+            let is_only_bug = groups[1..].iter().all(|group| group.depth > 0);
+            let label = if is_only_bug && has_proven_error(report, groups) { "root cause" } else { "first" };
             format!("{}; {label}: {}{at}", parts.join(", "), first.detector)
         }
         None if report.gaps.iter().any(|gap| gap.why == CUT_OFF) => {
@@ -92,6 +88,12 @@ fn verdict(pen: &mut Pen<'_>, report: &Report, groups: &[Group]) -> io::Result<(
         line.push_str(&format!(" ({} suppressed by the program)", report.suppressed));
     }
     pen.line(report.worst().map_or(Ink::Good, Ink::Of), line)
+}
+
+/// Whether there is an error other than a failed test, which a warning alone may or may not explain.
+fn has_proven_error(report: &Report, groups: &[Group]) -> bool {
+    let mut shown = groups.iter().map(|group| &report.findings[group.shown]);
+    shown.any(|finding| finding.severity == Severity::Error && finding.detector != TEST_FAILED)
 }
 
 /// The files, numbered as witnesses refer to them; unless `each` is set, several are summed up in one line.
@@ -138,7 +140,10 @@ fn consequences(pen: &mut Pen<'_>, report: &Report, bug: &[Group], in_full: bool
     let mut hidden = 0;
     if bug.len() > 1 {
         pen.end()?;
-        pen.line(Ink::Faint, "    which led to:")?;
+        pen.line(
+            Ink::Faint,
+            if has_proven_error(report, bug) { "    which led to:" } else { "    which may have led to:" },
+        )?;
     }
     for (number, group) in bug[1..].iter().enumerate() {
         let note = &report.findings[group.shown];

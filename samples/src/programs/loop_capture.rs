@@ -60,7 +60,7 @@ fn voter(id: u64) -> (mpsc::Sender<Request>, thread::JoinHandle<()>) {
         for (request, answer) in requests {
             let handling = rpc::handle(&peer, request, 0, "RequestVote");
             vote!(peer, 0);
-            handling.reply();
+            handling.reply_with(|peer, id| peerscope::rpc_reply!(peer, id, "granted": true));
             answer.send(()).expect("the candidate waits");
         }
     });

@@ -7,9 +7,8 @@ use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome, Witness};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILED, Witness};
 use crate::detect::gaps::{self, missing_parts};
-use crate::detect::linker::TEST_FAILED;
 use crate::facts::trace::failures::Failure;
 use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS};
 use crate::model::{EventId, PeerId, TestId, Trace};
