@@ -1,4 +1,4 @@
-//! The command line: one file a command, one slice of them, from which the dispatch and the help derive.
+//! The command line: parsing, dispatch and exit statuses. Each command has a module with its `Args` and `run`.
 
 mod args;
 mod check;
@@ -6,6 +6,7 @@ mod convert;
 mod explain;
 mod export;
 mod follow;
+mod generate;
 mod info;
 mod input;
 mod live;
@@ -17,20 +18,19 @@ mod place;
 mod progress;
 #[cfg(unix)]
 mod run;
+mod selection;
 #[cfg(unix)]
 mod soak;
 mod stuck;
 #[cfg(unix)]
 mod supervisor;
 mod view;
-mod wishes;
 
-use std::io::{self, Write};
+use std::ffi::OsString;
+use std::io;
 
-use lexopt::Arg;
+use clap::{Arg, ColorChoice, CommandFactory, FromArgMatches, ValueEnum};
 use peerscope_analyzer::report::escape::Escaped;
-
-use output::Output;
 
 /// What a command found, or how the program ended that it ran.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,20 +65,12 @@ impl Exit {
 /// Why a command could not do its work.
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// The arguments ask for the command's help.
-    Help,
     /// The arguments make no sense; says what does.
     Usage(String),
     /// The input cannot be used, or the output cannot be written.
     Input(String),
     /// Nobody reads our output any more.
     Pipe,
-}
-
-impl From<lexopt::Error> for Failure {
-    fn from(error: lexopt::Error) -> Self {
-        Failure::Usage(error.to_string())
-    }
 }
 
 impl From<io::Error> for Failure {
@@ -90,130 +82,119 @@ impl From<io::Error> for Failure {
     }
 }
 
-/// A command.
-struct Command {
-    name: &'static str,
-    /// Its arguments in short, for the list of commands.
-    arguments: &'static str,
-    /// Its arguments, for the usage line.
-    usage: &'static str,
-    /// One line for the list.
-    summary: &'static str,
-    /// What stands below the usage line in its own help.
-    help: &'static str,
-    /// What its own failure is told by.
-    fails_with: Exit,
-    run: fn(&mut lexopt::Parser) -> Result<Exit, Failure>,
+const HELP: &str = "\
+Examples:
+  peerscope run -o traces -- cargo test
+  peerscope check traces
+
+Exit status (`run`, `soak`, `stuck` and `view` describe their own):
+  0  no errors found
+  1  errors found
+  2  invalid arguments or unreadable input
+  3  with --strict: no errors found, but the check has coverage gaps";
+
+/// Find Raft and concurrency bugs in Peerscope traces
+#[derive(clap::Parser)]
+#[command(name = "peerscope", bin_name = "peerscope", version, after_help = HELP)]
+#[command(args_override_self = true, max_term_width = 100)]
+struct Cli {
+    /// Color the output; `auto` colors a terminal unless NO_COLOR is set
+    #[arg(long, global = true, value_name = "WHEN", default_value_t, display_order = 100)]
+    color: ColorChoice,
+    #[command(subcommand)]
+    command: Command,
 }
 
-impl Command {
-    fn page(&self) -> String {
-        let Command { name, usage, summary, help, .. } = self;
-        format!("{summary}\n\nusage: peerscope {name} {usage}\n\n{}\n", help.trim_matches('\n'))
-    }
+#[derive(clap::Subcommand)]
+enum Command {
+    Check(check::Args),
+    View(view::Args),
+    Stuck(stuck::Args),
+    Log(log::Args),
+    Info(info::Args),
+    Explain(explain::Args),
+    Convert(convert::Args),
+    #[cfg(unix)]
+    Run(run::Args),
+    #[cfg(unix)]
+    Soak(soak::Args),
+    Completions(generate::Completions),
+    Man(generate::Man),
 }
 
-/// All commands, in the order of the help.
-const COMMANDS: &[Command] = &[
-    check::COMMAND,
-    view::COMMAND,
-    stuck::COMMAND,
-    log::COMMAND,
-    info::COMMAND,
-    explain::COMMAND,
-    convert::COMMAND,
-    #[cfg(unix)]
-    run::COMMAND,
-    #[cfg(unix)]
-    soak::COMMAND,
-];
+/// The complete definition. An option's value may start with a hyphen, as in `--peer -1`.
+fn definition() -> clap::Command {
+    let allow_hyphens = |arg: Arg| {
+        if !arg.is_positional() && arg.get_action().takes_values() { arg.allow_hyphen_values(true) } else { arg }
+    };
+    Cli::command().mut_subcommands(|command| command.mut_args(allow_hyphens))
+}
 
-/// Runs the command that the arguments name, and says on stderr why it could not do its work.
-pub(crate) fn dispatch(args: &mut lexopt::Parser) -> Exit {
-    let mut fails_with = Exit::Unusable;
-    match named(args, &mut fails_with) {
+/// Runs the command line `args`, which starts with the program's name.
+pub(crate) fn dispatch(args: &[OsString]) -> Exit {
+    let cli = match definition().try_get_matches_from(args).and_then(|matches| Cli::from_arg_matches(&matches)) {
+        Ok(cli) => cli,
+        Err(error) => {
+            print_clap_message(args, &error);
+            return if error.use_stderr() { failure_status(args) } else { Exit::Clean };
+        }
+    };
+    output::set_color(cli.color);
+    let result = match cli.command {
+        Command::View(args) if args.wants_help() => Ok(dispatch(&["peerscope", "help", "view"].map(OsString::from))),
+        Command::View(args) => view::run(args),
+        Command::Check(args) => check::run(args),
+        Command::Stuck(args) => stuck::run(args),
+        Command::Log(args) => log::run(args),
+        Command::Info(args) => info::run(args),
+        Command::Explain(args) => explain::run(args),
+        Command::Convert(args) => convert::run(args),
+        #[cfg(unix)]
+        Command::Run(args) => run::run(args),
+        #[cfg(unix)]
+        Command::Soak(args) => soak::run(args),
+        Command::Completions(args) => args.run(definition()),
+        Command::Man(args) => args.run(definition()),
+    };
+    match result {
         Ok(exit) => exit,
-        // The reader of our output has seen enough.
         Err(Failure::Pipe) => Exit::Clean,
         Err(failure) => {
             complain(&failure);
-            fails_with
+            failure_status(args)
         }
     }
 }
 
-fn named(args: &mut lexopt::Parser, fails_with: &mut Exit) -> Result<Exit, Failure> {
-    let name = match args.next()? {
-        None => return Err(Failure::Usage("a command is missing".into())),
-        Some(Arg::Long("help") | Arg::Short('h')) => return help(None),
-        Some(Arg::Long("version") | Arg::Short('V')) => {
-            return say(&format!("peerscope {}\n", env!("CARGO_PKG_VERSION")));
-        }
-        Some(Arg::Value(name)) => name,
-        Some(other) => return Err(other.unexpected().into()),
-    };
-    let name = name.to_string_lossy();
-    if name == "help" {
-        return match args.next()? {
-            Some(Arg::Value(name)) => help(Some(find(&name.to_string_lossy())?)),
-            _ => help(None),
-        };
-    }
-    let command = find(&name)?;
-    *fails_with = command.fails_with;
-    match (command.run)(args) {
-        Err(Failure::Help) => say(&command.page()),
-        Err(Failure::Usage(message)) => {
-            Err(Failure::Usage(format!("{message} (usage: peerscope {} {})", command.name, command.usage)))
-        }
-        other => other,
+/// The status for a failure of `peerscope` itself, even if `args` do not parse.
+fn failure_status(args: &[OsString]) -> Exit {
+    let is_command = |pair: &&[OsString]| pair[0] != "--color" && !pair[1].to_string_lossy().starts_with("--color");
+    match args.windows(2).find(is_command) {
+        #[cfg(unix)]
+        Some(pair) if pair[1] == "run" => run::FAILED,
+        _ => Exit::Unusable,
     }
 }
 
-fn find(name: &str) -> Result<&'static Command, Failure> {
-    COMMANDS.iter().find(|command| command.name == name).ok_or_else(|| {
-        let names: Vec<_> = COMMANDS.iter().map(|command| command.name).collect();
-        Failure::Usage(format!("there is no command `{name}`; there are: {}", names.join(", ")))
-    })
+/// Prints help, the version or a usage error. Clap quotes arguments verbatim, control characters included, so the message
+/// comes from parsing an escaped copy of them.
+fn print_clap_message(args: &[OsString], error: &clap::Error) {
+    let args: Vec<_> = args.iter().map(|arg| Escaped(arg.display()).to_string()).collect();
+    let colors = args.windows(2).take_while(|pair| pair[1] != "--").filter_map(|pair| {
+        let value = if pair[0] == "--color" { &pair[1] } else { pair[1].strip_prefix("--color=")? };
+        ColorChoice::from_str(value, false).ok()
+    });
+    let mut command = definition().color(colors.last().unwrap_or_default());
+    let escaped = command.try_get_matches_from_mut(&args).err().filter(|escaped| escaped.kind() == error.kind());
+    // If the stream is closed, only the exit status is left.
+    let _ = escaped.unwrap_or_else(|| command.error(error.kind(), error.kind())).print();
 }
 
-/// The help of one command, or of all.
-fn help(command: Option<&Command>) -> Result<Exit, Failure> {
-    if let Some(command) = command {
-        return say(&command.page());
-    }
-    let mut text = String::from("Reads Peerscope traces and says what went wrong in them.\n\nusage:\n");
-    let call = |command: &Command| format!("{} {}", command.name, command.arguments);
-    let width = COMMANDS.iter().map(|command| call(command).len()).max().unwrap_or(0);
-    for command in COMMANDS {
-        text.push_str(&format!("  peerscope {:width$}  {}\n", call(command), command.summary));
-    }
-    text.push_str(
-        "\n`peerscope COMMAND --help` says more. TRACE is a .pscope file, a .jsonl file, or a folder of them.\n\
-         Exit status: 0 nothing of severity error; 1 something found; 2 unusable arguments or input;\n\
-         3 with --strict: nothing found, but not everything could be checked. `run` ends as its program does.\n",
-    );
-    say(&text)
-}
-
-fn say(text: &str) -> Result<Exit, Failure> {
-    let mut out = Output::new();
-    out.write_all(text.as_bytes())?;
-    out.flush()?;
-    Ok(Exit::Clean)
-}
-
-/// Says on stderr why it did not work, and what to do.
+/// Prints a failure to stderr.
 fn complain(failure: &Failure) {
-    let (message, hint) = match failure {
-        Failure::Usage(message) => (message, "see `peerscope --help`"),
-        Failure::Input(message) => (message, ""),
-        Failure::Pipe | Failure::Help => return,
-    };
-    let mut err = io::stderr().lock();
-    // If even stderr is closed, the exit status has to do.
-    let _ = writeln!(err, "peerscope: {}", Escaped(message));
-    if !hint.is_empty() {
-        let _ = writeln!(err, "  {hint}");
+    match failure {
+        Failure::Usage(message) => input::say(&[format!("{message} (see `peerscope --help`)")]),
+        Failure::Input(message) => input::say(&[message]),
+        Failure::Pipe => {}
     }
 }

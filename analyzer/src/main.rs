@@ -1,11 +1,9 @@
-//! `peerscope`: reads traces and says what went wrong in them.
-//!
-//! This file is the entry; the dispatch stands in [`cli`], and each command is one file below it.
+//! The `peerscope` command: records, checks and inspects traces.
 
 mod cli;
 
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    ExitCode::from(cli::dispatch(&mut lexopt::Parser::from_env()).status())
+    ExitCode::from(cli::dispatch(&std::env::args_os().collect::<Vec<_>>()).status())
 }

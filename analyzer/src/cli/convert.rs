@@ -4,56 +4,50 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use lexopt::Arg;
 use peerscope_analyzer::read;
-use peerscope_analyzer::report::escape::Escaped;
 
 use super::export::{self, Exporter};
 #[cfg(unix)]
 use super::os::{SIGHUP, SIGINT, SIGTERM, Signals};
-use super::{Command, Exit, Failure, args};
+use super::{Exit, Failure, input};
 
-pub(super) const COMMAND: Command = Command {
-    name: "convert",
-    arguments: "IN OUT",
-    usage: "IN OUT",
-    summary: "from one form of a trace to another, by OUT's extension (.pscope .jsonl)",
-    help: "
-  IN   a .pscope or .jsonl file
-  OUT  the file to write; it is replaced only once it is whole
+const HELP: &str = "\
+Unreadable parts of IN are reported on stderr and recorded in OUT as `lost` events.
 
-What could not be read of IN is said on stderr, and stands in OUT as `lost` events.",
-    fails_with: Exit::Unusable,
-    run,
-};
+Examples:
+  peerscope convert run.pscope run.jsonl";
 
-fn run(args: &mut lexopt::Parser) -> Result<Exit, Failure> {
-    let mut paths = Vec::new();
-    while let Some(arg) = args.next()? {
-        match arg {
-            Arg::Value(path) => paths.push(PathBuf::from(path)),
-            other => return Err(args::other(other)),
-        }
-    }
-    let [from, to] = &paths[..] else { return Err(Failure::Usage("two paths are needed".into())) };
+/// Convert a trace between the .pscope and .jsonl formats
+#[derive(clap::Args)]
+#[command(after_help = HELP)]
+pub(super) struct Args {
+    /// A .pscope or .jsonl file
+    #[arg(value_name = "IN")]
+    from: PathBuf,
+    /// The file to create or atomically replace; its extension selects the format
+    #[arg(value_name = "OUT")]
+    to: PathBuf,
+}
+
+pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+    let Args { from, to } = &args;
     if read::is_same_file(from, to) {
         let to = to.display();
-        return Err(Failure::Usage(format!("{to}: is the file that is to be converted; name another one to write")));
+        return Err(Failure::Usage(format!("{to}: input and output are the same file; choose another output")));
     }
     let exporter = export::by_extension(to).map_err(Failure::Usage)?;
-    let problems = replace(from, to, exporter)?;
-    let mut err = io::stderr().lock();
-    for problem in problems {
-        // If even stderr is closed, the file itself has to do.
-        let _ = writeln!(err, "peerscope: {}: {}", Escaped(from.display()), Escaped(problem));
+    for problem in replace(from, to, exporter)? {
+        input::say(&[format!("{}: {problem}", from.display())]);
     }
     Ok(Exit::Clean)
 }
 
 /// Writes beside `to` and renames, so that there is never half a file under that name.
 fn replace(from: &Path, to: &Path, exporter: &Exporter) -> Result<Vec<String>, Failure> {
-    let failed = |error: io::Error| Failure::Input(format!("{}: cannot be written: {error}", to.display()));
-    let name = to.file_name().ok_or_else(|| Failure::Usage(format!("{}: is no file name", to.display())))?;
+    let failed = |error: io::Error| Failure::Input(format!("cannot write {}: {error}", to.display()));
+    let name = to
+        .file_name()
+        .ok_or_else(|| Failure::Usage(format!("invalid output `{}`: expected a file name", to.display())))?;
     let beside = to.with_file_name(format!(".{}.{}.tmp", name.to_string_lossy(), std::process::id()));
     // Blocked before the file is there, so that no signal ends us while nobody would remove it.
     #[cfg(unix)]

@@ -26,6 +26,6 @@ pub(super) fn by_extension(path: &Path) -> Result<&'static Exporter, String> {
     let extension = path.extension().map(|extension| extension.to_string_lossy().into_owned());
     EXPORTERS.iter().find(|exporter| Some(exporter.extension) == extension.as_deref()).ok_or_else(|| {
         let known: Vec<_> = EXPORTERS.iter().map(|exporter| format!(".{}", exporter.extension)).collect();
-        format!("{}: its extension names no form; there are: {}", path.display(), known.join(", "))
+        format!("invalid output `{}`: expected the extension {}", path.display(), known.join(" or "))
     })
 }

@@ -10,8 +10,7 @@ use peerscope_analyzer::report::stuck::{self, StuckReport};
 
 use super::args::Format;
 use super::os::{self, Signals};
-use super::output::{self, Output};
-use super::{Exit, Failure, input, live};
+use super::{Exit, Failure, input, live, output};
 
 /// How often to look for new events: a person sees no difference.
 const LOOK: Duration = Duration::from_millis(50);
@@ -30,7 +29,7 @@ pub(super) fn log(path: &Path, options: &log::Options, format: Format) -> Result
     loop {
         let trace = run.next(os::monotonic_ns()).map_err(|error| Failure::Input(error.to_string()))?;
         if !trace.is_empty() {
-            let mut out = Output::new();
+            let mut out = output::stdout();
             match format {
                 Format::Text => page.write(&trace, options, &mut out, output::style())?,
                 Format::Json => log::follow_json(&trace, options, &mut out)?,
@@ -38,7 +37,7 @@ pub(super) fn log(path: &Path, options: &log::Options, format: Format) -> Result
             out.flush()?;
         }
         if run.has_missed() && !std::mem::replace(&mut has_missed, true) {
-            input::say(&["the ring has overwritten events before they could be read: they are missing here"]);
+            input::say(&["some events are missing: the ring buffer overwrote them before they were read"]);
         }
         if end.has_come(run.writers()) || signals.wait(LOOK).is_some() {
             return Ok(Exit::Clean);
@@ -89,7 +88,7 @@ impl End {
         match writers {
             Writers::NotYet => {
                 if !std::mem::replace(&mut self.waited, true) {
-                    input::say(&[format!("waits for {}", self.path.display())]);
+                    input::say(&[format!("waiting for {}", self.path.display())]);
                 }
                 self.since = None;
                 false
@@ -130,14 +129,14 @@ impl Screen {
     }
 
     fn append(&self, report: &StuckReport, is_first: bool) -> io::Result<()> {
-        let mut out = Output::new();
+        let mut out = output::stdout();
         match self.format {
             Format::Json => report.write_json(&mut out)?,
             Format::Text => {
                 if !is_first {
                     out.write_all(b"\n---\n\n")?;
                 }
-                let (width, _) = os::terminal_size(1).unwrap_or((stuck::WIDTH, 0));
+                let (width, _) = os::terminal_size(io::stdout()).unwrap_or((stuck::WIDTH, 0));
                 report.write_text(&mut out, output::style(), width)?;
             }
         }
@@ -146,12 +145,12 @@ impl Screen {
 
     /// Puts the report in the place of the one before, as far as the terminal has room.
     fn redraw(&mut self, report: &StuckReport) -> io::Result<()> {
-        let (width, height) = os::terminal_size(1).unwrap_or((80, 24));
+        let (width, height) = os::terminal_size(io::stdout()).unwrap_or((80, 24));
         let mut text = Vec::new();
         report.write_text(&mut text, output::style(), width)?;
         let text = String::from_utf8_lossy(&text);
         let (lines, room) = (text.lines().count(), height.saturating_sub(2).max(1));
-        let mut out = Output::new();
+        let mut out = output::stdout();
         // From the upper left corner; each line is cleared behind its end, and what is below the last one too.
         out.write_all(b"\x1b[H")?;
         for line in text.lines().take(room) {
@@ -167,7 +166,7 @@ impl Screen {
     /// The report after the end, which stays.
     fn last(&self, report: &StuckReport) -> io::Result<()> {
         if self.is_terminal && self.format == Format::Text {
-            Output::new().write_all(b"\x1b[H\x1b[J")?;
+            output::stdout().write_all(b"\x1b[H\x1b[J")?;
             return self.append(report, true);
         }
         self.append(report, self.before.is_none())

@@ -1,14 +1,14 @@
 //! The stuck report of programs that still run.
 
 #[cfg(unix)]
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::model::Source;
 use peerscope_analyzer::read::{self, Reading, Writers};
-use peerscope_analyzer::report::stuck::{Evidence, StuckReport};
 #[cfg(unix)]
-use peerscope_analyzer::report::{Style, stuck};
+use peerscope_analyzer::report::stuck;
+use peerscope_analyzer::report::stuck::{Evidence, StuckReport};
 
 use super::os;
 
@@ -85,9 +85,8 @@ pub(super) fn running(path: &Path) -> (Vec<PathBuf>, Writers) {
 /// has room for.
 #[cfg(unix)]
 pub(super) fn tell(report: &StuckReport) {
-    let is_terminal = io::stderr().is_terminal();
-    let width = os::terminal_size(2).filter(|_| is_terminal).map_or(stuck::WIDTH, |(columns, _)| columns);
-    let style = Style::of(&io::stderr());
+    let width = os::terminal_size(io::stderr()).map_or(stuck::WIDTH, |(columns, _)| columns);
+    let style = super::output::style_of(&io::stderr());
     let mut text = Vec::new();
     // A vector takes all.
     let _ = report.write_text(&mut text, style, width.clamp(40, 160));

@@ -1,81 +1,91 @@
 //! `peerscope log`: the events as lines, or in columns.
 
 use std::io::Write;
+use std::path::PathBuf;
 
-use lexopt::Arg;
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report::log::{self, Options};
 
-use super::args::{self, Format};
-use super::output::{self, Output};
-use super::{Command, Exit, Failure, follow, input};
+use super::args::{self, Format, Names};
+use super::{Exit, Failure, follow, input, output};
 
-pub(super) const COMMAND: Command = Command {
-    name: "log",
-    arguments: "TRACE [options]",
-    usage: "TRACE [--columns] [--around N | --follow] [--peer P] [--task T] [--term T] [--topic X] [--sim] [--format text|json]",
-    summary: "the events of a run in one order, as lines or in a column for each peer",
-    help: "
-  TRACE            a .pscope file, a .jsonl file, or a folder of them
-  --columns        a column for each peer
-  --around N       only event N, as numbered in reports, with 10 before it and 10 behind it
-  --follow         goes on with what a program that runs writes, until it ends or Ctrl-C
-  --peer P         only these peers (ids or names, commas between)
-  --task T         only these tasks (ids or names, commas between)
-  --term T         only this term
-  --topic X        only these topics (vote, log, lock, rpc, ...; commas between)
-  --sim            simulated times, of a program that ran under a simulator
-  --format FORMAT  text (default), or json: one object a line
-An event's number is the one by which reports of the same TRACE mention it. With --follow there is none yet; events
-are held back for 50 ms, so that they come in one order, and those that are later still are marked as late. A `~` before
-a time: it is that of another machine, brought into agreement by messages; `info` says how far it can be off.",
-    fails_with: Exit::Unusable,
-    run,
-};
+const HELP: &str = "\
+Event numbers match those in reports on the same trace. JSON output has one object per line. A `~` marks a time from \
+another machine's clock, aligned using messages; `peerscope info` shows the error bound.
 
-/// How wide columns are in all where nobody says how wide the terminal is.
+With --follow, events are not numbered. They are buffered for 50 ms to sort them, and later arrivals are marked as late.
+
+Examples:
+  peerscope log run.pscope --columns --term 3 --topic vote,role
+  peerscope log run.pscope --around 1207";
+
+/// Print the events of a run in order, as lines or in one column per peer
+#[derive(clap::Args)]
+#[command(after_help = HELP)]
+pub(super) struct Args {
+    /// A .pscope file, a .jsonl file, or a directory of them
+    trace: PathBuf,
+    /// Print one column per peer
+    #[arg(long)]
+    columns: bool,
+    /// Show only event N and the 10 events before and after it
+    #[arg(long, value_name = "N", value_parser = event_number)]
+    around: Option<u32>,
+    /// Print the events of a running program, until it exits or you press Ctrl-C
+    #[arg(long, conflicts_with = "around")]
+    follow: bool,
+    /// Show only these peers (comma-separated IDs or names)
+    #[arg(long, value_name = "PEERS", value_parser = args::names)]
+    peer: Vec<Names>,
+    /// Show only these tasks (comma-separated IDs or names)
+    #[arg(long, value_name = "TASKS", value_parser = args::names)]
+    task: Vec<Names>,
+    /// Show only this term
+    #[arg(long)]
+    term: Option<u64>,
+    /// Show only these topics (comma-separated, such as `vote,log,lock,rpc`)
+    #[arg(long, value_name = "TOPICS", value_parser = args::names)]
+    topic: Vec<Names>,
+    /// Show simulated time instead of real time
+    #[arg(long)]
+    sim: bool,
+    /// Select the output format
+    #[arg(long, value_enum, default_value_t)]
+    format: Format,
+}
+
+/// The total width of the columns if `COLUMNS` is not set.
 const DEFAULT_WIDTH: usize = 160;
 
-fn run(args: &mut lexopt::Parser) -> Result<Exit, Failure> {
-    let (mut traces, mut format, mut options, mut follows) = (Vec::new(), Format::Text, Options::default(), false);
-    while let Some(arg) = args.next()? {
-        match arg {
-            Arg::Value(path) => traces.push(path),
-            Arg::Long("columns") => options.columns = true,
-            Arg::Long("sim") => options.simulated = true,
-            Arg::Long("peer") => options.peers.extend(args::names(args)?),
-            Arg::Long("task") => options.tasks.extend(args::names(args)?),
-            Arg::Long("around") => {
-                let event = args::text(args)?;
-                // Reports write it with this mark.
-                let number = event.trim_start_matches("event:").trim_start_matches('#').parse();
-                options.around = Some(number.map_err(|_| Failure::Usage(format!("`{event}` is no event's number")))?);
-            }
-            Arg::Long("topic") => options.topics.extend(args::names(args)?),
-            Arg::Long("term") => {
-                let term = args::text(args)?;
-                options.term = Some(term.parse().map_err(|_| Failure::Usage(format!("`{term}` is no term")))?);
-            }
-            Arg::Long("follow") => follows = true,
-            Arg::Long("format") => format = args::parsed(args)?,
-            other => return Err(args::other(other)),
-        }
+fn event_number(text: &str) -> Result<u32, &'static str> {
+    let number = text.trim_start_matches("event:").trim_start_matches('#');
+    number.parse().map_err(|_| "expected an event number, such as 12, #12 or event:12")
+}
+
+pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+    let width = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
+    let options = Options {
+        columns: args.columns,
+        peers: args.peer.concat(),
+        tasks: args.task.concat(),
+        around: args.around,
+        term: args.term,
+        topics: args.topic.concat(),
+        simulated: args.sim,
+        width: width.unwrap_or(DEFAULT_WIDTH).clamp(40, 1000),
+    };
+    if args.follow {
+        return follow::log(&args.trace, &options, args.format);
     }
-    let columns = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
-    options.width = columns.unwrap_or(DEFAULT_WIDTH).clamp(40, 1000);
-    let path = args::one(traces)?;
-    if follows && options.around.is_some() {
-        return Err(Failure::Usage("--follow shows what comes, and --around what is there".into()));
-    }
-    if follows {
-        return follow::log(&path, &options, format);
-    }
-    let Reading { trace, problems, .. } = input::open(&[path])?;
+    let Reading { trace, problems, .. } = input::open(&[args.trace])?;
     if let Some(around) = options.around.filter(|around| *around as usize >= trace.len()) {
-        return Err(Failure::Usage(format!("there is no event {around}; the trace has {}, from 0 on", trace.len())));
+        return Err(Failure::Usage(format!(
+            "no event {around}: the trace has {} events, numbered from 0",
+            trace.len()
+        )));
     }
-    let mut out = Output::new();
-    match format {
+    let mut out = output::stdout();
+    match args.format {
         Format::Text => log::write(&trace, &options, &mut out, output::style())?,
         Format::Json => log::write_json(&trace, &options, &mut out)?,
     }

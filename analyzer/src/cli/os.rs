@@ -2,7 +2,7 @@
 //! recorder's clock can be compared with, the width of a terminal, and what becomes of a process that we started.
 //!
 //! Signals are blocked and then fetched one by one by the main thread ([`Signals::wait`]). No handler ever runs, so nothing
-//! here has to be safe within one.
+//! here has to be safe within one. Signal masks and dispositions use `libc`, because `rustix` does not cover them.
 
 use std::time::Duration;
 
@@ -23,11 +23,12 @@ pub(crate) use self::elsewhere::*;
 
 #[cfg(unix)]
 mod unix {
-    use std::io;
     use std::os::unix::process::CommandExt;
     use std::process::Command;
 
     pub(crate) use libc::{SIGCHLD, SIGHUP, SIGINT, SIGKILL, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, pid_t as ProcessId};
+    use rustix::process::{self, Pid, Signal, WaitId, WaitIdOptions, WaitOptions};
+    use rustix::time::{ClockId, clock_gettime};
 
     use super::{Caught, Duration};
 
@@ -102,110 +103,70 @@ mod unix {
     /// Makes `command` start with the signals as we got them, but SIGQUIT ignored, and end when this thread ends, however
     /// that comes about.
     pub(crate) fn prepare(command: &mut Command, signals: &Signals) {
-        let (before, own) = (signals.before, std::process::id());
+        let (before, own) = (signals.before, process::getpid());
         let between_fork_and_exec = move || {
             // SAFETY: these are system calls with valid arguments; they allocate nothing and take no lock.
             unsafe {
                 libc::signal(SIGQUIT, libc::SIG_IGN);
                 libc::pthread_sigmask(libc::SIG_SETMASK, &raw const before, std::ptr::null_mut());
-                #[cfg(target_os = "linux")]
-                {
-                    libc::prctl(libc::PR_SET_PDEATHSIG, SIGKILL);
-                    // It may have ended before that was said.
-                    if libc::getppid() as u32 != own {
-                        return Err(io::Error::other("whoever started it has ended"));
-                    }
-                }
-                #[cfg(not(target_os = "linux"))]
-                let _ = own;
+            }
+            #[cfg(target_os = "linux")]
+            let _ = process::set_parent_process_death_signal(Some(Signal::KILL));
+            // The parent may have exited before the death signal was set.
+            if process::getppid() != Some(own) {
+                return Err(rustix::io::Errno::SRCH.into());
             }
             Ok(())
         };
-        // SAFETY: the closure does what is allowed between fork and exec: see there. Its error carries no code, and is
-        // seen by nobody: the parent is gone.
+        // SAFETY: the closure only makes system calls, which is allowed between fork and exec.
         unsafe { command.pre_exec(between_fork_and_exec) };
     }
 
     /// From now on, processes below us whose parents end become our children, and not init's.
     pub(crate) fn adopt_orphans() {
+        // If the kernel does not support this, orphans go to init.
         #[cfg(target_os = "linux")]
-        // SAFETY: the call takes numbers only. Where it is not known, orphans go to init, as ever.
-        unsafe {
-            libc::prctl(libc::PR_SET_CHILD_SUBREAPER, 1)
-        };
+        let _ = process::set_child_subreaper(Some(process::getpid()));
     }
 
-    /// What there is to say about our children.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub(crate) enum Children {
-        /// This one has ended, with a status as shells give it: 128 + signal where one ended it.
-        Ended { id: ProcessId, status: u8 },
-        /// None has ended since.
-        AllRun,
-        /// There are none.
-        None,
+    /// Reaps one child that has exited, and returns its ID and its status as a shell reports it (128 + N for signal N).
+    pub(crate) fn reap_child() -> Option<(ProcessId, u8)> {
+        let (id, status) = process::wait(WaitOptions::NOHANG).ok()??;
+        let status = status.terminating_signal().map(|signal| 128 + signal).or(status.exit_status())?;
+        Some((id.as_raw_nonzero().get(), status as u8))
     }
 
-    /// Buries one child that has ended.
-    pub(crate) fn bury_child() -> Children {
-        let mut status = 0;
-        // SAFETY: the pointer leads to a value that outlives the call.
-        let id = unsafe { libc::waitpid(-1, &raw mut status, libc::WNOHANG) };
-        match id {
-            0 => Children::AllRun,
-            id if id < 0 => Children::None,
-            id if libc::WIFSIGNALED(status) => Children::Ended { id, status: (128 + libc::WTERMSIG(status)) as u8 },
-            id => Children::Ended { id, status: libc::WEXITSTATUS(status) as u8 },
-        }
-    }
-
-    /// Sends a signal to a child that has not been buried; its id can therefore be nobody else's.
+    /// Signals a child. It must not have been reaped, or its ID could belong to another process.
     pub(crate) fn send(child: ProcessId, signal: i32) {
-        // SAFETY: the call takes numbers only. One that has ended meanwhile takes no harm.
-        unsafe { libc::kill(child, signal) };
-    }
-
-    /// Makes `command` begin a process group of its own: [`send_group`] reaches all that it starts, and the terminal none of it.
-    pub(crate) fn lead_group(command: &mut Command) {
-        command.process_group(0);
-    }
-
-    /// Sends a signal to all of the group that a child leads which has not been buried.
-    pub(crate) fn send_group(child: ProcessId, signal: i32) {
-        // SAFETY: the call takes numbers only. Where nobody is left, it does nothing.
-        unsafe { libc::kill(-child, signal) };
-    }
-
-    /// Waits until a child has ended, and does not bury it.
-    pub(crate) fn wait_for_end(child: ProcessId) {
-        loop {
-            // SAFETY: the pointer leads to a value that outlives the call.
-            let failed = unsafe {
-                let mut info = std::mem::zeroed::<libc::siginfo_t>();
-                libc::waitid(libc::P_PID, child as libc::id_t, &raw mut info, libc::WEXITED | libc::WNOWAIT)
-            };
-            if failed == 0 || io::Error::last_os_error().kind() != io::ErrorKind::Interrupted {
-                return;
-            }
+        if let Some((child, signal)) = Pid::from_raw(child).zip(Signal::from_named_raw(signal)) {
+            // It may have exited already.
+            let _ = process::kill_process(child, signal);
         }
     }
 
-    /// The monotonic clock, in ns, by which a recorder says when it began.
+    /// Kills what is left of the process group led by a child that has not been reaped.
+    pub(crate) fn kill_group(child: ProcessId) {
+        if let Some(group) = Pid::from_raw(child) {
+            let _ = process::kill_process_group(group, Signal::KILL);
+        }
+    }
+
+    /// Waits until a child has exited, without reaping it.
+    pub(crate) fn wait_for_end(child: &std::process::Child) {
+        let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        // Reaping the child reports any error.
+        let _ = rustix::io::retry_on_intr(|| process::waitid(WaitId::Pid(Pid::from_child(child)), options));
+    }
+
+    /// The monotonic clock that recorders use for their start time, in ns.
     pub(crate) fn monotonic_ns() -> Option<u64> {
-        let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-        // SAFETY: the pointer leads to a value that outlives the call.
-        let failed = unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &raw mut now) };
-        (failed == 0).then_some(now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64)
+        Duration::try_from(clock_gettime(ClockId::Monotonic)).ok()?.as_nanos().try_into().ok()
     }
 
-    /// Columns and lines of the terminal that stdout (1) or stderr (2) is.
-    pub(crate) fn terminal_size(descriptor: i32) -> Option<(usize, usize)> {
-        // SAFETY: the pointer leads to a value that outlives the call, of the type that this request fills.
-        unsafe {
-            let mut size = std::mem::zeroed::<libc::winsize>();
-            let failed = libc::ioctl(descriptor, libc::TIOCGWINSZ, &raw mut size);
-            (failed == 0 && size.ws_col > 0).then_some((size.ws_col.into(), size.ws_row.into()))
-        }
+    /// The columns and rows of `stream`, if it is a terminal.
+    pub(crate) fn terminal_size(stream: impl std::os::fd::AsFd) -> Option<(usize, usize)> {
+        let size = rustix::termios::tcgetwinsize(stream).ok()?;
+        (size.ws_col > 0).then_some((size.ws_col.into(), size.ws_row.into()))
     }
 }
 
@@ -233,7 +194,7 @@ mod elsewhere {
         None
     }
 
-    pub(crate) fn terminal_size(_: i32) -> Option<(usize, usize)> {
+    pub(crate) fn terminal_size(_: impl std::io::IsTerminal) -> Option<(usize, usize)> {
         None
     }
 }

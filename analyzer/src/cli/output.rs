@@ -1,29 +1,44 @@
-//! Standard output: buffered, and coloured only where a person looks at it.
+//! Buffered standard output, and the choice of color.
 
-use std::io::{self, BufWriter, StdoutLock, Write};
+use std::io::{self, BufWriter, IsTerminal, StdoutLock, Write};
+use std::sync::OnceLock;
 
+use clap::ColorChoice;
 use peerscope_analyzer::report::Style;
 
-/// Standard output as data.
-pub(crate) struct Output(BufWriter<StdoutLock<'static>>);
+use super::{Exit, Failure};
 
-impl Output {
-    pub(crate) fn new() -> Self {
-        Output(BufWriter::with_capacity(64 << 10, io::stdout().lock()))
+type Output = BufWriter<StdoutLock<'static>>;
+
+static COLOR: OnceLock<ColorChoice> = OnceLock::new();
+
+pub(crate) fn stdout() -> Output {
+    BufWriter::with_capacity(64 << 10, io::stdout().lock())
+}
+
+/// Writes to stdout and returns `exit`, even if the reader closes the pipe early.
+pub(crate) fn print(exit: Exit, write: impl FnOnce(&mut Output) -> io::Result<()>) -> Result<Exit, Failure> {
+    let mut out = stdout();
+    match write(&mut out).and_then(|()| out.flush()).map_err(Failure::from) {
+        Ok(()) | Err(Failure::Pipe) => Ok(exit),
+        Err(failure) => Err(failure),
     }
 }
 
-impl Write for Output {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.write(bytes)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.0.flush()
-    }
+/// Applies `--color` to all later output.
+pub(crate) fn set_color(choice: ColorChoice) {
+    COLOR.get_or_init(|| choice);
 }
 
-/// How to write to stdout.
+/// The style for stdout.
 pub(crate) fn style() -> Style {
-    Style::of(&io::stdout())
+    style_of(&io::stdout())
+}
+
+pub(crate) fn style_of(stream: &impl IsTerminal) -> Style {
+    match COLOR.get() {
+        Some(ColorChoice::Always) => Style::Coloured,
+        Some(ColorChoice::Never) => Style::Plain,
+        _ => Style::of(stream),
+    }
 }

@@ -44,17 +44,17 @@ impl Place {
             }
         };
         if path.to_str().is_none() {
-            return Err(format!("{}: its name is not UTF-8, and cannot be handed to the program", path.display()));
+            return Err(format!("invalid output path `{}`: expected UTF-8", path.display()));
         }
         if !path.is_dir() && path.extension().is_some_and(|extension| extension == EXTENSION) {
             let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
             if let Some(folder) = folder.filter(|folder| !folder.is_dir()) {
-                return Err(format!("{}: there is no such folder", folder.display()));
+                return Err(format!("{}: no such directory", folder.display()));
             }
             return Ok(Place::File { path, begin: SystemTime::now() });
         }
         let is_new = !path.exists();
-        fs::create_dir_all(&path).map_err(|error| format!("{}: cannot be made: {error}", path.display()))?;
+        fs::create_dir_all(&path).map_err(|error| format!("cannot create {}: {error}", path.display()))?;
         let before = traces_in(&path);
         Ok(Place::Folder { path, is_new, before })
     }
@@ -65,7 +65,10 @@ impl Place {
     /// If the working directory is gone, or its name is not UTF-8.
     pub(super) fn pattern(&self) -> Result<String, String> {
         let path = std::path::absolute(self.path()).map_err(|error| format!("{}: {error}", self.path().display()))?;
-        let path = path.to_str().ok_or("the working directory's name is not UTF-8, use -o")?.replace('%', "%%");
+        let path = path
+            .to_str()
+            .ok_or("the working directory's path is not UTF-8; pass an absolute path to -o")?
+            .replace('%', "%%");
         Ok(match self {
             Place::Folder { .. } => format!("{path}/%n.%p.{EXTENSION}"),
             Place::File { .. } => path,

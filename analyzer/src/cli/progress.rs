@@ -35,7 +35,7 @@ fn told_to<R>(
             while done.recv_timeout(wait) == Err(RecvTimeoutError::Timeout) {
                 wait = PACE;
                 // Who does not see it has to wait without.
-                let _ = write!(screen, "{ERASE}peerscope {}", say()).and_then(|()| screen.flush());
+                let _ = write!(screen, "{ERASE}peerscope: {}", say()).and_then(|()| screen.flush());
             }
             if wait != patience {
                 let _ = write!(screen, "{ERASE}").and_then(|()| screen.flush());
@@ -71,7 +71,7 @@ mod tests {
     #[test]
     fn who_waits_is_told_and_then_sees_nothing_of_it() {
         let (send, shown) = channel();
-        let reads = || "reads the files: 43 %".to_owned();
+        let reads = || "reading: 43 %".to_owned();
         // The work is done once the word has been seen.
         let seen = told_to(Screen(send), Duration::ZERO, reads, || {
             let mut seen = String::new();
@@ -80,7 +80,7 @@ mod tests {
             }
             seen
         });
-        assert_eq!(seen, "\r\x1b[Kpeerscope reads the files: 43 %");
+        assert_eq!(seen, "\r\x1b[Kpeerscope: reading: 43 %");
         let rest: String = shown.iter().collect();
         assert!(rest.ends_with("\r\x1b[K"), "{rest:?}");
     }

@@ -3,113 +3,89 @@
 mod causes;
 mod runs;
 
-use std::io::{self, Write};
+use std::ffi::OsString;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use lexopt::Arg;
-
 use self::runs::Plan;
 use super::args::{self, Format};
-use super::os;
-use super::output::Output;
-use super::wishes::Wishes;
-use super::{Command, Exit, Failure};
+use super::selection::Selection;
+use super::{Exit, Failure, os, output};
 
-pub(super) const COMMAND: Command = Command {
-    name: "soak",
-    arguments: "[options] -- CMD...",
-    usage: "[-n 100] [-j N] [--until-failure] [--stall 10s] [--time-limit 2min] [-o FOLDER] [--keep] [--format text|json] [--only A,B] [--skip A] [--deny warning] [--predict] [--threshold NAME=N] [--settings FILE|none] -- CMD...",
-    summary: "runs a program many times, checks each run, and groups those that fail by their causes",
-    help: "
-  CMD...             the program and its arguments; `{run}` in them becomes the run's number (1, 2, ...), and so
-                     does the variable PEERSCOPE_SOAK_RUN: a seed, a port, a folder
-  -n N               how many runs (default: 100)
-  -j N               how many at once (default: as many as there are processors)
-  --until-failure    begin no further run once one has failed
-  --stall TIME       end a run once a task has been hung for this long; idle is not hung (default: 10s)
-  --time-limit TIME  end a run that takes longer (default: 2min)
-  -o FOLDER          keep what is left of failed runs here (default: a new one, NAME.PID.soak)
-  --keep             keep the others as well
-  --format FORMAT    text (default) or json
-  --only, --skip, --deny, --predict, --threshold, --settings
-                     what to look for, and what of it counts: as with `check`
-A run fails if its exit status is not 0, if it has to be ended, or if its trace has a finding of severity error. Of
-each failed run its traces and its output stay, in a folder that is called by its number. Ctrl-C ends all, and tells
-what there is so far.
-Exit status: 0 no run failed; 1 some did; 2 unusable arguments, or the program cannot be run; 130 interrupted, and
-none had failed.",
-    fails_with: Exit::Unusable,
-    run,
-};
+const HELP: &str = "\
+Each run's number (1, 2, ...) replaces `{run}` in the program's arguments and is set as PEERSCOPE_SOAK_RUN. \
+Use it to derive a seed, a port or a directory.
 
-fn run(args: &mut lexopt::Parser) -> Result<Exit, Failure> {
-    let (plan, format) = parse(args)?;
+A run fails if it exits with a nonzero status, hangs, exceeds the time limit, or has an error or denied finding. \
+Its traces and output are kept in DIR/NUMBER. Ctrl-C stops all runs and prints the results so far.
+
+Examples:
+  peerscope soak -n 500 -j 4 -- cargo test re_election
+  peerscope soak --until-failure -- ./simulation --seed {run}
+
+Exit status:
+  0    no run failed
+  1    a run failed
+  2    invalid arguments, or the program cannot be started
+  130  interrupted before any run failed";
+
+/// Run a program many times, check each run, and group failures by root cause
+#[derive(clap::Args)]
+#[command(after_help = HELP)]
+pub(super) struct Args {
+    /// The program and its arguments; the `--` before them is optional
+    #[arg(value_name = "CMD", required = true, trailing_var_arg = true, value_hint = clap::ValueHint::CommandWithArguments)]
+    command: Vec<OsString>,
+    /// Run the program N times
+    #[arg(short = 'n', value_name = "N", default_value = "100", value_parser = count)]
+    runs: usize,
+    /// Execute N runs in parallel [default: the number of CPUs]
+    #[arg(short, value_name = "N", value_parser = count)]
+    jobs: Option<usize>,
+    /// Start no more runs after the first failure
+    #[arg(long)]
+    until_failure: bool,
+    /// Kill a run when a task has been hung for this long; idle tasks are not hung
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = args::duration)]
+    stall: Duration,
+    /// Kill a run that takes longer than this
+    #[arg(long, value_name = "TIME", default_value = "2min", value_parser = args::duration)]
+    time_limit: Duration,
+    /// Keep failed runs in this directory [default: NAME.PID.soak]
+    #[arg(short, long, value_name = "DIR")]
+    output: Option<PathBuf>,
+    /// Keep passing runs too
+    #[arg(long)]
+    keep: bool,
+    /// Select the output format
+    #[arg(long, value_enum, default_value_t)]
+    format: Format,
+    #[command(flatten)]
+    selection: Selection,
+}
+
+pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+    let Args { runs, until_failure, stall, time_limit, keep, command: mut arguments, .. } = args;
+    let program = arguments.remove(0);
+    let folder = args.output.unwrap_or_else(|| named_after(Path::new(&program)));
+    let at_once = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
+    let settings = args.selection.settings()?;
+    let plan = Plan { runs, at_once, until_failure, stall, time_limit, folder, keep, settings, program, arguments };
     let causes = runs::all(&plan)?;
-    let mut out = Output::new();
-    let written = match format {
-        Format::Text => causes.write_text(&mut out),
-        Format::Json => causes.write_json(&mut out),
-    };
     let exit = match causes.failed() {
         0 if causes.is_interrupted => Exit::Status(128 + os::SIGINT as u8),
         0 => Exit::Clean,
         _ => Exit::Found,
     };
-    match written.and_then(|()| out.flush()) {
-        // What was found does not depend on how much of it somebody reads.
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(exit),
-        other => other.map(|()| exit).map_err(Failure::from),
-    }
+    output::print(exit, |out| match args.format {
+        Format::Text => causes.write_text(out),
+        Format::Json => causes.write_json(out),
+    })
 }
 
-fn parse(args: &mut lexopt::Parser) -> Result<(Plan, Format), Failure> {
-    let (mut runs, mut at_once, mut format, mut folder) = (100, None, Format::Text, None);
-    let (mut until_failure, mut keep) = (false, false);
-    let (mut stall, mut time_limit) = (Duration::from_secs(10), Duration::from_secs(120));
-    let mut wishes = Wishes::default();
-    while let Some(arg) = args.next()? {
-        match arg {
-            Arg::Short('n') => runs = count(args)?,
-            Arg::Short('j') => at_once = Some(count(args)?),
-            Arg::Short('o') | Arg::Long("output") => folder = Some(PathBuf::from(args.value()?)),
-            Arg::Long("until-failure") => until_failure = true,
-            Arg::Long("keep") => keep = true,
-            Arg::Long("stall") => stall = args::parsed::<args::Time>(args)?.0,
-            Arg::Long("time-limit") => time_limit = args::parsed::<args::Time>(args)?.0,
-            Arg::Long("format") => format = args::parsed(args)?,
-            Arg::Value(program) => {
-                let arguments = args.raw_args()?.collect();
-                let folder = folder.unwrap_or_else(|| named_after(Path::new(&program)));
-                let at_once =
-                    at_once.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
-                let settings = wishes.settings()?;
-                let plan = Plan {
-                    runs,
-                    at_once,
-                    until_failure,
-                    stall,
-                    time_limit,
-                    folder,
-                    keep,
-                    settings,
-                    program,
-                    arguments,
-                };
-                return Ok((plan, format));
-            }
-            other => wishes.take(other.into(), args)?,
-        }
-    }
-    Err(Failure::Usage("the program to run is missing".into()))
-}
-
-/// The value of the option that was just read: a number, at least 1.
-fn count(args: &mut lexopt::Parser) -> Result<usize, Failure> {
-    let text = args::text(args)?;
-    let number = text.parse::<NonZeroUsize>().map(NonZeroUsize::get);
-    number.map_err(|_| Failure::Usage(format!("`{text}` is no number of runs; give 1 or more")))
+fn count(text: &str) -> Result<usize, &'static str> {
+    text.parse().map(NonZeroUsize::get).map_err(|_| "expected a positive integer")
 }
 
 /// A folder that no other soak has.

@@ -1,59 +1,52 @@
 //! `peerscope stuck`: every unfinished task, and what it waits for.
 
-use std::io::Write;
+use std::path::PathBuf;
 
-use lexopt::Arg;
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report::moment::Moment;
 use peerscope_analyzer::report::stuck::{self, StuckReport};
 
-use super::args::{self, Format};
-use super::output::{self, Output};
-use super::{Command, Exit, Failure, follow, input};
+use super::args::Format;
+use super::{Exit, Failure, follow, input, output};
 
-pub(super) const COMMAND: Command = Command {
-    name: "stuck",
-    arguments: "TRACE [options]",
-    usage: "TRACE [--at event:N|time:T | --follow] [--format text|json]",
-    summary: "every unfinished task: where, since when, waiting for what, held by whom",
-    help: "
-  TRACE            a .pscope file, a .jsonl file, or a folder of them
-  --at event:N     right after event N, as numbered in reports (default: at the end)
-  --at time:T      at time T since the trace's start: 12500ns (default unit), 12.5us, 3ms, 1.5s
-  --follow         of a program that runs: now, and again whenever that has changed, until it ends or Ctrl-C
-  --format FORMAT  text (default) or json
-Exit status: 0 if no unfinished task waits (daemons may), else 1; 0 after Ctrl-C.",
-    fails_with: Exit::Unusable,
-    run,
-};
+const HELP: &str = "\
+Examples:
+  peerscope stuck run.pscope --at time:1.5s
+  peerscope stuck traces --follow
 
-fn run(args: &mut lexopt::Parser) -> Result<Exit, Failure> {
-    let (mut traces, mut format, mut at, mut follows) = (Vec::new(), Format::Text, None, false);
-    while let Some(arg) = args.next()? {
-        match arg {
-            Arg::Value(path) => traces.push(path),
-            Arg::Long("at") => at = Some(args::parsed::<Moment>(args)?),
-            Arg::Long("follow") => follows = true,
-            Arg::Long("format") => format = args::parsed(args)?,
-            other => return Err(args::other(other)),
-        }
+Exit status:
+  0  no task other than a daemon is waiting, or Ctrl-C ended --follow
+  1  a task is waiting
+  2  invalid arguments or unreadable input";
+
+/// Show the wait-for graph: each unfinished task and what blocks it
+#[derive(clap::Args)]
+#[command(after_help = HELP)]
+pub(super) struct Args {
+    /// A .pscope file, a .jsonl file, or a directory of them
+    trace: PathBuf,
+    /// Show the state just after `event:N`, or at `time:T` since the start of the trace: 12500 (ns), 12.5us, 3ms, 1.5s
+    /// [default: the end]
+    #[arg(long, value_name = "MOMENT")]
+    at: Option<Moment>,
+    /// Watch a running program and report each change, until it exits or you press Ctrl-C
+    #[arg(long, conflicts_with = "at")]
+    follow: bool,
+    /// Select the output format
+    #[arg(long, value_enum, default_value_t)]
+    format: Format,
+}
+
+pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+    if args.follow {
+        return follow::stuck(&args.trace, args.format);
     }
-    let path = args::one(traces)?;
-    if follows && at.is_some() {
-        return Err(Failure::Usage("--follow shows now, and --at another moment".into()));
-    }
-    if follows {
-        return follow::stuck(&path, format);
-    }
-    let Reading { trace, problems, .. } = input::open(&[path])?;
-    let at = at.map(|at| at.event(&trace)).transpose().map_err(Failure::Usage)?;
+    let Reading { trace, problems, .. } = input::open(&[args.trace])?;
+    let at = args.at.map(|at| at.event(&trace)).transpose().map_err(Failure::Usage)?;
     let report = StuckReport::new(&trace, &problems, at);
     let exit = if report.any_waits() { Exit::Found } else { Exit::Clean };
-    let mut out = Output::new();
-    match format {
-        Format::Text => report.write_text(&mut out, output::style(), stuck::WIDTH)?,
-        Format::Json => report.write_json(&mut out)?,
-    }
-    out.flush()?;
-    Ok(exit)
+    output::print(exit, |out| match args.format {
+        Format::Text => report.write_text(out, output::style(), stuck::WIDTH),
+        Format::Json => report.write_json(out),
+    })
 }

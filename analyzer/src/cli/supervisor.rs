@@ -51,7 +51,7 @@ impl Supervisor {
         let hang = self.poll(place).map(|_| StopReason::Hang);
         let why = hang.or((self.begin.elapsed() >= time_limit).then_some(StopReason::TimeLimit))?;
         let files = self.running(place);
-        os::send_group(leader, os::SIGKILL);
+        os::kill_group(leader);
         self.record(&files, why);
         Some(why)
     }

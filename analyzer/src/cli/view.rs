@@ -6,37 +6,48 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process;
 
-use super::{Command, Exit, Failure};
+use super::{Exit, Failure};
 
-pub(super) const COMMAND: Command = Command {
-    name: "view",
-    arguments: "TRACE... [options]",
-    usage: "TRACE... [--at finding:ID|event:N|time:T] [further options of peerscope-viewer]",
-    summary: "the run on one timeline, in a window",
-    help: "
-  TRACE            a .pscope file, a .jsonl file, or a folder of them; several are one run
-  --at finding:ID  show this finding: its id, as numbered in reports (two-leaders-in-term/1)
-  --at event:N     show event N, as numbered in reports
-  --at time:T      show time T since the trace's start: 12500ns (default unit), 12.5us, 3ms, 1.5s
-All arguments go to peerscope-viewer, which is looked for beside this program, then on the PATH; its own
-`--help` tells the rest. The exit status is the viewer's.",
-    fails_with: Exit::Unusable,
-    run,
-};
+const HELP: &str = "\
+All arguments are passed to peerscope-viewer, which must be next to this program or on the PATH. \
+The exit status is the viewer's. `peerscope-viewer --help` lists all its options, including:
+  --at finding:ID  Select a finding by its ID in the report
+  --at event:N     Select an event by its number
+  --at time:T      Go to a time since the start: 12500 (ns), 12.5us, 3ms, 1.5s
+
+Examples:
+  peerscope view run.pscope --at finding:two-leaders-in-term/1";
+
+/// Open a run in the timeline viewer
+#[derive(clap::Args)]
+#[command(after_help = HELP)]
+pub(super) struct Args {
+    /// Traces (.pscope files, .jsonl files or directories) and viewer options
+    #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_hint = clap::ValueHint::AnyPath)]
+    args: Vec<OsString>,
+}
+
+impl Args {
+    /// The viewer's arguments, including a leading `--`, which clap drops.
+    fn verbatim(&self) -> Vec<OsString> {
+        let separator = env::args_os().nth_back(self.args.len()).filter(|arg| arg == "--");
+        separator.into_iter().chain(self.args.iter().cloned()).collect()
+    }
+
+    pub(super) fn wants_help(&self) -> bool {
+        self.verbatim().iter().take_while(|arg| *arg != "--").any(|arg| arg == "--help" || arg == "-h")
+    }
+}
 
 /// The viewer's file name.
 const VIEWER: &str = "peerscope-viewer";
 
-fn run(args: &mut lexopt::Parser) -> Result<Exit, Failure> {
-    let args: Vec<OsString> = args.raw_args()?.collect();
-    if args.iter().take_while(|arg| *arg != "--").any(|arg| arg == "--help" || arg == "-h") {
-        return Err(Failure::Help);
-    }
+pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let viewer = find().ok_or_else(|| {
-        let why = "the viewer is not installed; in a clone of Peerscope, `cargo install --path viewer` does that";
+        let why = "the viewer is not installed; run `cargo install --path viewer` in the Peerscope repository";
         Failure::Input(why.into())
     })?;
-    become_viewer(&viewer, args)
+    become_viewer(&viewer, args.verbatim())
 }
 
 /// The viewer beside this program, else the first on the PATH.
@@ -75,5 +86,5 @@ fn become_viewer(viewer: &Path, args: Vec<OsString>) -> Result<Exit, Failure> {
 }
 
 fn not_started(viewer: &Path, error: &std::io::Error) -> Failure {
-    Failure::Input(format!("{} cannot be started: {error}", viewer.display()))
+    Failure::Input(format!("cannot start {}: {error}", viewer.display()))
 }

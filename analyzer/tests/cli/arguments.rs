@@ -1,34 +1,38 @@
 //! Arguments, help and explanations.
 
-use super::common::{CLEAN, Folder, peerscope};
+use super::common::{CLEAN, Folder, TWO_LEADERS, commands, peerscope, peerscope_in};
 
 #[test]
 fn unusable_arguments_are_told_on_stderr_with_a_hint() {
     let folder = Folder::new();
     let trace = folder.file("run.jsonl", CLEAN);
     for (args, says) in [
-        (&[][..], "a command is missing"),
-        (&["frobnicate"], "there is no command `frobnicate`"),
-        (&["check"], "a trace is missing"),
+        (&[][..], "Usage: peerscope"),
+        (&["frobnicate"], "subcommand 'frobnicate'"),
+        (&["check"], "<TRACE>"),
         (&["check", &trace, "--frobnicate"], "--frobnicate"),
-        (&["check", &trace, "--format", "xml"], "there is no format `xml`"),
-        (&["check", &trace, "--only", "no-such"], "there is no detector `no-such`"),
+        (&["check", &trace, "--format", "xml"], "possible values: text, json"),
+        (&["check", &trace, "--only", "no-such"], "detector `no-such`"),
         (&["check", &trace, "--deny", "info"], "--deny warning"),
-        (&["check", &trace, "--format"], "missing argument"),
+        (&["check", &trace, "--format"], "a value is required"),
         (&["check", &trace, "--only", "self-deadlock", "--skip", "self-deadlock"], "leave no detector"),
-        (&["help", "no-such"], "there is no command `no-such`"),
-        (&["log", &trace, "--around", "noon"], "`noon` is no event's number"),
-        (&["log", &trace, "--around", "4"], "there is no event 4"),
-        (&["explain", "no-such"], "there is no detector `no-such`"),
-        (&["stuck", &trace, "--at", "noon"], "`noon` is no moment"),
-        (&["stuck", &trace, "--at", "event:99"], "there is no event 99"),
-        (&["stuck", &trace, &trace], "more than one trace"),
-        (&["stuck", "--follow", &trace, "--at", "event:0"], "another moment"),
-        (&["log", "--follow", &trace, "--around", "0"], "what is there"),
-        (&["log", &trace, "--term", "x"], "`x` is no term"),
-        (&["convert", &trace], "two paths are needed"),
-        (&["convert", &trace, "out.xml"], ".jsonl, .pscope"),
+        (&["help", "no-such"], "subcommand 'no-such'"),
+        (&["log", &trace, "--around", "noon"], "expected an event number"),
+        (&["log", &trace, "--around", "4"], "no event 4"),
+        (&["explain", "no-such"], "detector `no-such`"),
+        (&["stuck", &trace, "--at", "noon"], "invalid value 'noon'"),
+        (&["stuck", &trace, "--at", "event:99"], "99"),
+        (&["stuck", &trace, &trace], "unexpected argument"),
+        (&["stuck", "--follow", &trace, "--at", "event:0"], "cannot be used with"),
+        (&["log", "--follow", &trace, "--around", "0"], "cannot be used with"),
+        (&["log", &trace, "--term", "x"], "invalid value 'x'"),
+        (&["convert", &trace], "<OUT>"),
+        (&["convert", &trace, "out.xml"], ".jsonl or .pscope"),
         (&["\x1b[2J"], "\\u{1b}[2J"),
+        (&["check", &trace, "--a\nb"], "'--a\\nb'"),
+        (&["check", &trace, "--only", "a\x1b[2J\nb"], "`a\\u{1b}[2J\\nb`"),
+        (&["check", &trace, "--only", ","], "one or more names"),
+        (&["explain", "raft", "--example"], "is a family"),
     ] {
         let run = peerscope(args);
         assert_eq!(run.status, 2, "{args:?}");
@@ -39,21 +43,75 @@ fn unusable_arguments_are_told_on_stderr_with_a_hint() {
 
 #[test]
 fn help_and_version_are_data() {
-    let all = peerscope(&["--help"]);
-    assert_eq!(all.status, 0);
-    for command in ["check", "view", "stuck", "log", "info", "explain", "convert", "run", "soak"] {
-        assert!(all.out.contains(&format!("peerscope {command}")), "{command}: {}", all.out);
+    for command in commands().iter().map(String::as_str) {
         let one = peerscope(&[command, "--help"]);
         assert_eq!(one.status, 0, "{command}");
-        assert!(one.out.contains(&format!("usage: peerscope {command}")), "{}", one.out);
+        assert!(one.out.contains(&format!("Usage: peerscope {command}")), "{}", one.out);
+        let (_, examples) = one.out.split_once("Examples:").expect("examples");
+        assert!(examples.contains(&format!("peerscope {command}")), "{examples}");
+        assert!(one.out.lines().all(|line| line.chars().count() <= 100), "{}", one.out);
         assert_eq!(peerscope(&["help", command]).out, one.out);
         let checks = ["check", "soak"].contains(&command);
         assert_eq!(one.out.contains("--predict"), checks, "only a check predicts: {}", one.out);
     }
-    assert!(all.out.contains("peerscope check TRACE... [options]"), "{}", all.out);
-    assert!(all.out.contains("peerscope convert IN OUT"), "{}", all.out);
     let version = peerscope(&["--version"]);
     assert_eq!((version.status, version.out), (0, format!("peerscope {}\n", env!("CARGO_PKG_VERSION"))));
+}
+
+#[test]
+fn equivalent_spellings_give_the_same_output() {
+    let folder = Folder::new();
+    folder.file("t.jsonl", TWO_LEADERS);
+    let run = |line: &str| peerscope_in(folder.0.path(), &line.split(' ').collect::<Vec<_>>());
+    for (status, one, other) in [
+        (1, "check t.jsonl -v --only raft,locks", "check --only=raft, --verbose t.jsonl -v --only locks"),
+        (1, "check t.jsonl --format json", "check --format text --format=json -- t.jsonl"),
+        (0, "check t.jsonl --skip raft --deny warning", "check t.jsonl --deny warnings --skip raft"),
+        (0, "log t.jsonl --peer=-1,0,2", "log t.jsonl --peer -1 --peer 0 --peer 2"),
+        (0, "log t.jsonl --around 1", "log t.jsonl --around #16 --around event:1"),
+    ] {
+        let (first, second) = (run(one), run(other));
+        assert_eq!((first.status, second.status, first.out), (status, status, second.out), "{other}: {}", second.err);
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn options_after_the_program_belong_to_it() {
+    let folder = Folder::new();
+    let run = peerscope_in(folder.0.path(), &["run", "echo", "--color", "x", "--", "--help", "-o"]);
+    assert_eq!((run.status, &*run.out), (0, "--color x -- --help -o\n"));
+    assert_eq!(peerscope(&["--color", "never", "run"]).status, 125);
+    assert_eq!(peerscope(&["no-such", "run"]).status, 2);
+}
+
+#[test]
+fn color_can_be_forced_before_or_after_the_command() {
+    for (line, colored) in [
+        ("--color always explain", true),
+        ("explain --color=always", true),
+        ("check --help --color always", true),
+        ("explain --color always --color never", false),
+        ("explain", false),
+    ] {
+        let run = peerscope(&line.split(' ').collect::<Vec<_>>());
+        assert_eq!((run.status, run.out.contains('\x1b')), (0, colored), "{line}");
+    }
+}
+
+#[test]
+fn completions_and_man_pages_are_generated() {
+    for shell in ["bash", "zsh", "fish"] {
+        let script = peerscope(&["completions", shell]).out;
+        assert!(["source-root", "double-vote", "raft/election"].iter().all(|word| script.contains(word)), "{shell}");
+    }
+    assert!(peerscope(&["man"]).out.contains(".TH peerscope 1"));
+    let folder = Folder::new();
+    assert_eq!(peerscope(&["man", &folder.path("man1")]).status, 0);
+    for command in commands() {
+        let page = std::fs::read_to_string(folder.path(&format!("man1/peerscope-{command}.1"))).expect("a page");
+        assert!(page.contains(".SH SYNOPSIS") && page.contains("Examples:"), "{page}");
+    }
 }
 
 #[test]

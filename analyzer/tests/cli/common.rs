@@ -49,7 +49,8 @@ pub(crate) fn peerscope(args: &[&str]) -> Run {
 /// In that working directory.
 pub(crate) fn peerscope_in(folder: &Path, args: &[&str]) -> Run {
     let program = env!("CARGO_BIN_EXE_peerscope");
-    let output = Command::new(program).current_dir(folder).args(args).output().expect("the program runs");
+    let output =
+        Command::new(program).current_dir(folder).env("COLUMNS", "160").args(args).output().expect("the program runs");
     let run = Run {
         status: output.status.code().unwrap_or(-1),
         out: String::from_utf8(output.stdout).expect("stdout is UTF-8"),
@@ -57,6 +58,16 @@ pub(crate) fn peerscope_in(folder: &Path, args: &[&str]) -> Run {
     };
     assert!(!run.err.contains("panicked at"), "{args:?}: {}", run.err);
     run
+}
+
+/// The commands that `--help` lists, except `help`.
+pub(crate) fn commands() -> Vec<String> {
+    let help = peerscope(&["--help"]).out;
+    let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
+    let names = lines.map_while(|line| line.split(' ').nth(2)).filter(|name| !["", "help"].contains(name));
+    let names: Vec<_> = names.map(str::to_owned).collect();
+    assert!(names.len() >= 9, "{help}");
+    names
 }
 
 pub(crate) struct Folder(pub(crate) TempDir);

@@ -122,7 +122,7 @@ fn a_file_is_not_converted_onto_itself() {
     for out in outs {
         let run = peerscope(&["convert", &trace, &out]);
         assert_eq!((run.status, &run.out[..]), (2, ""), "{out}");
-        assert!(run.err.contains("name another"), "{out}: {}", run.err);
+        assert!(run.err.contains("the same file"), "{out}: {}", run.err);
         assert_eq!(fs::read_to_string(&out).expect("it is still there"), CLEAN);
     }
 }

@@ -52,9 +52,9 @@ fn each_threshold_is_told_and_can_be_changed() {
     assert!(all.out.contains("busy-wait.looks = 100\n  how many looks in vain"), "{}", all.out);
     folder.file("run.jsonl", TWO_LEADERS);
     for (threshold, told) in [
-        ("busy-wait.look=3", "there is no threshold `busy-wait.look`"),
-        ("busy-wait.looks", "wants a whole number: --threshold busy-wait.looks=100"),
-        ("busy-wait.looks=-1", "wants a whole number"),
+        ("busy-wait.look=3", "unknown threshold `busy-wait.look`"),
+        ("busy-wait.looks", "integer, as in busy-wait.looks=100"),
+        ("busy-wait.looks=-1", "expected a non-negative integer"),
     ] {
         let run = peerscope_in(folder.0.path(), &["check", "run.jsonl", "--threshold", threshold]);
         assert_eq!(run.status, 2);

@@ -48,6 +48,8 @@ fn the_viewer_on_the_path_gets_all_arguments_as_they_are() {
     let run = place.view(&["a b.pscope", "c.jsonl", "--at", "finding:self-deadlock/1", "--screenshot", "--", "--help"]);
     assert_eq!((run.status, &run.err[..]), (0, ""));
     assert_eq!(run.out, "[a b.pscope][c.jsonl][--at][finding:self-deadlock/1][--screenshot][--][--help]");
+    assert_eq!(place.view(&["--", "--help"]).out, "[--][--help]");
+    assert_eq!(place.view(&["--at", "event:1", "a"]).out, "[--at][event:1][a]");
 }
 
 #[test]
@@ -87,10 +89,10 @@ fn a_viewer_that_cannot_be_started_is_named() {
     assert!(broken.expect("a shell").success());
     let run = place.view(&["run.pscope"]);
     assert_eq!((run.status, run.err.lines().count()), (2, 1), "{}", run.err);
-    assert!(run.err.contains("cannot be started") && run.err.contains(&viewer), "{}", run.err);
+    assert!(run.err.contains("cannot start") && run.err.contains(&viewer), "{}", run.err);
 }
 
 #[test]
 fn its_help_needs_no_viewer() {
-    assert!(peerscope(&["view", "--help"]).out.contains("--at finding:ID"));
+    assert!(peerscope(&["view", "run.pscope", "--help"]).out.contains("--at finding:ID"));
 }

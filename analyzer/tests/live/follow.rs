@@ -69,7 +69,7 @@ fn ctrl_c_ends_what_follows() {
         let stage = Stage::new();
         let follower = Running::start(stage.peerscope(&[command, "--follow", "never.pscope"]));
         let mut follower = follower;
-        follower.says("waits for never.pscope");
+        follower.says("waiting for never.pscope");
         follower.send(libc::SIGINT);
         assert_eq!(follower.ends(), (0, String::new()), "{command}");
     }

@@ -18,8 +18,8 @@ const HUNG: usize = 3;
 fn a_program_that_hangs_shows_on_sigquit_who_waits_for_whom() {
     let stage = Stage::new();
     let mut run = Running::start(stage.run(&["-o", "traces"], "deadlock"));
-    let first = run.says("records into");
-    assert_eq!(first, "peerscope: records into traces (Ctrl-\\ shows who waits for whom)\n");
+    let first = run.says("recording to");
+    assert_eq!(first, "peerscope: recording to traces (Ctrl-\\ prints the wait-for graph)\n");
     stage.shows_waits("traces", HUNG);
     run.send(libc::SIGQUIT);
     let report = run.says(&marked("join")).lines().map(without_times).collect::<Vec<_>>().join("\n");
@@ -66,7 +66,7 @@ fn who_asks_for_native_stacks_gets_them_behind_the_report() {
         }
         let mut run = stage.run(&["-o", "traces", "--native-stacks"], "deadlock");
         let mut run = Running::start(run.env("PATH", stage.folder.path()));
-        run.says("records into");
+        run.says("recording to");
         stage.shows_waits("traces", HUNG);
         run.send(libc::SIGQUIT);
         run.says(&marked("join"));
@@ -78,16 +78,16 @@ fn who_asks_for_native_stacks_gets_them_behind_the_report() {
         "--- peerscope: stacks of process ID ---\n#0 asleep in ID\n"
     );
     let refused = behind_report(Some("echo 'ptrace: Operation not permitted.' >&2"), 1);
-    assert_eq!(refused, "peerscope: no stacks of process ID: gdb: ptrace: Operation not permitted.\n");
+    assert_eq!(refused, "peerscope: no stacks for process ID: gdb: ptrace: Operation not permitted.\n");
     let missing = behind_report(None, 1);
-    assert_eq!(missing, "peerscope: no stacks of process ID: neither gdb nor eu-stack is installed\n");
+    assert_eq!(missing, "peerscope: no stacks for process ID: neither gdb nor eu-stack is installed\n");
 }
 
 #[test]
 fn who_handles_a_request_is_part_of_the_picture() {
     let stage = Stage::new();
     let mut run = Running::start(stage.run(&["-o", "traces"], "call under a lock"));
-    run.says("records into");
+    run.says("recording to");
     stage.shows_waits("traces", 2);
     run.send(libc::SIGQUIT);
     let report = run.says(&marked("handler"));
@@ -171,7 +171,7 @@ fn a_run_is_recorded_where_it_says() {
     ran(&["-o", "50%p/of all"]);
     assert_eq!(stage.files("50%p/of all").len(), 1, "a name is no pattern");
     let again = ran(&["-o", "50%p/of all"]);
-    assert!(again.contains("1 older traces are there already"), "{again}");
+    assert!(again.contains("has older traces (1)"), "{again}");
 }
 
 #[test]
@@ -179,11 +179,11 @@ fn a_program_that_records_nothing_is_told() {
     let stage = Stage::new();
     let (status, said) = Running::start(stage.run(&[], "silent")).ends();
     assert_eq!(status, 0);
-    assert!(said.contains("recorded nothing: is it built with peerscope?"), "{said}");
+    assert!(said.contains("recorded nothing: is it instrumented with peerscope?"), "{said}");
     let mut run = Running::start(stage.peerscope(&["run", "--", "sh", "-c", "echo > begun; sleep 60"]));
     eventually("the program runs", || stage.path("begun").exists().then_some(()));
     run.send(libc::SIGQUIT);
-    run.says("nothing is recorded so far");
+    run.says("nothing recorded yet");
     run.send(libc::SIGTERM);
     assert_eq!(run.ends().0, 128 + libc::SIGTERM);
 }
@@ -243,7 +243,7 @@ fn what_a_program_leaves_behind_by_itself_is_named_and_left_alone() {
     let (status, said) = Running::start(stage.peerscope(&["run", "--", "sh", "-c", script])).ends();
     let child = child_of(&stage);
     assert_eq!(status, 5);
-    assert!(said.contains(&format!("it left processes behind, which go on: {child}\n")), "{said}");
+    assert!(said.contains(&format!("child processes are still running: {child}\n")), "{said}");
     assert!(lives(child));
     crate::common::send(child, libc::SIGKILL);
 }
@@ -252,7 +252,7 @@ fn what_a_program_leaves_behind_by_itself_is_named_and_left_alone() {
 fn if_peerscope_is_killed_so_is_the_program() {
     let stage = Stage::new();
     let mut run = Running::start(stage.run(&["-o", "traces"], "deadlock"));
-    run.says("records into");
+    run.says("recording to");
     stage.shows_waits("traces", HUNG);
     let program = process_of(&stage.files("traces")[0]);
     assert!(lives(program));

@@ -38,9 +38,9 @@ fn people_read_how_many_failed_and_where_to_look() {
     assert_eq!(
         rest,
         "\
-no run recorded anything, so that only exit statuses count: is it built with peerscope?
+no traces, so only exit statuses were checked: is it instrumented with peerscope?
 
-1 run: exit status 7, and nothing is found
+1 run: exit status 7, no findings
   run 1
   next: runs/1/output.txt
 "

@@ -93,7 +93,7 @@ fn fits(text: &str) -> bool {
 fn a_key_shows_who_waits_and_another_ends_the_program() {
     let stage = Stage::new();
     let mut terminal = Terminal::start(stage.run(&["-o", "traces"], "deadlock"));
-    terminal.shows("records into traces");
+    terminal.shows("recording to traces");
     stage.shows_waits("traces", 3);
     let program = process_of(&stage.files("traces")[0]);
     terminal.types("\x1c");
@@ -111,7 +111,7 @@ fn a_key_shows_who_waits_and_another_ends_the_program() {
 fn the_program_reads_the_terminal() {
     let stage = Stage::new();
     let mut terminal = Terminal::start(stage.peerscope(&["run", "--", "sh", "-c", "read name; echo \"hello, $name\""]));
-    terminal.shows("records into");
+    terminal.shows("recording to");
     terminal.types("peerscope\n");
     terminal.shows("hello, peerscope");
     assert_eq!(terminal.ends(), 0);

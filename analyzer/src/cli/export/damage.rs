@@ -22,7 +22,7 @@ pub(super) struct Damage {
 impl Damage {
     /// Events that the recorder itself could not keep.
     pub(super) fn of_recorder(events: u64) -> Option<Damage> {
-        (events > 0).then(|| Damage { events: Some(events), why: "the recorder could not keep them".into() })
+        (events > 0).then(|| Damage { events: Some(events), why: "dropped by the recorder".into() })
     }
 
     /// What a problem costs. A file says itself that it has no end, and what its own `lost` events say is in it already.

@@ -23,7 +23,7 @@ pub(super) const EXPORTER: Exporter = Exporter { extension: "jsonl", write };
 fn write(from: &Path, out: &mut BufWriter<File>) -> Result<Vec<String>, Failure> {
     let failed = |error: std::io::Error| Failure::Input(format!("cannot write the output: {error}"));
     if from.is_dir() {
-        return Err(Failure::Usage(format!("{}: is a folder; convert its files one by one", from.display())));
+        return Err(Failure::Usage(format!("{}: is a directory; convert its files one by one", from.display())));
     }
     let (trace, problems) = read::read(&[from.to_owned()]).map_err(|error| Failure::Input(error.to_string()))?;
     let mut lines = LineWriter::new(out);

@@ -9,7 +9,7 @@ use std::io;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use crate::cli::os::{self, Caught, Children, ProcessId, Signals};
+use crate::cli::os::{self, Caught, ProcessId, Signals};
 
 /// What we fetch instead of obeying.
 pub(super) const FETCHED: &[i32] =
@@ -75,7 +75,7 @@ impl Family {
 
     fn bury(&self) -> Option<Ended> {
         let mut ended = None;
-        while let Children::Ended { id, status } = os::bury_child() {
+        while let Some((id, status)) = os::reap_child() {
             if id == self.command {
                 ended = Some(status);
             }
@@ -95,7 +95,7 @@ fn end_others(signal: i32) {
     let begin = Instant::now();
     let mut sent = Vec::new();
     loop {
-        while let Children::Ended { .. } = os::bury_child() {}
+        while os::reap_child().is_some() {}
         let others = others();
         let elapsed = begin.elapsed();
         // Whoever is stuck within the kernel cannot be killed, and shall not hold us up.

@@ -24,7 +24,9 @@ pub(super) fn tell(files: &[PathBuf], signals: &Signals) {
     for process in live::processes(files) {
         // In a container of its own it counts its processes from 1, and here the number is somebody else's.
         if !is_below_us(process) {
-            super::say(&format!("no stacks of process {process}: it is not known here by that number"));
+            super::say(&format!(
+                "no stacks for process {process}: no child process has that ID; is it in a container?"
+            ));
             continue;
         }
         match of(process, signals) {
@@ -49,14 +51,14 @@ fn of(process: ProcessId, signals: &Signals) -> Result<Vec<u8>, String> {
         os::prepare(&mut debugger, signals);
         match debugger.output() {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => return Err(format!("no stacks of process {process}: {name}: {error}")),
+            Err(error) => return Err(format!("no stacks for process {process}: {name}: {error}")),
             Ok(output) if !output.stdout.windows(2).any(|start| start == b"#0") => {
                 let words = String::from_utf8_lossy(&output.stderr);
-                let why = words.lines().rfind(|line| !line.trim().is_empty()).unwrap_or("it says nothing");
-                return Err(format!("no stacks of process {process}: {name}: {why}"));
+                let why = words.lines().rfind(|line| !line.trim().is_empty()).unwrap_or("no output");
+                return Err(format!("no stacks for process {process}: {name}: {why}"));
             }
             Ok(output) => return Ok(output.stdout),
         }
     }
-    Err(format!("no stacks of process {process}: neither gdb nor eu-stack is installed"))
+    Err(format!("no stacks for process {process}: neither gdb nor eu-stack is installed"))
 }

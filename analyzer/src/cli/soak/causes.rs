@@ -20,7 +20,7 @@ pub(super) enum End {
     /// By itself, with this status; as a shell gives it, where a signal ended it.
     Status(i32),
     /// We ended it, because a task had been hung for this long.
-    StoodStill(Duration),
+    Hung(Duration),
     /// We ended it after so long.
     TookTooLong(Duration),
     /// Somebody wanted to see no more runs.
@@ -28,6 +28,14 @@ pub(super) enum End {
 }
 
 impl End {
+    /// The value of `end` in JSON output. Scripts match on it, so it keeps its released wording.
+    fn json(self) -> String {
+        match self {
+            End::Hung(time) => format!("stood still for {time:?}"),
+            other => other.to_string(),
+        }
+    }
+
     pub(super) fn of(status: ExitStatus) -> End {
         use std::os::unix::process::ExitStatusExt as _;
         let by_signal = || status.signal().map(|signal| 128 + signal);
@@ -39,7 +47,7 @@ impl fmt::Display for End {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             End::Status(status) => write!(f, "exit status {status}"),
-            End::StoodStill(time) => write!(f, "stood still for {time:?}"),
+            End::Hung(time) => write!(f, "hung for {time:?}"),
             End::TookTooLong(time) => write!(f, "took longer than {time:?}"),
             End::Interrupted => write!(f, "interrupted"),
         }
@@ -122,7 +130,7 @@ impl Causes {
         }
         let (cause, title) = match &report {
             Some(Err(why)) => (Cause::Unreadable, why.clone()),
-            Some(Ok(report)) => first_cause(report, options).map_or_else(|| unfound(end), named),
+            Some(Ok(report)) => root_cause(report, options).map_or_else(|| unfound(end), named),
             None => unfound(end),
         };
         let group = self.groups.entry(cause).or_insert_with(|| Group { title, runs: BTreeMap::new() });
@@ -153,7 +161,7 @@ impl Causes {
         let interrupted = if self.is_interrupted { ", then interrupted" } else { "" };
         writeln!(out, "{} in {lasted}{interrupted}: {verdict}", runs(all))?;
         if self.recorded == 0 && all > 0 {
-            writeln!(out, "no run recorded anything, so that only exit statuses count: is it built with peerscope?")?;
+            writeln!(out, "no traces, so only exit statuses were checked: is it instrumented with peerscope?")?;
         }
         for (cause, group) in self.by_size() {
             writeln!(out, "\n{}: {}", runs(group.runs.len()), Escaped(cause))?;
@@ -197,7 +205,7 @@ impl Causes {
                 Cause::Found { detector, src } => (Some(*detector), src.as_deref()),
                 Cause::Ended(_) | Cause::Unreadable => (None, None),
             };
-            let runs = group.runs.iter().map(|(run, end)| RunDto { run: *run, end: end.to_string() }).collect();
+            let runs = group.runs.iter().map(|(run, end)| RunDto { run: *run, end: end.json() }).collect();
             CauseDto { detector, src, title: &group.title, runs }
         });
         let dto = Dto {
@@ -217,7 +225,7 @@ impl fmt::Display for Cause {
         match self {
             Cause::Found { detector, src: Some(src) } => write!(f, "{detector} at {src}"),
             Cause::Found { detector, src: None } => write!(f, "{detector}"),
-            Cause::Ended(how) => write!(f, "{how}, and nothing is found"),
+            Cause::Ended(how) => write!(f, "{how}, no findings"),
             Cause::Unreadable => write!(f, "the traces cannot be read"),
         }
     }
@@ -238,7 +246,7 @@ fn named(finding: &FindingNote) -> (Cause, String) {
 
 /// What a run failed by: where the chain of causes begins that leads to the first finding that counts; if none does, to the
 /// first that is no mere suspicion.
-fn first_cause<'r>(report: &'r Report, options: &Options) -> Option<&'r FindingNote> {
+fn root_cause<'r>(report: &'r Report, options: &Options) -> Option<&'r FindingNote> {
     let matters = || report.findings.iter().find(|finding| finding.severity != Severity::Info);
     let mut first = report.first_failure(options).or_else(matters)?;
     // Causes stand before what they cause.

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
@@ -70,7 +71,7 @@ pub(super) fn all(plan: &Plan) -> Result<Causes, Failure> {
     // Before there are threads, which would obey them.
     let signals = Signals::block(&[os::SIGINT, os::SIGTERM, os::SIGHUP]);
     let made = if plan.folder.exists() { Ok(()) } else { fs::create_dir_all(&plan.folder) };
-    made.map_err(|error| Failure::Input(format!("{}: cannot be made: {error}", plan.folder.display())))?;
+    made.map_err(|error| Failure::Input(format!("cannot create {}: {error}", plan.folder.display())))?;
     let begin = Instant::now();
     let soak = Soak {
         plan,
@@ -123,7 +124,7 @@ impl Soak<'_> {
         let folder = plan.folder.join(number.to_string());
         let unusable = |error: io::Error| Failure::Input(format!("{}: {error}", folder.display()));
         if folder.exists() {
-            return Err(Failure::Input(format!("{}: is there already; choose another -o", folder.display())));
+            return Err(Failure::Input(format!("{} already exists; choose another -o", folder.display())));
         }
         let place = Place::new(Some(&folder), Path::new(&plan.program)).map_err(Failure::Input)?;
         let output = File::create(folder.join(OUTPUT)).map_err(unusable)?;
@@ -133,7 +134,7 @@ impl Soak<'_> {
         command.env("PEERSCOPE_RUN", place::mark()).env("PEERSCOPE_SOAK_RUN", number.to_string());
         command.stdin(Stdio::null()).stdout(output.try_clone().map_err(unusable)?).stderr(output);
         os::prepare(&mut command, signals);
-        os::lead_group(&mut command);
+        command.process_group(0);
         let mut child = match command.spawn() {
             Ok(child) => child,
             Err(error) => {
@@ -145,10 +146,10 @@ impl Soak<'_> {
         let running = Running { process, place, supervisor: Supervisor::new(Some(plan.stall)), ended: None };
         lock(&self.running).insert(number, running);
         // As long as it is not buried, its number can be nobody else's, and it can be ended safely.
-        os::wait_for_end(process);
+        os::wait_for_end(&child);
         let running = lock(&self.running).remove(&number);
         // Whatever it has started does not outlive it.
-        os::send_group(process, os::SIGKILL);
+        os::kill_group(process);
         let status = child.wait().map_err(unusable)?;
         let Some(running) = running else { return Ok(()) };
         let end = running.ended.unwrap_or_else(|| End::of(status));
@@ -188,12 +189,12 @@ impl Soak<'_> {
         let is_over = lock(&self.causes).is_interrupted;
         for running in lock(&self.running).values_mut().filter(|running| running.ended.is_none()) {
             running.ended = if is_over {
-                os::send_group(running.process, os::SIGKILL);
+                os::kill_group(running.process);
                 Some(End::Interrupted)
             } else {
                 running.supervisor.enforce(&running.place, running.process, self.plan.time_limit).map(|why| match why {
                     StopReason::TimeLimit => End::TookTooLong(self.plan.time_limit),
-                    _ => End::StoodStill(self.plan.stall),
+                    _ => End::Hung(self.plan.stall),
                 })
             };
         }

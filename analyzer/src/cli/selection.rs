@@ -1,0 +1,90 @@
+//! The options that `check` and `soak` share: which detectors run, and which findings fail the check.
+
+use std::path::PathBuf;
+
+use peerscope_analyzer::detect::registry::{self, DETECTORS, Threshold};
+use peerscope_analyzer::report::{Options, WARNING};
+use peerscope_analyzer::settings::Settings;
+
+use super::args::{self, Names};
+use super::{Failure, input};
+
+#[derive(clap::Args)]
+#[command(next_help_heading = "Detectors")]
+pub(super) struct Selection {
+    /// Run only these detectors or families, such as `raft,data-race` or `raft/election` (list: `peerscope explain`)
+    #[arg(long, value_name = "NAMES", value_parser = detectors)]
+    only: Vec<Names>,
+    /// Skip these detectors or families
+    #[arg(long, value_name = "NAMES", value_parser = detectors)]
+    skip: Vec<Names>,
+    /// Also fail on any finding of these detectors or families; `warning` fails on all warnings
+    #[arg(long, value_name = "NAMES", value_parser = denied)]
+    deny: Vec<Names>,
+    /// Also search for deadlocks and races in other possible interleavings (slower)
+    #[arg(long)]
+    predict: bool,
+    /// Override a detector's threshold (list: `peerscope explain thresholds`)
+    #[arg(long, value_name = "NAME=N", value_parser = threshold)]
+    threshold: Vec<(&'static Threshold, u64)>,
+    /// Read this settings file, or `none` to ignore it. Command-line options override the file [default: the nearest
+    /// peerscope.toml in or above the working directory]
+    #[arg(long, value_name = "FILE")]
+    settings: Option<PathBuf>,
+}
+
+impl Selection {
+    /// The project's settings, overridden by these options.
+    ///
+    /// # Errors
+    /// If the settings cannot be read, or no detector is left to run.
+    pub(super) fn settings(self) -> Result<Settings, Failure> {
+        let (only, skip, deny) = (self.only.concat(), self.skip.concat(), self.deny.concat());
+        let source_root = Some(PathBuf::from("."));
+        let mut options = Options { only, skip, deny, predict: self.predict, source_root, ..Options::default() };
+        for (threshold, value) in self.threshold {
+            options.thresholds.set(threshold, value);
+        }
+        let settings = read_settings(self.settings)?.under(options);
+        if !DETECTORS.iter().any(|detector| settings.options.selects(detector)) {
+            return Err(Failure::Usage("`--only` and `--skip` leave no detector to run".into()));
+        }
+        input::say(&settings.notes());
+        Ok(settings)
+    }
+}
+
+/// Those at `path`, or else the project's.
+fn read_settings(path: Option<PathBuf>) -> Result<Settings, Failure> {
+    let settings = match path {
+        Some(path) if path.as_os_str() == "none" => Ok(Settings::default()),
+        Some(path) => Settings::read(&path),
+        // Whose working directory is gone has no project.
+        None => std::env::current_dir().map_or_else(|_| Ok(Settings::default()), |folder| Settings::nearest(&folder)),
+    };
+    settings.map_err(|error| Failure::Input(error.to_string()))
+}
+
+fn known(name: String) -> Result<String, String> {
+    if registry::is_known(&name) { Ok(name) } else { Err(registry::unknown(&name)) }
+}
+
+fn detectors(text: &str) -> Result<Names, String> {
+    args::names(text)?.into_iter().map(known).collect()
+}
+
+fn denied(text: &str) -> Result<Names, String> {
+    let one = |name: String| match &name[..] {
+        WARNING | "warnings" => Ok(WARNING.into()),
+        _ => known(name).map_err(|unknown| format!("{unknown} (`--deny warning` denies all warnings)")),
+    };
+    args::names(text)?.into_iter().map(one).collect()
+}
+
+fn threshold(text: &str) -> Result<(&'static Threshold, u64), String> {
+    let (name, value) = text.split_once('=').unwrap_or((text, ""));
+    let threshold = registry::threshold(name.trim())
+        .ok_or_else(|| format!("unknown threshold `{name}`; `peerscope explain thresholds` lists them"))?;
+    let invalid = |_| format!("expected a non-negative integer, as in {}={}", threshold.name, threshold.default);
+    Ok((threshold, value.trim().parse().map_err(invalid)?))
+}
