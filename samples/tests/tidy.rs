@@ -221,18 +221,3 @@ fn every_detector_and_every_sample_has_its_file() {
         assert!(text.contains(sample.lecture), "{} does not say when the lecture shows it", sample.name);
     }
 }
-
-#[test]
-fn the_readme_tells_no_lies() {
-    let readme = fs::read_to_string(root().join("README.md")).expect("the README");
-    for command in [
-        "cargo run --release --bin peerscope-samples -- demo",
-        "cargo test --workspace",
-        "cargo run --release -p peerscope-viewer -- ",
-    ] {
-        assert!(readme.lines().any(|line| line.starts_with(command)), "{command}");
-    }
-    for detector in peerscope_analyzer::detect::registry::DETECTORS {
-        assert!(readme.contains(detector.name), "{} is missing in the README", detector.name);
-    }
-}

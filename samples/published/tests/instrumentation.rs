@@ -62,9 +62,9 @@ fn sources(program: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
-fn the_readme_says_how_many_lines_each_crate_takes() {
+fn the_benchmarks_page_has_the_current_line_counts() {
     let package = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let readme = fs::read_to_string(package.join("../../README.md")).expect("the README");
+    let page = fs::read_to_string(package.join("../../docs/benchmarks.md")).expect("the page");
     let mut wrong = Vec::new();
     for program in fs::read_dir(package.join("src/bin")).expect("the programs") {
         let program = program.expect("an entry").path();
@@ -76,9 +76,9 @@ fn the_readme_says_how_many_lines_each_crate_takes() {
             println!("{}: {} lines\n  {}", path.display(), lines.len(), lines.join("\n  "));
             count += lines.len();
         }
-        let row = readme.lines().find(|line| line.starts_with(&format!("| `{name}`")));
+        let row = page.lines().find(|line| line.starts_with(&format!("| `{name}`")));
         let said = row.and_then(|row| row.split('|').nth(2)).map_or("", str::trim);
         wrong.extend((said != count.to_string()).then(|| format!("{name}: {count}, not {said:?}")));
     }
-    assert!(wrong.is_empty(), "README.md has other figures: {wrong:#?}");
+    assert!(wrong.is_empty(), "docs/benchmarks.md has other figures: {wrong:#?}");
 }
