@@ -1,10 +1,11 @@
-//! Known-bug programs, each with its fixed twin: what the lecture showed, recorded and judged.
+//! Programs with known bugs, and their fixed variants. Many come from "the lecture": lecture 5 of MIT 6.824 (Spring 2020),
+//! "Go, Threads, and Raft".
 //!
-//! - [`lab`]: a Raft lab as students know it; `raft.rs` is the file that they write.
-//! - [`programs`]: one file a program: its story, and how it is made to happen.
-//! - [`registry`]: all programs with their variants and what must be found in each.
-//! - `kernels` (with the feature of this name): blocking bugs of the literature, for the analyzer's recall.
-//! - [`asleep`]: who of a process sleeps, for those who make unlucky moments happen.
+//! - [`lab`]: a Raft lab with a simulated network and a tester.
+//! - [`programs`]: one module per sample.
+//! - [`registry`]: all samples, with their variants and expected findings.
+//! - `kernels` (feature `kernels`): a regression suite of published concurrency bugs.
+//! - [`asleep`]: detects blocked threads, to force an interleaving or end a hang.
 
 pub mod asleep;
 #[cfg(feature = "kernels")]
@@ -12,3 +13,24 @@ pub mod kernels;
 pub mod lab;
 pub mod programs;
 pub mod registry;
+
+/// Runs the Rust examples of the documentation.
+#[cfg(doctest)]
+mod guides {
+    #[doc = include_str!("../../README.md")]
+    mod readme {}
+    #[doc = include_str!("../../trace-macros/README.md")]
+    mod recorder {}
+    #[doc = include_str!("../../docs/guide/hangs.md")]
+    mod hangs {}
+    #[doc = include_str!("../../docs/guide/instrumenting.md")]
+    mod instrumenting {}
+    #[doc = include_str!("../../docs/guide/raft.md")]
+    mod raft {}
+    #[doc = include_str!("../../docs/guide/reports.md")]
+    mod reports {}
+    #[doc = include_str!("../../docs/guide/tests.md")]
+    mod tests {}
+    #[doc = include_str!("../../docs/guide/third-party-crates.md")]
+    mod third_party_crates {}
+}

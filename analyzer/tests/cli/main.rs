@@ -4,6 +4,7 @@ mod arguments;
 mod check;
 mod common;
 mod convert;
+mod docs;
 mod machines;
 mod output;
 mod reading;
