@@ -132,6 +132,14 @@ fn definition() -> clap::Command {
 
 /// Runs the command line `args`, which starts with the program's name.
 pub(crate) fn dispatch(args: &[OsString]) -> Exit {
+    // Accept the spellings that clap rejects: `--` before the command, and surplus arguments to `help`.
+    let args = match args {
+        [_, first, ..] if first == "--" => &args[1..],
+        [_, first, topic, ..] if first == "help" => {
+            &args[..if topic.to_string_lossy().starts_with('-') { 2 } else { 3 }]
+        }
+        _ => args,
+    };
     let cli = match definition().try_get_matches_from(args).and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => {

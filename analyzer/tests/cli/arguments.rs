@@ -68,6 +68,9 @@ fn equivalent_spellings_give_the_same_output() {
         (1, "check t.jsonl --format json", "check --format text --format=json -- t.jsonl"),
         (0, "check t.jsonl --skip raft --deny warning", "check t.jsonl --deny warnings --skip raft"),
         (0, "log t.jsonl --peer=-1,0,2", "log t.jsonl --peer -1 --peer 0 --peer 2"),
+        (1, "check t.jsonl", "-- check t.jsonl"),
+        (0, "help", "help --help"),
+        (0, "help check", "help check t.jsonl"),
         (0, "log t.jsonl --around 1", "log t.jsonl --around #16 --around event:1"),
     ] {
         let (first, second) = (run(one), run(other));
