@@ -8,6 +8,8 @@ mod docs;
 mod machines;
 mod output;
 mod reading;
+mod reference;
 mod settings;
+mod stored;
 #[cfg(unix)]
 mod view;
