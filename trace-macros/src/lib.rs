@@ -49,110 +49,53 @@
 // Without a recorder nobody asks for shapes, numbers and names; the compiler leaves them out of the program.
 #![cfg_attr(not(feature = "record"), allow(dead_code))]
 
-/// For `peerscope_analyzer::testing` only.
-#[cfg(feature = "record")]
-#[doc(hidden)]
-#[path = "beside.rs"]
-pub mod __beside;
-mod apart;
-#[doc(hidden)]
-pub mod arg;
-mod belongings;
-#[cfg(any(feature = "log", feature = "slog"))]
-mod bridge;
-#[cfg(feature = "record")]
-mod channel;
-#[cfg(not(feature = "record"))]
-#[path = "channel_off.rs"]
-mod channel;
 #[cfg(feature = "record")]
 pub mod clock;
 #[cfg(not(feature = "record"))]
 #[path = "clock_off.rs"]
 pub mod clock;
-#[cfg(feature = "record")]
-mod condition;
-#[cfg(not(feature = "record"))]
-#[path = "condition_off.rs"]
-mod condition;
 #[cfg(feature = "crossbeam")]
 pub mod crossbeam;
-mod emit;
-#[cfg(feature = "record")]
-mod group;
-#[cfg(not(feature = "record"))]
-#[path = "group_off.rs"]
-mod group;
-mod hosted;
-#[cfg(feature = "record")]
-mod identity;
-#[cfg(not(feature = "record"))]
-#[path = "identity_off.rs"]
-mod identity;
-mod in_peer;
-mod iterators;
-#[cfg(feature = "tracing")]
-mod layer;
-#[cfg(feature = "record")]
-mod lock;
-#[cfg(not(feature = "record"))]
-#[path = "lock_off.rs"]
-mod lock;
+mod interop;
 mod macros;
-mod marks;
-mod mirror;
-mod observed;
-#[cfg(feature = "record")]
-mod once;
-#[cfg(not(feature = "record"))]
-#[path = "once_off.rs"]
-mod once;
 #[cfg(feature = "parking_lot")]
 pub mod parking_lot;
-mod peer;
-#[cfg(feature = "record")]
-mod recorder;
-#[cfg(not(feature = "record"))]
-#[path = "recorder_off.rs"]
-mod recorder;
+mod recording;
 pub mod rpc;
-mod scope;
-#[cfg(feature = "record")]
-mod seen;
-#[cfg(not(feature = "record"))]
-#[path = "seen_off.rs"]
-mod seen;
-mod site;
 pub mod sync;
-mod task;
-mod test_scope;
 pub mod thread;
 #[cfg(feature = "tokio")]
 pub mod tokio;
+mod tracking;
 #[cfg(feature = "record")]
 mod watchdog;
 #[cfg(not(feature = "record"))]
 #[path = "watchdog_off.rs"]
 mod watchdog;
 
-pub use crate::arg::LogEntry;
 #[cfg(feature = "log")]
-pub use crate::bridge::LogBridge;
+pub use crate::interop::bridge::LogBridge;
 #[cfg(feature = "slog")]
-pub use crate::bridge::SlogDrain;
-pub use crate::hosted::Hosted;
-pub use crate::in_peer::InPeer;
+pub use crate::interop::bridge::SlogDrain;
 #[cfg(feature = "tracing")]
-pub use crate::layer::{ForeignEvents, LayerBuilder, PeerscopeLayer, SimulatedNetwork, layer, layer_up_to};
-pub use crate::marks::mark_daemon;
-pub use crate::observed::Observed;
-pub use crate::peer::{Called, Current, InScope, Peer, PeerBuilder, PeerId};
-pub use crate::recorder::{
+pub use crate::interop::layer::{ForeignEvents, LayerBuilder, PeerscopeLayer, SimulatedNetwork, layer, layer_up_to};
+#[doc(hidden)]
+pub use crate::recording::arg;
+pub use crate::recording::arg::LogEntry;
+pub use crate::recording::context::hosted::Hosted;
+pub use crate::recording::context::in_peer::InPeer;
+pub use crate::recording::context::observed::Observed;
+pub use crate::recording::context::peer::{Called, Current, InScope, Peer, PeerBuilder, PeerId};
+pub use crate::recording::context::scope::Entered;
+pub use crate::recording::context::test_scope::Test;
+pub use crate::recording::recorder::{
     Builder, DEFAULT_SIZE_LIMIT, FILTER_VARIABLE, LIMIT_VARIABLE, RING_VARIABLE, RUN_VARIABLE, TRACE_VARIABLE,
     is_recording, meta, trace_path,
 };
-pub use crate::scope::Entered;
-pub use crate::test_scope::Test;
+#[cfg(feature = "record")]
+#[doc(hidden)]
+pub use crate::recording::test_hooks as __beside;
+pub use crate::tracking::marks::mark_daemon;
 pub use crate::watchdog::{Watchdog, watchdog};
 
 /// Sets up the usual: the recorder, if the environment asks for it, and a global `tracing` subscriber that takes in foreign
@@ -167,16 +110,6 @@ pub fn init() -> Result<(), tracing::subscriber::SetGlobalDefaultError> {
     tracing::subscriber::set_global_default(tracing_subscriber::registry().with(layer()))
 }
 
-/// The last word of a process that ends by itself, with its exit status where it is known.
-#[cfg(feature = "record")]
-pub(crate) fn process_end(status: Option<i32>) {
-    use peerscope_format::vocabulary::Kind;
-    static SITE: site::Site = site::Site::primitive(Kind::ProcessEnd, &["how"]);
-    let how = status.map_or("exit".to_owned(), |status| format!("exit {status}"));
-    task::become_task(task::NOBODY);
-    emit::emit(&SITE, &peer::Current, (how,));
-}
-
 /// For the macros' expansions only.
 #[doc(hidden)]
 pub mod __private {
@@ -185,9 +118,9 @@ pub mod __private {
     #[cfg(feature = "tracing")]
     pub use tracing;
 
-    pub use crate::arg::{Formatted, FormattedArg, Named, Shown, TypedArg, Values, in_pieces};
-    pub use crate::emit::{emit, emit_line, last_reply, records, remember_reply, set_term};
-    pub use crate::mirror::Label;
-    pub use crate::peer::{Current, InScope};
-    pub use crate::site::Site;
+    pub use crate::interop::mirror::Label;
+    pub use crate::recording::arg::{Formatted, FormattedArg, Named, Shown, TypedArg, Values, in_pieces};
+    pub use crate::recording::context::peer::{Current, InScope};
+    pub use crate::recording::emit::{emit, emit_line, last_reply, records, remember_reply, set_term};
+    pub use crate::recording::site::Site;
 }

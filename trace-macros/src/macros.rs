@@ -1,5 +1,5 @@
 //! The macros. Each is thin: it names a kind and its fields, and expands to [`__event!`] or [`__dprintf!`], which hand
-//! over to one function of [`crate::emit`]. Nothing is evaluated while nothing is recorded (or the filter has left the call
+//! over to one function of [`crate::recording::emit`]. Nothing is evaluated while nothing is recorded (or the filter has left the call
 //! site out) and no subscriber listens.
 
 /// Records a DPrintf line: `dprintf!([peer,] [topic,] "template", values...)`.

@@ -32,7 +32,7 @@
 
 mod call;
 mod handling;
-pub(crate) mod id;
+mod id;
 mod message;
 
 pub use self::call::{Call, call, call_unmarked, call_with};

@@ -9,15 +9,13 @@ mod child;
 #[cfg(not(feature = "record"))]
 #[path = "thread/child_off.rs"]
 mod child;
-pub(crate) mod children;
+mod children;
 mod handle;
 mod park;
 mod scope;
 mod sleep;
 
 pub use std::thread::{AccessError, LocalKey, Result, ThreadId, available_parallelism, panicking, yield_now};
-
-use peerscope_format::vocabulary::Kind;
 
 pub use self::builder::Builder;
 #[cfg(all(feature = "crossbeam", feature = "record"))]
@@ -30,9 +28,6 @@ pub use self::park::{Thread, current, park, park_timeout, park_timeout_ms};
 pub use self::scope::{Scope, scope};
 #[allow(deprecated, reason = "whoever still uses it can")]
 pub use self::sleep::{sleep, sleep_ms};
-use crate::recorder::recorder;
-use crate::scope as scopes;
-use crate::site::Site;
 
 /// As [`std::thread::spawn`]; the new thread works in the name of this one's peer and test.
 #[track_caller]
@@ -45,23 +40,4 @@ where
         Ok(handle) => handle,
         Err(error) => panic!("failed to spawn thread: {error}"),
     }
-}
-
-/// The first word of a thread that was not spawned here: `main`, or a library's.
-pub(crate) fn begin_untracked(name: Option<&str>, is_worker: bool) {
-    static WORKER: Site = Site::extended(Kind::TaskBegin, &["name", "worker"]);
-    static BEGIN: Site = Site::primitive(Kind::TaskBegin, &["name"]);
-    let Some(recorder) = recorder() else { return };
-    scopes::with_current(|scope| match is_worker {
-        true => WORKER.record(recorder, scope, &(name, true)),
-        false => BEGIN.record(recorder, scope, &(name,)),
-    });
-}
-
-/// The last word of such a thread; how it ended it cannot know.
-#[cfg(feature = "record")]
-pub(crate) fn end_untracked() {
-    static END: Site = Site::primitive(Kind::TaskEnd, &[]);
-    let Some(recorder) = recorder() else { return };
-    scopes::with_current(|scope| END.record(recorder, scope, &()));
 }

@@ -13,11 +13,13 @@
 //! Data flow: a recorder registers a [`shape::Shape`] per call site and appends records; a reader gets [`shape::Record`]s
 //! back and turns one into a typed [`vocabulary::Body`] where it knows the kind.
 
+mod corrupt;
 pub mod filter;
 pub mod header;
 #[cfg(feature = "json")]
 pub mod json;
 pub mod shape;
+mod table;
 pub mod value;
 pub mod varint;
 pub mod vocabulary;

@@ -4,10 +4,12 @@
 //! carries the value itself if it never changes there ([`Encoding::Const`]: source line, topic, DPrintf template).
 //! Hence no record spends a byte on absent fields, and a reader can walk records of kinds that it has never heard of.
 
-use crate::value::{FieldType, FromValue, Value, ValueRef};
+use crate::corrupt::Corrupt;
+use crate::table::Strings;
+pub use crate::value::encoding::{Encoding, Field};
+use crate::value::{FieldType, FromValue, ValueRef};
 use crate::varint::Cursor;
-use crate::vocabulary::{Body, Common, Kind, Typed};
-use crate::wire::{Corrupt, Strings};
+use crate::vocabulary::{Body, Common, Kind, OwnFields, Typed};
 
 /// How the records of one call site look.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -16,47 +18,6 @@ pub struct Shape {
     pub kind: Box<str>,
     /// The fields in the order in which their values stand in a record.
     pub fields: Box<[Field]>,
-}
-
-/// One field of a [`Shape`].
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Field {
-    /// The field's name, as in JSON Lines.
-    pub name: Box<str>,
-    /// How its value is written.
-    pub encoding: Encoding,
-}
-
-/// How the value of a field is written in each record.
-///
-/// The tag in the comment is its number on the wire (see the grammar in [`crate::wire`]).
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Encoding {
-    /// 0: not in the record; always this value, in the self-describing form of [`crate::value`].
-    Const(Box<[u8]>),
-    /// 1: varint.
-    U64,
-    /// 2: zigzag varint.
-    I64,
-    /// 3: one byte, 0 or 1.
-    Bool,
-    /// 4: eight bytes, little end first.
-    F64,
-    /// 5: length and UTF-8.
-    Text,
-    /// 6: varint, an id in the string table.
-    TextRef,
-    /// 7: self-describing.
-    Any,
-    /// 8: a map whose names stand here and whose values stand in the record, one after the other.
-    Map(Box<[Field]>),
-}
-
-impl Encoding {
-    /// The constant `value`.
-    pub fn constant(value: &Value) -> Self {
-        Encoding::Const(value.to_bytes())
-    }
 }
 
 /// A shape whose names have been looked up in the vocabulary, so that reading a record compares no strings.
@@ -200,9 +161,26 @@ impl<'a> Record<'a> {
         (self.shape.kind == Some(T::KIND)).then(|| self.own())
     }
 
-    /// The kind's own fields, of which `T` is the typed form.
+    fn value(&self, cursor: &mut Cursor<'a>, place: usize) -> Result<ValueRef<'a>, Corrupt> {
+        self.shape.shape.fields[place].encoding.decode(cursor, self.strings)
+    }
+
+    /// A field that every event may have.
+    pub fn common<T: FromValue<'a>>(&self, common: Common) -> Option<T> {
+        // A field that is there twice: the last one counts, as in a typed body.
+        let place = self.shape.slots.iter().rposition(|slot| *slot == Slot::Common(common))?;
+        let value = match &self.shape.shape.fields[place].encoding {
+            // Source line, level and topic are mostly constants, for which nothing need be walked.
+            Encoding::Const(bytes) => ValueRef::decode(&mut Cursor::new(bytes), self.strings).ok()?,
+            _ => self.fields().nth(place)?.2,
+        };
+        T::from_value(value)
+    }
+}
+
+impl<'a> OwnFields<'a> for Record<'a> {
     #[inline]
-    pub(crate) fn own<T: Typed<'a>>(&self) -> T {
+    fn own<T: Typed<'a>>(&self) -> T {
         let mut cursor = Cursor::new(self.payload);
         let mut typed = T::default();
         for step in &self.shape.steps {
@@ -218,22 +196,6 @@ impl<'a> Record<'a> {
             }
         }
         typed
-    }
-
-    fn value(&self, cursor: &mut Cursor<'a>, place: usize) -> Result<ValueRef<'a>, Corrupt> {
-        self.shape.shape.fields[place].encoding.decode(cursor, self.strings)
-    }
-
-    /// A field that every event may have.
-    pub fn common<T: FromValue<'a>>(&self, common: Common) -> Option<T> {
-        // A field that is there twice: the last one counts, as in a typed body.
-        let place = self.shape.slots.iter().rposition(|slot| *slot == Slot::Common(common))?;
-        let value = match &self.shape.shape.fields[place].encoding {
-            // Source line, level and topic are mostly constants, for which nothing need be walked.
-            Encoding::Const(bytes) => ValueRef::decode(&mut Cursor::new(bytes), self.strings).ok()?,
-            _ => self.fields().nth(place)?.2,
-        };
-        T::from_value(value)
     }
 }
 

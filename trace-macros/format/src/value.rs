@@ -14,14 +14,16 @@
 //!      | 9 count:varint (name:text any){count}
 //! ```
 
+pub(crate) mod encoding;
 mod typed;
 
 use std::fmt;
 
+use self::encoding::{Encoding, Field};
 pub use self::typed::{Entries, Entry, FieldType, FromValue, Id, IdSets, Ids, LogIndex, Term};
-use crate::shape::{Encoding, Field};
+use crate::corrupt::Corrupt;
+use crate::table::Strings;
 use crate::varint::{Cursor, Sink, put_u64, unzigzag, zigzag};
-use crate::wire::{Corrupt, Strings};
 
 /// Nested lists and maps deeper than this are refused: the reader recurses, and a hostile file must not end its stack.
 pub const MAX_DEPTH: usize = 32;

@@ -1,6 +1,6 @@
 //! LEB128 integers: 7 bits a byte, low bits first, the top bit set on all but the last byte; at most 10 bytes.
 
-use crate::wire::Corrupt;
+use crate::corrupt::Corrupt;
 
 /// Where encoded bytes go: a `Vec` in an importer, reserved mapped memory in the recorder.
 pub trait Sink {

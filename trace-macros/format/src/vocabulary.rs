@@ -9,7 +9,6 @@ mod declare;
 use std::marker::PhantomData;
 
 use self::declare::{field_name, field_type, rust_type, vocabulary};
-use crate::shape::Record;
 use crate::value::{FieldType, FromValue, Id, ValueRef};
 
 vocabulary! {
@@ -309,6 +308,12 @@ pub trait Typed<'a>: Default {
 
     /// The same with any value.
     fn set(&mut self, field: u8, value: ValueRef<'a>);
+}
+
+/// A record from which a [`Body`] can be read.
+pub(crate) trait OwnFields<'a> {
+    /// The kind's own fields, of which `T` is the typed form.
+    fn own<T: Typed<'a>>(&self) -> T;
 }
 
 /// A field that an event of any kind may have beside those of the record's head (`ts peer test cluster inc term task`).

@@ -86,12 +86,12 @@ mod record;
 pub mod slot;
 mod stop;
 
-use std::fmt;
-
+pub use crate::corrupt::Corrupt;
+pub use crate::table::{Sparse, Strings};
 pub use builder::{EventHead, ImageBuilder};
 pub use census::Census;
 pub use chunk::{CHUNK_HEAD, ChunkHead, ChunkRole, offset as chunk_offset};
-pub use definition::{Context, Definition, Sparse, Tables};
+pub use definition::{Context, Definition, Tables};
 pub use file::{
     CHUNKS_OFFSET, FILE_HEAD, FileHead, HEAD_CRC_OFFSET, LOST_EVENTS_OFFSET, NEWEST_OFFSET, OVERWRITTEN_OFFSET,
     Overwritten, Tick,
@@ -101,37 +101,3 @@ pub use record::{
     CONTEXT, FIRST_SHAPE, RawRecord, Records, SIMULATED, TASK, TERM, put_context, put_head, put_simulated, put_task,
     put_term,
 };
-
-/// Why bytes could not be read; the caller knows where they stand.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Corrupt(pub &'static str);
-
-impl fmt::Display for Corrupt {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(self.0)
-    }
-}
-
-impl std::error::Error for Corrupt {}
-
-/// The string table of a trace.
-#[derive(Clone, Debug, Default)]
-pub struct Strings(definition::Sparse<Box<str>>);
-
-impl Strings {
-    /// The text with this id.
-    #[inline]
-    pub fn get(&self, id: u64) -> Result<&str, Corrupt> {
-        self.0.get(id).map(|text| &**text).ok_or(Corrupt("a text is not in the string table"))
-    }
-
-    /// How many ids there are, unused ones included.
-    pub fn len(&self) -> usize {
-        self.0.len()
-    }
-
-    /// Whether the table is empty.
-    pub fn is_empty(&self) -> bool {
-        self.0.len() == 0
-    }
-}

@@ -22,7 +22,7 @@
 mod atomics;
 mod models;
 mod pins;
-#[path = "../../src/recorder/protocol.rs"]
+#[path = "../../src/recording/recorder/protocol.rs"]
 mod protocol;
 
 use std::collections::BTreeSet;
@@ -66,7 +66,7 @@ fn every_model_holds() {
 #[test]
 fn every_order_is_needed() {
     let met: BTreeSet<u32> = MODELS.iter().flat_map(|(_, model)| try_out(*model, None).1).collect();
-    let source = include_str!("../../src/recorder/protocol.rs");
+    let source = include_str!("../../src/recording/recorder/protocol.rs");
     let asks = |line: &str| line.contains("Ordering::") && !line.contains("Relaxed") && !line.starts_with("use");
     let asked: BTreeSet<u32> = (1..).zip(source.lines()).filter(|(_, line)| asks(line)).map(|(at, _)| at).collect();
     assert_eq!(met, asked, "a model runs each line of protocol.rs that asks for an order");

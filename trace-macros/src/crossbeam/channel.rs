@@ -22,8 +22,8 @@ pub use self::receiver::{IntoIter, Iter, Receiver, TryIter};
 pub use self::select::{Select, SelectedOperation};
 pub use self::sender::Sender;
 use self::timer::Timer;
-use crate::channel::ends;
-use crate::identity::{Name, short_type_name};
+use crate::tracking::channel::ends;
+use crate::tracking::identity::{Name, short_type_name};
 
 /// As [`crossbeam_channel::unbounded`]; the trace calls it after what goes through it: `unbounded<Job>`.
 #[track_caller]

@@ -4,9 +4,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::group::Group;
-use crate::identity::Name;
-use crate::seen::{Line, Seen};
+use crate::tracking::group::Group;
+use crate::tracking::identity::Name;
+use crate::tracking::seen::{Line, Seen};
 
 /// As [`crossbeam_utils::sync::WaitGroup`]: each clone, the first one included, is waited for until it is dropped or waits itself.
 pub struct WaitGroup {

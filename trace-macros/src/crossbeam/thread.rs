@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use crossbeam_utils::thread as original;
 
-use crate::seen::{Line, Seen};
 use crate::thread::{Child, Children, Thread};
+use crate::tracking::seen::{Line, Seen};
 
 /// As [`crossbeam_utils::thread::scope`]. Each thread that has not ended when `run` has, is waited for and joined in the trace.
 ///

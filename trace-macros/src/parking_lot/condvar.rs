@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 use ::parking_lot::WaitTimeoutResult;
 
 use super::MutexGuard;
-use crate::condition::Condition;
-use crate::identity::Name;
-use crate::seen::Seen;
-use crate::task::AtMost;
+use crate::recording::context::task::AtMost;
+use crate::tracking::condition::Condition;
+use crate::tracking::identity::Name;
+use crate::tracking::seen::Seen;
 
 /// What it waits with.
 type OriginalGuard<'a> = ::parking_lot::MutexGuard<'a, ()>;
@@ -30,7 +30,7 @@ impl Default for Condvar {
 }
 
 impl Condvar {
-    crate::marks::mark_external!(|this| this.condition.mark_external());
+    crate::tracking::marks::mark_external!(|this| this.condition.mark_external());
 
     /// As [`parking_lot::Condvar::new`](::parking_lot::Condvar::new).
     #[track_caller]

@@ -11,7 +11,7 @@ use super::ReentrantMutexGuard;
 use super::raw_mutex::{RawFairMutex, RawMutex};
 use super::raw_rw_lock::RawRwLock;
 use super::tracked::Said;
-use crate::identity::{Name, short_type_name};
+use crate::tracking::identity::{Name, short_type_name};
 
 macro_rules! lock {
     ($name:ident, $const_new:ident, $inner:ty, |$raw:ident, $value:ident| $make:expr, $raw_type:ident) => {

@@ -4,9 +4,9 @@ use std::fmt;
 
 use ::parking_lot::OnceState;
 
-use crate::identity::Name;
-use crate::once::Initialisation;
-use crate::seen::Seen;
+use crate::tracking::identity::Name;
+use crate::tracking::once::Initialisation;
+use crate::tracking::seen::Seen;
 
 /// As [`parking_lot::Once`](::parking_lot::Once), tracked as [`sync::Once`](crate::sync::Once) is.
 pub struct Once {

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use ::parking_lot::lock_api;
 
 use super::tracked::Tracked;
-use crate::condition::Condition;
-use crate::identity::Name;
-use crate::lock::Mode;
-use crate::recorder::is_recording;
-use crate::task::AtMost;
+use crate::recording::context::task::AtMost;
+use crate::recording::recorder::is_recording;
+use crate::tracking::condition::Condition;
+use crate::tracking::identity::Name;
+use crate::tracking::lock::Mode;
 
 /// As [`parking_lot::RawMutex`](::parking_lot::RawMutex), tracked.
 pub type RawMutex = TrackedMutex<::parking_lot::RawMutex>;

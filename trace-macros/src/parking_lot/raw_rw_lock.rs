@@ -6,10 +6,10 @@ use ::parking_lot::{RawRwLock as Original, lock_api};
 use lock_api::{RawRwLock as _, RawRwLockRecursive as _, RawRwLockUpgrade as _};
 
 use super::tracked::Tracked;
-use crate::identity::Name;
-use crate::lock::Mode;
-use crate::recorder::is_recording;
-use crate::task::AtMost;
+use crate::recording::context::task::AtMost;
+use crate::recording::recorder::is_recording;
+use crate::tracking::identity::Name;
+use crate::tracking::lock::Mode;
 
 /// As the original documents it: a reader waits behind a writer that waits.
 const POLICY: &str = "fair";

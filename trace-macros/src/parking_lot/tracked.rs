@@ -1,6 +1,6 @@
 //! A raw lock's record: who takes it, who waits, who lets it go, and in which mode.
 //!
-//! A raw lock knows no guards, so its holds are kept as [`crate::lock`] keeps them. What is added here is the line of the
+//! A raw lock knows no guards, so its holds are kept as [`crate::tracking::lock`] keeps them. What is added here is the line of the
 //! program, which `lock_api` does not always hand on, and the modes that only these locks have.
 
 mod lines;
@@ -10,11 +10,11 @@ use std::panic::Location;
 use peerscope_format::vocabulary::Kind;
 
 pub(super) use self::lines::Said;
-use crate::condition::Condition;
-use crate::identity::Name;
-use crate::lock::{Lock, Mode};
-use crate::seen::Seen;
-use crate::site::Site;
+use crate::recording::site::Site;
+use crate::tracking::condition::Condition;
+use crate::tracking::identity::Name;
+use crate::tracking::lock::{Lock, Mode};
+use crate::tracking::seen::Seen;
 
 /// What a tracked raw lock has beside the original.
 #[derive(Debug)]

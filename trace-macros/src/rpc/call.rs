@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::panic::Location;
 
 use super::Id;
-use crate::peer::{Called, InScope, PeerId};
+use crate::recording::context::peer::{Called, InScope, PeerId};
 use crate::{__event, rpc_return, rpc_send};
 
 /// A call that has been sent and has not returned. If it is let go of, it has returned as `cancelled`, or in a panic as

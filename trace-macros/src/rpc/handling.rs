@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::panic::Location;
 
 use super::Id;
-use crate::peer::{Called, InScope, PeerId};
+use crate::recording::context::peer::{Called, InScope, PeerId};
 use crate::{__event, rpc_recv, rpc_reply};
 
 /// A request that is being handled. If it is let go of, there was no answer.

@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use peerscope_format::varint::Sink;
 
-use crate::arg::{Arg, Layout, RpcId};
+use crate::recording::arg::{Arg, Layout, RpcId};
+use crate::recording::globals::RPC_PREFIX;
 
 /// The id of an RPC or a message: a number that rides in it.
 ///
@@ -21,25 +22,16 @@ const OF_A_PROCESS: u64 = 1_000_000_000;
 /// Processes draw a number below this, and above 0.
 const PROCESSES: u64 = 1_000_000;
 
-/// This process's number; 0 until it is drawn.
-static PROCESS: AtomicU64 = AtomicU64::new(0);
-
-/// In a forked child: its ids shall not be its parent's.
-#[cfg(feature = "record")]
-pub(crate) fn begin_anew() {
-    PROCESS.store(0, Ordering::Relaxed);
-}
-
 impl Id {
     /// A new id.
     #[expect(clippy::new_without_default, reason = "each is another")]
     pub fn new() -> Self {
         static NEXT: AtomicU64 = AtomicU64::new(1);
-        let process = match PROCESS.load(Ordering::Relaxed) {
+        let process = match RPC_PREFIX.load(Ordering::Relaxed) {
             0 => {
                 let drawn = 1 + RandomState::new().build_hasher().finish() % (PROCESSES - 1);
                 // Another thread may have been quicker.
-                PROCESS.compare_exchange(0, drawn, Ordering::Relaxed, Ordering::Relaxed).err().unwrap_or(drawn)
+                RPC_PREFIX.compare_exchange(0, drawn, Ordering::Relaxed, Ordering::Relaxed).err().unwrap_or(drawn)
             }
             known => known,
         };
@@ -78,7 +70,7 @@ impl From<&Id> for RpcId {
     }
 }
 
-impl crate::arg::Sealed for Id {}
+impl crate::recording::arg::Sealed for Id {}
 
 impl Arg for Id {
     const LAYOUT: Layout = Layout::U64;

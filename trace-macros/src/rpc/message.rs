@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Id;
 use crate::__event;
-use crate::peer::{Called, InScope, PeerId};
+use crate::recording::context::peer::{Called, InScope, PeerId};
 
 /// A one-way message leaves; the id that this gives must ride in it.
 #[track_caller]

@@ -3,9 +3,9 @@
 use std::fmt;
 use std::sync::BarrierWaitResult;
 
-use crate::group::Parties;
-use crate::identity::Name;
-use crate::seen::Seen;
+use crate::tracking::group::Parties;
+use crate::tracking::identity::Name;
+use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Barrier`], tracked.
 ///

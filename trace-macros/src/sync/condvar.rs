@@ -5,10 +5,10 @@ use std::sync::{LockResult, PoisonError, WaitTimeoutResult};
 use std::time::{Duration, Instant};
 
 use super::MutexGuard;
-use crate::condition::Condition;
-use crate::identity::Name;
-use crate::seen::Seen;
-use crate::task::AtMost;
+use crate::recording::context::task::AtMost;
+use crate::tracking::condition::Condition;
+use crate::tracking::identity::Name;
+use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Condvar`], tracked; it waits with the guards of [`Mutex`](super::Mutex).
 ///
@@ -31,7 +31,7 @@ impl Default for Condvar {
 }
 
 impl Condvar {
-    crate::marks::mark_external!(|this| this.condition.mark_external());
+    crate::tracking::marks::mark_external!(|this| this.condition.mark_external());
 
     /// As [`std::sync::Condvar::new`].
     #[track_caller]

@@ -4,9 +4,9 @@ use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use crate::identity::{Name, short_type_name};
-use crate::once::Initialisation;
-use crate::seen::Seen;
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::once::Initialisation;
+use crate::tracking::seen::Seen;
 
 /// As [`std::sync::LazyLock`], tracked.
 ///

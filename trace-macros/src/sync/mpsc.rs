@@ -8,11 +8,11 @@ use std::sync::mpsc as std_mpsc;
 pub use std::sync::mpsc::{RecvError, RecvTimeoutError, SendError, TryRecvError, TrySendError};
 use std::time::Duration;
 
-use crate::channel::{Item, ReceivingEnd, SendingEnd, ends};
-use crate::identity::{Name, short_type_name};
-use crate::iterators::iterators;
-use crate::seen::{Line, Seen};
-use crate::task::AtMost;
+use crate::recording::context::task::AtMost;
+use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, ends};
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::iterators::iterators;
+use crate::tracking::seen::{Line, Seen};
 
 /// As [`std::sync::mpsc::channel`]; the trace calls it after what goes through it: `channel<Job>`.
 #[track_caller]
@@ -177,7 +177,7 @@ pub struct Receiver<T> {
 }
 
 impl<T> Receiver<T> {
-    crate::marks::mark_external!(|this| this.end.mark_external());
+    crate::tracking::marks::mark_external!(|this| this.end.mark_external());
 
     /// As [`std::sync::mpsc::Receiver::recv`].
     ///

@@ -6,9 +6,9 @@ use std::panic::Location;
 use std::sync::{LockResult, TryLockError, TryLockResult};
 
 use super::taking::{guard_traits, held, held_at_once, lock_traits, result};
-use crate::identity::{Name, short_type_name};
-use crate::lock::{Alone, Lock, Mode};
-use crate::seen::Seen;
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::lock::{Alone, Lock, Mode};
+use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Mutex`], tracked.
 ///

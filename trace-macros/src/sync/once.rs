@@ -3,9 +3,9 @@
 use std::fmt;
 use std::sync::OnceState;
 
-use crate::identity::Name;
-use crate::once::Initialisation;
-use crate::seen::Seen;
+use crate::tracking::identity::Name;
+use crate::tracking::once::Initialisation;
+use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Once`], tracked.
 ///

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use crate::identity::{Name, short_type_name};
-use crate::once::Initialisation;
-use crate::seen::Seen;
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::once::Initialisation;
+use crate::tracking::seen::Seen;
 
 /// As [`std::sync::OnceLock`], tracked.
 ///

@@ -6,9 +6,9 @@ use std::panic::Location;
 use std::sync::{LockResult, TryLockError, TryLockResult};
 
 use super::taking::{guard_traits, held, held_at_once, lock_traits, result};
-use crate::identity::{Name, short_type_name};
-use crate::lock::{Alone, Lock, Mode, Together};
-use crate::seen::Seen;
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::lock::{Alone, Lock, Mode, Together};
+use crate::tracking::seen::Seen;
 
 /// Whom the original lets in first: on Linux a reader waits behind a writer that waits; elsewhere that is nowhere written.
 const POLICY: &str = if cfg!(target_os = "linux") { "writer-first" } else { "unknown" };

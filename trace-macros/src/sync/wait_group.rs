@@ -2,9 +2,9 @@
 
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-use crate::group::Group;
-use crate::identity::Name;
-use crate::seen::Seen;
+use crate::tracking::group::Group;
+use crate::tracking::identity::Name;
+use crate::tracking::seen::Seen;
 
 /// Waits for a number of tasks to say that they are done, as `sync.WaitGroup` of Go. There is none in [`std::sync`].
 ///

@@ -4,7 +4,7 @@ use std::io;
 
 use super::child::Child;
 use super::{JoinHandle, Scope, ScopedJoinHandle};
-use crate::seen::Seen;
+use crate::tracking::seen::Seen;
 
 /// As [`std::thread::Builder`].
 #[derive(Debug)]

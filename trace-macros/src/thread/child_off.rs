@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use super::children::Children;
-use crate::scope::{self, Scope};
-use crate::seen::Seen;
+use crate::recording::context::scope::{self, Scope};
+use crate::tracking::seen::Seen;
 
 /// Takes no room.
 #[derive(Debug)]

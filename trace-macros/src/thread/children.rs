@@ -4,7 +4,8 @@ use std::ops::Deref;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use super::child::{joined, joins};
-use crate::seen::Seen;
+use crate::recording::globals::thread_scopes;
+use crate::tracking::seen::Seen;
 
 /// Recorded threads of one scope that nobody has joined.
 #[derive(Debug, Default)]
@@ -17,14 +18,6 @@ pub(crate) struct Children {
 struct Lists {
     running: Vec<u64>,
     ended: Vec<u64>,
-}
-
-/// The scopes that are open, by the address of the original, which has no room for more.
-pub(crate) type Open = Vec<(usize, Arc<Children>)>;
-
-pub(crate) fn open() -> MutexGuard<'static, Open> {
-    static OPEN: Mutex<Open> = Mutex::new(Vec::new());
-    lock(&OPEN)
 }
 
 /// A scope among those that are open, until this is dropped.
@@ -43,13 +36,16 @@ impl Children {
     /// Notes that the scope at this address is open.
     pub(super) fn register(address: usize) -> Registered {
         let children = Arc::<Children>::default();
-        open().push((address, children.clone()));
+        thread_scopes().push((address, children.clone()));
         Registered { address, children }
     }
 
     /// The threads of the scope at this address.
     pub(super) fn of(address: usize) -> Option<Arc<Children>> {
-        open().iter().find(|(other, _)| *other == address).map(|(_, children)| children.clone())
+        thread_scopes()
+            .iter()
+            .find(|(other, _)| *other == address)
+            .and_then(|(_, children)| children.clone().downcast().ok())
     }
 
     /// `child` is about to be spawned.
@@ -106,6 +102,6 @@ impl Deref for Registered {
 
 impl Drop for Registered {
     fn drop(&mut self) {
-        open().retain(|(address, _)| *address != self.address);
+        thread_scopes().retain(|(address, _)| *address != self.address);
     }
 }

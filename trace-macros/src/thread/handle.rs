@@ -5,7 +5,7 @@ use std::thread::Result;
 
 use super::Thread;
 use super::child::Child;
-use crate::seen::Seen;
+use crate::tracking::seen::Seen;
 
 /// As [`std::thread::JoinHandle`]: to wait for the thread's end.
 pub struct JoinHandle<T> {

@@ -14,9 +14,9 @@ use std::time::{Duration, Instant};
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::seen::Seen;
-use crate::site::Site;
-use crate::task::{self, AtMost};
+use crate::recording::context::task::{self, AtMost};
+use crate::recording::site::Site;
+use crate::tracking::seen::Seen;
 
 /// As [`std::thread::Thread`], but that it is told to go on is recorded. Where another library wants the original, a reference to
 /// this is one, and `into` makes one of it.

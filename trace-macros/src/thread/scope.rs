@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::children::Children;
 use super::{Builder, ScopedJoinHandle};
 #[cfg(feature = "record")]
-use crate::seen::Line;
+use crate::tracking::seen::Line;
 
 /// As [`std::thread::Scope`].
 #[repr(transparent)]

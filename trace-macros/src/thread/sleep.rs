@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::seen::Seen;
-use crate::site::Site;
-use crate::task;
+use crate::recording::context::task;
+use crate::recording::site::Site;
+use crate::tracking::seen::Seen;
 
 /// As [`std::thread::sleep`].
 #[track_caller]

@@ -13,14 +13,14 @@ use peerscope_format::vocabulary::Kind;
 use pin_project_lite::pin_project;
 
 use super::wake::{self, Sleeper};
-use crate::in_peer;
+use crate::recording::context::in_peer;
+use crate::recording::context::scope::{self, Scopes};
+use crate::recording::context::task::{self, Task};
 #[cfg(feature = "record")]
-use crate::recorder::census::runtimes::Counted;
-use crate::recorder::recorder;
-use crate::scope::{self, Scopes};
-use crate::seen::Seen;
-use crate::site::Site;
-use crate::task::{self, Task};
+use crate::recording::recorder::census::runtimes::Counted;
+use crate::recording::recorder::recorder;
+use crate::recording::site::Site;
+use crate::tracking::seen::Seen;
 
 /// Where a task is to be polled.
 pub(super) enum Home<'a> {
@@ -325,7 +325,7 @@ impl Turns {
         sleeper.may_be_woken();
         let (polled, notes) = wake::noting(waker, || task::polls(|| inner.poll(&mut Context::from_waker(waker))));
         // Asked anew: it may have forked, and be the child by now.
-        if let Some(recorder) = crate::recorder::recorder().filter(|_| polled.is_pending()) {
+        if let Some(recorder) = crate::recording::recorder::recorder().filter(|_| polled.is_pending()) {
             let wakers = (sleeper.wakers() + notes.shared + usize::from(self.had_another)) as u64;
             scope::with_current(|scope| match notes.is_nested {
                 true => NESTED.record(recorder, scope, &(wakers, true)),

@@ -154,7 +154,7 @@ macro_rules! runtimes {
             fn from(inner: original::$runtime) -> Self {
                 $runtime {
                     #[cfg(feature = "record")]
-                    _in_census: crate::recorder::census::runtimes::watch(inner.handle()),
+                    _in_census: crate::recording::recorder::census::runtimes::watch(inner.handle()),
                     handle: Handle(inner.handle().clone()),
                     inner,
                 }

@@ -16,8 +16,8 @@ use pin_project_lite::pin_project;
 pub use timeout::{Timeout, timeout, timeout_at};
 
 use super::wait::{Begun, Wait, watch};
-use crate::seen::Seen;
-use crate::site::Site;
+use crate::recording::site::Site;
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::time::sleep`](::tokio::time::sleep).
 #[track_caller]

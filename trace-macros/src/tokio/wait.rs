@@ -7,8 +7,8 @@ use std::task::{Context, Poll, ready};
 
 use pin_project_lite::pin_project;
 
-use crate::seen::{Line, Seen};
-use crate::task;
+use crate::recording::context::task;
+use crate::tracking::seen::{Line, Seen};
 
 /// Whether a future that was just found pending has not even asked for what it wants: tokio lets a task go on only so
 /// long, then all that it awaits pends once, for others to have their turn.

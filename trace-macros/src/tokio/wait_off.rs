@@ -8,7 +8,7 @@ use std::task::{Context, Poll, ready};
 
 use pin_project_lite::pin_project;
 
-use crate::seen::{Line, Seen};
+use crate::tracking::seen::{Line, Seen};
 
 pub(super) fn only_yields() -> bool {
     false

@@ -7,10 +7,10 @@ use std::task::{Wake, Waker};
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::recorder::recorder;
-use crate::scope::{self, Scope};
-use crate::site::Site;
-use crate::task::{self, Task};
+use crate::recording::context::scope::{self, Scope};
+use crate::recording::context::task::{self, Task};
+use crate::recording::recorder::recorder;
+use crate::recording::site::Site;
 
 /// A task on its way from one poll to the next, and how to wake it.
 ///

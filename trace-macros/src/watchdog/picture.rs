@@ -72,7 +72,7 @@ pub(super) fn object(record: &Record<'_>) -> Object {
 impl Picture {
     /// What the slots of `trace` say; `None` if they cannot be read, or nobody knows what time it is.
     pub(super) fn of(trace: &mut File) -> Option<Picture> {
-        let now = crate::recorder::monotonic_ns()?;
+        let now = crate::recording::recorder::monotonic_ns()?;
         let (image, _) = Image::read_slots(trace).ok()?;
         let now = image.header.elapsed_ns(now)?;
         Some(Self::of_image(&image, now))

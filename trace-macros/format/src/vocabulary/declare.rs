@@ -96,7 +96,7 @@ macro_rules! vocabulary {
 
         impl<'a> Body<'a> {
             /// Reads the typed form of `record`, which is of this `kind`.
-            pub(crate) fn read(kind: Kind, record: &Record<'a>) -> Self {
+            pub(crate) fn read(kind: Kind, record: &impl OwnFields<'a>) -> Self {
                 match kind { $(Kind::$kind => Body::$kind(record.own()),)+ }
             }
         }

@@ -1,6 +1,6 @@
 //! Definitions: the strings, shapes and contexts that records refer to by number; writer, reader and tables.
 
-use super::{Corrupt, FIRST_SHAPE, Records, Strings, TASK};
+use super::{Corrupt, FIRST_SHAPE, Records, Sparse, Strings, TASK};
 use crate::shape::{Encoding, Field, ResolvedShape, Shape};
 use crate::value::{MAX_DEPTH, Value, ValueRef, put_text};
 use crate::varint::{Cursor, put_u64};
@@ -188,53 +188,6 @@ fn decode_field(cursor: &mut Cursor<'_>, strings: &Strings, depth: usize) -> Res
         _ => return Err(Corrupt("a field has an unknown encoding")),
     };
     Ok(Field { name, encoding })
-}
-
-/// A table whose ids may have holes where a definition was damaged. Boxed, so that a hole is small: a hostile file can make
-/// one for every few of its bytes.
-#[derive(Clone, Debug)]
-pub struct Sparse<T>(Vec<Option<Box<T>>>);
-
-impl<T> Default for Sparse<T> {
-    fn default() -> Self {
-        Sparse(Vec::new())
-    }
-}
-
-impl<T> Sparse<T> {
-    /// What stands under `id`.
-    #[inline]
-    pub fn get(&self, id: u64) -> Option<&T> {
-        self.0.get(usize::try_from(id).ok()?)?.as_deref()
-    }
-
-    /// How many ids there are, unused ones included.
-    pub fn len(&self) -> usize {
-        self.0.len()
-    }
-
-    /// Whether there is no id.
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    /// The ids in use and what stands under them, in order.
-    pub fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
-        self.0.iter().enumerate().filter_map(|(id, value)| Some((id as u32, value.as_deref()?)))
-    }
-
-    /// Sets `id`, unless it lies beyond `limit`: an honest writer counts up, a hostile one would claim memory.
-    fn set(&mut self, id: u32, value: T, limit: usize) -> Result<(), Corrupt> {
-        let id = id as usize;
-        if id > limit {
-            return Err(Corrupt("an id is larger than the number of definitions allows"));
-        }
-        if id >= self.0.len() {
-            self.0.resize_with(id + 1, || None);
-        }
-        self.0[id] = Some(Box::new(value));
-        Ok(())
-    }
 }
 
 /// All that records refer to.

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use super::timer::Timer;
 use super::{RecvError, RecvTimeoutError, TryRecvError};
-use crate::channel::{Item, ReceivingEnd};
-use crate::iterators::iterators;
-use crate::seen::{Line, Seen};
-use crate::task::AtMost;
+use crate::recording::context::task::AtMost;
+use crate::tracking::channel::{Item, ReceivingEnd};
+use crate::tracking::iterators::iterators;
+use crate::tracking::seen::{Line, Seen};
 
 /// As [`crossbeam_channel::Receiver`].
 pub struct Receiver<T>(pub(super) Source<T>);

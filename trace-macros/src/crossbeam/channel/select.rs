@@ -9,8 +9,8 @@ use super::timer::Timer;
 use super::{
     ReadyTimeoutError, Receiver, RecvError, SelectTimeoutError, SendError, Sender, TryReadyError, TrySelectError,
 };
-use crate::channel::{ReceivingEnd, SendingEnd};
-use crate::seen::Seen;
+use crate::tracking::channel::{ReceivingEnd, SendingEnd};
+use crate::tracking::seen::Seen;
 
 /// As [`crossbeam_channel::Select`].
 ///

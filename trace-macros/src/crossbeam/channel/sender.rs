@@ -4,9 +4,9 @@ use std::fmt;
 use std::time::{Duration, Instant};
 
 use super::{SendError, SendTimeoutError, TrySendError};
-use crate::channel::{Item, SendingEnd};
-use crate::seen::Seen;
-use crate::task::AtMost;
+use crate::recording::context::task::AtMost;
+use crate::tracking::channel::{Item, SendingEnd};
+use crate::tracking::seen::Seen;
 
 /// As [`crossbeam_channel::Sender`].
 pub struct Sender<T> {

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::seen::Seen;
-use crate::site::Site;
+use crate::recording::site::Site;
+use crate::tracking::seen::Seen;
 
 /// A timer that a task waits for.
 #[derive(Clone, Debug)]

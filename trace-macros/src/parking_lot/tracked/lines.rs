@@ -4,7 +4,7 @@
 use std::cell::Cell;
 use std::panic::Location;
 
-use crate::lock::Lock;
+use crate::tracking::lock::Lock;
 
 /// So many locks that it let go does a thread remember: the latest.
 const REMEMBERED: usize = 8;

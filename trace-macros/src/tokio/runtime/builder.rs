@@ -57,14 +57,14 @@ impl Builder {
     }
 
     fn of(mut original: original::Builder) -> Self {
-        original.on_thread_start(crate::task::become_worker);
+        original.on_thread_start(crate::recording::context::task::become_worker);
         Builder(original)
     }
 
     /// As the original's `on_thread_start`.
     pub fn on_thread_start(&mut self, run: impl Fn() + Send + Sync + 'static) -> &mut Self {
         self.0.on_thread_start(move || {
-            crate::task::become_worker();
+            crate::recording::context::task::become_worker();
             run();
         });
         self

@@ -6,10 +6,10 @@ use std::future::Future;
 use ::tokio::sync::BarrierWaitResult;
 
 use super::super::wait::{Wait, watch};
-use crate::group::{Parties, Round};
-use crate::identity::Name;
-use crate::seen::Seen;
-use crate::task;
+use crate::recording::context::task;
+use crate::tracking::group::{Parties, Round};
+use crate::tracking::identity::Name;
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::Barrier`](::tokio::sync::Barrier), tracked; in the trace it is what
 /// [`sync::Barrier`](crate::sync::Barrier) is.

@@ -12,9 +12,9 @@ use self::error::{RecvError, SendError, TryRecvError};
 use super::super::wait::{Wait, watch};
 use super::lock::check_may_block;
 use super::senders::{senders, watch_closed};
-use crate::channel::{Item, ReceivingEnd, SendingEnd, WeakSendingEnd, ends_of_subscribers};
-use crate::identity::{Name, short_type_name};
-use crate::seen::Seen;
+use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, WeakSendingEnd, ends_of_subscribers};
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::broadcast::channel`](original::channel); the trace calls it after what goes through it: `broadcast<Event>`.
 ///
@@ -123,7 +123,7 @@ impl Wait for Receiving<'_> {
 }
 
 impl<T> Receiver<T> {
-    crate::marks::mark_external!(|this| this.end.mark_external());
+    crate::tracking::marks::mark_external!(|this| this.end.mark_external());
 
     /// As [`Receiver::len`](original::Receiver::len).
     pub fn len(&self) -> usize {

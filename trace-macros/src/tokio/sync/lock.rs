@@ -1,8 +1,8 @@
 //! Waiting for a tracked lock without a thread.
 
 use super::super::wait::Wait;
-use crate::lock::{Held, Lock, Mode};
-use crate::seen::Seen;
+use crate::tracking::lock::{Held, Lock, Mode};
+use crate::tracking::seen::Seen;
 
 /// A lock that is to be taken.
 pub(super) struct Taking<'a> {

@@ -18,8 +18,8 @@ pub use sender::{Sender, UnboundedSender, WeakSender, WeakUnboundedSender};
 
 use ::tokio::sync::mpsc as original;
 
-use crate::channel::ends;
-use crate::identity::{Name, short_type_name};
+use crate::tracking::channel::ends;
+use crate::tracking::identity::{Name, short_type_name};
 
 /// As [`tokio::sync::mpsc::channel`](original::channel); the trace calls it after what goes through it: `channel<Job>`.
 ///

@@ -12,10 +12,10 @@ use super::super::owned::{Owned, borrow_from};
 use super::super::wait::watch;
 use super::guards::{guards, maps, owned_maps};
 use super::lock::{Taking, check_may_block};
-use crate::identity::{Name, short_type_name};
-use crate::lock::{Held, Lock, Mode};
-use crate::seen::Seen;
-use crate::task::AtMost;
+use crate::recording::context::task::AtMost;
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::lock::{Held, Lock, Mode};
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::Mutex`](original::Mutex), tracked.
 ///

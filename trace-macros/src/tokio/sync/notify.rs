@@ -13,8 +13,8 @@ use pin_project_lite::pin_project;
 use super::super::owned::{Owned, borrow_from};
 use super::super::wait::{Begun, Wait};
 use super::permits::Permits;
-use crate::identity::Name;
-use crate::seen::Seen;
+use crate::tracking::identity::Name;
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::Notify`](::tokio::sync::Notify), tracked.
 ///
@@ -66,7 +66,7 @@ impl Waiters {
 }
 
 impl Notify {
-    crate::marks::mark_external!(|this| this.permits.mark_external());
+    crate::tracking::marks::mark_external!(|this| this.permits.mark_external());
 
     /// As [`Notify::new`](::tokio::sync::Notify::new).
     #[track_caller]

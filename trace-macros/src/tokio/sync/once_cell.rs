@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use ::tokio::sync::SetError;
 
 use super::super::wait::{Wait, watch};
-use crate::identity::{Name, short_type_name};
-use crate::once::Initialisation;
-use crate::seen::Seen;
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::once::Initialisation;
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::OnceCell`](::tokio::sync::OnceCell), tracked.
 ///

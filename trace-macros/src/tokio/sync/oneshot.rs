@@ -15,10 +15,10 @@ pub use original::error;
 use super::super::wait::{awaited_at, only_yields};
 use super::lock::check_may_block;
 use super::senders::watch_closed;
-use crate::channel::{Item, ReceivingEnd, SendingEnd, ends};
-use crate::identity::{Name, short_type_name};
-use crate::seen::{Line, Seen};
-use crate::task;
+use crate::recording::context::task;
+use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, ends};
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::seen::{Line, Seen};
 
 /// As [`tokio::sync::oneshot::channel`](original::channel); the trace calls it after what goes through it: `oneshot<Answer>`.
 #[track_caller]
@@ -142,7 +142,7 @@ impl Drop for Waiting {
 }
 
 impl<T> Receiver<T> {
-    crate::marks::mark_external!(|this| this.wait.end.mark_external());
+    crate::tracking::marks::mark_external!(|this| this.wait.end.mark_external());
 
     /// As [`Receiver::try_recv`](original::Receiver::try_recv).
     ///

@@ -5,9 +5,9 @@ use std::panic::Location;
 use peerscope_format::vocabulary::Kind;
 
 use super::super::wait::Wait;
-use crate::identity::{Identity, Name, Sort};
-use crate::seen::Seen;
-use crate::site::Site;
+use crate::recording::site::Site;
+use crate::tracking::identity::{Identity, Name, Sort};
+use crate::tracking::seen::Seen;
 
 /// A store of permits in the trace.
 #[derive(Debug)]

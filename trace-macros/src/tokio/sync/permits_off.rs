@@ -3,8 +3,8 @@
 use std::marker::PhantomData;
 
 use super::super::wait::Wait;
-use crate::identity::Name;
-use crate::seen::Seen;
+use crate::tracking::identity::Name;
+use crate::tracking::seen::Seen;
 
 /// Takes no room.
 #[derive(Debug)]

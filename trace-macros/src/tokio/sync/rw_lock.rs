@@ -17,10 +17,10 @@ pub use owned::{OwnedRwLockMappedWriteGuard, OwnedRwLockReadGuard, OwnedRwLockWr
 use super::super::owned::{Owned, borrow_from};
 use super::super::wait::watch;
 use super::lock::{Taking, check_may_block};
-use crate::identity::{Name, short_type_name};
-use crate::lock::{Lock, Mode};
-use crate::seen::Seen;
-use crate::task::AtMost;
+use crate::recording::context::task::AtMost;
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::lock::{Lock, Mode};
+use crate::tracking::seen::Seen;
 
 /// As the original documents it: whoever comes first is served first, readers and writers alike.
 const POLICY: &str = "fair";

@@ -10,8 +10,8 @@ use super::super::owned::{Owned, borrow_from};
 use super::super::wait::watch;
 use super::lock::check_may_block;
 use super::permits::{Permits, Taken, Taking};
-use crate::identity::Name;
-use crate::seen::Seen;
+use crate::tracking::identity::Name;
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::Semaphore`](::tokio::sync::Semaphore), tracked.
 #[cfg_attr(not(feature = "record"), repr(transparent))]
@@ -21,7 +21,7 @@ pub struct Semaphore {
 }
 
 impl Semaphore {
-    crate::marks::mark_external!(|this| this.permits.mark_external());
+    crate::tracking::marks::mark_external!(|this| this.permits.mark_external());
 
     /// As [`Semaphore::MAX_PERMITS`](::tokio::sync::Semaphore::MAX_PERMITS).
     pub const MAX_PERMITS: usize = ::tokio::sync::Semaphore::MAX_PERMITS;

@@ -4,8 +4,8 @@
 use std::future::Future;
 
 use super::super::wait::{Wait, watch};
-use crate::channel::{Latch, SendingEnd};
-use crate::seen::Seen;
+use crate::tracking::channel::{Latch, SendingEnd};
+use crate::tracking::seen::Seen;
 
 /// Watches `closed`, the original's wait for the last receiver to go.
 pub(super) fn watch_closed<'a>(

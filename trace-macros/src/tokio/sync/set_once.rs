@@ -6,9 +6,9 @@ use std::future::Future;
 use ::tokio::sync::SetOnceError;
 
 use super::super::wait::{Wait, watch};
-use crate::group::Group;
-use crate::identity::{Name, short_type_name};
-use crate::seen::Seen;
+use crate::tracking::group::Group;
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::SetOnce`](::tokio::sync::SetOnce), tracked.
 ///

@@ -13,9 +13,9 @@ pub use original::error;
 
 use super::super::wait::{Wait, watch};
 use super::senders::watch_closed;
-use crate::channel::{Item, ReceivingEnd, SendingEnd, Told, ends_of_subscribers};
-use crate::identity::{Name, short_type_name};
-use crate::seen::Seen;
+use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, Told, ends_of_subscribers};
+use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::watch::channel`](original::channel); the trace calls it after what goes through it: `watch<Config>`.
 #[track_caller]
@@ -196,7 +196,7 @@ impl Wait for Watching<'_> {
 }
 
 impl<T> Receiver<T> {
-    crate::marks::mark_external!(|this| this.end.mark_external());
+    crate::tracking::marks::mark_external!(|this| this.end.mark_external());
 
     /// As [`Receiver::borrow`](original::Receiver::borrow).
     #[track_caller]

@@ -2,8 +2,8 @@
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::seen::Seen;
-use crate::site::Site;
+use crate::recording::site::Site;
+use crate::tracking::seen::Seen;
 
 /// Who it is in the trace; takes no room without the feature `record`.
 #[derive(Clone, Copy, Debug)]

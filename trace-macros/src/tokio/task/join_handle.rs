@@ -10,7 +10,7 @@ use ::tokio::task::{AbortHandle, Id, JoinError};
 
 use super::super::wait::{awaited_at, only_yields};
 use super::child::Child;
-use crate::seen::Line;
+use crate::tracking::seen::Line;
 
 /// As [`tokio::task::JoinHandle`](::tokio::task::JoinHandle). The wait for the task's end carries the line of the `await`; within a
 /// combinator, as `join_all` of another crate, that of the spawn.

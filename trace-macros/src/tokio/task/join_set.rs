@@ -14,7 +14,7 @@ use super::super::run::Home;
 use super::super::wait::only_yields;
 use super::child::Child;
 use super::{LocalSet, announced, announced_blocking};
-use crate::seen::Seen;
+use crate::tracking::seen::Seen;
 
 /// With more tasks than these, the trace does not name those that a wait is for: it is over when any of them ends, so
 /// that each of them would have to be named at each wait.

@@ -12,8 +12,8 @@ use pin_project_lite::pin_project;
 
 use super::super::wait::{Begun, Wait};
 use super::nanos;
-use crate::seen::Seen;
-use crate::site::Site;
+use crate::recording::site::Site;
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::time::timeout`](::tokio::time::timeout). In the trace it is a timer beside what the future waits for; what the
 /// future gives up when the time is over ends as `cancelled`.

@@ -8,8 +8,8 @@ use ::tokio::sync::mpsc as original;
 use super::super::super::wait::Wait;
 use super::Sender;
 use super::sender::Sending;
-use crate::channel::{Item, LentEnd, SendingEnd};
-use crate::seen::Seen;
+use crate::tracking::channel::{Item, LentEnd, SendingEnd};
+use crate::tracking::seen::Seen;
 
 /// A task that wants room.
 pub(super) struct Reserving<E> {

@@ -9,8 +9,8 @@ use ::tokio::sync::mpsc as original;
 use super::super::super::wait::{Wait, watch};
 use super::super::lock::check_may_block;
 use super::error::TryRecvError;
-use crate::channel::{Item, ReceivingEnd};
-use crate::seen::Seen;
+use crate::tracking::channel::{Item, ReceivingEnd};
+use crate::tracking::seen::Seen;
 
 /// A task that wants to receive.
 #[derive(Clone, Copy)]
@@ -56,7 +56,7 @@ macro_rules! receivers {
         }
 
         impl<T> $receiver<T> {
-            crate::marks::mark_external!(|this| this.end.mark_external());
+            crate::tracking::marks::mark_external!(|this| this.end.mark_external());
 
             #[doc = as_original!($receiver::recv)]
             #[track_caller]

@@ -3,8 +3,8 @@
 use ::tokio::sync as original;
 
 use super::super::guards::{guards, maps};
-use crate::lock::Held;
-use crate::seen::Seen;
+use crate::tracking::lock::Held;
+use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::RwLockReadGuard`](original::RwLockReadGuard). The release is recorded before the lock is free, by
 /// the task that drops it, with the line that acquired it.

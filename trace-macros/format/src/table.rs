@@ -1,0 +1,72 @@
+//! Tables indexed by id.
+
+use crate::corrupt::Corrupt;
+
+/// A table whose ids may have holes where a definition was damaged. Boxed, so that a hole is small: a hostile file can make
+/// one for every few of its bytes.
+#[derive(Clone, Debug)]
+pub struct Sparse<T>(Vec<Option<Box<T>>>);
+
+impl<T> Default for Sparse<T> {
+    fn default() -> Self {
+        Sparse(Vec::new())
+    }
+}
+
+impl<T> Sparse<T> {
+    /// What stands under `id`.
+    #[inline]
+    pub fn get(&self, id: u64) -> Option<&T> {
+        self.0.get(usize::try_from(id).ok()?)?.as_deref()
+    }
+
+    /// How many ids there are, unused ones included.
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Whether there is no id.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The ids in use and what stands under them, in order.
+    pub fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
+        self.0.iter().enumerate().filter_map(|(id, value)| Some((id as u32, value.as_deref()?)))
+    }
+
+    /// Sets `id`, unless it lies beyond `limit`: an honest writer counts up, a hostile one would claim memory.
+    pub(crate) fn set(&mut self, id: u32, value: T, limit: usize) -> Result<(), Corrupt> {
+        let id = id as usize;
+        if id > limit {
+            return Err(Corrupt("an id is larger than the number of definitions allows"));
+        }
+        if id >= self.0.len() {
+            self.0.resize_with(id + 1, || None);
+        }
+        self.0[id] = Some(Box::new(value));
+        Ok(())
+    }
+}
+
+/// The string table of a trace.
+#[derive(Clone, Debug, Default)]
+pub struct Strings(pub(crate) Sparse<Box<str>>);
+
+impl Strings {
+    /// The text with this id.
+    #[inline]
+    pub fn get(&self, id: u64) -> Result<&str, Corrupt> {
+        self.0.get(id).map(|text| &**text).ok_or(Corrupt("a text is not in the string table"))
+    }
+
+    /// How many ids there are, unused ones included.
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Whether the table is empty.
+    pub fn is_empty(&self) -> bool {
+        self.0.len() == 0
+    }
+}

@@ -1,0 +1,282 @@
+//! A simulated network that tells by `tracing` events what becomes of its messages: those are messages of the trace.
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::fmt;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use peerscope_format::filter::Level;
+use peerscope_format::shape::{Encoding, Field as ShapeField, Shape};
+use peerscope_format::varint::Sink;
+use peerscope_format::vocabulary::Kind;
+use tracing::field::{Field, Visit};
+use tracing::{Event, Metadata};
+
+use super::peers::scope_of;
+use crate::recording::arg::{Arg, constant, source_line};
+use crate::recording::context::peer::{Peer, PeerId};
+use crate::recording::context::scope::Scope;
+use crate::recording::recorder::{Form, Recorder, append};
+use crate::recording::site::Pinning;
+use crate::rpc;
+
+/// How a simulated network says what its messages meet with: by what its `tracing` events and their fields are called.
+///
+/// [`LayerBuilder::network`](super::LayerBuilder::network) makes messages of the trace from them: who sent what to whom, when it was
+/// received, held up or lost, with an arrow in the viewer. The message itself need not have room for an id.
+#[derive(Clone, Copy, Debug)]
+pub struct SimulatedNetwork {
+    /// The target of its events and spans, and of those of its modules.
+    pub target: &'static str,
+    /// The field of a span that names the host which works in it.
+    pub host: &'static str,
+    /// The fields of an event that introduces a host: its name and its address.
+    pub name_and_address: (&'static str, &'static str),
+    /// The fields with the addresses of sender and receiver.
+    pub from_and_to: (&'static str, &'static str),
+    /// The field with what is sent: the protocol, and in square brackets the content.
+    pub content: &'static str,
+    /// What an event says when a message leaves.
+    pub sent: &'static str,
+    /// What it says when a host takes a message in.
+    pub received: &'static str,
+    /// How it begins when a message is lost; if there is more, that is why.
+    pub lost: &'static str,
+    /// What it says when a message is held up.
+    pub held: &'static str,
+    /// What events with an address say when that host crashes, and when it comes back.
+    pub crash_and_restart: (&'static str, &'static str),
+}
+
+impl SimulatedNetwork {
+    /// [turmoil](https://docs.rs/turmoil). Its clock cannot be asked while it sends: so sends and losses carry no simulated time.
+    ///
+    /// ```
+    /// use peerscope::{PeerscopeLayer, SimulatedNetwork};
+    /// use tracing_subscriber::layer::SubscriberExt as _;
+    /// let layer = PeerscopeLayer::builder().network(SimulatedNetwork::TURMOIL).build();
+    /// let subscriber = tracing_subscriber::registry().with(layer);
+    /// # drop(subscriber);
+    /// ```
+    pub const TURMOIL: SimulatedNetwork = SimulatedNetwork {
+        target: "turmoil",
+        host: "name",
+        name_and_address: ("nodename", "addr"),
+        from_and_to: ("src", "dst"),
+        content: "protocol",
+        sent: "Send",
+        received: "Recv",
+        lost: "Drop",
+        held: "Hold",
+        crash_and_restart: ("Crash", "Bounce"),
+    };
+
+    /// Whether this is an event or a span of the network itself.
+    pub(super) fn owns(&self, metadata: &Metadata<'_>) -> bool {
+        let rest = metadata.target().strip_prefix(self.target);
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
+    }
+
+    /// Whether events of this call site may say something of messages or hosts.
+    pub(super) fn wants(&self, metadata: &Metadata<'_>) -> bool {
+        let has = |name| metadata.fields().field(name).is_some();
+        self.owns(metadata) && metadata.is_event() && (has(self.from_and_to.0) || has(self.name_and_address.1))
+    }
+}
+
+/// What a Layer knows of a simulated network.
+#[derive(Debug)]
+pub(super) struct Network {
+    pub(super) says: SimulatedNetwork,
+    known: Mutex<Known>,
+}
+
+#[derive(Debug, Default)]
+struct Known {
+    /// By address, without its port.
+    names: BTreeMap<String, String>,
+    /// Hosts that no `Peer` speaks for.
+    hosts: BTreeMap<String, Arc<Scope>>,
+    /// By sender, receiver and content: messages that are on their way, the oldest first. Which of several equal ones arrives does not
+    /// matter: when so many have arrived, at least so many had been sent.
+    on_their_way: HashMap<[String; 3], VecDeque<rpc::Id>>,
+}
+
+impl Network {
+    pub(super) fn new(says: SimulatedNetwork) -> Self {
+        Network { says, known: Mutex::default() }
+    }
+
+    /// A host is the same as long as the network lives, though nobody else may know it between two of its spans.
+    pub(super) fn keep(&self, host: &Arc<Scope>) {
+        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(name) = PeerId::of(host) {
+            known.hosts.entry(name.to_string()).or_insert_with(|| host.clone());
+        }
+    }
+
+    /// Records what a message or a host met with; whether the event told of such a thing. `here` = the host in whose span it did.
+    pub(super) fn record(&self, recorder: &Recorder, event: &Event<'_>, here: Option<&Scope>) -> bool {
+        let mut told = Told::default();
+        event.record(&mut Reading { says: &self.says, told: &mut told });
+        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        if !told.name.is_empty() && !told.address.is_empty() {
+            known.names.insert(without_port(&told.address), told.name);
+            return false;
+        }
+        let Some((scope, deed)) = known.understand(&self.says, &told, here) else { return false };
+        drop(known);
+        deed.record(recorder, event, &scope);
+        true
+    }
+}
+
+impl Known {
+    /// What to record of an event, and in whose name.
+    fn understand(&mut self, says: &SimulatedNetwork, told: &Told, here: Option<&Scope>) -> Option<(Arc<Scope>, Deed)> {
+        let (crash, restart) = says.crash_and_restart;
+        if told.message == crash || told.message == restart {
+            let host = self.host(&told.address, here);
+            let what = if told.message == crash { "crash" } else { "restart" };
+            return Some((self.scope(&host), Deed::new(Kind::Fault).with("what", what).with("peers", [host.as_str()])));
+        }
+        if told.from.is_empty() || told.to.is_empty() {
+            return None;
+        }
+        let (from, to) = (self.host(&told.from, here), self.host(&told.to, here));
+        let method = told.content.split(" [").next().unwrap_or_default();
+        let key = [from.clone(), to.clone(), told.content.clone()];
+        let of = |scope, kind, id: Option<rpc::Id>| {
+            let id = id.map(u64::from);
+            Some((scope, Deed::new(kind).with("msg", id).with("method", method)))
+        };
+        if told.message == says.sent {
+            let id = rpc::Id::new();
+            self.on_their_way.entry(key).or_default().push_back(id);
+            let (scope, deed) = of(self.scope(&from), Kind::MsgSend, Some(id))?;
+            return Some((scope, deed.with("to", to.as_str())));
+        }
+        let mut waiting = self.on_their_way.remove(&key).unwrap_or_default();
+        let found = if told.message == says.received {
+            let (scope, deed) = of(self.scope(&to), Kind::MsgRecv, waiting.pop_front())?;
+            Some((scope, deed.with("from", from.as_str())))
+        } else if told.message == says.held {
+            let detail = waiting.back().map(ToString::to_string);
+            let deed = Deed::new(Kind::Fault).with("what", "delay").with("peers", [from.as_str(), to.as_str()]);
+            Some((self.scope(&from), deed.with("detail", detail)))
+        } else if let Some(why) = told.message.strip_prefix(says.lost) {
+            // What is lost without a reason is lost as it leaves.
+            let id = if why.is_empty() { waiting.pop_back() } else { waiting.pop_front() };
+            let why = why.split_once('(').map(|(_, why)| why.trim_end_matches(')'));
+            let (scope, deed) = of(self.scope(&from), Kind::MsgDrop, id)?;
+            Some((scope, deed.with("from", from.as_str()).with("to", to.as_str()).with("why", why)))
+        } else {
+            None
+        };
+        if !waiting.is_empty() {
+            self.on_their_way.insert(key, waiting);
+        }
+        found
+    }
+
+    /// The host at this address; `here`, if the address is that of any host.
+    fn host(&self, address: &str, here: Option<&Scope>) -> String {
+        let address = without_port(address);
+        let is_any = address.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified());
+        match here.and_then(PeerId::of).filter(|_| is_any) {
+            Some(here) => here.to_string(),
+            None => self.names.get(&address).cloned().unwrap_or(address),
+        }
+    }
+
+    /// The scope of the peer that runs under the host's name, or one for the host.
+    fn scope(&mut self, host: &str) -> Arc<Scope> {
+        if let Some(peer) = Peer::running(host) {
+            return peer.scope();
+        }
+        self.hosts.entry(host.to_owned()).or_insert_with(|| scope_of(host.into())).clone()
+    }
+}
+
+/// `192.168.0.1:9999` -> `192.168.0.1`
+fn without_port(address: &str) -> String {
+    address.parse::<SocketAddr>().map_or_else(|_| address.to_owned(), |address| address.ip().to_string())
+}
+
+/// An event of the trace: its kind, its fields, and their values as they are written.
+struct Deed {
+    kind: Kind,
+    fields: Vec<ShapeField>,
+    values: Vec<u8>,
+}
+
+impl Deed {
+    fn new(kind: Kind) -> Self {
+        Deed { kind, fields: Vec::new(), values: Vec::new() }
+    }
+
+    fn with(mut self, name: &str, value: impl Arg) -> Self {
+        self.fields.push(ShapeField { name: name.into(), encoding: Encoding::Any });
+        value.put_any(&mut self.values);
+        self
+    }
+
+    /// Records it in the place of the network's own event.
+    fn record(self, recorder: &Recorder, event: &Event<'_>, scope: &Scope) {
+        let Deed { kind, mut fields, values } = self;
+        if !recorder.filter().wants(kind.topic(), Level::Debug, scope.peer.as_ref()) {
+            return;
+        }
+        let metadata = event.metadata();
+        let make = || {
+            if let (Some(file), Some(line)) = (metadata.file(), metadata.line()) {
+                fields.push(constant("src", &source_line(file, line)));
+            }
+            fields.push(constant("level", Level::Debug.name()));
+            Shape { kind: kind.name().into(), fields: std::mem::take(&mut fields).into() }
+        };
+        // The call site's own events have the key without the bit.
+        let key = std::ptr::from_ref(metadata) as usize | 1;
+        let Some(shape) = recorder.foreign_shape(key, kind as u64, make) else { return recorder.lose() };
+        append(recorder, scope, Form { shape, pinning: Pinning::of(kind, &[]) }, values.len(), |out| {
+            out.put_slice(&values)
+        });
+    }
+}
+
+/// What an event of the network says.
+#[derive(Default)]
+struct Told {
+    message: String,
+    name: String,
+    address: String,
+    from: String,
+    to: String,
+    content: String,
+}
+
+struct Reading<'t> {
+    says: &'t SimulatedNetwork,
+    told: &'t mut Told,
+}
+
+impl Visit for Reading<'_> {
+    fn record_str(&mut self, field: &Field, value: &str) {
+        self.record_debug(field, &format_args!("{value}"));
+    }
+
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        let (says, told) = (self.says, &mut *self.told);
+        let places = [
+            ("message", &mut told.message),
+            (says.name_and_address.0, &mut told.name),
+            (says.name_and_address.1, &mut told.address),
+            (says.from_and_to.0, &mut told.from),
+            (says.from_and_to.1, &mut told.to),
+            (says.content, &mut told.content),
+        ];
+        for (_, place) in places.into_iter().filter(|(name, _)| *name == field.name()) {
+            *place = format!("{value:?}");
+        }
+    }
+}

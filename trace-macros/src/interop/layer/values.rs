@@ -1,0 +1,250 @@
+//! What the values of foreign events and spans become: collected and encoded before a record is begun, for a field's `Debug` is
+//! the user's code, and may itself log.
+
+use std::cell::Cell;
+use std::fmt;
+use std::fmt::Write as _;
+
+use peerscope_format::shape::{Encoding, Field as ShapeField};
+use peerscope_format::value::put_text;
+use peerscope_format::varint::{self, Sink, put_u64, zigzag};
+use tracing::field::{Field, Visit};
+
+use crate::recording::arg::{Arg, Layout, MAX_TEXT};
+
+/// Values beyond this many bytes would not fit into a chunk; their fields say that they were cut.
+pub(super) const MAX_VALUES: usize = 16 << 10;
+
+/// The values of one event or span.
+#[derive(Default)]
+pub(super) struct Values {
+    pub(super) message: String,
+    /// One for each field of an event, in their order.
+    values: Vec<Value>,
+    /// What is no number, encoded; of a span everything, with its names.
+    pub(super) encoded: Vec<u8>,
+    pub(super) count: u64,
+    /// A number that differs for different fields and layouts.
+    pub(super) signature: u64,
+    /// For fields that can only be formatted.
+    text: String,
+}
+
+/// A value of an event.
+///
+/// A number is encoded only when the record is written, straight to its place: bytes that have just been stored one by one, and
+/// are copied on in one piece, would keep the processor waiting.
+#[derive(Clone, Copy)]
+struct Value {
+    layout: Layout,
+    /// A number's bits, as its layout has them; of all else the number of bytes in [`Values::encoded`].
+    bits: u64,
+}
+
+thread_local! {
+    static VALUES: Cell<Option<Box<Values>>> = const { Cell::new(None) };
+}
+
+/// Runs `run` with the thread's buffers, or with new ones while those are in use further up the stack.
+#[inline]
+pub(super) fn with_values(run: impl FnOnce(&mut Values)) {
+    let mut values = VALUES.try_with(Cell::take).ok().flatten().unwrap_or_default();
+    values.message.clear();
+    values.values.clear();
+    values.encoded.clear();
+    values.count = 0;
+    values.signature = 0;
+    run(&mut values);
+    let _ = VALUES.try_with(|place| place.set(Some(values)));
+}
+
+/// The signature of values that had `signature` before this one came.
+#[inline(always)]
+pub(super) fn signed(signature: u64, field: &Field, layout: Layout) -> u64 {
+    let place = (field.index() as u64) << 8 | (layout as u64 + 1);
+    (signature ^ place).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+}
+
+/// What stands for a text that is too much.
+const CUT: &str = "[cut: the event is too large]";
+
+impl Values {
+    #[inline(always)]
+    fn value(&mut self, field: &Field, layout: Layout, bits: u64) {
+        if self.values.len() == self.values.capacity() {
+            return self.value_with_room(field, layout, bits);
+        }
+        self.values.push(Value { layout, bits });
+        self.signature = signed(self.signature, field, layout);
+    }
+
+    /// All of it is elsewhere, so that nothing has to be kept over a call where there is room.
+    #[cold]
+    #[inline(never)]
+    fn value_with_room(&mut self, field: &Field, layout: Layout, bits: u64) {
+        self.values.reserve(16);
+        self.value(field, layout, bits);
+    }
+
+    fn text(&mut self, field: &Field, text: &str) {
+        let before = self.encoded.len();
+        let text = if before + text.max_len() > MAX_VALUES { CUT } else { text };
+        text.put(&mut self.encoded);
+        self.value(field, Layout::Text, (self.encoded.len() - before) as u64);
+    }
+
+    /// Whether there is nothing but numbers.
+    #[inline(always)]
+    pub(super) fn are_numbers(&self) -> bool {
+        self.message.is_empty() && self.encoded.is_empty()
+    }
+
+    /// How many there are beside the message.
+    pub(super) fn len(&self) -> usize {
+        self.values.len()
+    }
+
+    /// The most bytes that [`Values::put`] will write.
+    #[inline(always)]
+    pub(super) fn max_len(&self) -> usize {
+        self.message.max_len() + self.values.len() * varint::MAX_LEN + self.encoded.len()
+    }
+
+    /// Writes the message and all values: names and layouts are in the shape.
+    #[inline(always)]
+    pub(super) fn put(&self, out: &mut impl Sink) {
+        self.message.put(out);
+        let mut encoded = &self.encoded[..];
+        for Value { layout, bits } in &self.values {
+            match layout {
+                Layout::U64 | Layout::I64 | Layout::Bool => put_u64(out, *bits),
+                Layout::F64 => out.put_slice(&bits.to_le_bytes()),
+                Layout::Text | Layout::Formatted | Layout::Any | Layout::TextRef => {
+                    let (own, rest) = encoded.split_at(*bits as usize);
+                    out.put_slice(own);
+                    encoded = rest;
+                }
+            }
+        }
+    }
+}
+
+/// An event: values alone.
+impl Visit for Values {
+    #[inline]
+    fn record_f64(&mut self, field: &Field, value: f64) {
+        self.value(field, Layout::F64, value.to_bits());
+    }
+    #[inline]
+    fn record_i64(&mut self, field: &Field, value: i64) {
+        self.value(field, Layout::I64, zigzag(value));
+    }
+    #[inline]
+    fn record_u64(&mut self, field: &Field, value: u64) {
+        self.value(field, Layout::U64, value);
+    }
+    #[inline]
+    fn record_bool(&mut self, field: &Field, value: bool) {
+        self.value(field, Layout::Bool, u64::from(value));
+    }
+    fn record_str(&mut self, field: &Field, value: &str) {
+        if field.name() == "message" { self.message.push_str(value) } else { self.text(field, value) }
+    }
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        if field.name() == "message" {
+            let _ = write!(Limited(&mut self.message), "{value:?}");
+            return;
+        }
+        self.with_text(value, |values, text| values.text(field, text));
+    }
+}
+
+impl Values {
+    /// Formats `value` into a buffer that is kept.
+    fn with_text(&mut self, value: &dyn fmt::Debug, run: impl FnOnce(&mut Values, &str)) {
+        let mut text = std::mem::take(&mut self.text);
+        text.clear();
+        let _ = write!(Limited(&mut text), "{value:?}");
+        run(self, &text);
+        self.text = text;
+    }
+}
+
+/// A span: values with their names, since they are kept until the span is entered.
+pub(super) struct Named<'v>(pub(super) &'v mut Values);
+
+impl Named<'_> {
+    fn arg<A: Arg + ?Sized>(&mut self, field: &Field, value: &A) {
+        let encoded = &mut self.0.encoded;
+        put_text(encoded, field.name());
+        if encoded.len() + value.max_len() > MAX_VALUES {
+            CUT.put_any(encoded);
+        } else {
+            value.put_any(encoded);
+        }
+        self.0.count += 1;
+    }
+}
+
+impl Visit for Named<'_> {
+    fn record_f64(&mut self, field: &Field, value: f64) {
+        self.arg(field, &value);
+    }
+    fn record_i64(&mut self, field: &Field, value: i64) {
+        self.arg(field, &value);
+    }
+    fn record_u64(&mut self, field: &Field, value: u64) {
+        self.arg(field, &value);
+    }
+    fn record_bool(&mut self, field: &Field, value: bool) {
+        self.arg(field, &value);
+    }
+    fn record_str(&mut self, field: &Field, value: &str) {
+        self.arg(field, value);
+    }
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        self.0.with_text(value, |values, text| Named(values).arg(field, text));
+    }
+}
+
+/// What the fields of an event are called and how they are written.
+pub(super) struct Described(pub(super) Vec<ShapeField>);
+
+impl Described {
+    fn field(&mut self, field: &Field, encoding: Encoding) {
+        if field.name() != "message" {
+            self.0.push(ShapeField { name: field.name().into(), encoding });
+        }
+    }
+}
+
+impl Visit for Described {
+    fn record_f64(&mut self, field: &Field, _: f64) {
+        self.field(field, Encoding::F64);
+    }
+    fn record_i64(&mut self, field: &Field, _: i64) {
+        self.field(field, Encoding::I64);
+    }
+    fn record_u64(&mut self, field: &Field, _: u64) {
+        self.field(field, Encoding::U64);
+    }
+    fn record_bool(&mut self, field: &Field, _: bool) {
+        self.field(field, Encoding::Bool);
+    }
+    fn record_debug(&mut self, field: &Field, _: &dyn fmt::Debug) {
+        self.field(field, Encoding::Text);
+    }
+}
+
+/// Stops a `Debug` whose text would be cut anyway.
+struct Limited<'a>(&'a mut String);
+
+impl fmt::Write for Limited<'_> {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        if self.0.len() > MAX_TEXT {
+            return Ok(());
+        }
+        self.0.push_str(text);
+        Ok(())
+    }
+}

@@ -1,0 +1,81 @@
+//! Peers that a simulator runs in turn on one thread: what each does is a task of its own.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::panic::Location;
+use std::sync::Arc;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::peer::{Peer, PeerId};
+use super::scope::{self, Entered, Scope};
+use super::task::{self, Task};
+use crate::recording::recorder::recorder;
+use crate::recording::site::Site;
+
+thread_local! {
+    /// By scope: the tasks of the peers that this thread runs. There is one for each life of a peer, and it is never freed: so nobody has
+    /// to prove that the thread has left it.
+    static TASKS: RefCell<BTreeMap<u64, &'static Task>> = const { RefCell::new(BTreeMap::new()) };
+}
+
+/// Until it is dropped, the thread's events belong to the peer and its own task; see [`Peer::enter_as_host`].
+#[derive(Debug)]
+#[must_use = "the peer is left when this is dropped"]
+pub struct Hosted {
+    turn: Option<task::Turn>,
+    // Dropped after `turn` was given back.
+    _in: Entered,
+}
+
+impl Peer {
+    /// As [`Peer::enter`], for a simulator that runs several peers in turn on one thread: what this peer does is a task of its own. So
+    /// the trace shows it as if each had a machine for itself, where nothing but messages puts in order what different peers do.
+    ///
+    /// ```
+    /// let peers = [peerscope::Peer::new(0), peerscope::Peer::new(1)];
+    /// for peer in &peers {
+    ///     let _in = peer.enter_as_host();
+    ///     peerscope::dprintf!("one step");
+    /// }
+    /// ```
+    #[track_caller]
+    pub fn enter_as_host(&self) -> Hosted {
+        enter(self.scope(), Some(Location::caller()))
+    }
+}
+
+pub(crate) fn enter(scope: Arc<Scope>, caller: Option<&'static Location<'static>>) -> Hosted {
+    let known = TASKS.with_borrow(|tasks| tasks.get(&scope.number()).copied());
+    let task = known.or_else(|| announce(&scope, caller));
+    let entered = scope::enter(scope);
+    let turn = task.and_then(task::Turn::of);
+    if let (None, Some(_), Some(recorder)) = (known, &turn, recorder()) {
+        // Nobody waits for its end.
+        static BEGIN: Site = Site::primitive(Kind::TaskBegin, &["daemon"]);
+        scope::with_current(|scope| BEGIN.record(recorder, scope, &(true,)));
+    }
+    Hosted { turn, _in: entered }
+}
+
+/// The thread's own task starts that of the peer; `None` if nothing is recorded.
+fn announce(scope: &Scope, caller: Option<&'static Location<'static>>) -> Option<&'static Task> {
+    static SPAWN: Site = Site::primitive(Kind::TaskSpawn, &["child", "name"]);
+    let recorder = recorder()?;
+    task::introduce();
+    let id = task::allocate();
+    scope::with_current(|current| match caller {
+        Some(caller) => SPAWN.record_at(recorder, current, &(id, None::<String>), caller),
+        // Without a line that tells it from others it has its peer's name.
+        None => SPAWN.record(recorder, current, &(id, PeerId::of(scope).map(|peer| peer.to_string()))),
+    });
+    let task: &'static Task = Box::leak(Box::new(Task::new(id)));
+    TASKS.with_borrow_mut(|tasks| tasks.insert(scope.number(), task));
+    Some(task)
+}
+
+impl Drop for Hosted {
+    fn drop(&mut self) {
+        drop(self.turn.take());
+    }
+}

@@ -1,0 +1,97 @@
+//! A peer whose state is seen from outside only.
+
+use std::panic::Location;
+
+use super::peer::{Called, InScope, Peer, PeerId, ScopeRef, TermArg};
+use crate::{commit, role, term, vote};
+
+/// A peer that another library runs: its state is not said where it changes, but seen again and again, in each message that it
+/// sends, or in what the library reports of it. Only what is new becomes an event.
+///
+/// ```
+/// let mut node = peerscope::Observed::follower(peerscope::Peer::new(0), 0);
+/// # struct Status { term: u64, leads: bool, commit: u64 }
+/// # let statuses = [Status { term: 1, leads: false, commit: 0 }, Status { term: 1, leads: true, commit: 0 }];
+/// for status in statuses {
+///     node.term(status.term);
+///     node.role(if status.leads { "leader" } else { "follower" });
+///     node.commit(status.commit);
+/// }
+/// peerscope::dprintf!(node, "it is a peer like others");
+/// ```
+#[derive(Debug)]
+pub struct Observed {
+    peer: Peer,
+    term: Option<u64>,
+    /// The role that was said in the current term.
+    role: Option<String>,
+    /// The vote that was said in the current term.
+    vote: Option<PeerId>,
+    /// The last commit index that was said.
+    commit: u64,
+}
+
+impl Observed {
+    /// Nothing is known of the peer yet. One that starts again is another [`Peer`], and wants another of these.
+    pub fn new(peer: Peer) -> Self {
+        Observed { peer, term: None, role: None, vote: None, commit: 0 }
+    }
+
+    /// A peer that has just started, as a follower in this term.
+    #[track_caller]
+    pub fn follower(peer: Peer, term: impl TermArg) -> Self {
+        let mut started = Observed::new(peer);
+        started.term(term);
+        started.role("follower");
+        started
+    }
+
+    /// The peer.
+    pub fn peer(&self) -> &Peer {
+        &self.peer
+    }
+
+    /// Its current term is this.
+    #[track_caller]
+    pub fn term(&mut self, term: impl TermArg) {
+        if self.term != Some(term.number()) {
+            (self.term, self.role, self.vote) = (Some(term.number()), None, None);
+            term!(Called::new(&self.peer, Location::caller()), term);
+        }
+    }
+
+    /// It has this role in its current term: `follower candidate leader precandidate learner`.
+    #[track_caller]
+    pub fn role(&mut self, role: &str) {
+        if self.role.as_deref() != Some(role) {
+            self.role = Some(role.to_owned());
+            role!(Called::new(&self.peer, Location::caller()), role);
+        }
+    }
+
+    /// It has given its vote of the current term to this candidate.
+    #[track_caller]
+    pub fn vote(&mut self, candidate: impl Into<PeerId>) {
+        let candidate = candidate.into();
+        if self.vote.as_ref() != Some(&candidate) {
+            vote!(Called::new(&self.peer, Location::caller()), candidate.as_id());
+            self.vote = Some(candidate);
+        }
+    }
+
+    /// Its commit index is this; 0 = nothing is committed.
+    #[track_caller]
+    pub fn commit(&mut self, index: u64) {
+        if self.commit != index {
+            self.commit = index;
+            commit!(Called::new(&self.peer, Location::caller()), index);
+        }
+    }
+}
+
+impl InScope for Observed {
+    #[inline]
+    fn with_scope<R>(&self, run: impl FnOnce(ScopeRef<'_>) -> R) -> R {
+        self.peer.with_scope(run)
+    }
+}

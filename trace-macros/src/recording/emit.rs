@@ -1,0 +1,67 @@
+//! What the macros call: one way from a call site to the recorder.
+
+use peerscope_format::filter::Wanted;
+use peerscope_format::vocabulary::Kind;
+
+use crate::recording::arg::{Args, RpcId};
+use crate::recording::context::belongings;
+use crate::recording::context::peer::{InScope, TermArg};
+use crate::recording::context::scope::Scope;
+use crate::recording::recorder::{Recorder, recorder};
+use crate::recording::site::Site;
+
+/// Records an event of `site` in the name of `peer`.
+#[inline]
+pub fn emit<A: Args>(site: &'static Site, peer: &impl InScope, args: A) {
+    emit_by(site, peer, &args, Site::record);
+}
+
+/// As [`emit`], for a line of [`dprintf!`](crate::dprintf).
+#[inline]
+pub fn emit_line<A: Args>(site: &'static Site, peer: &impl InScope, args: A) {
+    emit_by(site, peer, &args, Site::record_line);
+}
+
+#[inline(always)]
+fn emit_by<A: Args>(
+    site: &'static Site,
+    peer: &impl InScope,
+    args: &A,
+    record: impl FnOnce(&'static Site, &Recorder, &Scope, &A),
+) {
+    if let Some(recorder) = recorder() {
+        peer.with_scope(|scope| match peer.caller() {
+            None => record(site, recorder, scope.scope(), args),
+            Some(caller) => site.record_at(recorder, scope.scope(), args, caller),
+        });
+    }
+}
+
+/// Whether any event of this kind is recorded, for a macro that must work before it comes to its site.
+#[inline]
+pub fn records(kind: Kind) -> bool {
+    recorder().is_some_and(|recorder| recorder.filter().wanted_kind(kind) != Wanted::Never)
+}
+
+/// Sets the peer's current term.
+#[inline]
+pub fn set_term(peer: &impl InScope, term: impl TermArg) {
+    // Only records ask for it.
+    if cfg!(feature = "record") {
+        peer.with_scope(|scope| scope.scope().set_term(term.number()));
+    }
+}
+
+/// The thread has just got the reply of this RPC, which is handed back.
+#[inline]
+pub fn remember_reply(rpc: impl Into<RpcId>) -> RpcId {
+    let rpc = rpc.into();
+    belongings::with(|own| own.last_reply.replace(Some(rpc.clone())));
+    rpc
+}
+
+/// The RPC whose reply the thread got last, if any.
+#[inline]
+pub fn last_reply() -> Option<RpcId> {
+    belongings::with(|own| own.last_reply.borrow().clone()).flatten()
+}

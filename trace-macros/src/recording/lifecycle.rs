@@ -1,0 +1,37 @@
+//! Events that the recorder emits itself: the start and end of untracked threads, and the end of the process.
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::recording::context::scope;
+use crate::recording::recorder::recorder;
+use crate::recording::site::Site;
+
+/// The first word of a thread that was not spawned here: `main`, or a library's.
+pub(crate) fn begin_untracked(name: Option<&str>, is_worker: bool) {
+    static WORKER: Site = Site::extended(Kind::TaskBegin, &["name", "worker"]);
+    static BEGIN: Site = Site::primitive(Kind::TaskBegin, &["name"]);
+    let Some(recorder) = recorder() else { return };
+    scope::with_current(|scope| match is_worker {
+        true => WORKER.record(recorder, scope, &(name, true)),
+        false => BEGIN.record(recorder, scope, &(name,)),
+    });
+}
+
+/// The last word of such a thread; how it ended it cannot know.
+#[cfg(feature = "record")]
+pub(crate) fn end_untracked() {
+    static END: Site = Site::primitive(Kind::TaskEnd, &[]);
+    let Some(recorder) = recorder() else { return };
+    scope::with_current(|scope| END.record(recorder, scope, &()));
+}
+
+/// The last word of a process that ends by itself, with its exit status where it is known.
+#[cfg(feature = "record")]
+pub(crate) fn process_end(status: Option<i32>) {
+    use crate::recording::context::{peer, task};
+    use crate::recording::emit;
+    static SITE: Site = Site::primitive(Kind::ProcessEnd, &["how"]);
+    let how = status.map_or("exit".to_owned(), |status| format!("exit {status}"));
+    task::become_task(task::NOBODY);
+    emit::emit(&SITE, &peer::Current, (how,));
+}

@@ -1,0 +1,509 @@
+//! The recorder: one file a process, written by all threads without a lock, whole up to the last committed record however
+//! the process ends. The file's grammar, and why it survives, stand in [`peerscope_format::wire`].
+
+pub(crate) mod census;
+mod claim;
+mod definitions;
+mod file;
+#[cfg(unix)]
+mod fork;
+#[cfg(not(unix))]
+#[path = "recorder/fork_off.rs"]
+mod fork;
+mod growing;
+mod hold;
+#[cfg(unix)]
+mod holes;
+#[cfg(not(unix))]
+#[path = "recorder/holes_off.rs"]
+mod holes;
+mod lines;
+mod os;
+mod panics;
+mod protocol;
+mod reserved;
+mod settings;
+mod slots;
+mod writer;
+
+use std::cell::Cell;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{self as atomics, AtomicBool, AtomicU8, Ordering};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant, SystemTime};
+
+use peerscope_format::filter::{FILTER_KEY, Filter};
+use peerscope_format::header::{MONOTONIC_START, RUN, TraceHeader};
+use peerscope_format::value::Value;
+use peerscope_format::vocabulary::Kind;
+use peerscope_format::wire::{FileHead, Overwritten, Tick};
+
+use self::definitions::{Definitions, Target};
+use self::file::{CHUNK_SIZE, TraceFile};
+pub(crate) use self::hold::{Hold, HoldCell};
+use self::os::RecorderClock;
+pub(crate) use self::os::{has_threads_at_most, monotonic_ns};
+#[cfg(feature = "tracing")]
+pub(crate) use self::reserved::Reserved;
+pub use self::settings::{LIMIT_VARIABLE, RING_VARIABLE, RUN_VARIABLE, TRACE_VARIABLE};
+use self::settings::{Place, program};
+use self::slots::{Objects, Slots};
+pub(crate) use self::slots::{Pin, Slot, TaskSlot};
+use self::writer::Pool;
+#[cfg(feature = "tracing")]
+pub(crate) use self::writer::append_if;
+pub(crate) use self::writer::{Form, append, append_at, append_here, append_hold, busy, introduce, thread_ends};
+use crate::recording::apart::Apart;
+use crate::recording::arg::{Layout, MAX_TEXT, TextId, cut};
+use crate::recording::site::Site;
+
+/// How large a trace may grow unless [`Builder::size_limit`] says otherwise, in bytes.
+pub const DEFAULT_SIZE_LIMIT: u64 = 1 << 30;
+
+/// The environment variable that says which events are recorded; see [`Builder::filter`].
+pub const FILTER_VARIABLE: &str = "PEERSCOPE";
+
+pub(crate) struct Recorder {
+    clock: RecorderClock,
+    file: TraceFile,
+    definitions: Definitions,
+    pool: Apart<Mutex<Pool>>,
+    filter: Filter,
+    slots: Apart<Slots>,
+    /// Of a ring.
+    objects: Option<Objects>,
+    place: Place,
+    /// Where the process was when it began: children that have gone elsewhere record beside it all the same.
+    folder: PathBuf,
+}
+
+static RECORDER: OnceLock<Recorder> = OnceLock::new();
+
+/// Whether events are recorded; one byte, so that a disabled call site costs a load and a branch.
+///
+/// It has a page for itself, which the system empties in forked children.
+#[repr(C, align(4096))]
+struct State {
+    now: AtomicU8,
+    /// The recorder is this process's own, and not its parent's.
+    has_begun: AtomicBool,
+}
+
+static STATE: State = State { now: AtomicU8::new(UNDECIDED), has_begun: AtomicBool::new(false) };
+// What an empty page says.
+const UNDECIDED: u8 = 0;
+const OFF: u8 = 1;
+const ON: u8 = 2;
+
+/// Whether events are recorded.
+///
+/// The first call decides, by the environment variable [`TRACE_VARIABLE`], unless [`Builder::start`] came first.
+#[inline]
+pub fn is_recording() -> bool {
+    match STATE.now.load(Ordering::Relaxed) {
+        OFF => false,
+        ON => true,
+        _ => decide(),
+    }
+}
+
+/// Whether events may be recorded, which [`recorder`] then says: all that stands in the program's own code, where that must stay
+/// small.
+#[inline(always)]
+pub(crate) fn may_record() -> bool {
+    STATE.now.load(Ordering::Relaxed) != OFF
+}
+
+/// The recorder, if events are recorded by now; decides nothing.
+pub(crate) fn started() -> Option<&'static Recorder> {
+    if STATE.now.load(Ordering::Acquire) == ON { RECORDER.get() } else { None }
+}
+
+/// The recorder, if events are recorded.
+#[inline]
+pub(crate) fn recorder() -> Option<&'static Recorder> {
+    if is_recording() { RECORDER.get() } else { None }
+}
+
+/// Whether what the recorder leads to is this process's own; its parent's is not to be touched.
+fn is_own() -> bool {
+    STATE.has_begun.load(Ordering::Relaxed)
+}
+
+thread_local! {
+    /// This thread decides whether something is recorded, or begins to record.
+    static BEGINS: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Others wait while somebody decides or begins.
+fn beginning() -> MutexGuard<'static, ()> {
+    static BEGINNING: Mutex<()> = Mutex::new(());
+    BEGINNING.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Runs `begin` alone; `None` if this thread is there already, which takes an allocator that logs.
+fn alone<R>(begin: impl FnOnce() -> R) -> Option<R> {
+    if BEGINS.replace(true) {
+        return None;
+    }
+    // Before anything is held that a child could miss.
+    fork::watch();
+    let result = {
+        let _alone = beginning();
+        begin()
+    };
+    BEGINS.set(false);
+    Some(result)
+}
+
+#[cold]
+fn decide() -> bool {
+    // Forked without a word to us: any lock may be held by a thread that is not here.
+    if RECORDER.get().is_some() && !is_own() && !fork::is_new_child() {
+        STATE.now.store(OFF, Ordering::Relaxed);
+        return false;
+    }
+    match alone(decide_now) {
+        Some(Ok(Begun::Anew)) => has_begun(),
+        Some(Err(error)) => os::say(format_args!("nothing is recorded: {error}")),
+        Some(Ok(Begun::Already)) | None => {}
+    }
+    STATE.now.load(Ordering::Relaxed) == ON
+}
+
+/// What came of an attempt to begin.
+enum Begun {
+    /// The program's first recorder.
+    Anew,
+    /// There was nothing to begin, or a child goes on.
+    Already,
+}
+
+fn decide_now() -> io::Result<Begun> {
+    if STATE.now.load(Ordering::Relaxed) != UNDECIDED {
+        return Ok(Begun::Already);
+    }
+    let pattern = || std::env::var_os(TRACE_VARIABLE).filter(|pattern| !pattern.is_empty());
+    let begun = match RECORDER.get() {
+        Some(of_parent) => Builder::at(of_parent.place.clone()).go_on(of_parent, &of_parent.folder),
+        None => pattern().map_or(Ok(Begun::Already), |pattern| {
+            Builder::at(Place::Pattern(pattern.to_string_lossy().into_owned())).begin()
+        }),
+    };
+    if STATE.now.load(Ordering::Relaxed) == UNDECIDED {
+        STATE.now.store(OFF, Ordering::Relaxed);
+    }
+    begun
+}
+
+/// What the rest of the program learns of a recorder that has begun. Without a lock: whoever waits for it may hold what these want.
+fn has_begun() {
+    // Only if a layer exists: without a subscriber, a rebuild enables every level and events would be mirrored for nothing.
+    #[cfg(feature = "tracing")]
+    if crate::recording::globals::LAYER_EXISTS.load(Ordering::SeqCst) {
+        tracing::callsite::rebuild_interest_cache();
+    }
+    panics::record_all();
+}
+
+/// Where and how to record, for programs that do not leave it to the environment.
+///
+/// ```no_run
+/// peerscope::Builder::new("run.pscope").meta("seed", 42_u64).start()?;
+/// # Ok::<(), std::io::Error>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Builder {
+    place: Place,
+    size_limit: u64,
+    ring: Option<u64>,
+    shared: bool,
+    filter: Option<String>,
+    meta: Vec<(String, Value)>,
+}
+
+impl Builder {
+    /// Will record into the file at `path`; if that is a folder, into a file of this process's own in it.
+    pub fn new(path: impl Into<PathBuf>) -> Self {
+        Builder::at(Place::Path(path.into()))
+    }
+
+    fn at(place: Place) -> Self {
+        Builder { place, size_limit: DEFAULT_SIZE_LIMIT, ring: None, shared: false, filter: None, meta: Vec::new() }
+    }
+
+    /// The file will not grow beyond `bytes`; what comes after is counted as lost. The environment variable
+    /// [`LIMIT_VARIABLE`] (`64MiB`), if it is set, takes its place.
+    pub fn size_limit(mut self, bytes: u64) -> Self {
+        self.size_limit = bytes;
+        self
+    }
+
+    /// Keeps the latest events only, about `bytes` of them: what a program that runs for weeks can leave switched on. The
+    /// oldest are overwritten and counted. What objects are called, and what each live task holds and waits for, stays
+    /// whole beside them, so that a report on a stuck program is right however long it ran before. (Of objects that the
+    /// program itself introduces by [`event!`](crate::event), nobody knows when they are gone: their names stay as long as those
+    /// that came before take less than a quarter of `bytes`; later ones go with their events.) The environment variable
+    /// [`RING_VARIABLE`] (`64MiB`), if it is set, takes its place.
+    pub fn ring(mut self, bytes: u64) -> Self {
+        self.ring = Some(bytes);
+        self
+    }
+
+    /// Everybody may read the file; otherwise only its owner may.
+    pub fn readable_by_all(mut self, shared: bool) -> Self {
+        self.shared = shared;
+        self
+    }
+
+    /// Records only what `filter` lets pass: parts separated by commas, each a level for all, a topic (`vote`, `lock`,
+    /// `raft::log`) or a peer (`peer.2`) with or without `=LEVEL`, as in `vote,log=debug,lock=off,peer.2=trace`;
+    /// [`peerscope_format::filter`] says it all. The environment variable [`FILTER_VARIABLE`], if it is set, takes its
+    /// place, so that nobody need build again. What is wrong in it is said on stderr, and the good parts are used.
+    ///
+    /// A call site that is left out costs about as much as one while nothing is recorded. The trace says what it was
+    /// recorded with, and `peerscope check` calls nothing clean that the filter has kept it from seeing.
+    pub fn filter(mut self, filter: &str) -> Self {
+        self.filter = Some(filter.to_owned());
+        self
+    }
+
+    /// Adds a free key/value that helps to run the same again: a seed, a configuration.
+    pub fn meta(mut self, key: &str, value: impl Into<Value>) -> Self {
+        self.meta.push((key.to_owned(), value.into()));
+        self
+    }
+
+    /// Begins to record. In a forked child that has said nothing yet, it says where that one records, and adds `meta`; all else
+    /// is as in its parent.
+    ///
+    /// # Errors
+    /// If the file cannot be created, or this process records already.
+    pub fn start(self) -> io::Result<()> {
+        let begun = alone(|| self.begin()).unwrap_or_else(|| Err(io::Error::other("this thread begins to record")));
+        if let Begun::Anew = begun? {
+            has_begun();
+        }
+        Ok(())
+    }
+
+    /// In a forked child: goes on with a file of its own, below `folder` if that is not said otherwise.
+    fn go_on(self, recorder: &Recorder, folder: &Path) -> io::Result<Begun> {
+        let path = self.place.file(folder);
+        if !fork::is_new_child() {
+            return Err(named(&path, &io::Error::other("this process records already")));
+        }
+        STATE.has_begun.store(true, Ordering::Relaxed);
+        if let Err(error) = fork::go_on(recorder, &path) {
+            // What the recorder leads to may still be the parent's.
+            STATE.has_begun.store(false, Ordering::Relaxed);
+            STATE.now.store(OFF, Ordering::Relaxed);
+            return Err(named(&path, &error));
+        }
+        self.meta.into_iter().for_each(|(key, value)| recorder.definitions.meta(&recorder.target(), &key, value));
+        STATE.now.store(ON, Ordering::SeqCst);
+        Ok(Begun::Already)
+    }
+
+    fn begin(self) -> io::Result<Begun> {
+        if let Some(recorder) = RECORDER.get() {
+            return self.go_on(recorder, Path::new(""));
+        }
+        let path = self.place.file(Path::new(""));
+        os::empty_in_children(&STATE);
+        STATE.has_begun.store(true, Ordering::Relaxed);
+        let clock = RecorderClock::start();
+        let first = clock.pair();
+        let head = FileHead {
+            chunk_size: CHUNK_SIZE as u32,
+            tick: clock.tick,
+            header: TraceHeader {
+                start: Some(os::rfc3339(SystemTime::now())),
+                host: os::host(),
+                boot: os::boot(),
+                pid: Some(u64::from(std::process::id())),
+                clock: Some("monotonic".into()),
+                one_writer: false,
+                meta: Vec::new(),
+            },
+            lost_events: 0,
+            lost_bytes: 0,
+            chunks: None,
+            newest: None,
+            is_chained: true,
+            overwritten: Overwritten::default(),
+        };
+        let size_limit = settings::bytes(LIMIT_VARIABLE).unwrap_or(self.size_limit);
+        let ring = settings::bytes(RING_VARIABLE).or(self.ring);
+        let file = TraceFile::create(&path, &head, size_limit, ring, self.shared);
+        let file = file.map_err(|error| named(&path, &error))?;
+        let (filter, text) = settings::filter(self.filter);
+        let recorder = Recorder {
+            clock,
+            file,
+            definitions: Definitions::default(),
+            pool: Apart::default(),
+            slots: Apart::default(),
+            objects: ring.map(Objects::of_ring),
+            filter,
+            place: self.place,
+            folder: std::env::current_dir().unwrap_or_default(),
+        };
+        recorder.describe_run(self.meta);
+        if let Some(start) = os::process_start() {
+            recorder.definitions.meta(&recorder.target(), claim::PROCESS_START, Value::U64(start));
+        }
+        if let Some(now) = os::monotonic_ns() {
+            let start = now.saturating_sub(recorder.clock.pair().1);
+            recorder.definitions.meta(&recorder.target(), MONOTONIC_START, Value::U64(start));
+        }
+        if let Some(bytes) = ring {
+            recorder.definitions.meta(&recorder.target(), "ring", Value::U64(bytes));
+        }
+        if !recorder.filter.is_all() {
+            recorder.definitions.meta(&recorder.target(), FILTER_KEY, Value::Text(text));
+        }
+        if recorder.clock.tick == Tick::Counter {
+            recorder.measure_tick(first);
+        }
+        let recorder = RECORDER.get_or_init(|| recorder);
+        settings::let_debuggers_look();
+        // Before anybody can have said something.
+        os::at_exit(at_exit);
+        STATE.now.store(ON, Ordering::SeqCst);
+        debug_assert!(recorder.file.path().exists());
+        Ok(Begun::Anew)
+    }
+}
+
+/// The error with the file that it is about.
+fn named(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+}
+
+impl Recorder {
+    /// What is recorded at all.
+    pub(crate) fn filter(&self) -> &Filter {
+        &self.filter
+    }
+
+    pub(crate) fn target(&self) -> Target<'_> {
+        Target { file: &self.file, clock: &self.clock }
+    }
+
+    fn give_back(&self, continued: writer::Continued) {
+        self.pool().push(continued);
+        self.file.look_again();
+    }
+
+    fn pool(&self) -> MutexGuard<'_, Pool> {
+        self.pool.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The object with this id is gone, which an event of this `kind` had introduced.
+    pub(crate) fn forget(&self, kind: Kind, id: u64) {
+        if let Some(objects) = &self.objects {
+            // From within the recorder itself (an allocator that drops a lock) it would never come back; then its name stays.
+            busy(|| objects.forget(self, kind, id));
+        }
+    }
+
+    /// This moment, in the trace's ticks.
+    pub(crate) fn now(&self) -> u64 {
+        self.clock.ticks()
+    }
+
+    /// Counts an event that could not be recorded.
+    pub(crate) fn lose(&self) {
+        self.file.lose(0);
+    }
+
+    /// Puts a text into the trace's table, where each stands once: for those of which there are few, since they stay there.
+    pub(crate) fn text(&self, text: &str) -> Option<TextId> {
+        let id = |text: &str| busy(|| self.definitions.text(&self.target(), text)).flatten().map(TextId);
+        if text.len() <= MAX_TEXT {
+            return id(text);
+        }
+        let (kept, end) = cut(text);
+        id(&[kept, end].concat())
+    }
+
+    /// Whether the trace keeps its latest events only.
+    pub(crate) fn is_ring(&self) -> bool {
+        self.objects.is_some()
+    }
+
+    /// The shape of `site` with arguments of these layouts, and the line of a caller behind them or not.
+    pub(crate) fn shape(&self, site: &'static Site, layouts: &[Layout], signature: u64, called: bool) -> Option<u32> {
+        let key = std::ptr::from_ref(site) as usize;
+        self.definitions.shape(&self.target(), key, signature, || site.shape(layouts, called))
+    }
+
+    /// The shape that `make` describes, remembered under `key`.
+    #[cfg(any(feature = "tracing", feature = "log", feature = "slog"))]
+    pub(crate) fn foreign_shape(
+        &self,
+        key: usize,
+        variant: u64,
+        make: impl FnOnce() -> peerscope_format::shape::Shape,
+    ) -> Option<u32> {
+        busy(|| self.definitions.shape(&self.target(), key, variant, make)).flatten()
+    }
+
+    fn describe_run(&self, meta: Vec<(String, Value)>) {
+        let args = std::env::args_os().skip(1).map(|arg| Value::Text(arg.to_string_lossy().into_owned())).collect();
+        let own = [("program".to_owned(), Value::Text(program())), ("args".to_owned(), Value::List(args))];
+        let run = std::env::var_os(RUN_VARIABLE).filter(|mark| !mark.is_empty());
+        let run = run.map(|mark| (RUN.to_owned(), Value::Text(mark.to_string_lossy().into_owned())));
+        for (key, value) in own.into_iter().chain(run).chain(meta) {
+            self.definitions.meta(&self.target(), &key, value);
+        }
+    }
+
+    /// Notes two moments that are far enough apart to tell the length of a tick; later ones make it exact.
+    fn measure_tick(&self, (_, first_ns): (u64, u64)) {
+        self.definitions.clock_pair(&self.target());
+        let begin = Instant::now();
+        while begin.elapsed() < Duration::from_micros(200) && self.clock.pair().1 < first_ns + 200_000 {
+            std::hint::spin_loop();
+        }
+        self.definitions.clock_pair(&self.target());
+    }
+}
+
+/// Adds a free key/value of the run to its trace: what helps to run the same again. Does nothing if nothing is recorded.
+pub fn meta(key: &str, value: impl Into<Value>) {
+    if let Some(recorder) = recorder() {
+        let value = value.into();
+        busy(|| recorder.definitions.meta(&recorder.target(), key, value));
+    }
+}
+
+/// The path of the trace that this process writes.
+pub fn trace_path() -> Option<PathBuf> {
+    recorder().map(|recorder| recorder.file.path())
+}
+
+fn at_exit(status: Option<i32>) {
+    // A forked child that has said nothing has no last word either.
+    let Some(recorder) = started() else { return };
+    busy(|| recorder.file.make_room_for_last_words());
+    // This thread has nothing more to wait for; what it holds, it holds until the end.
+    crate::recording::context::task::retire();
+    crate::recording::lifecycle::process_end(status);
+    recorder.slots.take_back();
+    busy(|| {
+        recorder.definitions.clock_pair(&recorder.target());
+        // What no thread writes any more gets its sum now: a short run fills no chunk, and would have none at all.
+        recorder.definitions.seal();
+        let slots = recorder.pool().seal();
+        recorder.slots.lock().free.extend(slots);
+        recorder.slots.seal();
+        recorder.file.close();
+    });
+    crate::recording::test_hooks::has_ended(status);
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,209 @@
+//! The tables of a trace while it is written: who needs an id for a text, a shape or a context gets it here, and the
+//! definition is committed before the id is handed out.
+//!
+//! All of this is off the hot path: each call site, peer and source line comes here once, and a task never.
+
+use std::collections::HashMap;
+use std::panic::Location;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use peerscope_format::shape::Shape;
+use peerscope_format::value::Value;
+use peerscope_format::vocabulary::Kind;
+use peerscope_format::wire::{ChunkRole, Context, Definition, FIRST_SHAPE};
+
+use super::file::{Chunk, TraceFile};
+use super::lines::Lines;
+use super::os::RecorderClock;
+use super::protocol;
+use crate::recording::arg::source_line;
+
+/// The writer of definitions.
+#[derive(Default)]
+pub(crate) struct Definitions {
+    tables: Mutex<Tables>,
+    lines: Lines,
+}
+
+#[derive(Default)]
+pub(super) struct Tables {
+    texts: HashMap<String, u32>,
+    locations: HashMap<*const Location<'static>, u32>,
+    /// By the address of the call site (0: none) and the encodings of its arguments.
+    shapes: HashMap<(usize, u64), u32>,
+    /// Those of all shapes, in the order of their ids.
+    kinds: Vec<Option<Kind>>,
+    /// How many there are.
+    contexts: u32,
+    /// Where definitions go, and how many bytes stand there.
+    out: Option<(Chunk, usize)>,
+    /// The chunks before it.
+    full: Vec<(*const u8, usize)>,
+    buffer: Vec<u8>,
+    next_clock_ns: u64,
+}
+
+// SAFETY: of the pointers, some are only compared, and the others lead into mappings that live as long as the process.
+unsafe impl Send for Tables {}
+
+/// Where definitions go.
+pub(crate) struct Target<'r> {
+    pub(crate) file: &'r TraceFile,
+    pub(crate) clock: &'r RecorderClock,
+}
+
+impl Definitions {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Tables> {
+        self.tables.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The id of a source line, if it is found at the first look.
+    #[inline(always)]
+    pub(crate) fn usual_location(&self, location: &'static Location<'static>) -> Option<u32> {
+        self.lines.find_first(location)
+    }
+
+    /// The id of a source line, as text `file:line`.
+    pub(crate) fn location(&self, target: &Target<'_>, location: &'static Location<'static>) -> Option<u32> {
+        let key = std::ptr::from_ref(location);
+        if let Some(id) = self.lines.find(key) {
+            return Some(id);
+        }
+        let mut tables = self.lock();
+        if let Some(&id) = tables.locations.get(&key) {
+            return Some(id);
+        }
+        let id = tables.text(target, &source_line(location.file(), location.line()))?;
+        tables.locations.insert(key, id);
+        self.lines.add(key, id);
+        Some(id)
+    }
+
+    /// The id of a text.
+    pub(crate) fn text(&self, target: &Target<'_>, text: &str) -> Option<u32> {
+        self.lock().text(target, text)
+    }
+
+    /// The id of the shape of a call site's records with arguments of these encodings.
+    pub(crate) fn shape(
+        &self,
+        target: &Target<'_>,
+        site: usize,
+        encodings: u64,
+        make: impl FnOnce() -> Shape,
+    ) -> Option<u32> {
+        let mut tables = self.lock();
+        if let Some(&id) = tables.shapes.get(&(site, encodings)) {
+            return Some(id);
+        }
+        let (id, shape) = (FIRST_SHAPE + tables.kinds.len() as u32, make());
+        let kind = Kind::from_name(&shape.kind);
+        tables.define(target, &Definition::Shape(id, shape))?;
+        tables.kinds.push(kind);
+        tables.shapes.insert((site, encodings), id);
+        Some(id)
+    }
+
+    /// The kind of events of a shape.
+    #[cfg(unix)]
+    pub(super) fn kind(&self, shape: u32) -> Option<Kind> {
+        self.lock().kinds.get(shape.checked_sub(FIRST_SHAPE)? as usize).copied().flatten()
+    }
+
+    /// The id that `context` has from now on.
+    pub(crate) fn context(&self, target: &Target<'_>, context: Context) -> Option<u32> {
+        let mut tables = self.lock();
+        let id = tables.contexts;
+        tables.define(target, &Definition::Context(id, context))?;
+        tables.contexts += 1;
+        Some(id)
+    }
+
+    /// Adds a free key/value of the run.
+    pub(crate) fn meta(&self, target: &Target<'_>, key: &str, value: Value) {
+        if self.lock().define(target, &Definition::Meta(key.to_owned(), value)).is_none() {
+            target.file.lose(0);
+        }
+    }
+
+    /// Keeps a record that stays whatever happens to the chunks of events: `bytes` are a control record and itself.
+    pub(crate) fn keep(&self, target: &Target<'_>, ticks: u64, bytes: Vec<u8>) -> Option<()> {
+        self.lock().define(target, &Definition::Record(ticks, bytes.into()))
+    }
+
+    /// In a forked child: writes all that was defined into the file that it has now. `None` if there is no room.
+    #[cfg(unix)]
+    pub(super) fn write_again(&self, target: &Target<'_>) -> Option<()> {
+        let mut tables = self.lock();
+        let last = tables.out.take().map(|(chunk, len)| (chunk.payload().cast_const(), len));
+        for (payload, len) in std::mem::take(&mut tables.full).into_iter().chain(last) {
+            tables.close();
+            let chunk = target.file.take_chunk(ChunkRole::Definitions, target.clock.pair())?;
+            // SAFETY: a chunk has room for what was in another one, and they do not overlap.
+            unsafe { std::ptr::copy_nonoverlapping(payload, chunk.payload(), len) };
+            protocol::publish(chunk.committed(), len as u32);
+            tables.out = Some((chunk, len));
+        }
+        Some(())
+    }
+
+    /// Closes the chunk of definitions; later ones get another, if there is one to be had.
+    pub(crate) fn seal(&self) {
+        self.lock().close();
+    }
+
+    /// Notes the time, so that a reader can tell the length of a tick.
+    pub(crate) fn clock_pair(&self, target: &Target<'_>) {
+        let (ticks, ns) = target.clock.pair();
+        self.lock().define(target, &Definition::Clock(ticks, ns));
+    }
+}
+
+impl Tables {
+    /// Closes the chunk that is being written.
+    fn close(&mut self) {
+        if let Some((chunk, len)) = self.out.take() {
+            self.full.push((chunk.payload(), len));
+            chunk.seal(len);
+        }
+    }
+
+    fn text(&mut self, target: &Target<'_>, text: &str) -> Option<u32> {
+        if let Some(&id) = self.texts.get(text) {
+            return Some(id);
+        }
+        let id = self.texts.len() as u32;
+        self.define(target, &Definition::Text(id, text.into()))?;
+        self.texts.insert(text.to_owned(), id);
+        Some(id)
+    }
+
+    /// Commits a definition; `None` if there is no room for it.
+    fn define(&mut self, target: &Target<'_>, definition: &Definition) -> Option<()> {
+        if !super::is_own() {
+            return None;
+        }
+        let (ticks, ns) = target.clock.pair();
+        self.buffer.clear();
+        if ns >= self.next_clock_ns {
+            // Ever longer bases for the length of a tick, and few of them.
+            self.next_clock_ns = ns.saturating_mul(2).max(1_000_000);
+            Definition::Clock(ticks, ns).encode(&mut self.buffer);
+        }
+        definition.encode(&mut self.buffer);
+        let len = self.buffer.len();
+        if self.out.as_ref().is_none_or(|(_, committed)| committed + len > Chunk::ROOM) {
+            self.close();
+            if len > Chunk::ROOM {
+                return None;
+            }
+            self.out = Some((target.file.take_chunk(ChunkRole::Definitions, (ticks, ns))?, 0));
+        }
+        let (chunk, committed) = self.out.as_mut()?;
+        // SAFETY: `committed + len` bytes fit into the payload, and this lock makes us its only writer.
+        unsafe { std::ptr::copy_nonoverlapping(self.buffer.as_ptr(), chunk.payload().add(*committed), len) };
+        *committed += len;
+        protocol::publish(chunk.committed(), *committed as u32);
+        Some(())
+    }
+}

@@ -1,0 +1,118 @@
+//! What objects are called while a ring goes round: channels, locks and others that come and go. The event that introduces one is
+//! pinned as long as the object is there, and then as long as the ring may have events that speak of it and not that first one. So
+//! a program that makes a channel for each request leaves a trace that is hardly larger than its ring.
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use peerscope_format::varint::{Cursor, put_u64};
+use peerscope_format::vocabulary::Kind;
+use peerscope_format::wire::slot::{LONG_PIN, OWN_TASK, PIN_HEAD, SHORT_PIN, pins};
+
+use super::{Slot, Written};
+use crate::recording::context::task::NOBODY;
+use crate::recording::recorder::{Recorder, protocol};
+
+/// The objects of a trace that keeps its latest events only.
+pub(in crate::recording::recorder) struct Objects {
+    pinned: Mutex<Pinned>,
+    /// Bytes that objects may still take of which nobody knows when they are gone.
+    left: AtomicU64,
+}
+
+#[derive(Default)]
+pub(in crate::recording::recorder) struct Pinned {
+    /// By the kind that introduces it and its id; with the time of that.
+    known: HashMap<(Kind, u64), (u64, Place)>,
+    /// Those of objects that are gone, and since when.
+    gone: VecDeque<(u64, Place)>,
+    free: Vec<Place>,
+    free_long: Vec<Place>,
+}
+
+/// A pin of a slot that is no task's.
+struct Place {
+    slot: Slot,
+    at: usize,
+    size: usize,
+}
+
+impl Objects {
+    /// The most bytes of values that can be pinned, with the task before them.
+    pub(in crate::recording::recorder) const ROOM: usize = LONG_PIN - PIN_HEAD - 10;
+
+    /// Those of a ring of so many bytes.
+    pub(in crate::recording::recorder) fn of_ring(bytes: u64) -> Self {
+        Objects { pinned: Mutex::default(), left: AtomicU64::new(bytes / 4) }
+    }
+
+    /// Whether what introduces an object may take so many bytes for ever.
+    pub(in crate::recording::recorder) fn may_stay(&self, bytes: usize) -> bool {
+        let take = |left: u64| left.checked_sub(bytes as u64);
+        self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok()
+    }
+
+    pub(in crate::recording::recorder) fn lock(&self) -> MutexGuard<'_, Pinned> {
+        self.pinned.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Pins the record that introduces an object; its first value is the object's id.
+    pub(in crate::recording::recorder) fn keep(&self, recorder: &Recorder, kind: Kind, task: u64, record: &Written) {
+        // SAFETY: the values were written just now, by this thread.
+        let values = unsafe { std::slice::from_raw_parts(record.values, record.len) };
+        let Ok(id) = Cursor::new(values).u64() else { return };
+        let mut bytes = Vec::with_capacity(LONG_PIN);
+        // The slot has no task, and the maker may be gone before the object.
+        put_u64(&mut bytes, if task == NOBODY { 0 } else { task });
+        bytes.extend_from_slice(values);
+        let shape_and_context = record.shape_and_context | u64::from(OWN_TASK) << 32;
+        let own = Written { shape_and_context, values: bytes.as_ptr(), len: bytes.len(), ..*record };
+        let mut pinned = self.lock();
+        pinned.forget_until(recorder.file.overwritten_until());
+        let Some(place) = pinned.take(recorder, bytes.len()) else { return };
+        if place.slot.pin(place.at, place.size, &own) {
+            pinned.known.insert((kind, id), (record.ticks, place));
+        }
+    }
+
+    /// The object is gone.
+    pub(in crate::recording::recorder) fn forget(&self, recorder: &Recorder, kind: Kind, id: u64) {
+        let mut pinned = self.lock();
+        if let Some((since, place)) = pinned.known.remove(&(kind, id)) {
+            if recorder.file.may_part_from(since) {
+                pinned.gone.push_back((recorder.clock.ticks(), place));
+            } else {
+                pinned.let_go(place);
+            }
+        }
+    }
+}
+
+impl Pinned {
+    /// Frees the pins of objects that were gone by then: no event that is left speaks of them.
+    fn forget_until(&mut self, until: u64) {
+        while let Some((_, place)) = self.gone.pop_front_if(|(since, _)| *since <= until) {
+            self.let_go(place);
+        }
+    }
+
+    fn let_go(&mut self, place: Place) {
+        protocol::empty(place.slot.u64_at(place.at));
+        self.free_again(place);
+    }
+
+    fn free_again(&mut self, place: Place) {
+        if place.size == LONG_PIN { self.free_long.push(place) } else { self.free.push(place) }
+    }
+
+    /// A free pin for `len` bytes of values.
+    fn take(&mut self, recorder: &Recorder, len: usize) -> Option<Place> {
+        let is_short = len <= SHORT_PIN - PIN_HEAD;
+        if self.free_long.is_empty() && (!is_short || self.free.is_empty()) {
+            let slot = recorder.slots.take(recorder)?.0;
+            pins().for_each(|(at, size)| self.free_again(Place { slot: Slot(slot), at, size }));
+        }
+        self.free.pop_if(|_| is_short).or_else(|| self.free_long.pop())
+    }
+}

@@ -1,0 +1,214 @@
+//! Who a tracked object is in the trace: its id, its name, and where it was made.
+//!
+//! A `const fn` cannot record, so an object is announced when it is first used while something is recorded.
+
+use std::borrow::Cow;
+use std::panic::Location;
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::recording::arg::TextId;
+use crate::recording::recorder;
+use crate::tracking::seen::Seen;
+
+/// The sorts of objects, each of which counts its ids on its own.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Sort {
+    /// Mutexes and read-write locks.
+    Lock,
+    /// Semaphores, and whatever keeps a notify.
+    #[cfg(feature = "tokio")]
+    Semaphore,
+    /// Condition variables.
+    Condition,
+    /// Channels of all flavors.
+    Channel,
+    /// Wait groups, barriers and latches.
+    Group,
+    /// Instrumented shared variables.
+    Variable,
+}
+
+/// Ids given so far, by [`Sort`].
+static GIVEN: [AtomicU64; Sort::Variable as usize + 1] = [const { AtomicU64::new(0) }; Sort::Variable as usize + 1];
+
+impl Sort {
+    /// The kind of the event that introduces one; variables name themselves.
+    fn introduced_by(self) -> Option<Kind> {
+        match self {
+            Sort::Lock => Some(Kind::LockNew),
+            #[cfg(feature = "tokio")]
+            Sort::Semaphore => Some(Kind::SemNew),
+            Sort::Condition => Some(Kind::CondNew),
+            Sort::Channel => Some(Kind::ChanNew),
+            Sort::Group => Some(Kind::GroupNew),
+            Sort::Variable => None,
+        }
+    }
+
+    /// The next id of this sort.
+    pub(crate) fn next_id(self) -> u64 {
+        GIVEN[self as usize].fetch_add(1, Ordering::Relaxed) + 1
+    }
+}
+
+/// What an object is called.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Name {
+    /// As its owner said.
+    Given(&'static str),
+    /// After its type, as `Mutex<State>`: what this makes.
+    Type(fn() -> String),
+    /// As those who receive from the channel of this name.
+    #[cfg(feature = "tokio")]
+    ReceiversOf(&'static str),
+    /// As those who receive from the channel that is called after its type.
+    #[cfg(feature = "tokio")]
+    ReceiversOfType(fn() -> String),
+}
+
+impl Name {
+    /// What those are called who receive from the channel of this name.
+    #[cfg(feature = "tokio")]
+    pub(crate) fn of_receivers(self) -> Name {
+        match self {
+            Name::Given(name) => Name::ReceiversOf(name),
+            Name::Type(name) => Name::ReceiversOfType(name),
+            others => others,
+        }
+    }
+
+    fn text(self) -> Cow<'static, str> {
+        match self {
+            Name::Given(name) => name.into(),
+            Name::Type(name) => name().into(),
+            #[cfg(feature = "tokio")]
+            Name::ReceiversOf(name) => format!("receivers of {name}").into(),
+            #[cfg(feature = "tokio")]
+            Name::ReceiversOfType(name) => format!("receivers of {}", name()).into(),
+        }
+    }
+}
+
+/// A tracked object's identity.
+#[derive(Debug)]
+pub(crate) struct Identity {
+    /// 0 until the object is announced.
+    id: AtomicU64,
+    /// Where its name stands in the trace's table, + 1; 0 until it is announced.
+    text: AtomicU32,
+    sort: Sort,
+    name: Name,
+    made_at: &'static Location<'static>,
+}
+
+impl Identity {
+    /// The identity of an object that the caller makes.
+    #[track_caller]
+    pub(crate) const fn new(sort: Sort, name: Name) -> Self {
+        Identity::made_at_line(sort, name, Location::caller())
+    }
+
+    /// The identity of an object that was made at this line.
+    pub(crate) const fn made_at_line(sort: Sort, name: Name, made_at: &'static Location<'static>) -> Self {
+        Identity { id: AtomicU64::new(0), text: AtomicU32::new(0), sort, name, made_at }
+    }
+
+    /// What it is called.
+    #[cfg(feature = "tokio")]
+    pub(crate) fn name(&self) -> Name {
+        self.name
+    }
+
+    /// The line that made it.
+    pub(crate) fn made_at(&self) -> &'static Location<'static> {
+        self.made_at
+    }
+
+    /// The id, 0 if the object was not announced yet.
+    #[inline]
+    pub(crate) fn known(&self) -> u64 {
+        self.id.load(Ordering::Relaxed)
+    }
+
+    /// The id. Whoever asks first has the object announced: `announce` gets the object's name and an occasion whose line is
+    /// the one that made it.
+    #[inline]
+    pub(crate) fn id(&self, seen: Seen, announce: impl FnOnce(Seen, u64, TextId)) -> u64 {
+        match self.known() {
+            0 => self.first_use(seen, announce),
+            id => id,
+        }
+    }
+
+    /// The id of what no event introduces, and its name where an event must say it: the first that speaks of it, and in a ring
+    /// all, since the first one goes.
+    pub(crate) fn id_and_name(&self, seen: Seen) -> (u64, Option<TextId>) {
+        let mut first = None;
+        let id = self.id(seen, |_, _, name| first = Some(name));
+        let again = || self.text.load(Ordering::Relaxed).checked_sub(1).filter(|_| seen.recorder.is_ring());
+        (id, first.or_else(|| again().map(TextId)))
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn forget(&self) {
+        if let (Some(recorder), Some(kind)) = (recorder::started(), self.sort.introduced_by()) {
+            recorder.forget(kind, self.known());
+        }
+    }
+
+    /// Two threads may come here at once; the first one's id holds.
+    #[cold]
+    #[inline(never)]
+    fn first_use(&self, seen: Seen, announce: impl FnOnce(Seen, u64, TextId)) -> u64 {
+        let id = self.sort.next_id();
+        if let Err(other) = self.id.compare_exchange(0, id, Ordering::Relaxed, Ordering::Relaxed) {
+            return other;
+        }
+        match seen.recorder.text(&self.name.text()) {
+            Some(text) => {
+                self.text.store(text.0 + 1, Ordering::Relaxed);
+                announce(Seen { caller: self.made_at, ..seen }, id, text);
+            }
+            None => seen.recorder.lose(),
+        }
+        id
+    }
+}
+
+/// A trace that keeps its latest events only needs the name no longer than those speak of it.
+impl Drop for Identity {
+    #[inline]
+    fn drop(&mut self) {
+        if *self.id.get_mut() != 0 {
+            self.forget();
+        }
+    }
+}
+
+/// The name of a type as its user would write it: without the paths of modules.
+pub(crate) fn short_type_name<T: ?Sized>() -> String {
+    let mut short = String::new();
+    let mut word = 0;
+    for character in std::any::type_name::<T>().chars() {
+        short.push(character);
+        if short.ends_with("::") {
+            short.truncate(word);
+        } else if !(character.is_alphanumeric() || character == '_' || character == ':') {
+            word = short.len();
+        }
+    }
+    short
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn type_names_lose_their_paths() {
+        assert_eq!(super::short_type_name::<u64>(), "u64");
+        assert_eq!(super::short_type_name::<Option<std::sync::Arc<String>>>(), "Option<Arc<String>>");
+        assert_eq!(super::short_type_name::<(Vec<u8>, [&str; 2])>(), "(Vec<u8>, [&str; 2])");
+    }
+}
