@@ -74,8 +74,10 @@ fn ask() -> u64 {
         Some(Ok(time)) => encoded(time),
         Some(Err(_)) => {
             SIMULATED.store(false, Ordering::Relaxed);
-            let _ =
-                writeln!(std::io::stderr(), "peerscope: the simulated clock panicked; from here on events carry none");
+            let _ = writeln!(
+                std::io::stderr(),
+                "peerscope: the simulated clock panicked; later events have no simulated time"
+            );
             0
         }
     };

@@ -1,18 +1,14 @@
-//! Channels and wait groups of `crossbeam` that are seen: who waits for what, and which value came from whom. The modules are
-//! called as those of the umbrella crate: change `crossbeam::channel` (or `crossbeam_channel`) into
-//! `peerscope::crossbeam::channel`.
+//! Drop-in replacements for the channels, wait groups and scoped threads of `crossbeam`. Replace `crossbeam::channel`
+//! or `crossbeam_channel` with `peerscope::crossbeam::channel`. Without the `record` feature, these modules re-export
+//! crossbeam's.
 //!
-//! Without the feature `record` the modules are the originals.
-//!
-//! Differences from the original:
-//! - [`channel::select!`] knows `recv`, `send`, `default` and `default(timeout)`, each followed by `=>`. Its cases are in the
-//!   trace as [`channel::Select`] has them. Expressions of several cases that need each other's locals are not supported.
-//! - Where several tasks receive from a channel, or one that selects, nobody knows in which order they do: receives then have an
-//!   `item`, which names the send, and no `seq`.
-//! - What waits for [`channel::after`], [`channel::at`] and [`channel::tick`] alone is recorded as a sleep; as a case of a
-//!   select, as a timer.
-//! - [`channel::Select::ready`] and its kin record the wait; its end is the task's next event.
-//! - What its authors advise against ([`thread::scope`], since [`std::thread::scope`] is there) is tracked all the same.
+//! # Differences from `crossbeam`
+//! - [`channel::select!`] supports `recv`, `send`, `default` and `default(timeout)`. Case expressions cannot share
+//!   local variables.
+//! - With several receivers or a select, the order of receives is unknown: they record an `item` but no `seq`.
+//! - A wait on [`channel::after`], [`channel::at`] or [`channel::tick`] is recorded as a sleep, or as a timer inside a
+//!   select.
+//! - [`channel::Select::ready`] and its variants record the start of the wait; the task's next event ends it.
 //!
 //! ```
 //! use peerscope::crossbeam::channel::{select, unbounded};       // instead of crossbeam::channel::{...}

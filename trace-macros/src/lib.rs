@@ -1,50 +1,49 @@
 //! Structured debug logging for distributed, concurrent programs.
 //!
-//! A program that links this crate says what it does in typed events: who leads which term, who gave its vote to whom, who
-//! waits for which lock. The events go into a file that survives a deadlock, a panic and `kill -9`; `peerscope check`
-//! reads it and names what went wrong.
+//! This crate records typed events, such as role changes, votes, RPCs and lock operations, in a trace file that
+//! survives a deadlock, a panic and `kill -9`. Run `peerscope check` on the file to find bugs.
 //!
 //! ```
 //! use peerscope::sync::Mutex;                  // instead of std::sync::Mutex
 //! use peerscope::thread;                       // instead of std::thread
 //! use peerscope::{Peer, dprintf, role, term};
 //!
-//! let peer = Peer::new(0);                     // whose events these are
-//! let _in = peer.enter();                      // this thread, and those that it spawns, work for it
+//! let peer = Peer::new(0);                     // the peer that events belong to
+//! let _in = peer.enter();                      // applies to this thread and those it spawns
 //! let state = Mutex::new(0_u64);               // waits and holds are recorded, with their lines
 //! let mut current_term = state.lock().unwrap();
 //! *current_term += 1;
 //! term!(peer, *current_term);
 //! role!(peer, "candidate");
-//! dprintf!(peer, vote, "ask {count} peers", count = 2);
+//! dprintf!(peer, vote, "requesting {count} votes", count = 2);
 //! ```
 //!
-//! Nothing is recorded, at about a nanosecond per call site, unless the environment variable `PEERSCOPE_TRACE` names a
-//! file (`%p` in it becomes the process id, `%n` the program's name) or [`Builder::start`] is called. `PEERSCOPE` says
-//! which events, by topic, level and peer: `PEERSCOPE=vote,log=debug,lock=off,peer.2=trace`; see [`Builder::filter`].
+//! Recording is off until you set `PEERSCOPE_TRACE` to a file path (`%p` expands to the process id, `%n` to the program
+//! name) or call [`Builder::start`]. `PEERSCOPE` filters events by topic, level and peer; see [`Builder::filter`].
 //!
-//! With the feature `tokio` the module `tokio` stands in for that crate: its tasks are tasks of the trace, and what they
-//! wait for is recorded as for threads. [`Peer::instrument`] has any future work in a peer's name.
+//! # Where to start
+//! - [`Peer`] and [`Test`] attribute events to a peer and a test; [`Peer::instrument`] does so for a future.
+//! - [`dprintf!`] logs. [`role!`], [`vote!`], [`commit!`] and the other macros record Raft state; [`rpc`] records
+//!   calls.
+//! - [`sync`] and [`thread`] are drop-in replacements for their namesakes in `std`. The features `tokio`, `parking_lot`
+//!   and `crossbeam` add modules that replace those crates.
+//! - [`layer()`] records `tracing` events. Peerscope's own events are mirrored to `tracing` with the target
+//!   `peerscope::TOPIC`.
 //!
-//! # What may befall the program
-//! - **Panics** are recorded when they happen, once there is a recorder: a line of the log (level `error`, topic `panic`), whatever the
-//!   filter leaves out. The hook that does so calls the one that was there before; who sets another later and does not hand on ends that.
-//! - **Signal handlers** may emit an event if its call site, peer and thread have spoken before, its values are numbers, truth values or
-//!   texts, no `tracing` subscriber listens and no clock is simulated: it then takes no lock of the program and no memory. (Only a file that
-//!   cannot grow says so once, which takes some.) If the handler has interrupted another event of its thread, its own is counted as lost.
-//! - **`fork`** gives the child a file of its own as soon as it says something; see [`Builder::start`]. Threads that the child does not
-//!   have leave it no lock of this crate. A child by a bare `clone` records nothing.
-//! - **One background thread** starts with the first recorded wait or poll. It notes in the file that the process is alive and which
-//!   threads are blocked, which separates hung from idle after `kill -9`. `PEERSCOPE_CENSUS=off` disables it.
-//! - **The file** may find no room, or be cut short by somebody: the program goes on, and one line on stderr says so. For that the recorder
-//!   handles `SIGBUS` in its own mappings and hands on all others. Threads that block that signal are not covered.
-//!
-//! # One way through the crate
-//! A macro expands to a static `Site` and one call of `emit`; the site gets its shape once
-//! (`recorder::definitions`) and each event is encoded straight into the thread's chunk of the mapped file
-//! (`recorder::writer`). Tracked primitives ([`sync`], [`thread`]) take the same way. `tracing` is both neighbour and
-//! mirror: [`layer`] takes in foreign events, and our own are mirrored as `tracing` events (`peerscope::topic`) to
-//! whoever listens.
+//! # Effects on your program
+//! - **Panics** are logged (level `error`, topic `panic`) regardless of the filter, by a hook that calls the previous
+//!   hook. A hook that you install later must do the same.
+//! - **Signal handlers** may emit an event if its call site, peer and thread have recorded before, its values are
+//!   numbers, booleans or strings, and there is no `tracing` subscriber or simulated clock. It then acquires none of
+//!   the program's locks and allocates only to warn, once, that the file cannot grow. An event that interrupts another
+//!   on its thread is counted as lost.
+//! - **`fork`** gives the child its own file at its first event (see [`Builder::start`]) and leaves no lock of this
+//!   crate held. A child created by a raw `clone` records nothing.
+//! - **One background thread** starts with the first recorded wait or poll. It notes in the file that the process is
+//!   alive and which threads are blocked, which separates hung from idle after `kill -9`. `PEERSCOPE_CENSUS=off`
+//!   disables it.
+//! - **A full disk or truncated file** causes one warning on stderr, and the program continues. The recorder handles
+//!   `SIGBUS` in its own mappings and forwards any other. Threads that block this signal are not protected.
 
 // Without a recorder nobody asks for shapes, numbers and names; the compiler leaves them out of the program.
 #![cfg_attr(not(feature = "record"), allow(dead_code))]

@@ -4,16 +4,17 @@
 
 /// Records a DPrintf line: `dprintf!([peer,] [topic,] "template", values...)`.
 ///
-/// The template is that of [`format!`], with values captured inline, by position or by name; it is not formatted while the
-/// program runs: numbers, truth values and texts are recorded as they are, other values as their `Display` or `Debug` once.
-/// A named value that the template does not mention is recorded beside it. Without a peer, the line belongs to
-/// the thread's current peer. Of one word before the template, `peer` is a peer and any other a topic; a peer of another
-/// name wants its topic beside it, or more than one word (`self.peer`, `&leader`).
+/// The template uses [`format!`] syntax, but is formatted only when the trace is read. Numbers, booleans and strings
+/// are recorded as typed values; others are formatted once with `Display` or `Debug`. Named values that the template
+/// does not use become extra fields.
+///
+/// The peer defaults to the thread's current peer. A single identifier before the template is a topic, unless it is
+/// `peer`. To pass a peer with another name, add a topic or write an expression (`self.peer`, `&leader`).
 ///
 /// ```
 /// let (peer, from, granted) = (peerscope::Peer::new(1), 2, true);
-/// peerscope::dprintf!(peer, vote, "answer of {from}: {granted:?}");
-/// peerscope::dprintf!(vote, "answer of {}: {}", from, granted);
+/// peerscope::dprintf!(peer, vote, "reply from {from}: {granted:?}");
+/// peerscope::dprintf!(vote, "reply from {}: {}", from, granted);
 /// peerscope::dprintf!("nothing new", from, attempt = 3);
 /// ```
 #[macro_export]
@@ -68,8 +69,8 @@ macro_rules! __peer {
     };
 }
 
-/// Records an event of any kind of the vocabulary: `event!(peer, Kind { "field": value, ... })`. That the kind has these
-/// fields is checked by the compiler; [`Kind`](peerscope_format::vocabulary::Kind) lists them.
+/// Records an event of any [`Kind`](peerscope_format::vocabulary::Kind): `event!(peer, Kind { "field": value, ... })`.
+/// Field names are checked at compile time.
 ///
 /// ```
 /// let peer = peerscope::Peer::new(0);
@@ -96,7 +97,7 @@ macro_rules! __event {
     ) => {{
         $(const _: () = assert!(
             $crate::__private::Kind::$kind.has_field($name) || matches!($name.as_bytes(), b"inferred"),
-            concat!("the vocabulary knows no field `", $name, "` at the kind ", stringify!($kind)),
+            concat!("unknown field `", $name, "` for event kind ", stringify!($kind)),
         );)*
         static PEERSCOPE_SITE: $crate::__private::Site = $crate::__private::Site::event(
             $crate::__private::Kind::$kind, concat!(file!(), ":", line!()), $level, &[$($name),*],
@@ -121,7 +122,7 @@ macro_rules! __event {
     };
 }
 
-/// The peer's current term is now this; later events of the peer carry it: `term!(peer, self.current_term)`.
+/// Records a change of `currentTerm`: `term!(peer, self.current_term)`. Later events of the peer carry this term.
 #[macro_export]
 macro_rules! term {
     ($peer:expr, $term:expr $(,)?) => {
@@ -134,8 +135,8 @@ macro_rules! term {
     };
 }
 
-/// The peer now has this role (`follower candidate leader precandidate learner`), in its current term or in the one given:
-/// `role!(peer, "leader")`, `role!(peer, "leader", term)`.
+/// Records a role change: `role!(peer, "leader")`, or `role!(peer, "leader", term)` to set the term too. The roles are
+/// `follower`, `candidate`, `leader`, `precandidate` and `learner`.
 #[macro_export]
 macro_rules! role {
     ($peer:expr, $role:expr $(,)?) => {
@@ -151,14 +152,14 @@ macro_rules! role {
     };
 }
 
-/// The peer gave its vote of its current term: `vote!(peer, candidate)`.
+/// Records the peer's vote in its current term: `vote!(peer, candidate)`.
 #[macro_export]
 macro_rules! vote {
     ($peer:expr, $candidate:expr $(,)?) => { $crate::__event!(($peer) Vote "info" INFO "for" ($candidate)) };
 }
 
-/// The peer wrote entries into its log: `log_append!(peer, first_index, entries)`, entries being anything that yields
-/// [`LogEntry`](crate::LogEntry)s. Many entries become several events.
+/// Records entries written to the log: `log_append!(peer, first_index, entries)`, where `entries` yields
+/// [`LogEntry`](crate::LogEntry) values. A large batch is split into several events.
 #[macro_export]
 macro_rules! log_append {
     ($peer:expr, $first:expr, $entries:expr $(,)?) => {
@@ -181,12 +182,11 @@ macro_rules! __log_append {
     };
 }
 
-/// What a restarted peer read back from its disk: `restored!(peer, term, vote, entries)`, `vote` being an `Option` and
-/// `entries` the whole log from index 1. It is not a new deed, and counts as durable.
+/// Records the state that a restarted peer read from disk: `restored!(peer, term, vote, entries)`. `vote` is an
+/// `Option`, and `entries` is the whole log from index 1. The state counts as persisted, not as a new vote or append.
 ///
-/// Where a snapshot may have taken the place of the log's beginning, say up to where, and of which term its last entry was:
-/// `restored!(peer, term, vote, (last_index, last_term), entries)`, with an index of 0 if there is none. The entries are those
-/// behind it.
+/// With snapshots, use `restored!(peer, term, vote, (last_index, last_term), entries)` and pass the entries after
+/// `last_index`, which is 0 if there is no snapshot.
 #[macro_export]
 macro_rules! restored {
     ($peer:expr, $term:expr, $vote:expr, $entries:expr $(,)?) => {
@@ -233,19 +233,19 @@ macro_rules! __restored {
     };
 }
 
-/// The peer removed this index of its log and all behind it.
+/// Records that the peer deleted a log entry and all entries after it: `log_truncate!(peer, index)`.
 #[macro_export]
 macro_rules! log_truncate {
     ($peer:expr, $from:expr $(,)?) => { $crate::__event!(($peer) LogTruncate "debug" DEBUG "from" ($from)) };
 }
 
-/// The peer's commit index is now this.
+/// Records a change of `commitIndex`: `commit!(peer, index)`.
 #[macro_export]
 macro_rules! commit {
     ($peer:expr, $index:expr $(,)?) => { $crate::__event!(($peer) Commit "debug" DEBUG "index" ($index)) };
 }
 
-/// The peer applied an entry to its state machine: `apply!(peer, index, entry_term, digest)`.
+/// Records an entry applied to the state machine: `apply!(peer, index, entry_term, digest)`.
 #[macro_export]
 macro_rules! apply {
     ($peer:expr, $index:expr, $term:expr, $digest:expr $(,)?) => {
@@ -253,7 +253,7 @@ macro_rules! apply {
     };
 }
 
-/// This state of the peer is durable now: `persist!(peer, term, vote, last_index)`, `vote` being an `Option`.
+/// Records that state is now durable: `persist!(peer, term, vote, last_index)`, where `vote` is an `Option`.
 /// Pass the values that were written to disk: `None` means that the saved state has no vote.
 #[macro_export]
 macro_rules! persist {
@@ -264,20 +264,20 @@ macro_rules! persist {
     };
 }
 
-/// The caller sends a request: `rpc_send!(peer, rpc, "Method", to)`, and further fields of `rpc.send` as `"name": value`
+/// Records an outgoing request: `rpc_send!(peer, rpc, "Method", to)`, then optional fields as `"name": value`
 /// (`msg_term`, `last_index`, `last_term`, `prev_index`, `prev_term`, `count`, `leader_commit`).
 ///
-/// The id must be unique in the whole run: one counter for all peers of a process, or `format!("{me}-{count}")`. Both ends
-/// must know it, so it rides in the message.
+/// The id must be unique in the run: use one counter for all peers, or `format!("{me}-{count}")`. Send it in the
+/// message, because both ends record it.
 ///
 /// ```
 /// # let (caller, callee, granted) = (peerscope::Peer::new(0), peerscope::Peer::new(1), true);
 /// let rpc = 7_u64;
 /// peerscope::rpc_send!(caller, rpc, "RequestVote", 1, "msg_term": 3); // before it goes out
-/// peerscope::rpc_recv!(callee, rpc, "RequestVote", 0, "msg_term": 3); // the handler, before it takes its lock
-/// peerscope::rpc_reply!(callee, rpc, "granted": granted);             // the handler, before it answers
+/// peerscope::rpc_recv!(callee, rpc, "RequestVote", 0, "msg_term": 3); // the handler, before it acquires its lock
+/// peerscope::rpc_reply!(callee, rpc, "granted": granted);             // the handler, before it replies
 /// peerscope::rpc_return!(caller, rpc, "ok", "granted": granted);      // or "timeout", "dropped", "error"
-/// peerscope::reply_used!(caller, "count the vote");                   // where the answer is acted on
+/// peerscope::reply_used!(caller, "count the vote");                   // where the reply is acted on
 /// ```
 #[macro_export]
 macro_rules! rpc_send {
@@ -286,7 +286,7 @@ macro_rules! rpc_send {
     };
 }
 
-/// The handler starts: `rpc_recv!(peer, rpc, "Method", from)`, and further fields.
+/// Records the start of a handler: `rpc_recv!(peer, rpc, "Method", from)`, then optional fields as in [`rpc_send!`].
 #[macro_export]
 macro_rules! rpc_recv {
     ($peer:expr, $rpc:expr, $method:expr, $from:expr $(, $name:literal: $value:expr)* $(,)?) => {
@@ -294,7 +294,8 @@ macro_rules! rpc_recv {
     };
 }
 
-/// The handler answers: `rpc_reply!(peer, rpc)`, and further fields.
+/// Records a handler's reply: `rpc_reply!(peer, rpc)`, then optional fields (`msg_term`, `granted`, `success`,
+/// `index`).
 #[macro_export]
 macro_rules! rpc_reply {
     ($peer:expr, $rpc:expr $(, $name:literal: $value:expr)* $(,)?) => {
@@ -302,8 +303,8 @@ macro_rules! rpc_reply {
     };
 }
 
-/// The caller has the outcome (`ok timeout error dropped`): `rpc_return!(peer, rpc, "ok")`, and further fields. The thread
-/// remembers the RPC for [`reply_used!`](crate::reply_used).
+/// Records a call's outcome (`ok`, `timeout`, `error` or `dropped`): `rpc_return!(peer, rpc, "ok")`, then optional
+/// fields as in [`rpc_reply!`]. The thread remembers the RPC for [`reply_used!`](crate::reply_used).
 #[macro_export]
 macro_rules! rpc_return {
     ($peer:expr, $rpc:expr, $outcome:expr $(, $name:literal: $value:expr)* $(,)?) => {
@@ -314,9 +315,9 @@ macro_rules! rpc_return {
     };
 }
 
-/// The caller acts on an answer (counts the vote, moves an index): `reply_used!(peer, "count vote")`, for the RPC that
-/// returned last *on this thread*, or `reply_used!(peer, rpc, "count vote")` where the answer came in on another.
-/// Stepping down because the answer carries a higher term is no use of it.
+/// Records that the caller acts on a reply, for example by counting a vote: `reply_used!(peer, rpc, "count vote")`.
+/// Without `rpc`, it refers to the RPC that returned last *on this thread*. Do not use it for stepping down on a higher
+/// term.
 ///
 /// On a thread pool, another future's reply can return in between. The short form is therefore recorded as `inferred`, and
 /// the analyzer reports a coverage gap where it could mean another reply. Pass the id to close that gap.
@@ -333,7 +334,7 @@ macro_rules! reply_used {
     };
 }
 
-/// What the test does now: `phase!(test, "disconnect leader {leader}")`.
+/// Records the start of a test phase: `phase!(test, "disconnect leader {leader}")`.
 #[macro_export]
 macro_rules! phase {
     ($test:expr, $($name:tt)+) => {
@@ -341,7 +342,7 @@ macro_rules! phase {
     };
 }
 
-/// A fault that the test or the network injects: `fault!(test, "disconnect", [1])`, and optionally a detail.
+/// Records an injected fault: `fault!(test, "disconnect", [1])`, optionally followed by a detail value.
 #[macro_export]
 macro_rules! fault {
     ($scope:expr, $what:expr, $peers:expr $(,)?) => {
@@ -352,11 +353,10 @@ macro_rules! fault {
     };
 }
 
-/// The program evaluated one of its own invariants: `invariant!([peer,] "what must hold", holds, values...)`. Returns whether
-/// it holds.
+/// Records an invariant check and returns its result: `invariant!([peer,] "name", holds, values...)`.
 ///
-/// It belongs where nothing may be half done: after the lock that protects it was taken, or before that is released. The
-/// values (a variable, or `name = value`) are what one wants to see when it does not hold.
+/// Call it where the state must be consistent: after acquiring its lock, or before releasing it. The values (variables,
+/// or `name = value`) are reported if the check fails.
 ///
 /// ```
 /// let bank = peerscope::sync::Mutex::new([100, 100]);
@@ -374,14 +374,14 @@ macro_rules! invariant {
     };
 }
 
-/// What a detector finds at one place is meant to be so: `allow!("detector", "why")`, right before the statement that it is about. Reports count
-/// what was silenced so, and tell everything else.
+/// Suppresses a detector's findings at the next statement: `allow!("detector", "reason")`. Reports count suppressed
+/// findings.
 ///
 /// ```
 /// # use peerscope::sync::Mutex;
 /// # let disk = Mutex::new(());
 /// let _disk = disk.lock();
-/// peerscope::allow!("lock-held-across-sleep", "the disk is to be slow");
+/// peerscope::allow!("lock-held-across-sleep", "simulates a slow disk");
 /// peerscope::thread::sleep(std::time::Duration::from_micros(10));
 /// ```
 #[macro_export]

@@ -1,18 +1,14 @@
-//! Locks of `parking_lot` that are seen: as in the [original](::parking_lot), but who waits for what, who holds it and since
-//! which line is recorded.
+//! A drop-in replacement for [`parking_lot`](::parking_lot) that records waits, acquisitions and releases. The raw
+//! locks do the recording; the guards are those of `lock_api`.
 //!
-//! `parking_lot` builds its locks from a raw one and `lock_api`, which makes guards around any raw lock. Here the raw lock
-//! records; guards, and all that can be done with them (map, upgrade, unlock fairly or for a while), are those of `lock_api`.
-//!
-//! Differences from the original:
-//! - A lock is a type of its own, which dereferences to that of `lock_api`: its methods are called as such
-//!   (`lock.read()`), not as `RwLock::read(&lock)`; and what takes the lock in an `Arc` (feature `arc_lock`) is missing.
-//! - Guards are never `Send` (feature `send_guard`), for who let a lock go would be another than who took it.
-//! - `bump` is what its documentation calls functionally equivalent: a fair unlock and a lock.
-//! - Of one thread's shared holds, as many as 32 at a time are recorded; what goes beyond is counted as lost. If several are of one
-//!   lock, the youngest is said to end first, whichever guard was dropped: a raw lock is not told.
-//! - What [`MutexGuard::unlocked`] and the like take again carries the line that took it before.
-//! - A thread that takes a [`ReentrantMutex`] again is not seen to: it goes on holding it.
+//! # Differences from `parking_lot`
+//! - Locks are distinct types that dereference to those of `lock_api`: write `lock.read()`, not `RwLock::read(&lock)`.
+//! - The features `arc_lock` and `send_guard` are not supported.
+//! - `bump` is a fair unlock followed by a lock.
+//! - Up to 32 simultaneous read locks per thread are recorded; further ones are counted as lost. A thread's read locks
+//!   on one lock are recorded as released newest first, whichever guard is dropped.
+//! - [`MutexGuard::unlocked`] and similar methods reacquire the lock at the source line of the original acquisition.
+//! - Nested acquisitions of a [`ReentrantMutex`] are not recorded.
 //!
 //! ```
 //! use peerscope::parking_lot::{RwLock, RwLockUpgradableReadGuard};   // instead of parking_lot::{...}

@@ -1,7 +1,7 @@
-//! RPCs and messages over any transport: a few lines at both ends.
+//! Records RPCs and one-way messages over any transport.
 //!
-//! The id of a request rides in its message; both ends must know it. It is unique in the whole run, also among the processes
-//! of one.
+//! Send the id of each request in the message, so that both ends record it. Ids are unique across the processes of a
+//! run.
 //!
 //! ```
 //! use peerscope::{Peer, reply_used, rpc, rpc_reply, rpc_return};
@@ -15,7 +15,7 @@
 //! // The handler:
 //! let handling = rpc::handle(&callee, request.0, 0, "RequestVote"); // before it takes its lock
 //! handling.reply_with(|peer, id| rpc_reply!(peer, id, "granted": granted));
-//! // The caller again; a call that is let go of was `cancelled`, or in a panic an `error`:
+//! // The caller again; a call that is dropped is `cancelled`, or `error` during a panic:
 //! match answer {
 //!     Ok(_) => call.returned_with(|peer, id| rpc_return!(peer, id, "ok", "granted": granted)),
 //!     Err(_) => call.timed_out(),
@@ -23,12 +23,11 @@
 //! reply_used!(caller, "count the vote");
 //! ```
 //!
-//! [`Call::run`] and [`Call::answered`] do the caller's part around a function or a future. Where the message has no room for an
-//! id, [`call_unmarked`] and [`handle_unmarked`] record what is known; a reader can then only guess which belong together, and
-//! says so.
+//! [`Call::run`] and [`Call::answered`] wrap a function or a future on the caller's side. If the message cannot carry
+//! an id, use [`call_unmarked`] and [`handle_unmarked`]; the analyzer then infers the pairing and marks it as a guess.
 //!
-//! All of it may also be said by macros alone: [`rpc_send!`](crate::rpc_send), [`rpc_recv!`](crate::rpc_recv),
-//! [`rpc_reply!`](crate::rpc_reply), [`rpc_return!`](crate::rpc_return), whose further fields are the content of Raft's messages.
+//! The macros [`rpc_send!`](crate::rpc_send), [`rpc_recv!`](crate::rpc_recv), [`rpc_reply!`](crate::rpc_reply) and
+//! [`rpc_return!`](crate::rpc_return) record the same events, with optional fields for Raft's arguments and results.
 
 mod call;
 mod handling;

@@ -1,29 +1,24 @@
-//! Synchronisation that is seen: as in [`std::sync`], but who waits for what, who holds it and since which line is recorded.
+//! A drop-in replacement for [`std::sync`] that records waits, acquisitions and releases with their source lines.
 //!
-//! Change the `use` lines of a crate, and it is instrumented: names and signatures of this module and of
-//! [`thread`](crate::thread) are those of the originals, all stable ones are there, and a test compiles and runs one program that calls
-//! every one of them with either. What has nothing to wait for (`Arc`, `Weak`, `PoisonError`) is re-exported as it is.
-//! Beside each `new` there is a `named`, which gives the object a name for people.
+//! Change your `use` lines to this module and [`thread`](crate::thread); names and signatures match `std`. Use `named`
+//! instead of `new` to give an object a name in reports. `Arc`, `Weak` and `PoisonError` are re-exported unchanged.
 //!
-//! # Exceptions
+//! # Differences from `std`
+//! - The types are distinct: a library that takes a `std::sync::MutexGuard` does not accept ours. They are also larger,
+//!   unless the `record` feature is off.
+//! - A blocking call first tries without blocking, so that it can record the wait. This may change which waiter goes
+//!   first.
+//! - [`Condvar`] takes guards of this [`Mutex`]. The wait to reacquire the lock is not recorded.
+//! - [`RwLock`] records up to 32 simultaneous read locks per thread; further ones are counted as lost.
+//! - [`mpsc`] adds one allocation per channel and 8 bytes per value.
+//! - [`LazyLock`] keeps its initializer in a `std` lock until it runs.
+//! - [`atomic`] is recorded only with the `atomic` feature, and matches reads to writes by value. [`Shared`] matches
+//!   them exactly.
+//! - `ONCE_INIT` and `thread::Builder::spawn_unchecked` are missing.
+//! - `thread::JoinHandle` lacks the Windows extension traits; convert it with `From` or `into_inner`.
 //!
-//! | of the original | here |
-//! |---|---|
-//! | its types | are others: who asks for `std`'s by its full name (a library that takes a `std::sync::MutexGuard`) does not take these |
-//! | a call that may block | tries first and blocks if it must, as the wait is to be recorded before it; whom `std` prefers, it says nowhere |
-//! | [`Condvar`] | waits with the guards of [`Mutex`]; that it waits for the lock before it comes back is not seen |
-//! | [`RwLock`] | 32 of the holds that a thread shares at a time are recorded; what goes beyond is counted as lost |
-//! | [`mpsc`] | has one allocation more per channel, and 8 bytes more per value |
-//! | [`LazyLock`] | holds its maker in a lock of `std` until it is called |
-//! | [`atomic`] | is the original, unless the feature `atomic` asks for accesses that are seen, and says which write a read saw only by the value; [`Shared`] knows it |
-//! | `Arc`, `thread_local!` | are the originals |
-//! | `ONCE_INIT` | is not there; it has been deprecated for long |
-//! | `thread::Builder::spawn_unchecked` | is not there |
-//! | `thread::JoinHandle` | turns into the original with `From` and `into_inner`; its traits of Windows are only there |
-//! | sizes | are larger, by what the trace wants to know; without the feature `record` they are the originals' |
-//!
-//! A value that was sent and a task that began to wait before the recorder started are counted all the same, so that what is
-//! recorded later has the right numbers. Of locks only the order is told; who took one before is not seen to hold it.
+//! Sends and waits before recording starts are counted, so later sequence numbers are correct. A lock acquired before
+//! recording starts does not appear as held.
 
 #[cfg(feature = "atomic")]
 pub mod atomic;

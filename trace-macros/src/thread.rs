@@ -1,7 +1,5 @@
-//! Threads that are tasks of the trace: as in [`std::thread`], but who started whom, who waits for whose end, and how each
-//! ended is recorded, and a thread inherits the peer and test of the one that started it.
-//!
-//! What has nothing to wait for is re-exported from [`std::thread`] as it is.
+//! A drop-in replacement for [`std::thread`] that records spawns, joins, sleeps and panics. A new thread inherits its
+//! parent's peer and test. Items that never block are re-exported unchanged.
 
 mod builder;
 #[cfg(feature = "record")]

@@ -1,5 +1,5 @@
-//! tokio, tracked: as the crate [`tokio`](::tokio), but its tasks are tasks of the trace, and who waits for which lock,
-//! channel, permit or time is recorded with its line.
+//! A drop-in replacement for [`tokio`](::tokio) that records tasks and their waits on locks, channels, semaphores and
+//! timers.
 //!
 //! ```
 //! use std::sync::Arc;
@@ -16,36 +16,32 @@
 //!         let state = state.clone();
 //!         async move { *state.lock().await += 1 }
 //!     };
-//!     // In the peer's name, and so is all that it spawns.
+//!     // The task and those it spawns belong to the peer.
 //!     tokio::spawn(peer.instrument(serve)).await.unwrap();
 //!     assert_eq!(*state.lock().await, 1);
 //! });
 //! # }
 //! ```
 //!
-//! What is not tracked is re-exported from the original as it is: to the compiler, what a file imports by the name of a crate
-//! stands in front of the crate.
+//! The import shadows the crate name. Untracked items are re-exported unchanged.
 //!
-//! # What a task leaves behind
-//! A spawned task is a task of the trace with its own id, peer and current term, whatever threads poll it: `task.spawn`
-//! (by its parent), `task.begin`, `task.end` with `how` = `ok`, `panic: MESSAGE` or `cancelled`. Each of its polls is a
-//! `task.poll` (by which thread, and which in number) and a `task.pend`, each waker that is called in vain a
-//! `task.wake` (by whom). What a future records when it is dropped (a guard that it held, a wait that it gave up) it
-//! records in the name of the task that it belonged to, whoever aborts it.
+//! # Recorded events
+//! A spawned task keeps its id, peer and term on whichever thread polls it. It records `task.spawn` (in the parent),
+//! `task.begin`, `task.poll`, `task.pend`, `task.wake` and `task.end`. Events from dropping its future, such as a lock
+//! release, belong to the task even if another task aborts it.
 //!
-//! A wait is recorded when a future is first found pending, its end when it is ready, or, with the outcome `cancelled`,
-//! when it is dropped before: by a `select!` that goes another way, by a timeout, by an abort.
+//! A wait starts when a future first returns `Pending` and ends when it is ready. If `select!`, a timeout or an abort
+//! drops it first, the outcome is `cancelled`.
 //!
-//! # Differences from the originals
-//! - The future of a `block_on` works as the thread that calls it.
-//! - What others start is not tracked, as by an executor of another library, unless it is [`task::tracked`].
-//! - Runtimes and handles, and futures that the originals name (`Notified`, `Sleep`, `Timeout`), are types of their own here.
-//!   Where another library wants an original, a reference to a [`Runtime`](runtime::Runtime) or a [`Handle`](runtime::Handle)
-//!   is one, and `into` makes one of them.
-//! - Without the feature `record` all are as large as the originals, but for runtimes, which keep a handle, guards that keep their
-//!   lock alive (`lock_owned`), which have one pointer more, and futures without a name.
-//! - Files, sockets, processes and signals are the originals: who waits for them only pends. What else is missing, or told less
-//!   well, stands with each type.
+//! # Differences from tokio
+//! - A future passed to `block_on` is recorded as the calling thread.
+//! - Tasks that other libraries spawn are tracked only if wrapped in [`task::tracked`].
+//! - Runtimes, handles and named futures (`Notified`, `Sleep`, `Timeout`) are distinct types.
+//!   [`Runtime`](runtime::Runtime) and [`Handle`](runtime::Handle) dereference to tokio's, and convert with `into`.
+//! - Without the `record` feature, sizes match tokio's, except for runtimes, owned guards (one more pointer) and
+//!   anonymous futures.
+//! - Files, sockets, processes and signals are not tracked: a task waiting for them appears as pending, with no reason
+//!   given.
 
 pub use ::tokio::*;
 

@@ -52,7 +52,7 @@ pub fn watchdog(after: Duration) -> Watchdog {
 
 /// A watchdog that is at work, see [`watchdog`]; it stops when this is dropped.
 #[derive(Debug)]
-#[must_use = "it stops when it is dropped"]
+#[must_use = "the watchdog stops when this is dropped"]
 pub struct Watchdog {
     reports: Arc<AtomicU64>,
     stop: Option<Sender<()>>,

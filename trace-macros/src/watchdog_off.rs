@@ -9,7 +9,7 @@ pub fn watchdog(_after: Duration) -> Watchdog {
 
 /// What [`watchdog`] returns.
 #[derive(Debug)]
-#[must_use = "it stops when it is dropped"]
+#[must_use = "the watchdog stops when this is dropped"]
 pub struct Watchdog(());
 
 impl Watchdog {

@@ -1,7 +1,5 @@
-//! The procedural macro behind `peerscope::dprintf!`: it takes the template apart, so that the text stays in the program
-//! and only the values are recorded. It knows nothing of recording: it hands the parts to `peerscope::__dprintf!`.
-//!
-//! Written on `proc_macro` alone: a parser of Rust would cost more build time than the rest of the crate.
+//! The procedural macro that implements `peerscope::dprintf!`. It splits the template into constant text and values,
+//! and passes them to `peerscope::__dprintf!`. It uses only `proc_macro`, to keep build times short.
 
 mod template;
 
@@ -32,7 +30,7 @@ fn expand(input: TokenStream) -> Result<TokenStream, Failure> {
     // `$crate;`, put in front by the macro that users call.
     let home: Tokens = tokens.by_ref().take_while(|token| !is_punct(token, ';')).collect();
     let parts = split(tokens.collect(), ',');
-    let usage = || Failure(Span::call_site(), "dprintf! takes ([peer,] [topic,] \"template\" [, values])".into());
+    let usage = || Failure(Span::call_site(), "expected `dprintf!([peer,] [topic,] \"template\" [, values])`".into());
     let at = parts.iter().position(|part| text(part).is_some()).ok_or_else(usage)?;
     let (front, back) = parts.split_at(at);
     let (literal, values) = back.split_first().ok_or_else(usage)?;
@@ -47,7 +45,7 @@ fn expand(input: TokenStream) -> Result<TokenStream, Failure> {
     let topic = match topic.map(|topic| &topic[..]) {
         None => "log".to_owned(),
         Some([TokenTree::Ident(topic)]) => topic.to_string(),
-        Some(_) => return Err(Failure(span, "the topic is one word: dprintf!(peer, vote, \"...\")".into())),
+        Some(_) => return Err(Failure(span, "the topic must be one identifier: dprintf!(peer, vote, \"...\")".into())),
     };
 
     let template = Template::parse(&template).map_err(|message| Failure(span, message))?;
@@ -104,10 +102,10 @@ impl Values {
                 *used = true;
                 expression.clone()
             } else if is_position(source) {
-                return Err(Failure(span, format!("the template asks for value {source}, which is not there")));
+                return Err(Failure(span, format!("the template refers to argument {source}, which is missing")));
             } else {
                 let captured = captured(source, span).ok_or_else(|| {
-                    Failure(span, format!("`{source}` is no name; give the value one: `x = {source}`"))
+                    Failure(span, format!("`{source}` is not an identifier; use a named argument: `x = {source}`"))
                 })?;
                 vec![captured]
             };
@@ -124,7 +122,7 @@ impl Values {
             let name = match &expression[..] {
                 [TokenTree::Ident(variable)] if is_position(&name) => plain(&variable.to_string()).to_owned(),
                 _ if is_position(&name) => {
-                    return Err(Failure(span, format!("value {name} has no place in the template; give it a name")));
+                    return Err(Failure(span, format!("argument {name} is not used in the template; name it to record it as a field")));
                 }
                 _ => name,
             };

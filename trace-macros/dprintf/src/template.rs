@@ -64,14 +64,14 @@ impl Template {
                 continue;
             }
             if rest.starts_with('}') {
-                return Err("a `}` in the template opens nowhere; write `}}` for the character".into());
+                return Err("unmatched `}` in the template; write `}}` for a literal brace".into());
             }
-            let end = rest.find('}').ok_or("a `{` in the template is never closed; write `{{` for the character")?;
+            let end = rest.find('}').ok_or("unclosed `{` in the template; write `{{` for a literal brace")?;
             let (name, format) = rest[1..end].split_once(':').unwrap_or((&rest[1..end], ""));
             // `*` and `$` may also be what is filled up with: `{:*^9}`.
             let fill = format.char_indices().nth(1).filter(|(_, align)| "<^>".contains(*align)).map_or(0, |(at, _)| at);
             if format[fill..].contains(['$', '*']) {
-                return Err("widths and precisions from values (`$`, `*`) cannot be recorded; write the number".into());
+                return Err("dynamic width and precision (`$`, `*`) are not supported; use a literal number".into());
             }
             let source = match name.trim() {
                 "" => {

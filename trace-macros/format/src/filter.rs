@@ -1,5 +1,4 @@
-//! Which events a recorder leaves out: the filter of the environment variable `PEERSCOPE`, its grammar and its meaning, for
-//! the recorder that obeys it and the reader who must know what cannot be in a trace.
+//! The `PEERSCOPE` event filter. The recorder applies it; the analyzer uses it to report coverage gaps.
 //!
 //! ```text
 //! filter := part (',' part)*                 blanks around a part do not count
@@ -9,15 +8,14 @@
 //! LEVEL  := off | error | warn | info | debug | trace
 //! ```
 //!
-//! A level includes those before it. Of a topic named twice the last word counts; of two names that fit one topic (`raft` and
-//! `raft::log`) the longer one. As soon as something is switched *on* by its name, what is not named is off, unless
-//! a bare level says otherwise; a filter that only switches things off leaves the rest on. A named topic is the same for all
-//! peers, except that `peer.ID=off` leaves out all of that peer.
+//! A level includes those listed before it. The last directive for a topic wins, and `raft::log` takes precedence over
+//! `raft`. Enabling anything by name disables the rest, unless a bare level sets a default. A filter that only disables
+//! leaves the rest on. Topic directives apply to all peers, except those with `peer.ID=off`.
 //!
-//! An event's topic is the one that it names, else that of its kind (`lock` of `lock.wait`). The topic of what came in
-//! through `tracing`, spans too, or through another logger is its target.
+//! An event's topic defaults to the prefix of its kind (`lock` for `lock.wait`). For `tracing` and other loggers it is
+//! the target.
 //!
-//! What keeps a trace readable is always recorded, see [`is_always_recorded`], and so are panics ([`PANIC_TOPIC`]).
+//! Structural events ([`is_always_recorded`]) and panics ([`PANIC_TOPIC`]) are never filtered out.
 
 use std::fmt;
 
@@ -126,14 +124,14 @@ impl Filter {
         let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty());
         for (number, part) in parts.enumerate() {
             if number == MAX_PARTS {
-                troubles.push(format!("what follows the first {MAX_PARTS} parts is left out"));
+                troubles.push(format!("ignoring all but the first {MAX_PARTS} directives"));
                 break;
             }
             match Part::parse(part) {
                 Ok(Part::Rest(level)) => rest = Some(level),
                 Ok(Part::Topic(topic, level)) => set(&mut filter.topics, topic.to_owned(), level),
                 Ok(Part::Peer(peer, level)) => set(&mut filter.peers, peer, level),
-                Err(trouble) => troubles.push(format!("`{part}` is left out: {trouble}")),
+                Err(trouble) => troubles.push(format!("ignoring `{part}`: {trouble}")),
             }
         }
         let mut levels =
@@ -229,22 +227,25 @@ impl<'a> Part<'a> {
             Some((name, word)) => {
                 let level = Level::from_name(word.trim());
                 let levels = Level::ALL.map(Level::name).join(", ");
-                (name.trim(), level.ok_or_else(|| format!("`{}` is no level; levels are {levels}", word.trim()))?)
+                (
+                    name.trim(),
+                    level.ok_or_else(|| format!("invalid level `{}`: expected one of {levels}", word.trim()))?,
+                )
             }
         };
         if let Some(peer) = name.strip_prefix("peer.") {
-            let say = "a peer's id is missing; write `peer.2=debug`";
+            let say = "missing peer id; write `peer.2=debug`";
             return if peer.is_empty() { Err(say.into()) } else { Ok(Part::Peer(Id::parse(peer).into(), level)) };
         }
         if let Some(kind) = Kind::from_name(name).filter(|kind| kind.topic() != name) {
-            return Err(format!("a kind of event is switched with its topic; write `{}`", kind.topic()));
+            return Err(format!("expected a topic, found an event kind; write `{}`", kind.topic()));
         }
         if name.is_empty() {
-            return Err("a topic is missing before `=`; write `vote=debug`, or a level alone for all".into());
+            return Err("missing topic before `=`; write `vote=debug`, or a bare level for all topics".into());
         }
         if let Some(odd) = name.chars().find(|odd| odd.is_whitespace() || odd.is_control() || matches!(odd, '=' | ';'))
         {
-            return Err(format!("a topic has no {odd:?}; parts are separated by commas"));
+            return Err(format!("invalid character {odd:?} in a topic; separate directives with commas"));
         }
         Ok(Part::Topic(name, level))
     }
@@ -321,11 +322,11 @@ mod tests {
         assert_eq!(
             troubles,
             [
-                "`vote=debgu` is left out: `debgu` is no level; levels are off, error, warn, info, debug, trace",
-                "`=info` is left out: a topic is missing before `=`; write `vote=debug`, or a level alone for all",
-                "`peer.=off` is left out: a peer's id is missing; write `peer.2=debug`",
-                "`lock.wait=off` is left out: a kind of event is switched with its topic; write `lock`",
-                "`a;b` is left out: a topic has no ';'; parts are separated by commas",
+                "ignoring `vote=debgu`: invalid level `debgu`: expected one of off, error, warn, info, debug, trace",
+                "ignoring `=info`: missing topic before `=`; write `vote=debug`, or a bare level for all topics",
+                "ignoring `peer.=off`: missing peer id; write `peer.2=debug`",
+                "ignoring `lock.wait=off`: expected a topic, found an event kind; write `lock`",
+                "ignoring `a;b`: invalid character ';' in a topic; separate directives with commas",
             ]
         );
         assert_eq!(filter.to_string(), "off,log=debug,peer=trace");

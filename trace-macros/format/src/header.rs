@@ -1,4 +1,4 @@
-//! What a trace says about the run that it comes from: enough to find the machine, the process and the seed again.
+//! Metadata about a recorded run: host, process, start time and free-form values such as the seed.
 
 use crate::value::Value;
 

@@ -1,27 +1,22 @@
-//! JSON Lines (`.jsonl`): the form of a trace that any language can write; reader and writer.
+//! Reads and writes JSON Lines traces (`.jsonl`), which any language can emit.
 //!
-//! # The rules
+//! # Reading
+//! - The first line is the header. It requires `peerscope` (the version, 1) and `unit` (`ns`); unknown keys become
+//!   metadata.
+//! - Each further line is one event of at most [`MAX_LINE`] bytes. Blank lines, `\r\n` and a UTF-8 byte order mark are
+//!   accepted.
+//! - `ts peer test cluster inc term task` form the event's envelope, in any order; `null` means unknown. An envelope
+//!   field of the wrong type is kept as an ordinary field.
+//! - Unknown kinds and fields are kept, nested up to [`crate::value::MAX_DEPTH`] deep. The last of duplicate keys wins.
+//! - Ids, counts, terms and indexes may be strings or numbers: `4` equals `"4"`. Integers from `i64::MIN` to `u64::MAX`
+//!   are exact; other numbers are 64-bit floats.
+//! - An invalid line is reported and skipped. A missing or decreasing `ts` is replaced by that of the previous event.
 //!
-//! - The first line is the header; of its keys only `peerscope` (the version, 1) and `unit` (`ns`) are required. Keys
-//!   that it does not know are kept among the free ones. Then follows one event a line, of at most [`MAX_LINE`] bytes.
-//!   Blank lines, `\r\n` and a UTF-8 byte order mark are accepted.
-//! - `ts peer test cluster inc term task` are always the event's head, wherever they stand in the line; `null` there
-//!   means unknown. A head field of the wrong type is kept as an ordinary field of that name.
-//! - Kinds and fields that the vocabulary does not know are kept as they are, lists and maps and `null` included, up to
-//!   a depth of [`crate::value::MAX_DEPTH`]. Of a key that stands twice in one event, the last counts.
-//! - Ids are strings or numbers; `4` and `"4"` are the same id and are stored as the number. Counts, terms and indexes
-//!   may be strings as well. Integers are exact from `i64::MIN` to `u64::MAX`, all other numbers are 64-bit floats.
-//! - What is wrong with a line costs that line alone, and is said: not JSON, no `kind`, too long, torn. A missing `ts`
-//!   or one that runs backwards becomes the previous event's.
-//!
-//! # The canonical form
-//!
-//! [`LineWriter`] writes ids always as strings, and the keys of an event in one order: `ts sim test cluster peer inc
-//! term task kind`, the kind's own fields as the vocabulary lists them, `src level topic restored`, the unknown fields
-//! as they came. Reading what it wrote and writing that again gives the same bytes. What JSON cannot say becomes text:
-//! a float that is no number (`"NaN"`, `"inf"`, `"-inf"`), and whatever is nested more deeply than a reader accepts
-//! (`"..."`). Where the head lacks something, a record's field of that name stands in its place; where it does not, the
-//! field is left out.
+//! # Canonical output
+//! [`LineWriter`] writes ids as strings and keys in this order: `ts sim test cluster peer inc term task kind`, the
+//! kind's fields, `src level topic restored`, then unknown fields. Its output round-trips byte for byte. Non-finite
+//! floats become `"NaN"`, `"inf"` or `"-inf"`, and values nested too deeply become `"..."`. A field named like an
+//! envelope field is written only if the envelope lacks it.
 
 mod assemble;
 mod blocks;

@@ -1,19 +1,20 @@
-//! What Peerscope's emitters and its analyzer share, and nothing else: the vocabulary of events, and its two file
-//! forms, each with writer and reader side by side.
+//! Peerscope's event kinds, with readers and writers for its two trace formats. The recorder and the analyzer share
+//! this crate.
 //!
-//! - [`vocabulary`]: every event kind, declared once: name, fields, types, meaning.
-//! - [`value`]: the values that fields hold, owned and borrowed; ids, terms, log indexes.
-//! - [`shape`]: how one call site's records look: constant fields once, the others by encoding.
-//! - [`filter`]: which events a recorder was told to leave out.
-//! - [`header`]: what a trace says about the run that it comes from.
-//! - [`wire`]: the native file (`.pscope`); its grammar is that module's documentation.
-//! - [`varint`]: integers on the wire.
-//! - `json` (feature `json`): the same events as JSON Lines.
+//! - [`vocabulary`]: every event kind and its fields.
+//! - [`value`]: field values, ids, terms and log indexes.
+//! - [`shape`]: the record layout of a call site.
+//! - [`filter`]: the `PEERSCOPE` event filter.
+//! - [`header`]: metadata about the recorded run.
+//! - [`escape`]: safe printing of strings from a trace.
+//! - `json` (feature `json`): the JSON Lines format, which other emitters should write.
+//! - [`wire`] and [`varint`]: the native `.pscope` format, intended for Peerscope's own crates.
 //!
-//! Data flow: a recorder registers a [`shape::Shape`] per call site and appends records; a reader gets [`shape::Record`]s
-//! back and turns one into a typed [`vocabulary::Body`] where it knows the kind.
+//! A recorder registers one [`shape::Shape`] per call site and appends records. A reader decodes each [`shape::Record`]
+//! into a typed [`vocabulary::Body`].
 
 mod corrupt;
+pub mod escape;
 pub mod filter;
 pub mod header;
 #[cfg(feature = "json")]

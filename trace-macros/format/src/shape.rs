@@ -1,8 +1,7 @@
-//! Shapes: what all records of one call site have in common is written once, and each record carries only what differs.
+//! Record layouts. What the records of one call site share is stored once, in a [`Shape`].
 //!
-//! A [`Shape`] names the kind and lists the fields; a field's [`Encoding`] says how its bytes look in each record, or
-//! carries the value itself if it never changes there ([`Encoding::Const`]: source line, topic, DPrintf template).
-//! Hence no record spends a byte on absent fields, and a reader can walk records of kinds that it has never heard of.
+//! A shape names the kind and lists its fields. Each field has an [`Encoding`] or is a constant, such as the source
+//! line. Absent fields take no space, and a reader can skip records of unknown kinds.
 
 use crate::corrupt::Corrupt;
 use crate::table::Strings;

@@ -57,7 +57,7 @@ impl Strings {
     /// The text with this id.
     #[inline]
     pub fn get(&self, id: u64) -> Result<&str, Corrupt> {
-        self.0.get(id).map(|text| &**text).ok_or(Corrupt("a text is not in the string table"))
+        self.0.get(id).map(|text| &**text).ok_or(Corrupt("a string id is not in the string table"))
     }
 
     /// How many ids there are, unused ones included.

@@ -348,7 +348,7 @@ impl Encoding {
             Encoding::Bool => match cursor.byte()? {
                 0 => ValueRef::Bool(false),
                 1 => ValueRef::Bool(true),
-                _ => return Err(Corrupt("a truth value is neither 0 nor 1")),
+                _ => return Err(Corrupt("invalid boolean: expected 0 or 1")),
             },
             Encoding::F64 => ValueRef::F64(decode_f64(cursor)?),
             Encoding::Text => ValueRef::Text(cursor.text()?),

@@ -127,7 +127,7 @@ impl<'a> Cursor<'a> {
     pub fn text(&mut self) -> Result<&'a str, Corrupt> {
         let len = self.u64()?;
         let bytes = self.take(usize::try_from(len).unwrap_or(usize::MAX))?;
-        std::str::from_utf8(bytes).map_err(|_| Corrupt("a text is not UTF-8"))
+        std::str::from_utf8(bytes).map_err(|_| Corrupt("a string is not valid UTF-8"))
     }
 }
 

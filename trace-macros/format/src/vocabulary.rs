@@ -2,7 +2,7 @@
 //! documentation derive from this file.
 //!
 //! A line reads `"name" TypedForm { field: Type, rust_name = "field": Type }`; the types are those of
-//! [`FieldType`]. To add a kind, add its line; its emitter and whoever judges it are separate.
+//! [`FieldType`]. The doc comment of each kind is its entry in the generated event reference.
 
 mod declare;
 
@@ -12,198 +12,241 @@ use self::declare::{field_name, field_type, rust_type, vocabulary};
 use crate::value::{FieldType, FromValue, Id, ValueRef};
 
 vocabulary! {
-    /// A DPrintf line: template plus named values; the template is not formatted while the program runs.
+    /// A log line. `msg` is a template with `{name}` placeholders, and `args` maps the names to their values.
     "log" Log { msg: Text, args: Map }
 
-    /// A test begins.
+    /// The test called `name` begins.
     "test.begin" TestBegin { name: Text }
-    /// A test ends; verdict `pass` or `fail`.
+    /// The test called `name` ends. `verdict` is `pass` or `fail`; `why` is the failure message.
     "test.end" TestEnd { name: Text, verdict: Text, why: Text }
-    /// What the test does now ("disconnect leader 1").
+    /// The test enters the phase described by `name`, such as "disconnect leader 1".
     "test.phase" TestPhase { name: Text }
-    /// A fault that the test or the simulated network injects: `partition heal crash restart disconnect connect delay drop reorder pause`.
+    /// The test or simulated network injects a fault that affects `peers`. `what` is `partition`, `heal`, `crash`,
+    /// `restart`, `disconnect`, `connect`, `delay`, `drop`, `reorder` or `pause`; `detail` is free-form.
     "fault" Fault { what: Text, peers: Ids, detail: Any }
 
-    /// A peer's incarnation begins; `how` = `fresh restarted attached` (the trace joined in mid-life).
+    /// An incarnation of the peer starts. `name` is its display name, and `members` lists all peers of the cluster,
+    /// including this one. `how` is `fresh`, `restarted` or `attached` (already running when recording began, so its
+    /// earlier state is unknown).
     "peer.start" PeerStart { name: Text, members: Ids, how: Text }
-    /// A peer's incarnation ends; `how` = `killed crashed returned`.
+    /// The incarnation of the peer called `name` stops. `how` is `killed`, `crashed` or `returned`.
     "peer.stop" PeerStop { name: Text, how: Text }
 
-    /// The peer now has this role in its term.
+    /// The peer takes `role` in the event's `term`: `follower`, `candidate`, `leader`, `precandidate` or `learner`.
     "role" Role { role: Text }
-    /// The peer's current term is now the event's `term`.
+    /// The peer sets `currentTerm` to the event's `term`.
     "term" TermChange {}
-    /// The peer gave its vote of the event's `term`.
+    /// The peer votes for the candidate `for`, which may be itself, in the event's `term`.
     "vote" Vote { candidate = "for": Id }
 
-    /// The peer wrote these entries at `first`, `first+1`, ... over what stood there; entries behind them stay.
+    /// The peer writes `entries` at consecutive indexes from `first`, overwriting any entries there and keeping later
+    /// ones. Each entry has a `term` and a `digest` that identifies its command; either may be omitted if unknown.
     "log.append" LogAppend { first: Index, entries: Entries }
-    /// The peer removed this index and all behind it.
+    /// The peer deletes the log entry at index `from` and all entries after it.
     "log.truncate" LogTruncate { from: Index }
-    /// The peer's commit index is now this.
+    /// The peer sets `commitIndex` to `index`.
     "commit" Commit { index: Index }
-    /// The peer applied this entry to its state machine; `client` and `op` = the request, for exactly-once.
+    /// The peer applies the entry at `index` to its state machine. `entry_term` and `digest` identify the entry, as in
+    /// `log.append`. `client` and `op` identify the client request, for the exactly-once check.
     "apply" Apply { index: Index, entry_term: Term, digest: Id, client: Id, op: Id }
-    /// A leader's view of a follower's log.
+    /// The leader sets `nextIndex` to `next` and `matchIndex` to `match` for the follower `of`.
     "progress" Progress { of: Id, next: Index, matched = "match": Index }
-    /// This state is durable now.
+    /// The peer has persisted `currentTerm` (`durable_term`), `votedFor` (`vote`, null for none) and its log up to
+    /// `last_index`. Emit it once the write is durable, with the values that were written.
     "persist" Persist { durable_term: Term, vote: Id, last_index: Index }
-    /// The log was compacted up to `last_index` (`taken`), or replaced by a leader's snapshot (`installed`: also sets commit and apply).
+    /// A snapshot replaces the log up to `last_index`, whose entry has term `last_term`. `how` is `taken` (local
+    /// compaction) or `installed` (from the leader; also sets `commitIndex` and `lastApplied`).
     "snapshot" Snapshot { last_index: Index, last_term: Term, how: Text }
-    /// Membership in this peer's view, in force from here on.
+    /// The peer adopts the configuration at log index `index`. A quorum is a majority of `voters` and of each set in
+    /// `joint`; `learners` do not count.
     "config" Config { index: Index, voters: Ids, joint: IdSets, learners: Ids }
 
-    /// A timer was set; `why` it was.
+    /// The timer `timer` is set or reset to fire in `after` ns. `name` is its purpose, such as `election`, and `why` is
+    /// the reason. `select` identifies the select that it is a case of.
     "timer.set" TimerSet { timer: Id, name: Text, after: Nanos, why: Text, select: Id }
-    /// A timer was stopped.
+    /// The timer `timer` is canceled. `name`, `why` and `select` are as in `timer.set`.
     "timer.stop" TimerStop { timer: Id, name: Text, why: Text, select: Id }
-    /// A timer fired.
+    /// The timer `timer` fires. `name`, `why` and `select` are as in `timer.set`.
     "timer.fire" TimerFire { timer: Id, name: Text, why: Text, select: Id }
 
-    /// The caller sends a request.
+    /// Peer `from` sends a `method` request to peer `to`. `rpc` is unique in the run and shared by the four events of a
+    /// call. The other fields are Raft's arguments: `msg_term` (`term`), `prev_index` (`prevLogIndex`), `prev_term`
+    /// (`prevLogTerm`), `count` (number of entries), `leader_commit` (`leaderCommit`), `last_index` (`lastLogIndex`)
+    /// and `last_term` (`lastLogTerm`).
     "rpc.send" RpcSend {
         rpc: Id, method: Text, to: Id, from: Id, msg_term: Term,
         prev_index: Index, prev_term: Term, count: Count, leader_commit: Index, last_index: Index, last_term: Term,
     }
-    /// The handler starts.
+    /// The handler of request `rpc` starts. Emit it before the handler acquires any lock. Fields are as in `rpc.send`.
     "rpc.recv" RpcRecv {
         rpc: Id, method: Text, from: Id, to: Id, msg_term: Term,
         prev_index: Index, prev_term: Term, count: Count, leader_commit: Index, last_index: Index, last_term: Term,
     }
-    /// The handler answers.
+    /// The handler on peer `from` replies to the `method` request `rpc` of peer `to`. The reply carries `msg_term`
+    /// (`term`), `granted` (`voteGranted`), `success`, and `index` (the log index that it reports). `outcome` is as in
+    /// `rpc.return`.
     "rpc.reply" RpcReply {
         rpc: Id, method: Text, to: Id, from: Id, outcome: Text, msg_term: Term, granted: Flag, success: Flag, index: Index,
     }
-    /// The caller has the outcome: `ok timeout error dropped`.
+    /// The call `rpc` completes at the caller. `outcome` is `ok`, `timeout`, `error`, `dropped` or `cancelled`. Other
+    /// fields are as in `rpc.reply`.
     "rpc.return" RpcReturn {
         rpc: Id, method: Text, from: Id, to: Id, outcome: Text, msg_term: Term, granted: Flag, success: Flag, index: Index,
     }
 
-    /// A one-way message leaves.
+    /// Peer `from` sends a one-way message of type `method` to peer `to`. `msg` is unique in the run; `why` is a
+    /// free-form note. The Raft fields are as in `rpc.send` for requests and `rpc.reply` for replies.
     "msg.send" MsgSend {
         msg: Id, method: Text, to: Id, from: Id, why: Text, msg_term: Term, granted: Flag, success: Flag, index: Index,
         prev_index: Index, prev_term: Term, count: Count, leader_commit: Index, last_index: Index, last_term: Term,
     }
-    /// A one-way message arrives.
+    /// The message `msg` is received; a duplicate is received again with the same id. Fields are as in `msg.send`.
     "msg.recv" MsgRecv {
         msg: Id, method: Text, from: Id, to: Id, why: Text, msg_term: Term, granted: Flag, success: Flag, index: Index,
         prev_index: Index, prev_term: Term, count: Count, leader_commit: Index, last_index: Index, last_term: Term,
     }
-    /// The network loses a one-way message.
+    /// The network drops the message `msg` for the reason `why`. Other fields are as in `msg.send`.
     "msg.drop" MsgDrop { msg: Id, method: Text, from: Id, to: Id, why: Text, msg_term: Term }
-    /// The caller acts on an answer (counts the vote, moves an index).
+    /// The caller acts on the reply identified by `rpc` or `msg`; `purpose` describes how, such as "count the vote". Do
+    /// not emit it for stepping down on a higher term. The extra field `inferred` is true if the emitter guessed the
+    /// id.
     "reply.used" ReplyUsed { rpc: Id, msg: Id, purpose: Text }
 
-    /// A task starts another; `thread` = the only one that can poll it, if it is an async one and there is only one.
+    /// The task spawns the task `child`, called `name`. A `daemon` may wait for work forever. If `child` is async and
+    /// only one thread can poll it, `thread` is that thread's task id.
     "task.spawn" TaskSpawn { child: Id, name: Text, daemon: Flag, thread: Id }
-    /// A task's first event.
+    /// The first event of a task. `name` and `daemon` are as in `task.spawn`. The extra field `worker` is true for a
+    /// thread of an async runtime.
     "task.begin" TaskBegin { name: Text, daemon: Flag }
-    /// A task's last event; `how` = `ok`, `panic: MESSAGE`, `cancelled`, `killed`; `cpu` = ns used.
+    /// The last event of a task. `how` is `ok`, `panic: MESSAGE`, `cancelled` or `killed`; `cpu` is its CPU time in ns.
     "task.end" TaskEnd { how: Text, cpu: Nanos }
-    /// A task begins to wait for the end of `child`. Here and where other waits begin, `thread` = the one that the wait blocks
-    /// in the midst of a poll, so that it polls nobody else meanwhile. Who awaits in an async way blocks none.
+    /// The task starts to wait for the task `child` to end. `thread` is as in `lock.wait`.
     "task.join" TaskJoin { child: Id, thread: Id }
-    /// The end of `child` was seen.
+    /// The task has joined the task `child`.
     "task.joined" TaskJoined { child: Id }
-    /// An async task is polled for the `seq`th time.
+    /// The thread `by` polls the async task; `seq` counts the task's polls.
     "task.poll" TaskPoll { by: Id, seq: Count }
-    /// An async task's poll ended without a result; `wakers` = how many ways there are to wake it, if that is known.
+    /// The poll returns `Pending`. `wakers` is the number of live wakers, if known; `by` and `seq` are as in
+    /// `task.poll`.
     "task.pend" TaskPend { by: Id, seq: Count, wakers: Count }
-    /// An async task was woken by task `by`.
+    /// The async task is woken by the task `by`; `seq` is the number of its latest poll.
     "task.wake" TaskWake { by: Id, seq: Count }
 
-    /// A lock is made; `awaited` = an async task that waits for it gives its thread back meanwhile; `data` = it has a value of its own,
-    /// of which no event tells who reads or writes it.
+    /// Declares the lock `lock`, called `name`. `rw` marks a read-write lock, whose `policy` is `writer-first`,
+    /// `reader-first`, `fair` or `unknown`. `awaited` marks an async lock. `data` is true if it wraps a value whose
+    /// accesses are not recorded.
     "lock.new" LockNew { lock: Id, name: Text, rw: Flag, policy: Text, awaited: Flag, data: Flag }
-    /// A task is about to block on a lock. Here and where other waits begin, `for` = no longer than that; `alone` = it blocks the
-    /// only thread that there is, so that nobody is left who could do anything.
+    /// The task is about to block on `lock`; omit the event if the lock is free. `mode` is `exclusive`, `shared` or
+    /// `upgradable`. `for` is the timeout in ns. `thread` is the executor thread that an async task blocks (omit it for
+    /// an `.await`). `alone` is true if the wait blocks the only thread of the process.
     "lock.wait" LockWait { lock: Id, mode: Text, thread: Id, alone: Flag, limit = "for": Nanos }
-    /// A lock was taken (`outcome` absent, `ok` or `poisoned`), or the attempt ended without it; `seq` counts acquisitions. `for` = it
-    /// would have waited no longer than that: 0 for an attempt that never waits.
+    /// An attempt to acquire `lock` in `mode` ends. The task holds the lock if `outcome` is absent, `ok` or `poisoned`,
+    /// and not if it is `busy`, `timeout` or `cancelled`. `seq` counts the lock's acquisitions; increment it while
+    /// holding the lock. `for` is the timeout in ns, 0 for a try-lock.
     "lock.acquire" LockAcquire { lock: Id, mode: Text, seq: Count, outcome: Text, limit = "for": Nanos }
-    /// A hold ends.
+    /// The task releases `lock`. `mode` and `seq` are those of the acquisition.
     "lock.release" LockRelease { lock: Id, mode: Text, seq: Count }
-    /// An upgradable hold becomes exclusive.
+    /// The task upgrades its hold of `lock` to exclusive. `mode`, `seq` and `outcome` are as in `lock.acquire`.
     "lock.upgrade" LockUpgrade { lock: Id, mode: Text, seq: Count, outcome: Text }
-    /// A hold becomes weaker.
+    /// The task downgrades its hold of `lock` to `mode`. `seq` is as in `lock.acquire`.
     "lock.downgrade" LockDowngrade { lock: Id, mode: Text, seq: Count }
 
-    /// A semaphore is made.
+    /// Declares the semaphore `sem`, called `name`, with `permits` initial permits. The extra field `external` is as in
+    /// `chan.new`.
     "sem.new" SemNew { sem: Id, name: Text, permits: Signed }
-    /// A task is about to block on `n` permits.
+    /// The task is about to block until `sem` has `n` permits. `alone` and `for` are as in `lock.wait`.
     "sem.wait" SemWait { sem: Id, n: Signed, alone: Flag, limit = "for": Nanos }
-    /// `n` permits were taken, or the attempt ended without.
+    /// An attempt to acquire `n` permits of `sem` ends, leaving `permits` available. It succeeded if `outcome` is
+    /// absent or `ok`.
     "sem.acquire" SemAcquire { sem: Id, n: Signed, permits: Signed, outcome: Text }
-    /// `n` permits were given back or stored.
+    /// The task releases or adds `n` permits of `sem`, making `permits` available.
     "sem.release" SemRelease { sem: Id, n: Signed, permits: Signed }
 
-    /// A condition variable is made.
+    /// Declares the condition variable `cond`, called `name`. The extra field `external` is as in `chan.new`.
     "cond.new" CondNew { cond: Id, name: Text }
-    /// A task is about to wait, giving up `lock`.
+    /// The task is about to wait on `cond`; emit the `lock.release` of `lock` next. `thread`, `alone` and `for` are as
+    /// in `lock.wait`.
     "cond.wait" CondWait { cond: Id, lock: Id, thread: Id, alone: Flag, limit = "for": Nanos }
-    /// The wait ended; `seq` of the notify that ended it, where known.
+    /// The wait on `cond` ends; emit the `lock.acquire` of `lock` afterward. `seq` identifies the notification, if
+    /// known. `outcome` is `ok` (the default), `timeout` or `cancelled`.
     "cond.wake" CondWake { cond: Id, lock: Id, seq: Count, outcome: Text }
-    /// One waiter or `all` are woken; `waiters` = how many there were.
+    /// The task notifies one waiter of `cond`, or every waiter if `all` is true. `waiters` is the number of waiting
+    /// tasks; `seq` counts the notifications.
     "cond.notify" CondNotify { cond: Id, all: Flag, waiters: Count, seq: Count }
 
-    /// A channel is made; no `capacity` = unbounded, 0 = rendezvous; `flavor` = `queue oneshot watch broadcast`.
+    /// Declares the channel `chan`, called `name`. `capacity` is 0 if unbuffered and absent if unbounded. `flavor` is
+    /// `queue`, `oneshot`, `watch` or `broadcast`. The extra field `external` is true if untraced code can end waits on
+    /// it.
     "chan.new" ChanNew { chan: Id, name: Text, capacity: Count, flavor: Text }
-    /// A send begins.
+    /// The task is about to block sending the value with id `item` on `chan`. A blocking select emits one event per
+    /// case, all with the same `select` id. `thread`, `alone` and `for` are as in `lock.wait`.
     "chan.send" ChanSend { chan: Id, item: Id, select: Id, thread: Id, alone: Flag, limit = "for": Nanos }
-    /// A send ends.
+    /// A send on `chan` ends. Pair it with its receive by `seq` (the value's position in the channel's order) or `item`
+    /// (any unique id). `select` ends all cases of that select. `outcome` is `ok` (the default), `closed`, `full`,
+    /// `timeout` or `cancelled`.
     "chan.sent" ChanSent { chan: Id, seq: Count, item: Id, select: Id, outcome: Text }
-    /// A receive begins.
+    /// The task is about to block receiving from `chan`. Other fields are as in `chan.send`.
     "chan.recv" ChanRecv { chan: Id, select: Id, thread: Id, alone: Flag, limit = "for": Nanos }
-    /// A receive ends.
+    /// A receive from `chan` ends. `seq`, `item` and `select` are as in `chan.sent`. `outcome` is `ok` (the default),
+    /// `closed`, `empty`, `lagged`, `timeout` or `cancelled`.
     "chan.received" ChanReceived { chan: Id, seq: Count, item: Id, select: Id, outcome: Text }
-    /// A channel is closed.
+    /// The channel `chan` is closed.
     "chan.close" ChanClose { chan: Id }
 
-    /// A wait group, barrier or latch is made.
+    /// Declares the wait group, barrier or latch `group`, called `name`, with the initial count `n`.
     "group.new" GroupNew { group: Id, name: Text, n: Signed }
-    /// Its count rises by `n` to `now`; `seq` counts the changes of the count.
+    /// The counter of `group` increases by `n` to `now`; `seq` counts its changes.
     "group.add" GroupAdd { group: Id, n: Signed, now: Signed, seq: Count }
-    /// Its count falls by `n` (absent: 1) to `now`.
+    /// The counter of `group` decreases by `n` (default 1) to `now`; `seq` counts its changes.
     "group.done" GroupDone { group: Id, n: Signed, now: Signed, seq: Count }
-    /// A task is about to wait for the count to reach zero.
+    /// The task is about to block until the counter of `group`, currently `now`, is zero. `thread` and `alone` are as
+    /// in `lock.wait`.
     "group.wait" GroupWait { group: Id, now: Signed, thread: Id, alone: Flag }
-    /// The wait ended, or there was nothing to wait for; `seq` = the last change that it saw.
+    /// A wait on `group` returns, whether or not it blocked. `now` is the counter and `seq` the last change observed.
+    /// It succeeded if `outcome` is absent or `ok`.
     "group.pass" GroupPass { group: Id, now: Signed, seq: Count, outcome: Text }
 
-    /// A one-time initialisation begins.
+    /// The task starts the one-time initialization `once`.
     "once.begin" OnceBegin { once: Id }
-    /// It ended.
+    /// The initialization `once` ends. It succeeded if `outcome` is absent or `ok`.
     "once.end" OnceEnd { once: Id, outcome: Text }
-    /// A task found it done.
+    /// The task finds `once` already initialized.
     "once.pass" OncePass { once: Id }
 
-    /// A task is about to sleep.
+    /// The task is about to sleep; `for` is the duration in ns. `thread` is as in `lock.wait`.
     "sleep" Sleep { duration = "for": Nanos, thread: Id }
-    /// It woke.
+    /// The sleep ends. `outcome` is `ok` (the default) or `cancelled`.
     "sleep.end" SleepEnd { outcome: Text }
 
-    /// An instrumented shared variable was read; `version` = the write that the read saw.
+    /// The task reads `value` from the shared variable `var`, called `name`. `version` identifies the write that it
+    /// observed. `atomic` is the memory ordering (`relaxed`, `acquire`, `release`, `acqrel` or `seqcst`); omit it for a
+    /// plain access.
     "var.read" VarRead { var: Id, name: Text, value: Any, version: Count, atomic: Text }
-    /// It was written; `version` counts its writes, this one included.
+    /// The task writes `value` to `var`. `version` counts the variable's writes, including this one. `name` and
+    /// `atomic` are as in `var.read`.
     "var.write" VarWrite { var: Id, name: Text, value: Any, version: Count, atomic: Text }
-    /// The program evaluated one of its own invariants; `lock` protects it.
+    /// The program checks its invariant `name`, with the result `holds`. `values` are shown if it fails; `lock` is the
+    /// lock that protects it.
     "invariant" Invariant { name: Text, holds: Flag, values: Map, lock: Id }
-    /// The program asks not to be told what this detector finds at the place of the task's next event, and says why.
+    /// Suppresses findings of `detector` at the source location of the task's next event, for the reason `why`.
     "allow" Allow { detector: Text, why: Text }
 
-    /// A client calls an operation, for linearizability.
+    /// The client `client` invokes `op` on the object `key`; each client has one open operation at most. `model` is
+    /// `register` (`read`, `write`, `cas`), `kv` (`get`, `put`, `append`, `txn`), `lock` (`lock`, `unlock`) or `queue`
+    /// (`enqueue`, `dequeue`). `args` is a bare value for one argument and a list for several.
     "op.call" OpCall { client: Id, model: Text, op: Text, key: Any, args: Any }
-    /// It returns; outcome `ok fail unknown`.
+    /// The open operation of `client` returns `result` from the peer `server`. `outcome` is `ok` (it took effect),
+    /// `fail` (it did not) or `unknown` (it may take effect at any later time).
     "op.return" OpReturn { client: Id, outcome: Text, result: Any, server: Id }
 
-    /// A foreign `tracing` span is entered.
+    /// The task enters the `tracing` span `span`, with its `name` and `fields`.
     "span.enter" SpanEnter { span: Id, name: Text, fields: Map }
-    /// It is left.
+    /// The task exits the span `span`. Fields are as in `span.enter`.
     "span.exit" SpanExit { span: Id, name: Text, fields: Map }
 
-    /// The program ended by itself (`exit N`, `panic`); a trace without it was cut off.
+    /// The process exits; `how` is `exit N` or `panic`. A trace without this event is treated as truncated.
     "process.end" ProcessEnd { how: Text }
-    /// A gap: everything that is missing is said.
+    /// The emitter dropped `events` events, `bytes` bytes in all, for the reason `why`.
     "lost" Lost { events: Count, bytes: Count, why: Text }
 }
 
@@ -213,7 +256,7 @@ pub enum Waiting {
     /// It begins a wait, and ends what was begun before unless both are cases of one select. Timers begin one only within a
     /// select.
     Begins,
-    /// The scheduling of an async task: no deed of its own, it ends nothing.
+    /// The scheduling of an async task: it does not end a wait.
     Keeps,
     /// What a task can say and do while it waits for an RPC's answer; it ends every other wait.
     Talks,
@@ -321,7 +364,7 @@ pub(crate) trait OwnFields<'a> {
 pub enum Common {
     /// Simulated time in ns.
     Sim,
-    /// State read back from disk after a restart, not a new deed.
+    /// State read back from disk after a restart, not a new operation.
     Restored,
     /// "file:line".
     Src,

@@ -1,16 +1,16 @@
-//! The native file, `.pscope`: what the recorder leaves behind, whole up to the last committed record however the
-//! process ended.
+//! The native `.pscope` format, readable up to the last committed record however the process ended. This module is
+//! intended for Peerscope's own crates; other emitters should write JSON Lines.
 //!
 //! # Grammar
 //!
-//! Integers of a fixed width have their little end first; `varint` is [`crate::varint`]'s, `any` and `text` are
+//! Fixed-width integers are little-endian; `varint` is [`crate::varint`]'s, `any` and `text` are
 //! [`crate::value`]'s.
 //!
 //! ```text
 //! file       := head chunk*                        head: 4096 bytes; every chunk: `chunk_size` bytes
 //! head       := magic:byte{8} version:u32 chunk_size:u32 body_len:u32 crc:u32
 //!               lost_events:u64 lost_bytes:u64 chunks:u32 newest:u32 overwritten:u64{3} stop zero{40} body:any zero*
-//!               crc = CRC-32 of version, chunk_size, body_len and body; the counters behind it may change while the
+//!               crc = CRC-32 of version, chunk_size, body_len and body; the counters after it may change while the
 //!               program runs; chunks = 0 while the file is open, then the number of its chunks + 1; newest = the number
 //!               of the newest chunk of role 2 or 3, + 1; overwritten = events, bytes, and the ticks of the latest of them;
 //!               body = a map of `tick` ("ns" or "counter"), `start host boot pid clock one_writer`.
@@ -50,7 +50,7 @@
 //! field      := name:text tag:byte [any | count:varint field{count}]    any after tag 0, fields after tag 8
 //! ```
 //!
-//! # Why it survives
+//! # Crash safety
 //!
 //! The file is mapped shared, so every store is in the kernel's page cache the moment it retires; only a loss of power
 //! takes it away. A chunk has one writer at a time. The writer stores a record's bytes and then, with *release*, the new
@@ -58,21 +58,19 @@
 //! therefore sees whole records only. A definition is committed before the first record that uses it, so a reader that
 //! reads definitions *after* records finds them all. The length of a chunk whose writer died is its `committed`.
 //!
-//! # What a ring keeps
+//! # Ring mode
 //!
-//! A trace that keeps its latest events only gives the chunk of events that was sealed first to whoever needs one. Before it
-//! does so it counts what the chunk holds as overwritten, raises the time of the latest of these records, and takes the
-//! chunk's magic away; the new owner's generation is a higher one. Definitions and slots are never overwritten: with them a
-//! reader knows what the objects are called that the rest is about, and what each live task holds and waits for since
-//! when (see `put_back` for how it is put together). What comes and goes with the program's work is none of the definitions: tasks
-//! name themselves in each chunk, and what an object is called stands in a slot as long as it is there or spoken of. So the
-//! file does not grow with the number of tasks and objects that there ever were.
+//! A ring reuses the oldest sealed event chunk. It first counts the chunk's records as overwritten, records their
+//! latest timestamp and clears the chunk's magic; the new owner has a higher generation. Definitions and slots are
+//! never overwritten, so a reader still knows object names and what each live task holds and waits for. Task ids are
+//! stored per chunk and object names in reusable slots, so the file does not grow with the number of tasks and objects
+//! ever created.
 //!
-//! # What a damaged file costs
+//! # Corruption
 //!
-//! A sealed chunk whose sum is wrong is left out whole. In a chunk that is not sealed (those in use when a
-//! process was killed, or that threads still held when it ended) there is no sum: damage there shows where it breaks the grammar, and the rest of that chunk is left out.
-//! Each definition has a sum of its own. [`Image::read`] says what was left out, with offsets.
+//! A sealed chunk with a wrong checksum is skipped. An unsealed chunk (in use when the process ended) has no checksum
+//! and is read up to the first invalid record. Each definition has its own checksum. [`Image::read`] reports what it
+//! skipped, with offsets.
 
 mod builder;
 mod census;

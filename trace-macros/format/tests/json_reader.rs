@@ -95,7 +95,7 @@ fn numbers_are_exact() {
     check(
         r#"{"ts":18446744073709551615,"kind":"x","a":-9223372036854775808,"b":18446744073709551616,"c":0.1,"d":1e400,"e":5e-324}"#,
         &[],
-        &["corrupt: line 2 is not JSON: number out of range at its byte 105; it is left out"],
+        &["corrupt: line 2 is not JSON: number out of range at column 105; skipped"],
     );
     check(
         r#"{"ts":18446744073709551615,"kind":"x","a":-9223372036854775808,"b":18446744073709551616,"c":0.1,"d":-0,"e":5e-324}"#,
@@ -136,8 +136,8 @@ fn time_never_runs_backwards() {
             r#"{"ts":6,"kind":"e"}"#,
         ],
         &[
-            "unexpected: no usable `ts` in line 3, which got the time of the event before",
-            "unexpected: `ts` runs backwards in 2 lines (the first is line 4), which got the time of the event before",
+            "unexpected: missing or invalid `ts` in line 3; using the time of the previous event",
+            "unexpected: `ts` goes backwards in 2 lines (the first is line 4); using the time of the previous event",
         ],
     );
 }
@@ -153,10 +153,10 @@ fn a_wrong_type_is_kept_and_counted_once_for_each_field() {
             r#"{"ts":1,"kind":"role","role":7,"peer":[1],"term":-1}"#,
         ],
         &[
-            "unexpected: `index` of commit is not of its type in line 2; it is kept as it is",
-            "unexpected: `role` of role is not of its type in line 4; it is kept as it is",
-            "unexpected: `peer` of the events is not of its type in line 4; it is kept as it is",
-            "unexpected: `term` of the events is not of its type in line 4; it is kept as it is",
+            "unexpected: `index` of commit has the wrong type in line 2; kept as an untyped field",
+            "unexpected: `role` of role has the wrong type in line 4; kept as an untyped field",
+            "unexpected: `peer` of the events has the wrong type in line 4; kept as an untyped field",
+            "unexpected: `term` of the events has the wrong type in line 4; kept as an untyped field",
         ],
     );
 }
@@ -167,13 +167,13 @@ fn a_bad_line_costs_that_line_alone() {
         b"hello\n[1]\n{\"ts\":1}\n{\"ts\":1,\"kind\":7}\n{\"ts\":1,\"kind\":\"\xff\"}\n{\"ts\":1,\"kind\":\"a\"}garbage\n{\"ts\":1,\"kind\":\"a\"}\n\0\0\0\0",
         &[r#"{"ts":1,"kind":"a"}"#],
         &[
-            "corrupt: line 2 is not JSON: expected value at its byte 1; it is left out",
-            "corrupt: line 3 cannot be kept: invalid type: sequence, expected an object at its byte 0; it is left out",
-            "corrupt: line 4 has no `kind`, or one that is no string; it is left out",
-            "corrupt: line 5 has no `kind`, or one that is no string; it is left out",
-            "corrupt: line 6 is not UTF-8 from its byte 17 on; it is left out",
-            "corrupt: line 7 is not JSON: trailing characters at its byte 20; it is left out",
-            "corrupt: line 9 is not JSON: expected value at its byte 1; it is left out",
+            "corrupt: line 2 is not JSON: expected value at column 1; skipped",
+            "corrupt: line 3 cannot be stored: invalid type: sequence, expected an object at column 0; skipped",
+            "corrupt: line 4 has no `kind` of type string; skipped",
+            "corrupt: line 5 has no `kind` of type string; skipped",
+            "corrupt: line 6 is not UTF-8 at byte 17; skipped",
+            "corrupt: line 7 is not JSON: trailing characters at column 20; skipped",
+            "corrupt: line 9 is not JSON: expected value at column 1; skipped",
         ],
     );
 }
@@ -186,7 +186,7 @@ fn many_bad_lines_are_told_in_few_words() {
     let last = Problem {
         kind: ProblemKind::Corrupt,
         offset: HEADER.len() as u64 + 40,
-        detail: "980 lines (the first is line 22) had to be left out as well".into(),
+        detail: "also skipped 980 lines (the first is line 22)".into(),
     };
     assert_eq!(problems[20], last);
 }
@@ -196,7 +196,7 @@ fn a_torn_last_line_is_said_and_a_whole_one_needs_no_end() {
     check(
         "{\"ts\":1,\"kind\":\"a\"}\n{\"ts\":2,\"kind\":\"comm",
         &[r#"{"ts":1,"kind":"a"}"#],
-        &["cut-off: line 3 is torn: the file ends within it; it is left out"],
+        &["cut-off: line 3 is truncated; skipped"],
     );
     check("{\"ts\":1,\"kind\":\"a\"}", &[r#"{"ts":1,"kind":"a"}"#], &[]);
 }
@@ -213,8 +213,7 @@ fn windows_has_its_own_ways() {
 fn deep_nesting_ends_the_line_and_not_the_stack() {
     let nested = |depth: usize| format!("{{\"ts\":1,\"kind\":\"a\",\"x\":{}{}}}", "[".repeat(depth), "]".repeat(depth));
     check(&nested(33), &[&nested(33)], &[]);
-    let said =
-        "corrupt: line 2 cannot be kept: lists and maps are nested more than 32 deep at its byte 56; it is left out";
+    let said = "corrupt: line 2 cannot be stored: lists and maps are nested more than 32 deep at column 56; skipped";
     check(&nested(34), &[], &[said]);
     let input = format!("{HEADER}{}", "{\"x\":[".repeat(1_000_000));
     assert_eq!(read(&mut input.as_bytes()).expect("a header").1.len(), 1);
@@ -223,10 +222,10 @@ fn deep_nesting_ends_the_line_and_not_the_stack() {
 #[test]
 fn a_line_without_end_is_left_out() {
     let long = format!("{{\"ts\":1,\"kind\":\"a\",\"x\":\"{}\"}}\n{{\"ts\":2,\"kind\":\"b\"}}\n", "x".repeat(MAX_LINE));
-    check(&long, &[r#"{"ts":2,"kind":"b"}"#], &["corrupt: line 2 is longer than 8 MiB; it is left out"]);
+    check(&long, &[r#"{"ts":2,"kind":"b"}"#], &["corrupt: line 2 is longer than 8 MiB; skipped"]);
     // Floats are longer on the wire than here, so a line that may be read can still be too large to keep.
     let floats = format!("{{\"ts\":1,\"kind\":\"a\",\"x\":[0.5{}]}}", ",0.5".repeat(1_500_000));
-    check(&floats, &[], &["corrupt: line 2 cannot be kept: an event is larger than 8 MiB; it is left out"]);
+    check(&floats, &[], &["corrupt: line 2 cannot be stored: an event is larger than 8 MiB; skipped"]);
 }
 
 #[test]
@@ -249,7 +248,7 @@ fn the_header_keeps_what_it_does_not_know() {
     let canonical = "{\"peerscope\":1,\"unit\":\"ns\",\"pid\":12,\"meta\":{\"start\":7,\"extra\":[1],\"a\":2}}\n";
     assert_eq!(common::to_json(&image), canonical);
     let details: Vec<_> = problems.iter().map(|problem| &problem.detail[..]).collect();
-    assert_eq!(details, ["`start` of the header is not of its type in line 1; it is kept as it is"]);
+    assert_eq!(details, ["`start` of the header has the wrong type in line 1; kept as an untyped field"]);
 }
 
 #[test]
@@ -257,16 +256,16 @@ fn what_is_no_trace_is_refused_with_a_reason() {
     for (input, reason) in [
         (&b""[..], "the file is empty"),
         (b"\n\n", "the file is empty"),
-        (b"\x89PScope\n", "its name should end in .pscope"),
+        (b"\x89PScope\n", "rename the file to end in .pscope"),
         (b"\xff\xfe{\0", "UTF-16"),
-        (b"hello\n", "its first line is not JSON"),
-        (b"[1]\n", "its first line is no object"),
-        (b"{\"a\":1}\n", "its first line has no key `peerscope`"),
+        (b"hello\n", "the first line is not JSON"),
+        (b"[1]\n", "the first line is not an object"),
+        (b"{\"a\":1}\n", "the first line has no key `peerscope`"),
         (b"{\"ts\":1,\"kind\":\"a\"}\n", "the header is missing"),
-        (b"{\"peerscope\":1,\"un", "the trace ends within its header"),
-        (b"{\"peerscope\":2,\"unit\":\"ns\"}\n", "another version"),
-        (b"{\"peerscope\":1,\"unit\":\"ms\"}\n", "another `unit`"),
-        (b"{\"peerscope\":1}\n", "does not say its `unit`"),
+        (b"{\"peerscope\":1,\"un", "the trace is truncated in its header"),
+        (b"{\"peerscope\":2,\"unit\":\"ns\"}\n", "format version"),
+        (b"{\"peerscope\":1,\"unit\":\"ms\"}\n", "unsupported `unit`"),
+        (b"{\"peerscope\":1}\n", "missing `unit`"),
     ] {
         let said = refusal(input);
         assert!(said.contains(reason), "{:?}: {said}", String::from_utf8_lossy(input));
@@ -276,5 +275,5 @@ fn what_is_no_trace_is_refused_with_a_reason() {
 #[test]
 fn a_header_that_no_native_file_could_keep_is_refused() {
     let floats = format!("{{\"peerscope\":1,\"unit\":\"ns\",\"x\":[0.5{}]}}\n", ",0.5".repeat(1_500_000));
-    assert!(refusal(floats.as_bytes()).contains("more than a native file could keep"));
+    assert!(refusal(floats.as_bytes()).contains("too large for a native trace"));
 }

@@ -90,7 +90,7 @@ fn however_many_chunks_are_overwritten_amid_the_reading_none_is_called_damaged()
             }
             let mut file = GoesRound { first_looks: 3, before, now: Cursor::new(after), looks: HashMap::new() };
             let (_, problems) = Image::read(&mut file).expect("it is a trace");
-            let sums = problems.iter().filter(|problem| problem.detail.contains("does not match its sum"));
+            let sums = problems.iter().filter(|problem| problem.detail.contains("checksum mismatch"));
             assert_eq!(sums.count(), 0, "oldest {oldest}, {reused} overwritten: {problems:?}");
             assert!(problems.iter().all(|problem| problem.kind != ProblemKind::Truncated), "{problems:?}");
         }

@@ -1,4 +1,4 @@
-//! Calls over [`tonic`], recorded at both ends: one line at each, and no change of the service or its messages.
+//! Records [`tonic`] calls at the client and the server, without changes to the service or its messages.
 //!
 //! ```
 //! use peerscope::Peer;
@@ -18,16 +18,15 @@
 //! # drop((client, service));
 //! ```
 //!
-//! The id of a call rides in its metadata (`peerscope-rpc`), and with it who calls (`peerscope-from`).
+//! The call id and the caller are sent as the metadata `peerscope-rpc` and `peerscope-from`.
 //!
-//! # What is told
-//! - A call is sent when the request goes out, and returns when its answer is complete, with the status that it bears: `ok`,
-//!   `timeout` (of the deadline: [`tonic::Request::set_timeout`], [`tonic::transport::Endpoint::timeout`]), else `error`. Whoever lets
-//!   go of it before has `cancelled` it. Its line is the one that made the [`Calls`]: tonic does not hand on the program's.
-//! - A handler is a task of the trace that works in its peer's name; tonic's own server would poll many of them as one thread.
-//!   It replies when it has its answer, or the first part of one that is streamed. If the caller, or a deadline, makes tonic drop it, the
-//!   task ends as `cancelled`, and there is no reply.
-//! - A request without an id, from a caller that is not recorded, is handled all the same, as one that nobody sent.
+//! # Recorded events
+//! - A call returns when its response is complete, with the outcome `ok`, `timeout` ([`tonic::Request::set_timeout`],
+//!   [`tonic::transport::Endpoint::timeout`]) or `error`; a dropped call is `cancelled`. Its source line is where
+//!   [`Calls`] was created.
+//! - Each handler is a task of its peer. It replies when the response, or the start of a stream, is ready. If tonic
+//!   drops the handler, the task ends as `cancelled` without a reply.
+//! - A request without an id is recorded with no matching send.
 
 mod calls;
 mod handles;

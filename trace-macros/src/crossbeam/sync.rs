@@ -1,4 +1,4 @@
-//! Waiting for several tasks: as `crossbeam::sync`, as far as there is something to wait for.
+//! Tracked replacements for the blocking types of `crossbeam::sync`.
 
 use std::fmt;
 use std::sync::Arc;

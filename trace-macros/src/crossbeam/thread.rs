@@ -1,4 +1,4 @@
-//! Threads that may borrow: as `crossbeam::thread`, and tasks of the trace as those of [`crate::thread`].
+//! A drop-in replacement for `crossbeam::thread`. Scoped threads are recorded as in [`crate::thread`].
 
 use std::fmt;
 use std::io;

@@ -20,7 +20,7 @@ macro_rules! lock {
         pub struct $name<T: ?Sized>($inner);
 
         impl<T> $name<T> {
-            #[doc = concat!("As the original's; the trace calls the lock after what it protects: `", stringify!($name), "<State>`.")]
+            #[doc = concat!("Creates a lock, named in the trace after the type it protects: `", stringify!($name), "<State>`.")]
             #[track_caller]
             pub const fn new(value: T) -> Self {
                 Self::of(Name::Type(|| format!(concat!(stringify!($name), "<{}>"), short_type_name::<T>())), value)

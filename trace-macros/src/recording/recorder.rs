@@ -166,7 +166,7 @@ fn decide() -> bool {
     }
     match alone(decide_now) {
         Some(Ok(Begun::Anew)) => has_begun(),
-        Some(Err(error)) => os::say(format_args!("nothing is recorded: {error}")),
+        Some(Err(error)) => os::say(format_args!("recording is disabled: {error}")),
         Some(Ok(Begun::Already)) | None => {}
     }
     STATE.now.load(Ordering::Relaxed) == ON
@@ -281,7 +281,8 @@ impl Builder {
     /// # Errors
     /// If the file cannot be created, or this process records already.
     pub fn start(self) -> io::Result<()> {
-        let begun = alone(|| self.begin()).unwrap_or_else(|| Err(io::Error::other("this thread begins to record")));
+        let begun = alone(|| self.begin())
+            .unwrap_or_else(|| Err(io::Error::other("this thread is already starting the recorder")));
         if let Begun::Anew = begun? {
             has_begun();
         }
@@ -292,7 +293,7 @@ impl Builder {
     fn go_on(self, recorder: &Recorder, folder: &Path) -> io::Result<Begun> {
         let path = self.place.file(folder);
         if !fork::is_new_child() {
-            return Err(named(&path, &io::Error::other("this process records already")));
+            return Err(named(&path, &io::Error::other("this process is already recording")));
         }
         STATE.has_begun.store(true, Ordering::Relaxed);
         if let Err(error) = fork::go_on(recorder, &path) {

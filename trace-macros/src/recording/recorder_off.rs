@@ -224,7 +224,7 @@ impl Builder {
     /// # Errors
     /// Always.
     pub fn start(self) -> io::Result<()> {
-        Err(io::Error::new(io::ErrorKind::Unsupported, "built without the feature `record` of peerscope"))
+        Err(io::Error::new(io::ErrorKind::Unsupported, "peerscope was built without the `record` feature"))
     }
 }
 

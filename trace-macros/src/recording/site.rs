@@ -439,7 +439,7 @@ const fn check_names(kind: Kind, names: &[&str]) {
     let mut place = 0;
     while place < names.len() {
         let is_extension = matches!((kind, names[place].as_bytes()), (Kind::ReplyUsed, b"inferred"));
-        assert!(is_extension || kind.has_field(names[place]), "the vocabulary knows no such field at this kind");
+        assert!(is_extension || kind.has_field(names[place]), "unknown field for this event kind");
         place += 1;
     }
 }

@@ -9,7 +9,7 @@ use crate::{__event, rpc_recv, rpc_reply};
 
 /// A request that is being handled. If it is let go of, there was no answer.
 #[derive(Debug)]
-#[must_use = "a request that is not replied to has no answer"]
+#[must_use = "no reply is recorded unless you call `reply` or `reply_with`"]
 pub struct Handling<P: InScope> {
     peer: P,
     id: Id,

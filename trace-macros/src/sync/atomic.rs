@@ -1,19 +1,13 @@
-//! Atomic variables whose accesses are events, with the feature `atomic`; without it this module is [`std::sync::atomic`]. To be
-//! asked for: a program that spins on a flag, or counts what it does, says more by it than by all else together
-//! (`PEERSCOPE=var=off` leaves it out without another build).
+//! Atomics that record their accesses. Without the `atomic` feature, this module is [`std::sync::atomic`]. Atomics can
+//! dominate a trace; `PEERSCOPE=var=off` omits them without a rebuild.
 //!
-//! # What is told
-//! Each access is the original's own, with the ordering that the program gave, and then an event with that ordering and the value:
-//! a `load` is a read, a `store` a write, and what reads and writes in one step is both, one after the other. What a task reads
-//! again and again, with one ordering, it says once: its first read of a value shows all that the later ones would, until it writes
-//! itself.
+//! Each access uses the ordering you pass, then records that ordering and the value. A read-modify-write is a read
+//! followed by a write. A task's repeated reads of one value with one ordering are recorded once, until it writes.
 //!
-//! # What is not
-//! - Which write a read has seen (`version`). To know it, the number of the write would have to stand in the same word as the
-//!   value, for which a 64-bit word has no room; and a `store` that counts would read as well, by which it would keep up a chain of
-//!   releases that the program's own store breaks: the recording would order what the program does not. So the value alone tells
-//!   whose write it was, where no other wrote the same.
-//! - Fences, and accesses by way of [`std`]'s own type, to which all of these lead by reference.
+//! # Not recorded
+//! - Which write a read observed (`version`): counting writes would add synchronization that the program lacks. The
+//!   analyzer matches by value, if only one write stored it.
+//! - Fences, and accesses through the underlying [`std`] type.
 //!
 //! ```
 //! use peerscope::sync::atomic::{AtomicU64, Ordering};   // instead of std::sync::atomic::{...}
@@ -172,7 +166,7 @@ numbers!(u8 u16 u32 u64 usize i8 i16 i32 i64 isize);
 /// Atomic types, from `AtomicU8 of u8, told as u64 by |value| value as u64, and` what else it can do.
 macro_rules! atomics {
     ($($atomic:ident$(<$T:ident>)? of $value:ty, told as $told:ident by $tell:expr, and $($operation:ident)*;)*) => { $(
-        #[doc = concat!("As [`std::sync::atomic::", stringify!($atomic), "`]; see the [module](self) for what is told.")]
+        #[doc = concat!("As [`std::sync::atomic::", stringify!($atomic), "`]; see the [module](self) for what is recorded.")]
         pub struct $atomic$(<$T>)? {
             variable: Variable,
             inner: original::$atomic$(<$T>)?,

@@ -1,7 +1,6 @@
-//! The tracked multi-producer, single-consumer channel: as [`std::sync::mpsc`].
+//! A drop-in replacement for [`std::sync::mpsc`], with the same error types.
 //!
-//! A send or receive that finds what it needs is one event; one that must block has its begin before. Values carry
-//! an id of 8 bytes beside them. The errors are the originals.
+//! A send or receive records one event, or two if it blocks. Each value carries an 8-byte id.
 
 use std::fmt;
 use std::sync::mpsc as std_mpsc;

@@ -71,7 +71,7 @@ impl WaitGroup {
         let seen = Seen::here();
         self.announce(seen);
         let mut count = self.lock();
-        let now = count.now.checked_add(n).expect("the WaitGroup's counter does not overflow");
+        let now = count.now.checked_add(n).expect("WaitGroup counter overflow");
         count.now = now;
         count.changes += 1;
         // While nobody can pass or count on: so the events stand in the order of the counts.

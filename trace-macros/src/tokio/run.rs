@@ -246,7 +246,7 @@ impl<F: Future> Future for Tracked<F> {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
         let mut this = self.project();
-        let mut inner = this.inner.as_mut().as_pin_mut().expect("a task is not polled after its end");
+        let mut inner = this.inner.as_mut().as_pin_mut().expect("task polled after completion");
         let mut polled = this.life.is_born(inner.as_mut());
         if polled.is_pending() {
             polled = this.life.part(|seen| this.turns.poll(seen, inner, context));

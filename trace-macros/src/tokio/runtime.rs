@@ -1,7 +1,6 @@
-//! Runtimes, as in [`tokio::runtime`](::tokio::runtime), tracked: what they and their handles start are tasks of the trace.
+//! A drop-in replacement for [`tokio::runtime`](::tokio::runtime) that tracks spawned tasks.
 //!
-//! What is not listed here is re-exported from the original as it is. A tracked runtime or handle goes wherever a reference
-//! to the original is asked for, and becomes one by `into`.
+//! Runtimes and handles dereference to tokio's, and convert with `into`. Other items are re-exported unchanged.
 
 mod builder;
 

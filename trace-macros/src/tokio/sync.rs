@@ -1,7 +1,6 @@
 //! Synchronisation, as in [`tokio::sync`](::tokio::sync), tracked.
 //!
-//! What is not listed here is re-exported from the original as it is. Locks and semaphores that the originals make with
-//! `new` and `const_new` have a third way here: `named`, with a name for people.
+//! Other items are re-exported unchanged. Create a lock or semaphore with `named` to give it a name in reports.
 
 pub use ::tokio::sync::*;
 

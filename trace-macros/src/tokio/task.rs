@@ -1,6 +1,6 @@
 //! Tasks, as in [`tokio::task`](::tokio::task), tracked.
 //!
-//! What is not listed here is re-exported from the original as it is.
+//! Other items are re-exported unchanged.
 
 mod child;
 mod join_handle;

@@ -1,7 +1,6 @@
 //! Time, as in [`tokio::time`](::tokio::time), tracked.
 //!
-//! What is not listed here is re-exported from the original as it is. Differences: [`Sleep`], [`Timeout`] and [`Interval`] are
-//! types of their own.
+//! [`Sleep`], [`Timeout`] and [`Interval`] are distinct from tokio's types. Other items are re-exported unchanged.
 
 mod timeout;
 

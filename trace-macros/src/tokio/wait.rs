@@ -111,7 +111,7 @@ where
         }
         let ended = this.begun.saw(polled.is_ready());
         let got = ready!(polled);
-        let (wait, seen, _) = ended.expect("a future is not polled after its end");
+        let (wait, seen, _) = ended.expect("future polled after completion");
         let end = this.end.take().expect("it was there with the wait");
         Poll::Ready(end(wait, seen, got))
     }

@@ -69,7 +69,7 @@ where
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<T> {
         let this = self.project();
         let got = ready!(this.inner.poll(context));
-        let (wait, end) = this.end.take().expect("a future is not polled after its end");
+        let (wait, end) = this.end.take().expect("future polled after completion");
         Poll::Ready(end(wait, None, got))
     }
 }

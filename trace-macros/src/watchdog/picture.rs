@@ -142,7 +142,8 @@ impl Picture {
     /// All who wait, of whom `stale` have waited for `after`.
     pub(super) fn in_words(&self, stale: usize, after: Duration) -> String {
         let (tasks, have) = if stale == 1 { ("task", "has") } else { ("tasks", "have") };
-        let mut text = format!("--- peerscope: {stale} {tasks} {have} waited for {after:?}, and nothing moves ---\n");
+        let mut text =
+            format!("--- peerscope: {stale} {tasks} {have} waited for {after:?} and cannot make progress ---\n");
         let waiting = || self.tasks.iter().filter(|(_, task)| !task.has_ended && !task.waits.is_empty());
         for (id, task) in waiting().take(MAX_TOLD) {
             let who = self.task(id);
@@ -157,7 +158,7 @@ impl Picture {
         }
         let more = waiting().count().saturating_sub(MAX_TOLD);
         if more > 0 {
-            let _ = writeln!(text, "  and {more} more, see peerscope stuck");
+            let _ = writeln!(text, "  and {more} more; run `peerscope stuck` to list them");
         }
         text
     }
@@ -190,9 +191,9 @@ impl Picture {
                 let to = to.as_ref().map_or_else(String::new, |to| format!(" to peer {to}"));
                 let handler = self.tasks.iter().find(|(_, task)| task.handles.as_ref() == Some(rpc));
                 let by = handler.map_or_else(String::new, |(id, _)| format!(", handled by {}", self.task(id)));
-                format!("for the reply of {method}{to}{by}")
+                format!("for the reply to {method}{to}{by}")
             }
-            On::Task(child) => format!("for the end of {}", self.task(child)),
+            On::Task(child) => format!("to join {}", self.task(child)),
             On::Other(kind, _) => for_what(*kind).to_owned(),
         }
     }
@@ -200,13 +201,13 @@ impl Picture {
 
 fn for_what(kind: Kind) -> &'static str {
     match kind {
-        Kind::CondWait => "for a notify",
+        Kind::CondWait => "on a condition variable",
         Kind::ChanSend => "to send",
         Kind::ChanRecv => "to receive",
-        Kind::GroupWait => "for a group to finish",
+        Kind::GroupWait => "on a wait group or barrier",
         Kind::SemWait => "for permits",
-        Kind::Sleep | Kind::TimerSet => "for time to pass",
-        _ => "for something",
+        Kind::Sleep | Kind::TimerSet => "for a timer",
+        _ => "for an unknown event",
     }
 }
 
@@ -221,8 +222,7 @@ fn lasting(now: u64, since: u64) -> String {
 
 /// `text` without what a terminal would obey.
 fn harmless(text: &str) -> String {
-    let plain = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
-    text.chars().map(plain).collect()
+    peerscope_format::escape::escape(text).into_owned()
 }
 
 pub(super) fn show(value: &Value) -> String {
@@ -284,8 +284,8 @@ mod tests {
         let locks = BTreeMap::from([("7".to_owned(), "raft".to_owned())]);
         let picture = Picture { tasks, locks, now: 10 * SECOND, frozen_at: None };
         let expected = "\
---- peerscope: 2 tasks have waited for 5s, and nothing moves ---
-  task 1 waits for the reply of Vote to peer 1, handled by task `handler` (2) of peer 1
+--- peerscope: 2 tasks have waited for 5s and cannot make progress ---
+  task 1 waits for the reply to Vote to peer 1, handled by task `handler` (2) of peer 1
       for 9.0 s at a.rs:1
       holds lock `raft` (7) for 9.0 s at b.rs:2
   task `handler` (2) of peer 1 waits for lock `raft` (7), held by task 1
@@ -296,6 +296,6 @@ mod tests {
 
     #[test]
     fn nothing_that_a_terminal_would_obey_gets_through() {
-        assert_eq!(harmless("a\u{1b}[2J\nb"), "a\\u{1b}[2J\\nb");
+        assert_eq!(harmless("a\u{1b}[2J\nb\u{202e}"), "a\\u{1b}[2J\\nb\\u{202e}");
     }
 }

@@ -116,7 +116,10 @@ impl Stage {
         command.envs(environment.iter().copied());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("the test binary starts");
-        let heard = BufReader::new(child.stdout.take().expect("stdout is a pipe"));
+        let mut heard = BufReader::new(child.stdout.take().expect("stdout is a pipe"));
+        // A name that matches no test would run nothing and exit 0.
+        let banner = (&mut heard).lines().map_while(Result::ok).find(|line| line.starts_with("running "));
+        assert_eq!(banner.as_deref(), Some("running 1 test"), "no test is called {}", self.test);
         Actor { child, heard }
     }
 

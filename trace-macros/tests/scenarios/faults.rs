@@ -116,51 +116,23 @@ fn out_of_address_space() {
 #[test]
 fn out_of_disk_for_a_while() {
     let stage = Stage::new(|| {
-        fs::create_dir("disk").expect("a folder");
-        let made = [
-            // SAFETY: calls with constant texts.
-            unsafe { libc::unshare(libc::CLONE_NEWNS) },
-            // SAFETY: as above.
-            unsafe {
-                libc::mount(
-                    c"none".as_ptr(),
-                    c"/".as_ptr(),
-                    std::ptr::null(),
-                    libc::MS_REC | libc::MS_PRIVATE,
-                    std::ptr::null(),
-                )
-            },
-            // SAFETY: as above.
-            unsafe {
-                libc::mount(c"disk".as_ptr(), c"disk".as_ptr(), c"tmpfs".as_ptr(), 0, c"size=3m".as_ptr().cast())
-            },
-        ];
-        if made != [0; 3] {
-            return tell("this system lets us make no disk");
-        }
-        fs::write("disk/other", vec![1; 1 << 20]).expect("room for a file");
-        peerscope::Builder::new("disk/trace.pscope").start().expect("it begins");
-        talk();
-        dprintf!("in between");
-        fs::remove_file("disk/other").expect("the file");
-        talk();
-        // Only this process sees the disk.
-        fs::copy("disk/trace.pscope", "trace.pscope").expect("a copy");
-        tell("copied");
-    })
-    .untraced();
-    let mut actor = stage.start();
-    let told = actor.heard();
-    let ended = actor.wait();
-    if told != "copied" {
-        return eprintln!("not tested: {told}");
-    }
-    assert_said_once(&ended, "cannot grow: No space left on device");
+        assert!(peerscope::is_recording());
+        // Only this thread and its children see a full disk.
+        let full = thread::spawn(|| {
+            refuse(libc::SYS_fallocate, libc::ENOSPC);
+            talk();
+        });
+        full.join().expect("no panic");
+        (0..LINES).for_each(|number| dprintf!(recovered, "line {number}"));
+    });
+    assert_said_once(&stage.run(), "cannot grow: No space left on device");
     let trace = Trace::of(&stage.trace_file());
-    let lines = trace.of_topic("log");
-    assert!(trace.image.lost_events > 10_000);
-    let last = lines.iter().filter(|line| line.text(peerscope_format::vocabulary::Common::Src).is_some()).count();
-    assert!(last > 30_000, "{last} lines are there");
+    let missing = 3 * LINES - trace.count(Kind::Log) as u64;
+    assert!(missing > 10_000 && trace.image.lost_events >= missing, "{missing} lines are missing");
+    let topic = peerscope_format::vocabulary::Common::Topic;
+    let recovered =
+        trace.events().iter().filter(|event| event.text(topic).is_some_and(|topic| topic == "recovered")).count();
+    assert_eq!(recovered as u64, LINES);
 }
 
 #[test]
@@ -177,7 +149,7 @@ fn a_file_that_somebody_cuts_short_takes_nobody_with_it() {
         let file = fs::File::options().write(true).open(stage.trace_file()).expect("the trace");
         file.set_len(len).expect("it is cut");
         actor.say("go on");
-        assert_said_once(&actor.wait(), "was cut short or replaced");
+        assert_said_once(&actor.wait(), "was truncated or replaced");
         assert_eq!(file.metadata().expect("the file").len(), len, "nothing more is put there");
     }
 }
@@ -195,7 +167,7 @@ fn a_file_in_whose_place_somebody_puts_another_stays_that_one() {
     let thesis = "a thesis, copied to the wrong place. ".repeat(100);
     fs::write(stage.trace_file(), &thesis).expect("it is written");
     actor.say("go on");
-    assert_said_once(&actor.wait(), "was cut short or replaced");
+    assert_said_once(&actor.wait(), "was truncated or replaced");
     assert_eq!(fs::read_to_string(stage.trace_file()).expect("a text"), thesis);
 }
 

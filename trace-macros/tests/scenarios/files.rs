@@ -198,7 +198,7 @@ fn works_unrecorded() -> bool {
 fn a_path_that_cannot_be_written_costs_one_line_of_complaint() {
     let stage = Stage::new(|| assert!(works_unrecorded())).traced_as("no/such/folder/trace.pscope");
     let said = complaint(&stage);
-    assert!(said.starts_with("peerscope: nothing is recorded: "), "{said}");
+    assert!(said.starts_with("peerscope: recording is disabled: "), "{said}");
     assert!(said.contains("no/such/folder/trace.pscope"), "it names the path: {said}");
     assert_eq!(stage.files().len(), 0);
 }
@@ -214,7 +214,7 @@ fn an_empty_path_means_no_trace() {
 fn a_file_that_is_no_trace_is_not_replaced() {
     let stage = Stage::new(|| assert!(works_unrecorded()));
     fs::write(stage.trace_file(), "a thesis, named by mistake").expect("a file");
-    assert!(complaint(&stage).contains("is no trace"));
+    assert!(complaint(&stage).contains("is not a trace"));
     assert_eq!(fs::read_to_string(stage.trace_file()).expect("still there"), "a thesis, named by mistake");
 }
 

@@ -202,6 +202,9 @@ fn a_ring_can_be_read_while_it_goes_round() {
 fn a_size_that_is_none_is_said_and_not_used() {
     let stage = Stage::new(|| dprintf!("here")).env("PEERSCOPE_RING", "lots").env("PEERSCOPE_LIMIT", "1MiB");
     let ended = stage.run();
-    assert_eq!(ended.stderr, "peerscope: PEERSCOPE_RING: `lots` is no size, as 64MiB is; it is not used\n");
+    assert_eq!(
+        ended.stderr,
+        "peerscope: PEERSCOPE_RING: ignoring invalid size `lots`; expected a size such as 64MiB\n"
+    );
     assert_eq!(Trace::of(&stage.trace_file()).lines(), ["log msg=here"]);
 }

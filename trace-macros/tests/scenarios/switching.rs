@@ -117,7 +117,7 @@ fn mistakes_are_said_once_and_the_rest_is_used() {
     let (trace, said) = with_filter!("vote=debgu,log=debug");
     assert_eq!(
         said,
-        "peerscope: PEERSCOPE: `vote=debgu` is left out: `debgu` is no level; levels are off, error, warn, info, \
+        "peerscope: PEERSCOPE: ignoring `vote=debgu`: invalid level `debgu`: expected one of off, error, warn, info, \
          debug, trace\n"
     );
     assert_eq!(counts(&trace), "lock.new:2+2 log:4+4 peer:2+2");
@@ -134,7 +134,7 @@ fn a_program_has_a_filter_of_its_own_unless_the_environment_says_another() {
     let ended = stage.run();
     assert_eq!(
         ended.stderr,
-        "peerscope: Builder::filter: `odd;` is left out: a topic has no ';'; parts are separated by commas\n"
+        "peerscope: Builder::filter: ignoring `odd;`: invalid character ';' in a topic; separate directives with commas\n"
     );
     assert_eq!(counts(&Trace::of(&stage.trace_file())), "lock.new:2+2 peer:2+2 vote:4+4");
     let stage = stage.env("PEERSCOPE", "");

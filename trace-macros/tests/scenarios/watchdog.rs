@@ -33,7 +33,7 @@ fn a_deadlock_is_told_with_names_and_places() {
     let ended = stage.run();
     assert!(ended.status.success(), "{}", ended.stderr);
     let told = &ended.stderr;
-    assert!(told.contains("waited for 20ms, and nothing moves ---\n"), "{told}");
+    assert!(told.contains("waited for 20ms and cannot make progress ---\n"), "{told}");
     assert!(told.contains("  task `taker-0` (2) of peer 0 waits for lock `other`"), "{told}");
     assert!(told.contains(", held by task `taker-1` (3) of peer 1\n"), "{told}");
     for mark in ["first", "second"] {

@@ -87,7 +87,7 @@ impl Assembler {
                 }
                 self.now = self.now.max(ts);
             }
-            Err(error) => troubles.line(ProblemKind::Corrupt, place, format!("cannot be kept: {error}")),
+            Err(error) => troubles.line(ProblemKind::Corrupt, place, format!("cannot be stored: {error}")),
         }
     }
 

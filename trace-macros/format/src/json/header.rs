@@ -18,32 +18,31 @@ pub(super) const VERSION: u64 = 1;
 pub(super) fn read(line: Option<RawLine<'_>>, troubles: &mut Troubles) -> Result<TraceHeader, ReadError> {
     let corrupt = |why| ReadError::Corrupt(Corrupt(why));
     let line =
-        line.ok_or(corrupt("the file is empty; a trace in JSON Lines begins with {\"peerscope\":1,\"unit\":\"ns\"}"))?;
+        line.ok_or(corrupt("the file is empty; a JSON Lines trace begins with {\"peerscope\":1,\"unit\":\"ns\"}"))?;
     if line.bytes.starts_with(b"\x89PScope") {
-        return Err(corrupt("this is a trace in the native form, not in JSON Lines; its name should end in .pscope"));
+        return Err(corrupt("expected JSON Lines, found a native trace; rename the file to end in .pscope"));
     }
     if line.bytes.starts_with(b"\xff\xfe") || line.bytes.starts_with(b"\xfe\xff") {
-        return Err(corrupt("the file is UTF-16; JSON Lines are UTF-8"));
+        return Err(corrupt("the file is UTF-16; expected UTF-8"));
     }
     if line.too_long {
-        return Err(corrupt("this is not a trace in JSON Lines: its first line is longer than 8 MiB"));
+        return Err(corrupt("not a JSON Lines trace: the first line is longer than 8 MiB"));
     }
     let mut bytes = Vec::new();
     let text = std::str::from_utf8(line.bytes);
     if text.is_err() || text.is_ok_and(|text| scan::scan_any(text, &mut bytes).is_err()) {
         let torn = !line.ended && line.bytes.starts_with(b"{");
         return Err(corrupt(match torn {
-            true => "the trace ends within its header",
-            false => "this is not a trace in JSON Lines: its first line is not JSON",
+            true => "the trace is truncated in its header",
+            false => "not a JSON Lines trace: the first line is not JSON",
         }));
     }
     if bytes.len() > MAX_LINE {
-        return Err(corrupt("the header says more than a native file could keep"));
+        return Err(corrupt("the header is too large for a native trace"));
     }
     let strings = Strings::default();
     let value = ValueRef::decode(&mut Cursor::new(&bytes), &strings).map_err(ReadError::Corrupt)?;
-    let fields =
-        MapRef::from_value(value).ok_or(corrupt("this is not a trace in JSON Lines: its first line is no object"))?;
+    let fields = MapRef::from_value(value).ok_or(corrupt("not a JSON Lines trace: the first line is not an object"))?;
     check(fields).map_err(corrupt)?;
     Ok(take(fields, &line, troubles))
 }
@@ -52,17 +51,17 @@ pub(super) fn read(line: Option<RawLine<'_>>, troubles: &mut Troubles) -> Result
 fn check(fields: MapRef<'_>) -> Result<(), &'static str> {
     let Some(version) = last(fields, "peerscope") else {
         return Err(match fields.get("kind") {
-            Some(_) => "the header is missing: before the first event must stand {\"peerscope\":1,\"unit\":\"ns\"}",
-            None => "this is not a trace in JSON Lines: its first line has no key `peerscope`",
+            Some(_) => "the header is missing: the first line must be {\"peerscope\":1,\"unit\":\"ns\"}",
+            None => "not a JSON Lines trace: the first line has no key `peerscope`",
         });
     };
     if u64::from_value(version) != Some(VERSION) {
-        return Err("the trace is of another version of JSON Lines than 1; write it again, or update Peerscope");
+        return Err("unsupported JSON Lines format version: expected 1; record the trace again, or update Peerscope");
     }
     match last(fields, "unit") {
         Some(ValueRef::Text("ns")) => Ok(()),
-        Some(_) => Err("the trace counts time in another `unit` than \"ns\""),
-        None => Err("the header does not say its `unit`, which must be \"ns\""),
+        Some(_) => Err("unsupported `unit` in the header: expected \"ns\""),
+        None => Err("missing `unit` in the header: expected \"ns\""),
     }
 }
 

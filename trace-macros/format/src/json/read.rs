@@ -45,16 +45,16 @@ pub(super) fn scan(raw: &RawLine<'_>, line: &mut Line) -> Result<(), Refusal> {
     };
     let refuse = |torn: bool, why: String| match torn {
         // Lines stand in the order in which they were written: nothing before this one is missing.
-        true => (ProblemKind::CutOff, "is torn: the file ends within it".to_owned()),
+        true => (ProblemKind::CutOff, "is truncated".to_owned()),
         false => (ProblemKind::Corrupt, why),
     };
     let text = std::str::from_utf8(raw.bytes).map_err(|error| {
-        let why = format!("is not UTF-8 from its byte {} on", error.valid_up_to() + 1);
+        let why = format!("is not UTF-8 at byte {}", error.valid_up_to() + 1);
         refuse(torn(error.error_len().is_none()), why)
     })?;
     line.scan(text).map_err(|error| refuse(torn(error.is_eof()), reason(&error)))?;
     if line.kind().is_none() {
-        return Err((ProblemKind::Corrupt, "has no `kind`, or one that is no string".to_owned()));
+        return Err((ProblemKind::Corrupt, "has no `kind` of type string".to_owned()));
     }
     Ok(())
 }
@@ -63,6 +63,6 @@ pub(super) fn scan(raw: &RawLine<'_>, line: &mut Line) -> Result<(), Refusal> {
 fn reason(error: &serde_json::Error) -> String {
     let text = error.to_string();
     let text = text.rsplit_once(" at line ").map_or(&text[..], |(text, _)| text);
-    let what = if error.is_data() { "cannot be kept" } else { "is not JSON" };
-    format!("{what}: {text} at its byte {}", error.column())
+    let what = if error.is_data() { "cannot be stored" } else { "is not JSON" };
+    format!("{what}: {text} at column {}", error.column())
 }

@@ -37,7 +37,7 @@ impl Troubles {
         if self.lines.len() >= DETAILED_LINES && kind != ProblemKind::CutOff {
             return Tally::add(&mut self.more_lines, place);
         }
-        let detail = format!("line {} {why}; it is left out", place.number);
+        let detail = format!("line {} {why}; skipped", place.number);
         self.lines.push(Problem { kind, offset: place.offset, detail });
     }
 
@@ -78,16 +78,16 @@ impl Troubles {
                 problems.push(Problem { kind, offset: first.offset, detail: what(lines) });
             }
         };
-        say(ProblemKind::Corrupt, self.more_lines, &|lines| format!("{lines} had to be left out as well"));
+        say(ProblemKind::Corrupt, self.more_lines, &|lines| format!("also skipped {lines}"));
         say(ProblemKind::Unexpected, self.without_ts, &|lines| {
-            format!("no usable `ts` in {lines}, which got the time of the event before")
+            format!("missing or invalid `ts` in {lines}; using the time of the previous event")
         });
         say(ProblemKind::Unexpected, self.backwards, &|lines| {
-            format!("`ts` runs backwards in {lines}, which got the time of the event before")
+            format!("`ts` goes backwards in {lines}; using the time of the previous event")
         });
         for (whose, field, tally) in self.unexpected {
             say(ProblemKind::Unexpected, tally, &|lines| {
-                format!("`{field}` of {whose} is not of its type in {lines}; it is kept as it is")
+                format!("`{field}` of {whose} has the wrong type in {lines}; kept as an untyped field")
             });
         }
         problems.sort_by_key(|problem| problem.offset);

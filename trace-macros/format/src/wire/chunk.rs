@@ -86,10 +86,10 @@ impl ChunkHead {
             return Ok(None);
         }
         if u32_at(0) != MAGIC {
-            return Err(Corrupt("this is not the head of a chunk"));
+            return Err(Corrupt("invalid chunk header"));
         }
         if u32_at(12) != head_crc(bytes) {
-            return Err(Corrupt("the head of a chunk does not match its sum"));
+            return Err(Corrupt("checksum mismatch in a chunk header"));
         }
         let role = match u32_at(4) {
             1 => ChunkRole::Events,
@@ -99,7 +99,7 @@ impl ChunkHead {
         };
         let committed = u32_at(offset::COMMITTED);
         if committed as usize > (chunk_size as usize).saturating_sub(CHUNK_HEAD) {
-            return Err(Corrupt("a chunk claims more bytes than it has"));
+            return Err(Corrupt("a chunk's committed length exceeds its size"));
         }
         Ok(Some(ChunkHead {
             role,

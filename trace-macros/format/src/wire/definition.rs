@@ -95,7 +95,7 @@ impl Definition {
         let [a, b, c, d, e, f, g, h] = head;
         let body = cursor.take(u32::from_le_bytes([a, b, c, d]) as usize)?;
         if crc32fast::hash(body) != u32::from_le_bytes([e, f, g, h]) {
-            return Ok(Err(Corrupt("a definition does not match its sum")));
+            return Ok(Err(Corrupt("checksum mismatch in a definition")));
         }
         Ok(Self::decode_body(body))
     }

@@ -123,10 +123,10 @@ impl FileHead {
     /// Reads a head. Nothing in a file without one can be trusted, so its damage is an error and not a problem.
     pub fn decode(bytes: &[u8]) -> Result<Self, Corrupt> {
         if !Self::is_begin(bytes) {
-            return Err(Corrupt("this is not a Peerscope trace: it does not begin with its mark"));
+            return Err(Corrupt("not a Peerscope trace (unrecognized header)"));
         }
         if bytes.len() < FILE_HEAD {
-            return Err(Corrupt("the trace ends within its head"));
+            return Err(Corrupt("the trace is truncated in its header"));
         }
         let u32_at = |at: usize| u32::from_le_bytes([bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]]);
         let u64_at = |at: usize| u64::from(u32_at(at)) | u64::from(u32_at(at + 4)) << 32;
@@ -134,26 +134,26 @@ impl FileHead {
             VERSION | VERSION_WITHOUT_TASKS => BODY,
             VERSION_WITHOUT_SLOTS => BODY_WITHOUT_SLOTS,
             _ => {
-                let other = "the trace is of another version of the format; record it again, or update Peerscope";
+                let other = "unsupported trace format version; record the trace again, or update Peerscope";
                 return Err(Corrupt(other));
             }
         };
         let body_len = u32_at(16) as usize;
         if body_len > FILE_HEAD - start || u32_at(HEAD_CRC_OFFSET) != head_crc(bytes, start, body_len) {
-            return Err(Corrupt("the head of the trace does not match its sum"));
+            return Err(Corrupt("checksum mismatch in the trace header"));
         }
         let chunk_size = u32_at(12);
         if !CHUNK_SIZES.contains(&chunk_size) {
-            return Err(Corrupt("the trace has an impossible chunk size"));
+            return Err(Corrupt("invalid chunk size in the trace header"));
         }
         let strings = Strings::default();
         let body = ValueRef::decode(&mut Cursor::new(&bytes[start..start + body_len]), &strings)?;
-        let body = MapRef::from_value(body).ok_or(Corrupt("the head of the trace is no map"))?;
+        let body = MapRef::from_value(body).ok_or(Corrupt("invalid trace header: expected a map"))?;
         let text = |name: &str| body.get(name).and_then(<&str>::from_value).map(str::to_owned);
         let tick = match body.get("tick").and_then(<&str>::from_value) {
             Some("ns") => Tick::Nanosecond,
             Some("counter") => Tick::Counter,
-            _ => return Err(Corrupt("the trace has an unknown unit of time")),
+            _ => return Err(Corrupt("unknown time unit in the trace header")),
         };
         let has_slots = start == BODY;
         let counter = |place: usize| u64_at(OVERWRITTEN_OFFSET + 8 * place);

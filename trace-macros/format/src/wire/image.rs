@@ -137,7 +137,7 @@ impl Image {
             if entry.len() + CHUNK_HEAD > MAX_CHUNK {
                 return Err(io::Error::new(
                     io::ErrorKind::InvalidData,
-                    "a text of this trace is longer than a chunk can be",
+                    "a string in this trace exceeds the maximum chunk size",
                 ));
             }
             chunk_size = chunk_size.max(room(entry.len()));

@@ -118,7 +118,7 @@ pub(super) fn cut(
                 }
                 Some(Err(error)) => {
                     let left = chunk.payload.len() - at;
-                    let detail = format!("{error}; the last {left} bytes of a chunk of events are left out");
+                    let detail = format!("{error}; skipped the last {left} bytes of an event chunk");
                     problems.push(Problem { kind: ProblemKind::Corrupt, offset: chunk.offset + at as u64, detail });
                     break None;
                 }

@@ -141,7 +141,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         self.check_length(found)?;
         let newest = others.definitions.last().max(others.tasks.last()).copied();
         if self.head.chunks.is_some() && self.head.is_chained && self.head.newest != newest {
-            let detail = "the file names another chunk as its newest than it has".into();
+            let detail = "the header's newest chunk does not match the file's contents".into();
             self.problem(ProblemKind::Corrupt, NEWEST_OFFSET as u64, detail);
         }
         Ok((events, others))
@@ -215,11 +215,11 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
             }
         }
         for (place, error) in damaged {
-            let detail = format!("{error}; what a task held or waited for is not known");
+            let detail = format!("{error}; the locks and waits of one task are unknown");
             self.problem(ProblemKind::Corrupt, place, detail);
         }
         if found.more > 0 {
-            let detail = format!("tasks hold {} locks more than could be kept for them", found.more);
+            let detail = format!("{} held locks did not fit in their tasks' slots", found.more);
             self.problem(ProblemKind::Lost, 0, detail);
         }
         pins
@@ -286,8 +286,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
             }
             _ if length < whole => {
                 let missing = whole - length;
-                let detail =
-                    format!("the file ends within a chunk; {missing} bytes are missing, and perhaps whole chunks");
+                let detail = format!("the file is truncated in a chunk; at least {missing} bytes are missing");
                 self.problem(ProblemKind::Truncated, length, detail);
             }
             _ => {}
@@ -305,7 +304,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
             return Ok(Err(Next::End));
         }
         let Ok(bytes) = <[u8; CHUNK_HEAD]>::try_from(bytes) else {
-            self.problem(ProblemKind::Truncated, offset, "the file ends within the head of a chunk".into());
+            self.problem(ProblemKind::Truncated, offset, "the file is truncated in a chunk header".into());
             return Ok(Err(Next::End));
         };
         let head = match ChunkHead::decode(&bytes, self.head.chunk_size) {
@@ -314,14 +313,14 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
                 // While a file grows, one who has taken a chunk may not have written its head yet; later none is without.
                 if self.head.chunks.is_some_and(|chunks| number < chunks) {
                     let size = self.head.chunk_size;
-                    let detail = format!("a chunk has no head; its {size} bytes are left out");
+                    let detail = format!("a chunk has no header; skipped {size} bytes");
                     self.problem(ProblemKind::Corrupt, offset, detail);
                 }
                 return Ok(Ok(None));
             }
             Err(error) => {
                 let size = self.head.chunk_size;
-                self.problem(ProblemKind::Corrupt, offset, format!("{error}; its {size} bytes are left out"));
+                self.problem(ProblemKind::Corrupt, offset, format!("{error}; skipped {size} bytes"));
                 return Ok(Ok(None));
             }
         };
@@ -333,10 +332,10 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         let offset = offset + CHUNK_HEAD as u64;
         if payload.len() < head.committed as usize {
             let lost = head.committed as usize - payload.len();
-            let detail = format!("the file ends within a chunk; its last {lost} bytes are missing");
+            let detail = format!("the file is truncated in a chunk; its last {lost} bytes are missing");
             self.problem(ProblemKind::Truncated, offset + payload.len() as u64, detail);
         } else if head.sealed.is_some_and(|crc| crc != crc32fast::hash(&payload)) {
-            let detail = format!("a chunk does not match its sum; its {} bytes of events are left out", payload.len());
+            let detail = format!("checksum mismatch in a chunk; skipped {} bytes of events", payload.len());
             self.problem(ProblemKind::Corrupt, offset, detail);
             return Ok(Ok(None));
         }
@@ -351,7 +350,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         };
         if head.number != number {
             let offset = self.offset(number);
-            let detail = format!("chunk {} stands in the place of chunk {number}; it is left out", head.number);
+            let detail = format!("expected chunk {number}, found chunk {}; skipped", head.number);
             self.problem(ProblemKind::Corrupt, offset, detail);
             return Ok(Next::Unused);
         }
@@ -401,8 +400,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         let Reader { mut problems, mut tables, head, .. } = self;
         if head.lost_events > 0 {
             let events = if head.lost_events == 1 { "event" } else { "events" };
-            let detail =
-                format!("the recorder had no room for {} {events} ({} bytes)", head.lost_events, head.lost_bytes);
+            let detail = format!("the recorder dropped {} {events} ({} bytes)", head.lost_events, head.lost_bytes);
             problems.push(Problem { kind: ProblemKind::Lost, offset: super::LOST_EVENTS_OFFSET as u64, detail });
         }
         tables.clock.sort_unstable();

@@ -119,16 +119,15 @@ impl<'a> Records<'a> {
                 },
                 CONTEXT => {
                     let id = self.cursor.u64()?;
-                    self.tables.contexts.get(id).ok_or(Corrupt("a context is not in its table"))?;
+                    self.tables.contexts.get(id).ok_or(Corrupt("undefined context id"))?;
                     (self.context, self.task) = (Some(id as u32), None);
                     self.term = self.cursor.u64()?.checked_sub(1).map(Term);
                 }
                 TERM => self.term = self.cursor.u64()?.checked_sub(1).map(Term),
                 TASK if self.tables.shapes.get(TASK).is_none() => self.task = Some(self.cursor.u64()?),
                 id => {
-                    let shape = self.tables.shapes.get(id).ok_or(Corrupt("a shape is not in its table"))?;
-                    self.ticks =
-                        self.ticks.checked_add(self.cursor.u64()?).ok_or(Corrupt("a time is beyond all clocks"))?;
+                    let shape = self.tables.shapes.get(id).ok_or(Corrupt("undefined shape id"))?;
+                    self.ticks = self.ticks.checked_add(self.cursor.u64()?).ok_or(Corrupt("timestamp overflow"))?;
                     let start = self.cursor.position();
                     shape.skip(&mut self.cursor, &self.tables.strings)?;
                     return Ok(Some(RawRecord {

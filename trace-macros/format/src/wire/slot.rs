@@ -1,11 +1,11 @@
-//! The slots of a chunk of role 3: for each live task, copies of the records that say what it holds and waits for. They
-//! survive the ring and `kill -9`, and who reads them alone learns in milliseconds what a program is stuck in.
+//! Task slots (chunk role 3): copies of the records that show what each live task holds and waits for. They survive
+//! ring overwrites and `kill -9`, and can be read without scanning the events.
 //!
-//! A slot has a pin for each record that it may keep. A pin is written by one thread at a time, while others may read it:
-//! whoever empties it stores 0 as its state; whoever fills it stores the rest and then, with *release*, a state that repeats
-//! the end of its time. A reader believes what it has read three times in the same form: between two records time moves on,
-//! so that between the first and the last look this record stood there, and it is what the second one saw. (Two looks are
-//! not enough: the values of either may be those of a neighbouring record. `trace-macros/loom` shows both.)
+//! Each record occupies a *pin*, which has one writer at a time and concurrent readers. The writer clears a pin by
+//! storing state 0. It fills one by storing the record and then, with release ordering, a state that includes the low
+//! bits of its timestamp. A reader accepts a pin after three identical reads: timestamps differ between records, so the
+//! record was in place throughout the second read. `trace-macros/loom` checks this, and shows that two reads are not
+//! enough.
 
 use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::atomic::{Ordering, fence};
@@ -147,7 +147,7 @@ fn decode(pin: &[u8], task: u64) -> Result<Option<Kept>, Corrupt> {
     }
     let len = state as u8;
     if state != pin_state(len, word(1)) || usize::from(len) > pin.len() - PIN_HEAD {
-        return Err(Corrupt("what is kept of a task contradicts itself"));
+        return Err(Corrupt("a task slot is inconsistent"));
     }
     let (ticks, term, ids) = (word(1), word(2), word(3));
     let (shape, values) = ((ids >> 32) as u32, &pin[PIN_HEAD..PIN_HEAD + usize::from(len)]);
@@ -175,7 +175,7 @@ pub(super) fn checked(kept: Kept, tables: &Tables) -> Result<Kept, Corrupt> {
     match records.next() {
         Some(Ok(record)) if record.context.is_some() && record.ticks == kept.ticks && records.is_at_end() => Ok(kept),
         Some(Err(error)) => Err(error),
-        _ => Err(Corrupt("what is kept is not one record")),
+        _ => Err(Corrupt("a slot entry is not exactly one record")),
     }
 }
 

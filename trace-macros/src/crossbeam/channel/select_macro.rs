@@ -1,6 +1,6 @@
 //! `select!` and `select_biased!`: lists of cases, which become a [`Select`](super::Select).
 
-/// As [`crossbeam_channel::select!`]: waits for several operations and goes on with the first that is possible.
+/// As [`crossbeam_channel::select!`]: waits for several operations and runs the first that is ready.
 ///
 /// A case is `recv(receiver) -> result => body`, `send(sender, value) -> result => body`, `default => body` (nothing is possible
 /// now), or `default(timeout) => body` (nothing was possible in time). All its events carry the line of the macro.

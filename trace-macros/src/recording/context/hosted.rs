@@ -21,7 +21,7 @@ thread_local! {
 
 /// Until it is dropped, the thread's events belong to the peer and its own task; see [`Peer::enter_as_host`].
 #[derive(Debug)]
-#[must_use = "the peer is left when this is dropped"]
+#[must_use = "dropping this guard exits the peer's scope"]
 pub struct Hosted {
     turn: Option<task::Turn>,
     // Dropped after `turn` was given back.

@@ -231,7 +231,7 @@ pub(crate) fn with_or_nowhere<R>(scope: Option<&Arc<Scope>>, run: impl FnOnce(&S
 
 /// Until it is dropped, the thread's events belong to the scope that was entered.
 #[derive(Debug)]
-#[must_use = "the scope is left when this is dropped"]
+#[must_use = "dropping this guard exits the scope"]
 pub struct Entered {
     depth: usize,
     /// A scope is entered by a thread and must be left by it.

@@ -55,15 +55,15 @@ pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::
                         Found::OfThisProcess => path = other_name(&names_from, &mut names),
                         Found::Old => std::fs::remove_file(&path)?,
                         Found::NoTrace => {
-                            return Err(io::Error::other("there is another file, which is no trace; it is left alone"));
+                            return Err(io::Error::other("refusing to overwrite a file that is not a trace"));
                         }
                     },
                     Ok(_) => {}
                     Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                     Err(error) => return Err(error),
                 },
-                Ok(found) if found.is_dir() => return Err(io::Error::other("is a folder; name a file in it")),
-                Ok(_) => return Err(io::Error::other("is no plain file; it is left alone")),
+                Ok(found) if found.is_dir() => return Err(io::Error::other("is a directory; expected a file")),
+                Ok(_) => return Err(io::Error::other("not a regular file; refusing to overwrite it")),
                 Err(_) => {}
             },
             Err(error) => return Err(error),

@@ -61,7 +61,7 @@ impl TraceFile {
         // Beyond its limit for files the kernel kills the process; the last words want two chunks more.
         let longest = os::longest_file();
         if longest < (FILE_HEAD + 4 * CHUNK_SIZE) as u64 {
-            return Err(io::Error::other("this process may not write files of that length (ulimit -f)"));
+            return Err(io::Error::other("the file size limit of this process is too low (ulimit -f)"));
         }
         let size_limit = size_limit.min(longest - 2 * CHUNK_SIZE as u64);
         let Claimed { file, lock, path } = claim(path, None, shared)?;
@@ -190,8 +190,8 @@ impl TraceFile {
         if !std::mem::replace(&mut growing.is_cut, true) {
             let path = self.path.lock().unwrap_or_else(PoisonError::into_inner);
             let is_there = is_long_enough() && is_ours();
-            let what = if is_there { "has no room on its disk after all" } else { "was cut short or replaced" };
-            os::say(format_args!("{} {what} while it was written; nothing more is recorded", path.display()));
+            let what = if is_there { "ran out of disk space" } else { "was truncated or replaced" };
+            os::say(format_args!("{} {what} during recording; recording has stopped", path.display()));
         }
         false
     }
@@ -211,7 +211,7 @@ impl TraceFile {
         if !std::mem::replace(&mut growing.has_complained, true) {
             let path = self.path.lock().unwrap_or_else(PoisonError::into_inner);
             os::say(format_args!(
-                "{} cannot grow: {error}; events are lost, and counted, until it can",
+                "{} cannot grow: {error}; events are dropped and counted until space is available",
                 path.display()
             ));
         }

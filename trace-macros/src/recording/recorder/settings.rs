@@ -94,7 +94,10 @@ pub(super) fn bytes(variable: &str) -> Option<u64> {
     let text = std::env::var_os(variable).filter(|text| !text.is_empty())?;
     let bytes = text.to_str().and_then(parse_bytes);
     if bytes.is_none() {
-        say(format_args!("{variable}: `{}` is no size, as 64MiB is; it is not used", Path::new(&text).display()));
+        say(format_args!(
+            "{variable}: ignoring invalid size `{}`; expected a size such as 64MiB",
+            Path::new(&text).display()
+        ));
     }
     bytes
 }

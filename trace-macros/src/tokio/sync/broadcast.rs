@@ -1,6 +1,6 @@
-//! The tracked channel of which each receiver gets every value, as in [`tokio::sync::broadcast`](::tokio::sync::broadcast).
+//! A drop-in replacement for [`tokio::sync::broadcast`](::tokio::sync::broadcast).
 //!
-//! A receiver that was too slow has lost values; in the trace that receive ends as `lagged`. No sender ever waits.
+//! A receive that missed values has the outcome `lagged`. Senders never wait.
 
 use std::fmt;
 use std::future::Future;

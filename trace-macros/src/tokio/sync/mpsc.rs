@@ -1,10 +1,9 @@
 //! The tracked multi-producer, single-consumer channel, as in [`tokio::sync::mpsc`](::tokio::sync::mpsc).
 //!
-//! A send or receive that finds what it needs is one event; one that must wait has its begin before. Values carry an id
-//! of 8 bytes beside them. The errors are the originals. To reserve room is a send without an item, if it must wait; what
-//! the permit then sends is another, which never waits.
+//! A send or receive records one event, or two if it waits. Each value carries an 8-byte id. Waiting to reserve
+//! capacity is recorded as a send without an item; using the permit is a second send. The error types are tokio's.
 //!
-//! Difference: `poll_recv` and `poll_recv_many` record no waits, for who calls them may stop to do so unseen.
+//! `poll_recv` and `poll_recv_many` record no waits, because the caller may stop polling at any time.
 
 mod permit;
 mod receiver;

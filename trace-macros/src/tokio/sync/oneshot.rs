@@ -1,7 +1,6 @@
 //! The tracked channel for one value, as in [`tokio::sync::oneshot`](::tokio::sync::oneshot).
 //!
-//! Differences: whoever awaits `&mut receiver` and stops to do so still waits, as far as the trace knows, until the
-//! receiver is dropped.
+//! A task that stops awaiting `&mut receiver` appears to wait until the receiver is dropped.
 
 use std::fmt;
 use std::future::Future;

@@ -277,7 +277,7 @@ impl fmt::Debug for Semaphore {
 
 /// As [`tokio::sync::SemaphorePermit`](::tokio::sync::SemaphorePermit). That it is given back is recorded before others can
 /// take it, with the line that acquired it.
-#[must_use = "if unused the permit is given back at once"]
+#[must_use = "if unused the permit is released immediately"]
 pub struct SemaphorePermit<'a> {
     // First, so that it has recorded the release before others can take the permits.
     taken: Taken<'a>,
@@ -341,7 +341,7 @@ impl fmt::Debug for SemaphorePermit<'_> {
 
 /// As [`tokio::sync::OwnedSemaphorePermit`](::tokio::sync::OwnedSemaphorePermit); see [`SemaphorePermit`].
 #[derive(Debug)]
-#[must_use = "if unused the permit is given back at once"]
+#[must_use = "if unused the permit is released immediately"]
 pub struct OwnedSemaphorePermit(Owned<SemaphorePermit<'static>, Semaphore>);
 
 impl OwnedSemaphorePermit {

@@ -1,8 +1,7 @@
 //! The tracked channel that keeps the latest value only, as in [`tokio::sync::watch`](::tokio::sync::watch).
 //!
-//! To send a value is one event, and so is a receiver's first look at it; both ends say which of the channel's values it is, in
-//! the order in which they were sent, so that what was passed over is seen. Whoever waits for a change says so. Later looks at
-//! the same value, those of the sender, and the first value, which nobody sent, are not told.
+//! Sends, waits for a change and each receiver's first read of a value are recorded; sequence numbers show skipped
+//! values. Repeated reads, reads by the sender and the initial value are not recorded.
 
 use std::fmt;
 use std::future::Future;

@@ -58,7 +58,7 @@ fn fill<T, R>(end: &SendingEnd, seen: Option<Seen>, value: T, send: impl FnOnce(
 }
 
 /// As [`tokio::sync::mpsc::Permit`](original::Permit).
-#[must_use = "if unused the room is given up at once"]
+#[must_use = "if unused the reserved capacity is released immediately"]
 pub struct Permit<'a, T> {
     pub(super) end: LentEnd<'a>,
     pub(super) inner: original::Permit<'a, Item<T>>,
@@ -73,7 +73,7 @@ impl<T> Permit<'_, T> {
 }
 
 /// As [`tokio::sync::mpsc::PermitIterator`](original::PermitIterator).
-#[must_use = "if unused the room is given up at once"]
+#[must_use = "if unused the reserved capacity is released immediately"]
 pub struct PermitIterator<'a, T> {
     pub(super) end: LentEnd<'a>,
     pub(super) inner: original::PermitIterator<'a, Item<T>>,
@@ -95,7 +95,7 @@ impl<T> ExactSizeIterator for PermitIterator<'_, T> {}
 impl<T> std::iter::FusedIterator for PermitIterator<'_, T> {}
 
 /// As [`tokio::sync::mpsc::OwnedPermit`](original::OwnedPermit).
-#[must_use = "if unused the room is given up at once"]
+#[must_use = "if unused the reserved capacity is released immediately"]
 pub struct OwnedPermit<T> {
     // First, as in the sender that it was.
     pub(super) end: SendingEnd,

@@ -1,0 +1,38 @@
+//! Escapes untrusted strings for a terminal: control sequences, direction marks and invisible characters.
+
+use std::borrow::Cow;
+use std::fmt::Write;
+
+/// `text` with every character that a terminal acts on, or that shows nothing, replaced by its escape (`\n`, `\u{1b}`).
+///
+/// A backslash itself stays as it is: the result is for a person's eyes, not for reading back.
+pub fn escape(text: &str) -> Cow<'_, str> {
+    if !text.contains(is_unsafe) {
+        return Cow::Borrowed(text);
+    }
+    let mut safe = String::with_capacity(text.len() + 8);
+    for character in text.chars() {
+        match character {
+            '\n' => safe.push_str("\\n"),
+            '\r' => safe.push_str("\\r"),
+            '\t' => safe.push_str("\\t"),
+            other if is_unsafe(other) => drop(write!(safe, "\\u{{{:x}}}", other as u32)),
+            other => safe.push(other),
+        }
+    }
+    Cow::Owned(safe)
+}
+
+/// Whether `character` may reach neither a terminal nor a JSON report as it is.
+pub fn is_unsafe(character: char) -> bool {
+    match character {
+        // C0, DEL and C1 (a lone U+009B begins a control sequence as ESC [ does).
+        '\0'..='\x1f' | '\x7f'..='\u{9f}' => true,
+        // Marks, embeddings, overrides and isolates of writing direction.
+        '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => true,
+        // Line ends of Unicode, invisible characters and tags.
+        '\u{ad}' | '\u{200b}' | '\u{2028}' | '\u{2029}' | '\u{2060}'..='\u{2065}' | '\u{206a}'..='\u{206f}' => true,
+        '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}' => true,
+        _ => false,
+    }
+}
