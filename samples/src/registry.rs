@@ -73,7 +73,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "bank-split-lock",
         lecture: "18:43",
-        summary: "a transfer releases the lock between its two halves, and an audit misses a coin",
+        summary: "a transfer releases the lock halfway, and an audit sees the wrong total",
         variants: &[
             Variant::wrong("buggy", |_| bank_split_lock::run(true), &["invariant-broken-at-unlock"], &[]),
             Variant::right(|_| bank_split_lock::run(false)),
@@ -82,13 +82,13 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "buffered-channel",
         lecture: "38:53",
-        summary: "a channel with room for one value: its sender need not wait",
+        summary: "a send on a channel of capacity 1 does not block",
         variants: &[Variant::right(|_| buffered_channel::run())],
     },
     Sample {
         name: "channel-deadlock",
         lecture: "36:55",
-        summary: "a thread sends to itself on a channel without room",
+        summary: "a thread sends to itself on an unbuffered channel",
         variants: &[
             Variant::wrong("buggy", |_| channel_deadlock::run(true), &["channel-without-partner"], &[]),
             Variant::right(|_| channel_deadlock::run(false)),
@@ -97,7 +97,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "channel-deadlock-hidden",
         lecture: "37:25",
-        summary: "the same beside a thread that spins: no runtime sees the deadlock",
+        summary: "a channel deadlock that a spinning thread hides from the runtime",
         variants: &[
             Variant::wrong("buggy", |_| channel_deadlock_hidden::run(true), &["channel-without-partner"], &[]),
             Variant::right(|_| channel_deadlock_hidden::run(false)),
@@ -106,13 +106,13 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "closure-wait-group",
         lecture: "02:37",
-        summary: "a closure changes a variable of its surroundings; a wait group says when",
+        summary: "a closure writes a captured variable, synchronized by a wait group",
         variants: &[Variant::right(|_| closure_wait_group::run())],
     },
     Sample {
         name: "loop-capture",
         lecture: "03:41",
-        summary: "tasks that a loop starts, one for each peer, all see its last index",
+        summary: "tasks spawned in a loop share its index, and all see the last value",
         variants: &[
             Variant::wrong("buggy", |_| loop_capture::run(true), &["shared-loop-index"], &[]),
             Variant::right(|_| loop_capture::run(false)),
@@ -121,7 +121,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "lost-update",
         lecture: "15:21",
-        summary: "a hundred tasks add 1 to a counter, and it comes to less",
+        summary: "a hundred tasks increment a counter, and updates are lost",
         variants: &[
             Variant::wrong("buggy", |_| lost_update::run(true), &["data-race"], &["lost-update"]),
             Variant::right(|_| lost_update::run(false)),
@@ -130,7 +130,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "lost-wakeup",
         lecture: "32:16",
-        summary: "all are told that the election is over, right before a task begins to wait for that",
+        summary: "a notification is sent just before a task starts to wait for it",
         variants: &[
             Variant::wrong("buggy", |_| lost_wakeup::run(true), &["data-race", "lost-wakeup"], &["stuck-task"]),
             Variant::right(|_| lost_wakeup::run(false)),
@@ -139,7 +139,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "periodic-kill",
         lecture: "06:13",
-        summary: "a periodic task that shall end when its peer is killed",
+        summary: "a periodic task that must stop when its peer is killed",
         variants: &[
             Variant::wrong("buggy", |_| periodic_kill::run(true), &["task-outlives-kill"], &[]),
             Variant::right(|_| periodic_kill::run(false)),
@@ -148,13 +148,13 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "producer-consumer",
         lecture: "40:16",
-        summary: "four producers hand their values to a consumer",
+        summary: "four producers send values to one consumer",
         variants: &[Variant::right(|_| producer_consumer::run())],
     },
     Sample {
         name: "raft-applied-anew",
         lecture: "Figure 2",
-        summary: "a new leader applies again what it has applied",
+        summary: "a new leader applies entries a second time",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -188,7 +188,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-deposed-reads",
         lecture: "section 8",
-        summary: "a leader that was deposed answers a read from its memory",
+        summary: "a deposed leader serves a stale read",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -202,7 +202,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-figure-8",
         lecture: "Figure 8",
-        summary: "a leader commits an old entry since a majority has it, and another one overwrites it",
+        summary: "a leader commits an entry of an older term by counting replicas; it is later overwritten",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -216,7 +216,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-heartbeats-blocked",
         lecture: "74:30",
-        summary: "a peer holds its lock while it asks for votes: it handles no heartbeat of the leader",
+        summary: "a peer holds its lock while it requests votes, which blocks the leader's heartbeats",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -236,7 +236,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-late-entries",
         lecture: "Figure 2",
-        summary: "a late message cuts off what a later one has brought",
+        summary: "a delayed AppendEntries truncates entries from a newer one",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -250,7 +250,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-lock-across-rpc",
         lecture: "46:24",
-        summary: "two candidates hold their own locks while they ask each other for a vote",
+        summary: "two candidates hold their locks while they request each other's votes",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -264,7 +264,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-lock-across-slow-rpc",
         lecture: "52:58",
-        summary: "a peer holds its lock while it asks for votes, and all else waits 50 ms for each message",
+        summary: "a peer holds its lock while it requests votes, blocking other tasks for 50 ms per message",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -278,7 +278,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-log-not-compared",
         lecture: "section 5.4.1",
-        summary: "a peer votes for a candidate whose log is behind, and a committed entry is lost",
+        summary: "a peer votes for a candidate whose log is out of date, and a committed entry is lost",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -292,7 +292,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-match-index",
         lecture: "section 5.3",
-        summary: "a leader takes an old answer for a new one, and commits what nobody else has",
+        summary: "a leader sets matchIndex from a stale reply and commits an unreplicated entry",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -312,7 +312,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-old-snapshot",
         lecture: "section 7",
-        summary: "a snapshot that was long on its way takes a peer back",
+        summary: "a delayed snapshot rolls back a peer's state",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -326,7 +326,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-race",
         lecture: "68:51",
-        summary: "two answers arrive together, and the votes so far are read without the lock",
+        summary: "two replies arrive together, and the vote count is read without the lock",
         variants: &[
             Variant::wrong("buggy", |seed| raft_race::run(Mistake::VotesUnlocked, seed), &["data-race"], &[]),
             Variant::right(|seed| raft_race::run(Mistake::None, seed)),
@@ -335,7 +335,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-relock",
         lecture: "59:34",
-        summary: "an election takes the peer's lock and calls a function that takes it again",
+        summary: "an election holds the peer's lock and calls a function that acquires it again",
         variants: &[
             Variant::wrong("buggy", |seed| raft_relock::run(Mistake::Relock, seed), &["self-deadlock"], &[]),
             Variant::right(|seed| raft_relock::run(Mistake::None, seed)),
@@ -344,7 +344,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-request-twice",
         lecture: "section 8",
-        summary: "a client sends a request again, and it is done twice",
+        summary: "a client retries a request, and it is applied twice",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -378,7 +378,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-timer-reset",
         lecture: "section 5.2",
-        summary: "a candidate that cannot win keeps putting off the one that could",
+        summary: "a candidate that cannot win keeps resetting the election timer of a peer that could",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -392,7 +392,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "raft-vote-not-persisted",
         lecture: "Figure 2",
-        summary: "a peer forgets its vote in a crash, and gives it again: two leaders",
+        summary: "a peer loses votedFor in a crash and votes again: two leaders",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -406,7 +406,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "signal-not-broadcast",
         lecture: "34:15",
-        summary: "two tasks wait for the results, and one of them is told",
+        summary: "two tasks wait for the results, but only one is notified",
         variants: &[
             Variant::wrong(
                 "buggy",
@@ -420,13 +420,13 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "unbuffered-send",
         lecture: "35:06",
-        summary: "a send on a channel without room waits until somebody receives",
+        summary: "a send on an unbuffered channel blocks until the value is received",
         variants: &[Variant::right(|_| unbuffered_send::run())],
     },
     Sample {
         name: "unguarded-flag",
         lecture: "08:21",
-        summary: "a task reads the flag that shall end it without the lock",
+        summary: "a task reads its stop flag without the lock",
         variants: &[
             Variant::wrong("buggy", |_| unguarded_flag::run(true), &["data-race"], &[]),
             Variant::right(|_| unguarded_flag::run(false)),
@@ -450,7 +450,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "vote-count-sleep",
         lecture: "28:12",
-        summary: "a thread looks every 50 ms whether a vote is decided",
+        summary: "a thread polls the vote count every 50 ms",
         variants: &[
             Variant::wrong("buggy", |_| vote_count_sleep::run(true), &["polling-sleep"], &[]),
             Variant::right(|_| vote_count_sleep::run(false)),
@@ -459,7 +459,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "vote-count-spin",
         lecture: "26:21",
-        summary: "a thread looks without a pause whether a vote is decided",
+        summary: "a thread busy-waits on the vote count",
         variants: &[
             Variant::wrong("buggy", |_| vote_count_spin::run(true), &["busy-wait"], &[]),
             Variant::right(|_| vote_count_spin::run(false)),
@@ -468,13 +468,13 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "wait-group",
         lecture: "40:47",
-        summary: "tasks are waited for by channel, and by a wait group to which they are added before they start",
+        summary: "tasks are awaited through a channel, and through a wait group incremented before they start",
         variants: &[Variant::right(|_| wait_group::run())],
     },
     Sample {
         name: "wait-group-add-inside",
         lecture: "43:01",
-        summary: "tasks add themselves to the wait group, when nobody waits for them any more",
+        summary: "tasks add themselves to a wait group after the wait has returned",
         variants: &[
             Variant::wrong("buggy", |_| wait_group_add_inside::run(true), &["wait-group-add-after-wait"], &[]),
             Variant::right(|_| wait_group_add_inside::run(false)),
@@ -483,7 +483,7 @@ pub const SAMPLES: &[Sample] = &[
     Sample {
         name: "wait-without-loop",
         lecture: "33:24",
-        summary: "a candidate is woken by a refusal, does not look again, and leads",
+        summary: "a candidate wakes on a denied vote and becomes leader without rechecking the count",
         variants: &[
             Variant::wrong("buggy", |_| wait_without_loop::run(true), &["wait-without-recheck"], &[]),
             Variant::right(|_| wait_without_loop::run(false)),

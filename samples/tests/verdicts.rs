@@ -108,7 +108,7 @@ fn the_correct_raft_is_clean_under_faults() {
         let (trace, said) = run(folder.path(), "raft-lab", "fixed", seed);
         let report = check(&trace);
         fs::remove_file(trace).expect("it was there");
-        if !said.contains("its own tester is content") || !roots(&report).is_empty() || !report.gaps.is_empty() {
+        if !said.contains("test passed") || !roots(&report).is_empty() || !report.gaps.is_empty() {
             unclean.push(format!("seed {seed}: {said}{:#?}\n{:#?}", report.findings, report.gaps));
         }
     }
@@ -121,7 +121,7 @@ fn the_demo_tells_the_story() {
     let demo = Command::new(PROGRAM).args(["demo", "-o"]).arg(folder.path()).output().expect("the demo runs");
     let text = String::from_utf8(demo.stdout).expect("text");
     assert!(demo.status.success());
-    for part in ["both claim to lead term 2", "stale-reply-acted-on", "election.rs:", "Look closer:", "fixed.pscope"] {
+    for part in ["both claim to lead term 2", "stale-reply-acted-on", "election.rs:", "Next steps:", "fixed.pscope"] {
         assert!(text.contains(part), "{part} is missing in:\n{text}");
     }
 }

@@ -1,6 +1,5 @@
-//! `demo`: the lecture's Raft with two leaders, from the run to the story.
+//! `demo`: records a Raft cluster with two leaders and prints the report.
 
-use std::ffi::OsStr;
 use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,8 +9,7 @@ use peerscope_analyzer::report::{self, Options, Style};
 
 const SAMPLE: &str = "raft-stale-votes";
 
-pub(crate) fn demo(folder: &OsStr) -> Result<(), String> {
-    let folder = Path::new(folder);
+pub(crate) fn demo(folder: &Path) -> Result<(), String> {
     std::fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let path = folder.join(format!("{SAMPLE}.pscope"));
     record(&path)?;
@@ -25,7 +23,7 @@ pub(crate) fn demo(folder: &OsStr) -> Result<(), String> {
 
 /// Runs the sample in a process of its own, so that the trace is that of a program that has ended.
 fn record(path: &Path) -> Result<(), String> {
-    let program = std::env::current_exe().map_err(|error| format!("cannot find this program again: {error}"))?;
+    let program = std::env::current_exe().map_err(|error| format!("cannot locate the current executable: {error}"))?;
     let run = Command::new(program).args(["run", SAMPLE, "-o"]).arg(path).output();
     let run = run.map_err(|error| format!("cannot run the sample: {error}"))?;
     if !run.status.success() {
@@ -42,22 +40,22 @@ fn tell(path: &Path) -> io::Result<()> {
     let style = if coloured { Style::Coloured } else { Style::Plain };
 
     let mut out = io::stdout().lock();
-    writeln!(out, "Three Raft peers ran; their votes took a while. This is what Peerscope says of it:\n")?;
+    writeln!(out, "Recorded three Raft peers on a network that delays their votes. Peerscope reports:\n")?;
     report.write_text(&mut out, style)?;
     let shown = path.display();
-    writeln!(out, "\nLook closer:")?;
+    writeln!(out, "\nNext steps:")?;
     if let Some(first) = report.findings.first() {
-        writeln!(out, "  {}{shown} --at finding:{}  # the same as a picture", viewer_command(), first.id)?;
+        writeln!(out, "  {}{shown} --at finding:{}  # open the finding in the viewer", viewer_command(), first.id)?;
     }
     for (arguments, purpose) in [
-        (format!("check {shown}"), "this report again"),
-        (format!("log {shown} --columns"), "all events, a column for each peer"),
-        ("explain two-leaders-in-term".to_owned(), "what the finding means, and how to mend it"),
+        (format!("check {shown}"), "print this report again"),
+        (format!("log {shown} --columns"), "list all events, one column per peer"),
+        ("explain two-leaders-in-term".to_owned(), "explain the finding and its fix"),
     ] {
         writeln!(out, "  {}{arguments}  # {purpose}", peerscope_command())?;
     }
     let fixed = path.with_file_name("fixed.pscope");
-    writeln!(out, "\nThe same program, repaired (the votes are counted only in the term that asked), is clean:")?;
+    writeln!(out, "\nThe fixed version, which ignores votes from an earlier term, has no findings:")?;
     writeln!(out, "  {}run {SAMPLE} --fixed -o {}", samples_command(), fixed.display())?;
     writeln!(out, "  {}check {}", peerscope_command(), fixed.display())?;
     out.flush()

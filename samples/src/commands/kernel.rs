@@ -10,20 +10,20 @@ use peerscope::Builder;
 use peerscope_samples::asleep::{all_asleep, has_final_census};
 use peerscope_samples::kernels::{self, KERNELS, Kernel, LUCK};
 
-use super::run::Request;
+use super::run::Options;
 
 /// A kernel as it was written, and repaired; `unpromised` is another name for `buggy`.
 const VARIANTS: [&str; 3] = ["buggy", "fixed", "unpromised"];
 
 /// What a user asks for.
-pub(crate) fn kernel(request: Option<&Request>) -> Result<(), String> {
-    let Some(request) = request else {
+pub(crate) fn kernel(name: Option<&str>, options: &Options) -> Result<(), String> {
+    let Some(name) = name else {
         // A reader that has seen enough and closed the pipe is no error.
         let _ = std::io::stdout().write_all(list().as_bytes());
         return Ok(());
     };
-    let (kernel, variant) = choose(request)?;
-    let path = request.output.clone().unwrap_or_else(|| PathBuf::from(format!("{}.{variant}.pscope", kernel.name)));
+    let (kernel, variant) = choose(name, options)?;
+    let path = options.output.clone().unwrap_or_else(|| PathBuf::from(format!("{}.{variant}.pscope", kernel.name)));
     let hangs = record(kernel, variant, &path)?;
     println!("{} ({variant}): {}", kernel.name, if hangs { "hung, and was killed" } else { "ended" });
     println!("trace: {}", path.display());
@@ -43,28 +43,28 @@ fn list() -> String {
     KERNELS.iter().chain(LUCK).map(row).collect()
 }
 
-fn choose(request: &Request) -> Result<(&'static Kernel, &'static str), String> {
-    let kernel = kernels::find(&request.name)
-        .ok_or_else(|| format!("there is no kernel {:?}; see `peerscope-samples kernel`", request.name))?;
-    let wanted = request.variant.as_deref().unwrap_or(VARIANTS[0]);
+fn choose(name: &str, options: &Options) -> Result<(&'static Kernel, &'static str), String> {
+    let kernel =
+        kernels::find(name).ok_or_else(|| format!("unknown kernel {name:?}; see `peerscope-samples kernel`"))?;
+    let wanted = options.variant().unwrap_or(VARIANTS[0]);
     let variant = VARIANTS.into_iter().find(|variant| *variant == wanted);
     variant
         .map(|variant| (kernel, variant))
-        .ok_or_else(|| format!("a kernel has no variant {wanted:?}; it has {}", VARIANTS.join(", ")))
+        .ok_or_else(|| format!("unknown variant {wanted:?}: expected one of {}", VARIANTS.join(", ")))
 }
 
 /// Runs the kernel in a process of its own, and says whether it hung.
 fn record(kernel: &Kernel, variant: &str, path: &Path) -> Result<bool, String> {
-    let program = std::env::current_exe().map_err(|error| format!("cannot find this program again: {error}"))?;
+    let program = std::env::current_exe().map_err(|error| format!("cannot locate the current executable: {error}"))?;
     let mut run = Command::new(program);
     run.args(["play-kernel", kernel.name, "--variant", variant, "-o"]).arg(path);
     let mut child = run.spawn().map_err(|error| format!("cannot run the kernel: {error}"))?;
     let hangs = until_still(&mut child, path).map_err(|error| error.to_string())?;
     if hangs {
-        child.kill().map_err(|error| format!("cannot end the kernel: {error}"))?;
+        child.kill().map_err(|error| format!("cannot kill the kernel: {error}"))?;
     }
     let status = child.wait().map_err(|error| error.to_string())?;
-    if hangs || status.success() { Ok(hangs) } else { Err(format!("{} did not run: {status}", kernel.name)) }
+    if hangs || status.success() { Ok(hangs) } else { Err(format!("{} failed: {status}", kernel.name)) }
 }
 
 /// Waits until the process has ended, or nothing in it can move any more: whether it hangs.
@@ -85,9 +85,9 @@ fn until_still(child: &mut Child, trace: &Path) -> std::io::Result<bool> {
 }
 
 /// Runs the kernel in this process, for [`record`].
-pub(crate) fn play(request: &Request) -> Result<(), String> {
-    let (kernel, variant) = choose(request)?;
-    let path = request.output.clone().ok_or("play-kernel wants a file")?;
+pub(crate) fn play(name: &str, options: &Options) -> Result<(), String> {
+    let (kernel, variant) = choose(name, options)?;
+    let path = options.output.clone().ok_or("play-kernel requires --output")?;
     let builder = Builder::new(path).meta("kernel", kernel.name).meta("variant", variant);
     builder.start().map_err(|error| error.to_string())?;
     let ended = kernel.run(variant != "fixed");

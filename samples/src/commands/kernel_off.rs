@@ -1,13 +1,14 @@
 //! `kernel` in a build without the feature `kernels`, for which channels of crossbeam would have to be built.
 
-use super::run::Request;
+use super::run::Options;
 
-const MISSING: &str = "built without them; use `cargo run -p peerscope-samples --features kernels -- kernel`";
+const MISSING: &str =
+    "built without the `kernels` feature; use `cargo run -p peerscope-samples --features kernels -- kernel`";
 
-pub(crate) fn kernel(_: Option<&Request>) -> Result<(), String> {
+pub(crate) fn kernel(_: Option<&str>, _: &Options) -> Result<(), String> {
     Err(MISSING.to_owned())
 }
 
-pub(crate) fn play(_: &Request) -> Result<(), String> {
+pub(crate) fn play(_: &str, _: &Options) -> Result<(), String> {
     Err(MISSING.to_owned())
 }

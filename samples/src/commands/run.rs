@@ -5,58 +5,71 @@ use std::path::PathBuf;
 use peerscope::{Builder, Test};
 use peerscope_samples::registry::{self, Sample, Variant};
 
-/// What to run.
-#[derive(Debug, Default)]
-pub(crate) struct Request {
-    pub(crate) name: String,
-    /// The sample's first one if none is named.
-    pub(crate) variant: Option<String>,
-    pub(crate) seed: u64,
+/// How to run a sample or kernel.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    /// Run this variant instead of the first one
+    #[arg(long)]
+    variant: Option<String>,
+    /// Run the variant `fixed`
+    #[arg(long, overrides_with = "variant")]
+    fixed: bool,
+    /// Seed the sample's random choices
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    seed: u64,
+    /// Write the trace to this file [default: NAME.VARIANT.pscope]
+    #[arg(short, long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
 }
 
+impl Options {
+    pub(crate) fn variant(&self) -> Option<&str> {
+        if self.fixed { Some("fixed") } else { self.variant.as_deref() }
+    }
+}
+
 /// Runs the sample in this process. That its own tester is not content is what a buggy sample is for, and no error here.
-pub(crate) fn run(request: &Request) -> Result<(), String> {
-    let (sample, variant) = choose(request)?;
-    start_recorder(request, sample, variant)?;
+pub(crate) fn run(name: &str, options: &Options) -> Result<(), String> {
+    let (sample, variant) = choose(name, options)?;
+    start_recorder(options, sample, variant)?;
 
     let test = Test::begin(sample.name);
-    let verdict = (variant.run)(request.seed);
+    let verdict = (variant.run)(options.seed);
     test.end(verdict.as_ref().copied().map_err(String::as_str));
     let trace = peerscope::trace_path().unwrap_or_default();
     match verdict {
-        Ok(()) => println!("{} ({}): its own tester is content", sample.name, variant.name),
-        Err(reason) => println!("{} ({}): its own tester says: {reason}", sample.name, variant.name),
+        Ok(()) => println!("{} ({}): test passed", sample.name, variant.name),
+        Err(reason) => println!("{} ({}): test failed: {reason}", sample.name, variant.name),
     }
     println!("trace: {}", trace.display());
     Ok(())
 }
 
-fn choose(request: &Request) -> Result<(&'static Sample, &'static Variant), String> {
-    let sample = registry::find(&request.name)
-        .ok_or_else(|| format!("there is no sample {:?}; see `peerscope-samples list`", request.name))?;
-    let variant = match &request.variant {
+fn choose(name: &str, options: &Options) -> Result<(&'static Sample, &'static Variant), String> {
+    let sample =
+        registry::find(name).ok_or_else(|| format!("unknown sample {name:?}; see `peerscope-samples list`"))?;
+    let variant = match options.variant() {
         None => &sample.variants[0],
         Some(name) => sample.variant(name).ok_or_else(|| {
             let names: Vec<_> = sample.variants.iter().map(|variant| variant.name).collect();
-            format!("{} has no variant {name:?}; it has {}", sample.name, names.join(", "))
+            format!("unknown variant {name:?} of {}: expected one of {}", sample.name, names.join(", "))
         })?,
     };
     Ok((sample, variant))
 }
 
 /// Records where the command line says; else where the environment says; else into the working directory.
-fn start_recorder(request: &Request, sample: &Sample, variant: &Variant) -> Result<(), String> {
-    let path = match &request.output {
+fn start_recorder(options: &Options, sample: &Sample, variant: &Variant) -> Result<(), String> {
+    let path = match &options.output {
         Some(path) => path.clone(),
         None if std::env::var_os(peerscope::TRACE_VARIABLE).is_some() && peerscope::is_recording() => {
             peerscope::meta("sample", sample.name);
             peerscope::meta("variant", variant.name);
-            peerscope::meta("seed", request.seed);
+            peerscope::meta("seed", options.seed);
             return Ok(());
         }
         None => PathBuf::from(format!("{}.{}.pscope", sample.name, variant.name)),
     };
     let builder = Builder::new(path).meta("sample", sample.name).meta("variant", variant.name);
-    builder.meta("seed", request.seed).start().map_err(|error| error.to_string())
+    builder.meta("seed", options.seed).start().map_err(|error| error.to_string())
 }

@@ -91,7 +91,9 @@ impl StateMachine for CheckedStateMachine {
         match record.chosen.get(index as usize - 1).cloned() {
             None => record.chosen.push(command.to_owned()),
             Some(chosen) if chosen != command => {
-                record.disagree(format!("peer {peer} applied {command:?} at index {index}, another one {chosen:?}"));
+                record.disagree(format!(
+                    "peer {peer} applied {command:?} at index {index}, but another peer applied {chosen:?}"
+                ));
             }
             Some(_) => {}
         }
@@ -127,8 +129,7 @@ impl Record {
     fn compare_state(&mut self, peer: usize, index: u64, state: &str) {
         let known = self.states.entry(index).or_insert_with(|| state.to_owned());
         if known != state {
-            let what =
-                format!("the state of peer {peer} after index {index} is {state:?}, that of another one {known:?}");
+            let what = format!("peer {peer} has state {state:?} after index {index}, but another peer has {known:?}");
             self.disagree(what);
         }
     }

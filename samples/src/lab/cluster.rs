@@ -259,7 +259,7 @@ impl Cluster {
                 return Ok(answer);
             }
             if Instant::now() > deadline {
-                return Err(format!("it did not happen that {what}"));
+                return Err(format!("timed out waiting until {what}"));
             }
             std::thread::sleep(POLL);
         }

@@ -208,7 +208,7 @@ impl Network {
         let mut state = self.state.lock().unwrap();
         while !state.has_seen(stage, &rule) {
             if Instant::now() > deadline {
-                return Err(format!("no message was {stage:?} as it should have been"));
+                return Err(format!("expected a message to be {stage:?}, but none was"));
             }
             state = self.wait(state, Some(deadline));
         }

@@ -105,7 +105,7 @@ impl Client {
             std::thread::sleep(PAUSE);
         }
         event!(Current, OpReturn { "client": self.id, "outcome": "unknown" });
-        Err(format!("client {} has no answer to {command:?}", self.id))
+        Err(format!("client {} got no response to {command:?}", self.id))
     }
 
     /// The client wants something: the request that it will send, perhaps several times.

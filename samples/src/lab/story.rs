@@ -47,7 +47,7 @@ pub fn elect(cluster: &Cluster, peer: usize, term: u64) -> Result<(), String> {
 pub fn expect_leader(cluster: &Cluster, peer: usize, term: u64) -> Result<(), String> {
     match cluster.state_of(peer) == (term, true) {
         true => Ok(()),
-        false => Err(format!("peer {peer} does not lead term {term}")),
+        false => Err(format!("peer {peer} is not the leader of term {term}")),
     }
 }
 

@@ -78,7 +78,7 @@ impl Tester {
 
         self.phase(format!("disconnect leader {old_leader}"));
         self.cluster.disconnect(old_leader);
-        let doomed = format!("never to be heard of, from {old_leader}");
+        let doomed = format!("uncommitted, from {old_leader}");
         let was_accepted = self.cluster.start(old_leader, &doomed).is_some();
         self.cluster.wait_for_leader(&others)?;
         self.agree_on(1, &others)?;
@@ -87,7 +87,7 @@ impl Tester {
         self.cluster.connect(old_leader);
         self.agree_on(1, &all)?;
         if was_accepted && self.cluster.applied().contains(&doomed) {
-            return Err(format!("a command was applied that only the lonely leader {old_leader} had"));
+            return Err(format!("a command that only the isolated leader {old_leader} had was applied"));
         }
         Ok(())
     }
@@ -111,7 +111,7 @@ impl Tester {
     /// new incarnations apply everything anew.
     fn crash_everybody(&mut self) -> Result<(), String> {
         let all = self.cluster.all();
-        self.phase("crash and restart everybody".into());
+        self.phase("crash and restart all peers".into());
         self.crash_all();
         self.agree_on(1, &all)
     }
@@ -138,7 +138,7 @@ impl Tester {
         self.cluster.connect(follower);
         self.agree_on(1, &all)?;
 
-        self.phase("crash and restart everybody, with snapshots".into());
+        self.phase("crash and restart all peers, with snapshots".into());
         self.crash_all();
         self.agree_on(1, &all)
     }
@@ -171,9 +171,9 @@ impl Tester {
         minority.extend(companions.take((all.len() - 1) / 2 - 1));
         let majority = self.cluster.all_but(&minority);
 
-        self.phase(format!("cut {minority:?} off from {majority:?}"));
+        self.phase(format!("partition {minority:?} from {majority:?}"));
         self.cluster.partition(&minority);
-        let doomed = format!("said in vain by {old_leader}");
+        let doomed = format!("minority write by {old_leader}");
         self.cluster.start(old_leader, &doomed);
         self.cluster.wait_for_leader(&majority)?;
         self.agree_on(2, &majority)?;
@@ -238,7 +238,7 @@ fn write_and_read(servers: &Servers, number: usize) -> Result<(), String> {
         client.call(servers, &format!("text+={word}"))?;
         let text = client.call(servers, "text")?;
         if text.matches(&word).count() != 1 {
-            return Err(format!("client {number} has written {word} once, and reads {text}"));
+            return Err(format!("client {number} wrote {word} once, but read {text}"));
         }
     }
     Ok(())

@@ -42,7 +42,7 @@ impl Bank {
     fn audit(&self) -> bool {
         let _held = self.lock();
         let (alice, bob) = (self.alice.get(), self.bob.get());
-        invariant!("no coin is made or lost", alice + bob == 200, alice, bob)
+        invariant!("the total balance is constant", alice + bob == 200, alice, bob)
     }
 }
 
@@ -63,5 +63,5 @@ pub fn run(mistake: bool) -> Result<(), String> {
     let is_complete = bank.audit();
     meet();
     transfer.join().map_err(|_| "the transfer panicked")?;
-    if is_complete && bank.audit() { Ok(()) } else { Err("an audit has missed a coin".into()) }
+    if is_complete && bank.audit() { Ok(()) } else { Err("an audit saw the wrong total balance".into()) }
 }

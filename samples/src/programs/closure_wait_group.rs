@@ -24,5 +24,5 @@ pub fn run() -> Result<(), String> {
     group.wait();
     let said = greeting.get();
     greets.join().map_err(|_| "the greeting panicked".to_owned())?;
-    if said == "hello world" { Ok(()) } else { Err(format!("it says {said:?}")) }
+    if said == "hello world" { Ok(()) } else { Err(format!("unexpected greeting {said:?}")) }
 }

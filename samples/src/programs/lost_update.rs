@@ -44,5 +44,5 @@ pub fn run(mistake: bool) -> Result<(), String> {
         task.join().map_err(|_| "a task panicked")?;
     }
     let count = counter.count.get();
-    if count == TASKS { Ok(()) } else { Err(format!("{TASKS} tasks have added 1 each, and it comes to {count}")) }
+    if count == TASKS { Ok(()) } else { Err(format!("{TASKS} tasks added 1 each, but the counter is {count}")) }
 }

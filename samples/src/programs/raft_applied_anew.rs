@@ -30,13 +30,13 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
 /// The story of the peer that learns of two entries at once.
 pub fn run_with_two_at_once(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
-        phase!(Current, "peers 0 and 1 apply two entries, one after the other, while peer 2 is away");
+        phase!(Current, "peers 0 and 1 apply two entries in turn while peer 2 is disconnected");
         elect(cluster, 0, 1)?;
         cluster.disconnect(2);
         command(cluster, 0, "x=1");
         command(cluster, 0, "y=x+1");
 
-        phase!(Current, "peer 2 is back");
+        phase!(Current, "peer 2 reconnects");
         cluster.connect(2);
         heartbeat(cluster, 0);
         cluster.applied().check()

@@ -18,14 +18,14 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
         elect(cluster, 0, 1)?;
         command(cluster, 0, "x=1");
         cluster.disconnect(0);
-        command(cluster, 0, "said in vain");
+        command(cluster, 0, "never committed");
 
         phase!(Current, "peers 1 and 2 commit another entry 2");
         elect(cluster, 1, 2)?;
         command(cluster, 1, "x=2");
         heartbeat(cluster, 1);
 
-        phase!(Current, "peer 0 is back, and peer 2 leads");
+        phase!(Current, "peer 0 reconnects, and peer 2 leads");
         cluster.connect(0);
         elect(cluster, 2, 3)?;
         heartbeat(cluster, 2);

@@ -18,12 +18,12 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
         elect(cluster, 0, 1)?;
         writer.call(cluster.servers(), "x=1")?;
 
-        phase!(Current, "peer 0 is cut off; x is written again, and peer 1 leads");
+        phase!(Current, "peer 0 is partitioned; x is written again, and peer 1 leads");
         cluster.partition(&[0]);
         elect(cluster, 1, 2)?;
         writer.call(cluster.servers(), "x=2")?;
 
-        phase!(Current, "another client reads x, and asks peer 0 first");
+        phase!(Current, "another client reads x, trying peer 0 first");
         match reader.call(cluster.servers(), "x")?.as_str() {
             "2" => Ok(()),
             old => Err(format!("x is 2, and a client reads {old}")),

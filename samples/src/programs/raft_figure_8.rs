@@ -18,7 +18,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
         only(cluster, &[0, 1]);
         command(cluster, 0, "x=1");
 
-        phase!(Current, "peer 4 leads term 2, and its entry reaches nobody");
+        phase!(Current, "peer 4 leads term 2, and its entry reaches no other peer");
         only(cluster, &[0, 1, 2, 3, 4]);
         elect(cluster, 4, 2)?;
         only(cluster, &[4]);

@@ -24,13 +24,13 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
 
 fn story(cluster: &mut Cluster) -> Result<(), String> {
     let network = cluster.network().clone();
-    phase!(Current, "peer 1 becomes the leader while peer 0 is away");
+    phase!(Current, "peer 1 becomes the leader while peer 0 is disconnected");
     cluster.disconnect(0);
     cluster.fire_timer(1);
     cluster.settle(1);
     cluster.wait_for_leader(&[1, 2])?;
 
-    phase!(Current, "peer 0 rejoins and asks for votes over a slow network");
+    phase!(Current, "peer 0 rejoins and requests votes over a slow network");
     cluster.connect(0);
     let requests = network.hold(|message| message.caller == 0 && message.leg == Leg::Request);
     cluster.fire_timer(0);
@@ -45,7 +45,7 @@ fn story(cluster: &mut Cluster) -> Result<(), String> {
     for peer in cluster.all() {
         cluster.settle(peer);
     }
-    if is_answered { Ok(()) } else { Err("peer 0 answers none of the leader's messages".into()) }
+    if is_answered { Ok(()) } else { Err("peer 0 replies to none of the leader's messages".into()) }
 }
 
 fn to_peer_0(message: &Message) -> bool {

@@ -17,13 +17,13 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
         let network = cluster.network().clone();
         elect(cluster, 0, 1)?;
 
-        phase!(Current, "entry 1 is long on its way to peer 1");
+        phase!(Current, "entry 1 is delayed on its way to peer 1");
         let late = network.hold_first(entries_for_1);
         cluster.start(0, "x=1");
         network.wait_until(Stage::Held, entries_for_1)?;
         cluster.wait_until_applied(0, 1, "x=1")?;
 
-        phase!(Current, "entry 2 is committed by peers 0 and 1, while peer 2 is away");
+        phase!(Current, "peers 0 and 1 commit entry 2 while peer 2 is disconnected");
         cluster.disconnect(2);
         cluster.start(0, "x=2");
         cluster.wait_until_applied(0, 2, "x=2")?;
@@ -32,7 +32,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
         late.open();
         cluster.settle(0);
 
-        phase!(Current, "peer 0 is away, and peer 2 stands for election");
+        phase!(Current, "peer 0 is disconnected; peer 2 starts an election");
         cluster.disconnect(0);
         cluster.connect(2);
         if !stand(cluster, 2) {

@@ -19,7 +19,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     let network = cluster.network().clone();
     cluster.disconnect(2);
 
-    phase!(Current, "peers 0 and 1 ask each other for their votes");
+    phase!(Current, "peers 0 and 1 request each other's votes");
     // Both requests are under way, hence both locks taken if they are taken at all, before either can be handled.
     let requests = network.hold(is_request_between_0_and_1);
     cluster.fire_timer(0);
@@ -34,13 +34,13 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     for caller in [0, 1] {
         if !network.happens(Stage::Answered, from(caller)) {
             let callee = 1 - caller;
-            return Err(format!("hung: peer {callee} never answers the RequestVote of peer {caller}"));
+            return Err(format!("hung: peer {callee} never replies to RequestVote from peer {caller}"));
         }
     }
 
     cluster.settle(0);
     cluster.settle(1);
-    phase!(Current, "peer 2 is there again");
+    phase!(Current, "peer 2 reconnects");
     cluster.connect(2);
     cluster.fire_timer(0);
     cluster.settle(0);

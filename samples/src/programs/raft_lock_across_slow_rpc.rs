@@ -15,10 +15,10 @@ use peerscope::{Current, phase};
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         cluster.make_slow();
-        phase!(Current, "peer 0 asks for votes");
+        phase!(Current, "peer 0 requests votes");
         cluster.fire_timer(0);
         cluster.network().wait_until(Stage::Delayed, |message| is(message, Method::RequestVote, 0, 1))?;
-        phase!(Current, "a client brings a command to peer 0");
+        phase!(Current, "a client submits a command to peer 0");
         cluster.start(0, "x=1");
         cluster.settle(0);
         expect_leader(cluster, 0, 1)

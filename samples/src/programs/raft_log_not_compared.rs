@@ -17,7 +17,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
         cluster.disconnect(2);
         command(cluster, 0, "x=1");
 
-        phase!(Current, "peer 0 is away, and peer 2 stands for election");
+        phase!(Current, "peer 0 is disconnected; peer 2 starts an election");
         cluster.disconnect(0);
         cluster.connect(2);
         if !stand(cluster, 2) {

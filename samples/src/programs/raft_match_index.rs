@@ -19,14 +19,14 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
         let network = cluster.network().clone();
         elect(cluster, 0, 1)?;
 
-        phase!(Current, "peers 1 and 2 store entry 1; their answers are held up");
+        phase!(Current, "peers 1 and 2 store entry 1; their replies are delayed");
         let answers = network.hold(|message| of_leader_0(message, Leg::Reply));
         cluster.start(0, "x=1");
         for follower in [1, 2] {
             network.wait_until(Stage::Held, |message| message.callee == follower)?;
         }
 
-        phase!(Current, "the answers arrive, and entry 2 has not left peer 0 yet");
+        phase!(Current, "the replies arrive before peer 0 has sent entry 2");
         let _requests = network.hold(|message| of_leader_0(message, Leg::Request));
         cluster.start(0, "x=2");
         answers.open();
@@ -46,17 +46,17 @@ pub fn run_with_overtaken_answer(mistake: Mistake, seed: u64) -> Result<(), Stri
         let network = cluster.network().clone();
         elect(cluster, 0, 1)?;
 
-        phase!(Current, "peer 1 stores entry 1; its answer is held up");
+        phase!(Current, "peer 1 stores entry 1; its reply is delayed");
         let answer = network.hold_first(|message| of_leader_0(message, Leg::Reply) && message.callee == 1);
         cluster.start(0, "x=1");
         network.wait_until(Stage::Held, |message| message.callee == 1)?;
 
-        phase!(Current, "peer 1 stores entry 2, and says so at once");
+        phase!(Current, "peer 1 stores entry 2 and replies immediately");
         cluster.disconnect(2);
         cluster.start(0, "x=2");
         cluster.wait_until_applied(0, 2, "x=2")?;
 
-        phase!(Current, "the answer about entry 1 arrives");
+        phase!(Current, "the reply for entry 1 arrives");
         answer.open();
         cluster.settle(0);
         cluster.applied().check()

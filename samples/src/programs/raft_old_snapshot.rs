@@ -17,13 +17,13 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     let config = Config { most_applied: 1, ..Config::manual(mistake) };
     tell_with(3, config, seed, |cluster| {
         let network = cluster.network().clone();
-        phase!(Current, "a snapshot takes the place of two commands, while peer 2 is away");
+        phase!(Current, "a snapshot replaces two commands while peer 2 is disconnected");
         elect(cluster, 0, 1)?;
         cluster.disconnect(2);
         command(cluster, 0, "x=1");
         command(cluster, 0, "x=2");
 
-        phase!(Current, "peer 2 is back; the snapshot for it is held up");
+        phase!(Current, "peer 2 reconnects; its snapshot is delayed");
         cluster.connect(2);
         let late = network.hold_first(snapshot_for_2);
         cluster.fire_timer(0);

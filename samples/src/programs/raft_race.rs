@@ -31,5 +31,5 @@ fn elect(cluster: &Cluster) -> Result<(), String> {
     phase!(Current, "both votes arrive");
     votes.open();
     cluster.settle(0);
-    if cluster.state_of(0) == (1, true) { Ok(()) } else { Err("peer 0 has both votes, and does not lead".into()) }
+    if cluster.state_of(0) == (1, true) { Ok(()) } else { Err("peer 0 has both votes but is not the leader".into()) }
 }

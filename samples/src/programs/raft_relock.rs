@@ -19,7 +19,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     cluster.fire_timer(0);
     let asks_for_votes = cluster.network().happens(Stage::Sent, |message| message.caller == 0);
     if !asks_for_votes {
-        return Err("hung: peer 0 never asks for a vote in its own election".to_owned());
+        return Err("hung: peer 0 never requests a vote in its own election".to_owned());
     }
     cluster.settle(0);
     let verdict = cluster.wait_for_leader(&[0, 1, 2]).map(|_| ());

@@ -13,15 +13,15 @@ use peerscope::{Current, phase};
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         let mut client = Client::new();
-        phase!(Current, "the leader appends a word, and crashes before it can say so");
+        phase!(Current, "the leader appends a word and crashes before it responds");
         elect(cluster, 0, 1)?;
         let request = client.begin("text+=word");
         let _never_arrives = cluster.servers().ask(0, &request);
         cluster.crash(0);
 
-        phase!(Current, "the client sends its request again, to the new leader");
+        phase!(Current, "the client retries its request with the new leader");
         elect(cluster, 1, 2)?;
-        let answer = cluster.servers().ask(1, &request).ok_or("the new leader does not answer")?;
+        let answer = cluster.servers().ask(1, &request).ok_or("the new leader does not respond")?;
         client.end(&request, 1, &answer);
 
         phase!(Current, "the client reads the text");

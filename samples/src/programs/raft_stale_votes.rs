@@ -22,7 +22,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
         let late_votes = network.hold(votes_for_0_in_term_1);
         start_first_election(cluster)?;
 
-        phase!(Current, "peer 1 elects itself in term 2, while the votes for peer 0 are on their way");
+        phase!(Current, "peer 1 is elected in term 2 while the votes for peer 0 are in flight");
         cluster.fire_timer(1);
         cluster.settle(1);
         expect_leader(cluster, 1, 2)?;
@@ -44,7 +44,7 @@ pub fn run_with_second_election(mistake: Mistake, seed: u64) -> Result<(), Strin
         let news_for_0 = network.hold(|message| is(message, Method::AppendEntries, 1, 2) && message.callee == 0);
         start_first_election(cluster)?;
 
-        phase!(Current, "peer 0 starts another election, which reaches nobody; peer 1 wins that term");
+        phase!(Current, "peer 0 starts another election, which reaches no peer; peer 1 wins that term");
         cluster.fire_timer(0);
         for voter in [1, 2] {
             network
@@ -67,7 +67,7 @@ pub fn run_with_second_election(mistake: Mistake, seed: u64) -> Result<(), Strin
 
 /// Peers 1 and 2 grant their votes of term 1 to peer 0, which does not get to know it yet.
 fn start_first_election(cluster: &Cluster) -> Result<(), String> {
-    phase!(Current, "peer 0 starts the election of term 1; the votes for it are held up");
+    phase!(Current, "peer 0 starts the election of term 1; its votes are delayed");
     cluster.fire_timer(0);
     for voter in [1, 2] {
         cluster

@@ -20,17 +20,17 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
         cluster.disconnect(2);
         command(cluster, 0, "x=1");
 
-        phase!(Current, "leader 0 crashes, peer 2 rejoins and stands for election");
+        phase!(Current, "leader 0 crashes; peer 2 rejoins and starts an election");
         cluster.crash(0);
         cluster.connect(2);
         for _ in 0..ELECTIONS {
             let due = cluster.timer_of(1);
             stand(cluster, 2);
             if cluster.timer_of(1) == due {
-                phase!(Current, "nobody has put off the timer of peer 1: it stands as well");
+                phase!(Current, "the timer of peer 1 was not reset: it starts an election too");
                 return if stand(cluster, 1) { Ok(()) } else { Err("peer 1 could win, and does not".into()) };
             }
         }
-        Err(format!("after {ELECTIONS} elections there is no leader, and peer 1, which could win, has not stood yet"))
+        Err(format!("no leader after {ELECTIONS} elections; peer 1 could win but has never started an election"))
     })
 }

@@ -12,7 +12,7 @@ use peerscope::{Current, phase};
 /// Runs the story with three peers that make this mistake.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
-        phase!(Current, "peer 2 votes for peer 0, while peer 1 is away");
+        phase!(Current, "peer 2 votes for peer 0 while peer 1 is disconnected");
         cluster.disconnect(1);
         elect(cluster, 0, 1)?;
 
@@ -20,7 +20,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
         cluster.crash(2);
         cluster.restart(2);
 
-        phase!(Current, "peer 1 asks peer 2 for its vote of the same term");
+        phase!(Current, "peer 1 requests the vote of peer 2 in the same term");
         cluster.disconnect(0);
         cluster.connect(1);
         stand(cluster, 1);

@@ -58,7 +58,7 @@ pub fn run(mistake: bool) -> Result<(), String> {
     };
     join(first)?;
     if mistake {
-        return Err(format!("hung: the results are there, and reader {} still waits for them", 1 - first));
+        return Err(format!("hung: the results are ready, but reader {} still waits for them", 1 - first));
     }
     join(1 - first)
 }

@@ -45,5 +45,5 @@ pub fn run(seed: u64) -> Result<(), String> {
         peer.join().map_err(|_| "a peer panicked")?;
     }
     let wins = (0..PEERS).filter(|peer| grants(*peer)).count() as u64 >= MAJORITY;
-    if won == wins { Ok(()) } else { Err(format!("the election was won: {won}, by its votes: {wins}")) }
+    if won == wins { Ok(()) } else { Err(format!("election reported as won: {won}; expected: {wins}")) }
 }

@@ -41,5 +41,5 @@ pub fn run(mistake: bool) -> Result<(), String> {
     for peer in peers {
         peer.join().map_err(|_| "a peer panicked")?;
     }
-    if seen == PEERS { Ok(()) } else { Err(format!("{seen} of {PEERS} answers were there after the wait")) }
+    if seen == PEERS { Ok(()) } else { Err(format!("{seen} of {PEERS} replies had arrived after the wait")) }
 }

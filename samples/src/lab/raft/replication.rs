@@ -33,7 +33,7 @@ impl Raft {
         if state.role != Role::Leader || state.current_term != term {
             return;
         }
-        reply_used!(state.peer, "move the index");
+        reply_used!(state.peer, "update matchIndex");
         if let Some(retry_from) = retry_from {
             state.next_index[peer] = retry_from.max(state.match_index[peer] + 1);
         } else {
