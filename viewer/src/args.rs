@@ -7,9 +7,9 @@ use lexopt::{Arg, Parser};
 use peerscope_analyzer::report::escape::{clip, escape};
 use peerscope_analyzer::report::moment::Moment;
 
-use crate::axis::Axis;
-use crate::command::{NAMED, sign};
-use crate::screenshot;
+use crate::control::command::{NAMED, sign};
+use crate::export::raster;
+use crate::time::axis::Axis;
 
 /// Where to go once the run is open.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -207,12 +207,12 @@ fn no_place(text: &str) -> String {
 fn dimensions(text: &str) -> Result<(u32, u32), String> {
     let side = |side: &str| {
         let digits = !side.is_empty() && side.len() <= 5 && side.bytes().all(|byte| byte.is_ascii_digit());
-        digits.then(|| side.parse().ok()).flatten().filter(|side| screenshot::SIDES.contains(side))
+        digits.then(|| side.parse().ok()).flatten().filter(|side| raster::SIDES.contains(side))
     };
     let sides = text.split_once('x').and_then(|(width, height)| Some((side(width)?, side(height)?)));
-    sides.filter(|size| screenshot::is_possible(*size)).ok_or_else(|| {
-        format!("`{}` is no size; give WIDTHxHEIGHT (1600x900): {}", escape(text), screenshot::possible())
-    })
+    sides
+        .filter(|size| raster::is_possible(*size))
+        .ok_or_else(|| format!("`{}` is no size; give WIDTHxHEIGHT (1600x900): {}", escape(text), raster::possible()))
 }
 
 #[cfg(test)]

@@ -1,62 +1,41 @@
-//! Peers, terms, RPCs, locks and findings of a trace on one timeline.
+//! The Peerscope viewer: the peers, terms, RPCs, locks and findings of a trace on one timeline.
 //!
-//! ```text
-//! files --load--> Run (trace, facts) --scene--> lanes, blocks, arrows --picture--> what one frame shows --paint--> shapes
-//!                                                       ^                  ^
-//!                    report: severities, marks ---------┘    State --------┘ <--Command-- keys, mouse, menus, --at, tests
-//! ```
+//! This crate is an application: run `peerscope-viewer TRACE`, and press `?` for the keyboard shortcuts. To analyze traces
+//! from your own code, use [`peerscope_analyzer`].
 //!
-//! - [`load`]: files to a [`run::Run`] and its [`scene::Scene`], away from the thread of the window; [`memory`]: what that needs for a while only.
-//! - [`follow`]: notices that a run goes on.
-//! - [`scene`]: all that can be shown, as plain data: groups of [`lane`]s with blocks, arrows, what is missing. [`lanes`]
-//!   has one file for each sort of lane.
-//! - [`fold`]: the index that lets a frame cost what its pixels cost.
-//! - [`timescale`]: the one place that turns time into pixels; [`axis`], [`clock`]: what the
-//!   axis shows, and of whose time words speak.
-//! - [`arrangement`], [`layout`], [`picture`]: what the user made of the lanes, which of them stand where, and what of them one
-//!   frame shows; plain data, no painting.
-//! - [`bookmarks`]: places with notes, and the file beside the trace that has them.
-//! - [`query`], [`search`]: which events one looks for, and the look through all of them in a thread of its own.
-//! - [`past`]: all that happened before the selected event, and the way by which it came to it.
-//! - [`found`]: what was found, marked wherever it is seen.
-//! - [`waiting`]: who waits for whom at one moment, as boxes in rows and columns; [`statistics`]: how long calls, waits and holds last.
-//! - [`state`], [`command`]: what is selected and visible, and the only way to change it.
-//! - [`colors`], [`paint`], [`timeline`], [`panels`], [`app`]: on the screen.
-//! - [`screenshot`], [`raster`], [`svg`]: into a file, without a window; [`window`]: the window of the system; [`recent`]: what was opened in it.
+//! The source is grouped by stage. Each module imports only those listed before it.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | `time` | Time axes, and the mapping from time to pixels |
+//! | `data` | Everything that can be shown of a trace, as plain data: lanes, blocks, arrows and their text |
+//! | `input` | Loads and follows trace files in the background |
+//! | `analysis` | Queries over a loaded trace: search, causal past, wait-for graph and statistics |
+//! | `render` | Lays out and paints one frame of the timeline |
+//! | `control` | The view state, and the commands that change it |
+//! | `export` | Converts painted shapes to pixels or SVG without a GPU |
+//! | `args` | Parses the command line |
+//! | `ui` | The application: its timeline and panels, in a window or a screenshot |
 
-pub mod app;
+mod analysis;
+#[doc(hidden)]
 pub mod args;
-pub mod arrangement;
-pub mod axis;
-pub mod bookmarks;
-pub mod clock;
-pub mod colors;
-pub mod command;
-pub mod fold;
-pub mod follow;
-pub mod found;
-pub mod lane;
-pub mod lanes;
-mod latest;
-pub mod layout;
-pub mod load;
-pub mod memory;
-pub mod paint;
-pub mod panels;
-pub mod past;
-pub mod picture;
-pub mod query;
-pub mod raster;
-pub mod recent;
-pub mod run;
-pub mod scene;
-pub mod screenshot;
-pub mod search;
-pub mod state;
-pub mod statistics;
-pub mod svg;
-pub mod timeline;
-pub mod timescale;
-pub mod waiting;
-pub mod window;
-pub mod words;
+mod control;
+mod data;
+mod export;
+mod input;
+mod render;
+mod time;
+mod ui;
+
+#[doc(hidden)]
+pub use self::{
+    analysis::{found, past, query, search, statistics, waiting},
+    control::{bookmarks, command, recent, state},
+    data::{fold, lane, lanes, run, scene, words},
+    export::{raster, svg},
+    input::{follow, load, memory},
+    render::{arrangement, colors, layout, paint, picture},
+    time::{axis, clock, timescale},
+    ui::{app, panels, screenshot, timeline, window},
+};

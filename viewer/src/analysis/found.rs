@@ -1,0 +1,152 @@
+//! Events that somebody looked for: by a search, or by a bar of the statistics. They are marked wherever they are seen.
+
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use peerscope_analyzer::model::EventId;
+
+use crate::time::axis::Times;
+use crate::time::timescale::{Span, TimeScale};
+
+/// Them, in the order of the trace. A search adds to them while others look: all clones have the same events.
+#[derive(Clone, Default)]
+pub struct Found(Arc<Mutex<Vec<EventId>>>);
+
+impl Found {
+    /// These events, in any order.
+    pub fn new(mut events: Vec<EventId>) -> Found {
+        events.sort_unstable();
+        Found(Arc::new(Mutex::new(events)))
+    }
+
+    /// Adds events that come after all that are there, in the order of the trace; gives how many there were before.
+    pub fn extend(&self, events: Vec<EventId>) -> usize {
+        let mut all = self.lock();
+        let before = all.len();
+        all.extend(events);
+        before
+    }
+
+    /// How many there are.
+    pub fn len(&self) -> usize {
+        self.lock().len()
+    }
+
+    /// Whether there is none.
+    pub fn is_empty(&self) -> bool {
+        self.lock().is_empty()
+    }
+
+    /// Whether `event` is one of them.
+    pub fn has(&self, event: EventId) -> bool {
+        self.lock().binary_search(&event).is_ok()
+    }
+
+    /// The next one after `event`, or before it; behind the last comes the first. Also its number, from 1 on.
+    pub fn next(&self, event: Option<EventId>, forward: bool) -> Option<(EventId, usize)> {
+        let all = self.lock();
+        let place = match event {
+            None => 0,
+            Some(event) if forward => all.partition_point(|other| *other <= event),
+            Some(event) => all.partition_point(|other| *other < event).checked_sub(1).unwrap_or(all.len().max(1) - 1),
+        };
+        let place = if place < all.len() { place } else { 0 };
+        all.get(place).map(|event| (*event, place + 1))
+    }
+
+    /// They in another run, where `moved` says which event each is; none if they are very many: then they are looked for anew.
+    pub fn moved(&self, moved: impl Fn(EventId) -> Option<EventId>) -> Found {
+        const MOST: usize = 1_000;
+        let all = self.lock();
+        Found::new(all.iter().take(if all.len() > MOST { 0 } else { MOST }).filter_map(|event| moved(*event)).collect())
+    }
+
+    /// Where on `scale` there are some, in points from left to right: one place for all that lie within `wide` points of
+    /// each other. It looks at no more events than it gives places.
+    pub fn places(&self, times: Times<'_>, scale: TimeScale, wide: f32) -> Vec<f32> {
+        let all = self.lock();
+        let (mut next, end) = within(&all, times, scale.visible);
+        let mut places = Vec::new();
+        while next < end {
+            let x = scale.x(times.at(all[next]));
+            places.push(x);
+            let column = ((x - scale.left) / wide).max(0.0).floor();
+            let behind = times.first_since(scale.at(scale.left + (column + 1.0) * wide));
+            next = (next + 1).max(all.partition_point(|event| *event < behind));
+        }
+        places
+    }
+
+    /// Those in `visible`, if they are not more than `most`.
+    pub fn few(&self, times: Times<'_>, visible: Span, most: usize) -> Option<Vec<EventId>> {
+        let all = self.lock();
+        let (begin, end) = within(&all, times, visible);
+        (end.saturating_sub(begin) <= most).then(|| all[begin..end.max(begin)].to_vec())
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<EventId>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Which of `events` lie in `span`.
+fn within(events: &[EventId], times: Times<'_>, span: Span) -> (usize, usize) {
+    let place = |at: i64| {
+        let first = times.first_since(at);
+        events.partition_point(|event| *event < first)
+    };
+    (place(span.begin), place(span.end))
+}
+
+/// The same events, not merely equal ones: so it costs nothing, however many there are.
+impl PartialEq for Found {
+    fn eq(&self, other: &Found) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl fmt::Debug for Found {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "Found({})", self.len())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_analyzer::testing::trace_from_jsonl;
+
+    use super::*;
+
+    fn found(events: &[u32]) -> Found {
+        Found::new(events.iter().copied().map(EventId).collect())
+    }
+
+    #[test]
+    fn they_are_walked_round_and_round() {
+        let found = found(&[9_001, 1, 3_001, 6_001]);
+        let at = |event: u32, forward| found.next(Some(EventId(event)), forward).map(|(hit, number)| (hit.0, number));
+        assert_eq!(found.next(None, true), Some((EventId(1), 1)));
+        assert_eq!((at(1, true), at(9_001, true)), (Some((3_001, 2)), Some((1, 1))));
+        assert_eq!((at(3_001, false), at(1, false)), (Some((1, 1)), Some((9_001, 4))));
+        assert!(found.has(EventId(6_001)) && !found.has(EventId(6_002)));
+        assert_eq!(Found::default().next(Some(EventId(1)), false), None);
+        let moved = found.moved(|event| (event.0 > 1).then_some(EventId(event.0 - 1)));
+        assert!(moved.len() == 3 && moved.has(EventId(3_000)));
+    }
+
+    #[test]
+    fn what_lies_close_together_has_one_place() {
+        let lines = (0..1_000).map(|ts| format!("{{\"ts\":{ts},\"kind\":\"log\",\"msg\":\"\"}}\n"));
+        let trace = trace_from_jsonl(&lines.collect::<String>());
+        let times = Times::new(&trace, 999);
+        let scale = |begin, end| TimeScale { visible: Span::new(begin, end), left: 100.0, width: 100.0 };
+        let found = found(&[0, 1, 2, 500, 998]);
+        assert_eq!(found.places(times, scale(0, 1_000), 2.0).len(), 3);
+        assert_eq!(found.places(times, scale(0, 10), 2.0), [100.0, 110.0, 120.0]);
+        assert!(found.places(times, scale(600, 700), 2.0).is_empty());
+        let all = Found::new((0..1_000).map(EventId).collect());
+        assert_eq!(all.places(times, scale(0, 1_000), 2.0).len(), 50, "as many as there is room for");
+        assert_eq!(found.few(times, Span::new(0, 600), 4), Some([0, 1, 2, 500].map(EventId).to_vec()));
+        assert_eq!(found.few(times, Span::new(0, 600), 3), None);
+    }
+}

@@ -1,0 +1,154 @@
+//! What one searches for: `kind:lock.wait peer:2 >5ms ticker`. All words must be true of an event.
+
+use peerscope_analyzer::facts::Facts;
+use peerscope_analyzer::model::{Event, EventId};
+use peerscope_analyzer::report::moment::Moment;
+
+use crate::data::words;
+use crate::data::words::names;
+
+/// One condition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Part {
+    /// The kind, or what it begins with: `lock` is any of locks.
+    Kind(String),
+    /// The peer's name.
+    Peer(String),
+    /// A part of the task's name, or its id.
+    Task(String),
+    Term(u64),
+    /// A part of `file:line`.
+    Source(String),
+    /// What the event begins (a wait, a hold, a call) lasts longer than so many ns.
+    Longer(u64),
+    /// The same, shorter.
+    Shorter(u64),
+    /// A part of what is said of the event.
+    Text(String),
+}
+
+/// What is sought.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Query(Vec<Part>);
+
+impl Query {
+    /// Reads it.
+    ///
+    /// # Errors
+    /// If a word makes no sense: a line that says what would.
+    pub fn parse(text: &str) -> Result<Query, String> {
+        let mut parts = text.split_whitespace().map(part).collect::<Result<Vec<_>, _>>()?;
+        // What is cheap to ask rules out most events before their words are made.
+        parts.sort_by_key(|part| match part {
+            Part::Kind(_) | Part::Term(_) => 0,
+            Part::Peer(_) | Part::Task(_) | Part::Source(_) => 1,
+            Part::Longer(_) | Part::Shorter(_) => 2,
+            Part::Text(_) => 3,
+        });
+        Ok(Query(parts))
+    }
+
+    /// Whether nothing is sought.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether all of it is true of `event`.
+    pub fn matches(&self, facts: &Facts<'_>, event: EventId) -> bool {
+        self.0.iter().all(|part| part.is_true(facts, facts.trace().event(event)))
+    }
+}
+
+fn part(word: &str) -> Result<Part, String> {
+    let time = |text: &str| match format!("time:{text}").parse() {
+        Ok(Moment::Time(ns)) => Ok(ns),
+        _ => Err(format!("`{word}` wants a time: >5ms, <300us")),
+    };
+    if let Some(text) = word.strip_prefix('>') {
+        return time(text).map(Part::Longer);
+    }
+    if let Some(text) = word.strip_prefix('<') {
+        return time(text).map(Part::Shorter);
+    }
+    let lower = word.to_lowercase();
+    Ok(match lower.split_once(':') {
+        Some(("kind", kind)) => Part::Kind(kind.into()),
+        Some(("peer", peer)) => Part::Peer(peer.into()),
+        Some(("task", task)) => Part::Task(task.into()),
+        Some(("src", src)) => Part::Source(src.into()),
+        Some(("term", term)) => Part::Term(term.parse().map_err(|_| format!("`{word}` is no term: term:3"))?),
+        _ => Part::Text(lower),
+    })
+}
+
+impl Part {
+    fn is_true(&self, facts: &Facts<'_>, event: Event<'_>) -> bool {
+        let trace = event.trace();
+        match self {
+            Part::Kind(kind) => {
+                let rest = event.kind_name().strip_prefix(kind.as_str());
+                rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.') || kind.ends_with('.'))
+            }
+            Part::Peer(name) => event.peer().is_some_and(|peer| trace.peers().name(peer).to_lowercase() == *name),
+            Part::Task(name) => event.task().is_some_and(|task| {
+                trace.tasks().id(task).to_string() == *name || names::task(trace, task).to_lowercase().contains(name)
+            }),
+            Part::Term(term) => event.term().is_some_and(|of| of.0 == *term),
+            Part::Source(src) => event.src().is_some_and(|of| of.to_lowercase().contains(src)),
+            Part::Longer(ns) => lasts(facts, event).is_some_and(|lasts| lasts > *ns),
+            Part::Shorter(ns) => lasts(facts, event).is_some_and(|lasts| lasts < *ns),
+            Part::Text(text) => words::event_text(facts, event.id()).to_lowercase().contains(text),
+        }
+    }
+}
+
+/// How long what `event` begins lasts, in ns; as far as the trace goes, if it never ends.
+fn lasts(facts: &Facts<'_>, event: Event<'_>) -> Option<u64> {
+    let trace = event.trace();
+    let wait = facts.waits().began_at(event.id()).map(|wait| wait.end);
+    let end = wait.or_else(|| facts.holds().began_at(event.id()).map(|hold| hold.release))?;
+    let last = || trace.events().next_back().map_or(0, |last| last.ts());
+    Some(end.map_or_else(last, |end| trace.event(end).ts()).saturating_sub(event.ts()))
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_analyzer::testing::trace_from_jsonl;
+
+    use super::*;
+
+    #[test]
+    fn all_words_must_be_true_of_an_event() {
+        let trace = trace_from_jsonl(
+            r#"
+            {"ts":1000000,"peer":0,"term":1,"task":1,"kind":"lock.acquire","lock":"raft","seq":1,"src":"raft.rs:40"}
+            {"ts":2000000,"peer":1,"term":2,"task":2,"kind":"lock.wait","lock":"raft","src":"raft.rs:41"}
+            {"ts":9000000,"peer":0,"term":1,"task":1,"kind":"lock.release","lock":"raft","seq":1}
+            {"ts":9000000,"peer":1,"term":2,"task":2,"kind":"lock.acquire","lock":"raft","seq":2}
+            {"ts":9500000,"peer":1,"term":2,"task":2,"kind":"log","msg":"Votes counted"}
+            "#,
+        );
+        let facts = Facts::new(&trace, &[]);
+        let found = |text: &str| {
+            let query = Query::parse(text).expect("it makes sense");
+            (0..trace.len() as u32).filter(|event| query.matches(&facts, EventId(*event))).collect::<Vec<_>>()
+        };
+        assert_eq!(found("kind:lock"), [0, 1, 2, 3]);
+        assert_eq!(found("kind:lock.wait"), [1]);
+        assert_eq!(found("kind:lo"), [] as [u32; 0]);
+        assert_eq!(found("peer:1 kind:lock"), [1, 3]);
+        assert_eq!(found("term:2 votes"), [4]);
+        assert_eq!(found(">5ms"), [0, 1]);
+        assert_eq!(found(">5ms peer:0"), [0]);
+        assert_eq!(found("<1ms"), [3], "as long as the trace goes");
+        assert_eq!(found("src:raft.rs:4"), [0, 1]);
+        assert_eq!(found("task:2").len(), 3);
+    }
+
+    #[test]
+    fn what_makes_no_sense_is_said() {
+        assert_eq!(Query::parse(">soon"), Err("`>soon` wants a time: >5ms, <300us".into()));
+        assert_eq!(Query::parse("term:x"), Err("`term:x` is no term: term:3".into()));
+        assert!(Query::parse("  ").expect("nothing").is_empty());
+    }
+}

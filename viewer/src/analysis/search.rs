@@ -1,0 +1,100 @@
+//! A search through all events, away from the thread of the window: what is found is there at once, the rest follows.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::thread;
+
+use peerscope_analyzer::model::EventId;
+
+use crate::analysis::found::Found;
+use crate::analysis::query::Query;
+use crate::data::run::Run;
+
+/// So many hits are kept.
+const MOST: usize = 1_000_000;
+/// After so many events it looks whether anybody still wants to know.
+const PIECE: u32 = 4_096;
+
+/// A search that goes on, or is done. It ends when this is dropped.
+pub struct Search(Arc<Shared>);
+
+#[derive(Default)]
+struct Shared {
+    found: Found,
+    is_done: AtomicBool,
+    is_over: AtomicBool,
+}
+
+impl Search {
+    /// Begins to look for `query`; calls `wake` when there is news.
+    pub fn start(run: Arc<Run>, query: Query, wake: impl Fn() + Send + 'static) -> Search {
+        let shared = Arc::new(Shared::default());
+        let work = Arc::clone(&shared);
+        let seek = move || {
+            run.facts(|facts| {
+                let len = run.trace().len() as u32;
+                for begin in (0..len).step_by(PIECE as usize) {
+                    let piece = (begin..len.min(begin.saturating_add(PIECE))).map(EventId);
+                    let hits: Vec<_> = piece.filter(|event| query.matches(facts, *event)).collect();
+                    let new = hits.len();
+                    let before = work.found.extend(hits);
+                    if work.is_over.load(Relaxed) || before + new >= MOST {
+                        break;
+                    }
+                    if before == 0 && new > 0 {
+                        wake();
+                    }
+                }
+            });
+            work.is_done.store(true, Relaxed);
+            wake();
+        };
+        // Without a thread nothing is found, and that is said: the search is done.
+        if thread::Builder::new().name("search".to_owned()).spawn(seek).is_err() {
+            shared.is_done.store(true, Relaxed);
+        }
+        Search(shared)
+    }
+
+    /// How many events are found, and whether all have been looked at.
+    pub fn so_far(&self) -> (usize, bool) {
+        // In this order: what is done has no further hits.
+        let is_done = self.0.is_done.load(Relaxed);
+        (self.0.found.len(), is_done)
+    }
+
+    /// What is found; more comes to it while the search goes on.
+    pub fn found(&self) -> &Found {
+        &self.0.found
+    }
+}
+
+impl Drop for Search {
+    fn drop(&mut self) {
+        self.0.is_over.store(true, Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc::channel;
+
+    use peerscope_analyzer::testing::trace_from_jsonl;
+
+    use super::*;
+
+    #[test]
+    fn what_is_sought_is_found() {
+        let line = |ts: u32| format!("{{\"ts\":{ts},\"kind\":\"{}\"}}\n", if ts % 3_000 == 1 { "vote" } else { "log" });
+        let run = Run::new(trace_from_jsonl(&(0..10_000).map(line).collect::<String>()), Vec::new());
+        let (wake, news) = channel();
+        let search = Search::start(Arc::new(run), Query::parse("kind:vote").expect("a query"), move || {
+            let _ = wake.send(());
+        });
+        while !search.so_far().1 {
+            news.recv().expect("there is news until it is done");
+        }
+        assert_eq!(search.so_far(), (4, true));
+        assert!([1, 3_001, 6_001, 9_001].iter().all(|event| search.found().has(EventId(*event))));
+    }
+}

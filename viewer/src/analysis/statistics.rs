@@ -1,0 +1,393 @@
+//! How long calls last, how long locks are waited for and held, and for which locks tasks wait most: plain data, no painting.
+//!
+//! What has no end in the trace has no length: it is counted beside the bars. To what is waited for a lock it adds the time up
+//! to where the trace ends, since who waits for ever waits longest.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::ops::Range;
+
+use peerscope_analyzer::facts::{Facts, Holds, Wait, WaitOn};
+use peerscope_analyzer::model::{EventId, LockId, PeerId};
+
+use crate::data::words::names;
+use crate::time::clock::Clock;
+
+/// So many members of a bar are kept, the longest; one who clicks through them comes no further.
+const MOST_MEMBERS: usize = 1_000;
+/// So many locks are listed.
+const MOST_LOCKS: usize = 50;
+
+/// What of a run is counted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counted {
+    /// Only what began in the marked time, or if there is none in the visible one.
+    pub is_visible: bool,
+    /// Only what this peer began.
+    pub peer: Option<PeerId>,
+    /// Only what began in this term.
+    pub term: Option<u64>,
+}
+
+/// The same, with all that follows from what is visible.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Wish {
+    /// Only what these events began, by their numbers; `None`: any.
+    pub events: Option<Range<u32>>,
+    /// Only what this peer began.
+    pub peer: Option<PeerId>,
+    /// Only what began in this term.
+    pub term: Option<u64>,
+    /// The clock on which lengths are taken.
+    pub clock: Clock,
+}
+
+/// Those of about the same length.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Bar {
+    /// The least length, in ns.
+    pub from: u64,
+    /// The first length that is too long, in ns.
+    pub to: u64,
+    /// How many there are.
+    pub count: usize,
+    /// The events that began them, the longest first; of very many only the longest.
+    pub members: Vec<EventId>,
+}
+
+/// How many are how long.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Histogram {
+    /// From the shortest to the longest; those in between may be empty.
+    pub bars: Vec<Bar>,
+    /// How many have a length.
+    pub count: usize,
+    /// How many have none: the trace does not show their end.
+    pub endless: usize,
+}
+
+impl Histogram {
+    /// At least half of them are shorter than this, in ns.
+    pub fn half_within(&self) -> Option<u64> {
+        let mut seen = 0;
+        let middle = self.bars.iter().find(|bar| {
+            seen += bar.count;
+            2 * seen >= self.count
+        });
+        middle.map(|bar| bar.to)
+    }
+}
+
+/// A lock for which tasks have waited.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Contended {
+    /// Which.
+    pub lock: LockId,
+    /// What it is called.
+    pub name: String,
+    /// How long all waits are together, in ns.
+    pub waited: u64,
+    /// How many waits there are.
+    pub waits: usize,
+    /// How many of them do not end in the trace.
+    pub endless: usize,
+    /// How long the longest is, in ns; of one that does not end, up to the end of the trace.
+    pub longest: u64,
+    /// The event that began the longest.
+    pub event: EventId,
+    /// Who had the lock when the longest began.
+    pub holder: Option<String>,
+}
+
+/// What was counted.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Statistics {
+    /// Calls, from the request to its outcome.
+    pub calls: Histogram,
+    /// Waits for locks.
+    pub waits: Histogram,
+    /// Holds of locks.
+    pub holds: Histogram,
+    /// The locks for which tasks waited longest in all.
+    pub locks: Vec<Contended>,
+    /// How many more locks were waited for.
+    pub other_locks: usize,
+    /// The terms of the whole trace, in their order.
+    pub terms: Vec<u64>,
+}
+
+impl Statistics {
+    /// Counts what `wish` asks for.
+    pub fn new(facts: &Facts<'_>, wish: &Wish) -> Statistics {
+        let counter = Counter { facts, wish };
+        let (waits, locks) = counter.waits();
+        let other_locks = locks.len().saturating_sub(MOST_LOCKS);
+        let locks = locks.into_iter().take(MOST_LOCKS).map(|lock| counter.told(lock)).collect();
+        let terms = facts.trace().terms().into_iter().collect();
+        Statistics { calls: counter.calls(), waits, holds: counter.holds(), locks, other_locks, terms }
+    }
+}
+
+/// A histogram that is being made.
+#[derive(Default)]
+struct Tally {
+    /// By [`place`].
+    bars: Vec<Members>,
+    count: usize,
+    endless: usize,
+}
+
+#[derive(Default)]
+struct Members {
+    count: usize,
+    longest: Vec<(Reverse<u64>, EventId)>,
+}
+
+impl Members {
+    fn cut(&mut self) {
+        self.longest.sort_unstable();
+        self.longest.truncate(MOST_MEMBERS);
+    }
+}
+
+impl Tally {
+    /// Counts what `event` began; without a length, it has no end.
+    fn add(&mut self, event: EventId, length: Option<u64>) {
+        let Some(ns) = length else {
+            self.endless += 1;
+            return;
+        };
+        self.count += 1;
+        let place = place(ns);
+        if self.bars.len() <= place {
+            self.bars.resize_with(place + 1, Members::default);
+        }
+        let bar = &mut self.bars[place];
+        bar.count += 1;
+        bar.longest.push((Reverse(ns), event));
+        // Not each time: then a member costs a step of a sort, however many there are.
+        if bar.longest.len() == 2 * MOST_MEMBERS {
+            bar.cut();
+        }
+    }
+
+    fn finish(self) -> Histogram {
+        let Tally { bars, count, endless } = self;
+        let first = bars.iter().position(|bar| bar.count > 0).unwrap_or(0);
+        let bar = |(place, mut bar): (usize, Members)| {
+            bar.cut();
+            let members = bar.longest.into_iter().map(|(_, event)| event).collect();
+            Bar { from: edge(place), to: edge(place + 1), count: bar.count, members }
+        };
+        Histogram { bars: bars.into_iter().enumerate().skip(first).map(bar).collect(), count, endless }
+    }
+}
+
+/// Three bars for each power of ten: from 1, 2 and 5 on. What takes no time is in the first.
+fn place(ns: u64) -> usize {
+    let power = ns.max(1).ilog10();
+    let part = match ns / 10_u64.pow(power) {
+        0 | 1 => 0,
+        2..5 => 1,
+        _ => 2,
+    };
+    3 * power as usize + part
+}
+
+/// The shortest length in the bar at `place`, in ns.
+fn edge(place: usize) -> u64 {
+    let part = if place == 0 { 0 } else { [1, 2, 5][place % 3] };
+    10_u64.checked_pow((place / 3) as u32).map_or(u64::MAX, |power| power.saturating_mul(part))
+}
+
+struct Counter<'f, 't> {
+    facts: &'f Facts<'t>,
+    wish: &'f Wish,
+}
+
+/// What is known of a lock so far.
+struct Waited {
+    lock: LockId,
+    all: u64,
+    waits: usize,
+    endless: usize,
+    longest: (u64, EventId),
+}
+
+impl Counter<'_, '_> {
+    fn is_wanted(&self, event: EventId) -> bool {
+        let Wish { events, peer, term, .. } = self.wish;
+        let begun = || self.facts.trace().event(event);
+        events.as_ref().is_none_or(|events| events.contains(&event.0))
+            && peer.is_none_or(|peer| begun().peer() == Some(peer))
+            && term.is_none_or(|term| begun().term().is_some_and(|of| of.0 == term))
+    }
+
+    /// The place before the first event that is wanted, and the first behind them.
+    fn edges(&self) -> (Option<EventId>, EventId) {
+        let events = self.wish.events.clone().unwrap_or(0..u32::MAX);
+        (events.start.checked_sub(1).map(EventId), EventId(events.end))
+    }
+
+    /// When `event` was, in ns.
+    fn at(&self, event: EventId) -> Option<u64> {
+        let event = self.facts.trace().event(event);
+        match self.wish.clock {
+            Clock::Real => Some(event.ts()),
+            Clock::Simulated => event.sim(),
+        }
+    }
+
+    fn length(&self, begin: EventId, end: Option<EventId>) -> Option<u64> {
+        Some(self.at(end?)?.saturating_sub(self.at(begin)?))
+    }
+
+    fn calls(&self) -> Histogram {
+        let mut tally = Tally::default();
+        for rpc in self.facts.rpcs().all() {
+            let first = [rpc.send, rpc.recvs.first().copied(), rpc.replies.first().copied(), rpc.return_];
+            let Some(first) = first.into_iter().flatten().next().filter(|first| self.is_wanted(*first)) else {
+                continue;
+            };
+            // Of one that was sent twice under one id nobody knows which answer is whose.
+            let end = rpc.return_.filter(|_| rpc.send.is_some() && !rpc.ambiguous);
+            tally.add(first, self.length(first, end));
+        }
+        tally.finish()
+    }
+
+    fn holds(&self) -> Histogram {
+        let (mut tally, (before, behind)) = (Tally::default(), self.edges());
+        let holds: &Holds<'_> = self.facts.holds();
+        let holds = before.map_or_else(|| holds.all(), |before| holds.after(before));
+        for hold in holds.take_while(|hold| hold.acquire < behind).filter(|hold| self.is_wanted(hold.acquire)) {
+            tally.add(hold.acquire, self.length(hold.acquire, hold.release.filter(|_| hold.lost.is_none())));
+        }
+        tally.finish()
+    }
+
+    /// The waits for locks, and the locks, the most waited for first.
+    fn waits(&self) -> (Histogram, Vec<Waited>) {
+        let (mut tally, (before, behind)) = (Tally::default(), self.edges());
+        let waits = self.facts.waits();
+        let earlier = before.map_or(0, |before| waits.begun_by(before).len());
+        let wanted = waits.all().skip(earlier).take_while(|wait| wait.begin < behind);
+        let mut locks: HashMap<LockId, Waited> = HashMap::new();
+        for wait in wanted {
+            let WaitOn::Lock(lock) = wait.on else { continue };
+            if !self.is_wanted(wait.begin) {
+                continue;
+            }
+            let length = self.length(wait.begin, wait.end.filter(|_| wait.lost.is_none()));
+            tally.add(wait.begin, length);
+            let known = length.unwrap_or_else(|| self.known_length(&wait));
+            let of_lock =
+                locks.entry(lock).or_insert(Waited { lock, all: 0, waits: 0, endless: 0, longest: (0, wait.begin) });
+            of_lock.all = of_lock.all.saturating_add(known);
+            of_lock.waits += 1;
+            of_lock.endless += usize::from(length.is_none());
+            if known > of_lock.longest.0 {
+                of_lock.longest = (known, wait.begin);
+            }
+        }
+        let mut locks: Vec<Waited> = locks.into_values().collect();
+        locks.sort_unstable_by_key(|lock| (Reverse(lock.all), lock.lock));
+        (tally.finish(), locks)
+    }
+
+    /// How long a wait is known to go on that does not end.
+    fn known_length(&self, wait: &Wait) -> u64 {
+        let last = self.facts.trace().len().saturating_sub(1);
+        self.length(wait.begin, Some(wait.lost.unwrap_or(EventId(last as u32)))).unwrap_or(0)
+    }
+
+    fn told(&self, lock: Waited) -> Contended {
+        let Waited { lock, all: waited, waits, endless, longest: (longest, event) } = lock;
+        let holder = self.facts.holds().holders_at(lock, event).next();
+        let holder = holder.map(|hold| names::author(self.facts.trace(), hold.acquire));
+        Contended { lock, name: names::lock(self.facts, lock), waited, waits, endless, longest, event, holder }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_analyzer::model::Dense as _;
+    use peerscope_analyzer::testing::trace_from_jsonl;
+
+    use super::*;
+
+    /// Task 2 waits 3 µs for what task 1 of peer 0 holds, task 3 for ever; a call takes 40 µs, another never returns.
+    const STORY: &str = r#"
+        {"ts":1000,"peer":0,"task":1,"term":1,"kind":"lock.acquire","lock":"a","seq":1}
+        {"ts":2000,"peer":0,"task":2,"term":1,"kind":"lock.wait","lock":"a"}
+        {"ts":5000,"peer":0,"task":1,"term":1,"kind":"lock.release","lock":"a","seq":1}
+        {"ts":5000,"peer":0,"task":2,"term":1,"kind":"lock.acquire","lock":"a","seq":2}
+        {"ts":6000,"peer":1,"task":3,"term":2,"kind":"lock.wait","lock":"a"}
+        {"ts":7000,"peer":1,"task":4,"term":2,"kind":"rpc.send","rpc":1,"method":"Vote","to":0}
+        {"ts":8000,"peer":1,"task":5,"term":2,"kind":"rpc.send","rpc":2,"method":"Vote","to":0}
+        {"ts":47000,"peer":1,"task":4,"term":2,"kind":"rpc.return","rpc":1,"outcome":"ok"}
+    "#;
+
+    fn counted(wish: &Wish) -> Statistics {
+        let trace = trace_from_jsonl(STORY);
+        Statistics::new(&Facts::new(&trace, &[]), wish)
+    }
+
+    /// `from..to: members`, then how many have no end.
+    fn bars(histogram: &Histogram) -> (Vec<String>, usize) {
+        let bar = |bar: &Bar| {
+            let members: Vec<_> = bar.members.iter().map(|event| event.0).collect();
+            format!("{}..{}: {members:?}", bar.from, bar.to)
+        };
+        (histogram.bars.iter().filter(|bar| bar.count > 0).map(bar).collect(), histogram.endless)
+    }
+
+    #[test]
+    fn lengths_are_counted_and_what_never_ends_is_not_dropped() {
+        let all = counted(&Wish::default());
+        assert_eq!(bars(&all.calls), (vec!["20000..50000: [5]".to_owned()], 1));
+        assert_eq!(bars(&all.waits), (vec!["2000..5000: [1]".to_owned()], 1));
+        assert_eq!(bars(&all.holds), (vec!["2000..5000: [0]".to_owned()], 1));
+        assert_eq!((all.calls.half_within(), all.terms.as_slice()), (Some(50_000), &[1, 2][..]));
+        let [lock] = &all.locks[..] else { panic!("{:?}", all.locks) };
+        assert_eq!((lock.name.as_str(), lock.waits, lock.endless), ("a", 2, 1));
+        assert_eq!((lock.waited, lock.longest, lock.event), (3_000 + 41_000, 41_000, EventId(4)));
+        assert_eq!(lock.holder.as_deref(), Some("task 2 of peer 0"));
+    }
+
+    #[test]
+    fn only_what_was_asked_for_is_counted() {
+        let of = |wish: Wish| {
+            let all = counted(&wish);
+            let sum = |histogram: &Histogram| (histogram.count, histogram.endless);
+            (sum(&all.calls), sum(&all.waits), sum(&all.holds), all.locks.len())
+        };
+        assert_eq!(of(Wish { term: Some(1), ..Wish::default() }), ((0, 0), (1, 0), (1, 1), 1));
+        assert_eq!(of(Wish { term: Some(9), ..Wish::default() }), ((0, 0), (0, 0), (0, 0), 0));
+        assert_eq!(of(Wish { peer: Some(PeerId::from_index(1)), ..Wish::default() }), ((1, 1), (0, 1), (0, 0), 1));
+        assert_eq!(of(Wish { events: Some(1..4), ..Wish::default() }), ((0, 0), (1, 0), (0, 1), 1));
+        assert_eq!(of(Wish { events: Some(0..1), ..Wish::default() }), ((0, 0), (0, 0), (1, 0), 0));
+        // Nothing of it was simulated.
+        assert_eq!(of(Wish { clock: Clock::Simulated, ..Wish::default() }), ((0, 2), (0, 2), (0, 2), 1));
+    }
+
+    #[test]
+    fn each_length_is_in_one_bar() {
+        let lengths = [0, 1, 2, 4, 5, 9, 10, 19, 20, 999, 1_000, 5_000_000, 10_000_000, u64::MAX];
+        for ns in lengths {
+            let place = place(ns);
+            assert!(edge(place) <= ns && (ns < edge(place + 1) || ns == u64::MAX), "{ns} at {place}");
+        }
+        assert_eq!([0, 1, 2, 3, 4].map(edge), [0, 2, 5, 10, 20]);
+    }
+
+    #[test]
+    fn of_thousands_the_longest_can_be_reached() {
+        let mut tally = Tally::default();
+        (0..5_000).for_each(|event| tally.add(EventId(event), Some(100_000 + u64::from(event))));
+        let histogram = tally.finish();
+        let [bar] = &histogram.bars[..] else { panic!("{} bars", histogram.bars.len()) };
+        assert_eq!((bar.count, bar.members.len()), (5_000, MOST_MEMBERS));
+        assert_eq!((bar.members[0], bar.members[MOST_MEMBERS - 1]), (EventId(4_999), EventId(4_000)));
+    }
+}

@@ -1,0 +1,310 @@
+//! Who waits for whom at one moment, as a drawing: plain data, no painting.
+//!
+//! Each task that waits, and each on which such a chain ends, is a box. Who waits stands to the right of whom it waits for;
+//! others who wait for the same one stand below. A circle goes round: to the right in one row, and back in the next.
+
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::ops::Range;
+
+use peerscope_analyzer::facts::{self, Blocker, Facts, Root, Stuck, WaitGraph, WaitOn};
+use peerscope_analyzer::model::{Dense, EventId, TaskId};
+
+use crate::data::words;
+use crate::data::words::names;
+
+/// So many boxes are drawn at most; the rest is counted.
+const MOST: usize = 300;
+
+/// What becomes of a task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outlook {
+    /// It waits for one that others can still help, as far as the trace shows.
+    Waits,
+    /// It waits, and can never go on.
+    Hopeless,
+    /// It waits for nothing but time.
+    Sleeps,
+    /// It waits for nothing.
+    Runs,
+    /// It has ended, with what others wait for.
+    Ended,
+}
+
+/// A task.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Node {
+    /// Who: `ticker (3) of peer 0`.
+    pub name: String,
+    /// What it does: `waits for Mutex<State>`.
+    pub deed: String,
+    /// What becomes of it.
+    pub outlook: Outlook,
+    /// The event that began that.
+    pub event: EventId,
+    /// Its place, from the left.
+    pub column: usize,
+    /// Its place, from above.
+    pub row: usize,
+    /// The box of the one for whom it waits.
+    pub waits_for: Option<usize>,
+}
+
+/// Who waits for whom.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Waiting {
+    /// The boxes, row by row.
+    pub nodes: Vec<Node>,
+    /// The boxes of each circle.
+    pub circles: Vec<Range<usize>>,
+    /// How many tasks wait, those that merely sleep left out.
+    pub tasks: usize,
+    /// How many of those have no box.
+    pub left_out: usize,
+}
+
+impl Waiting {
+    /// Whether the tasks of `cycle`, one of [`Waiting::circles`], can never continue.
+    pub fn is_deadlock(&self, cycle: &Range<usize>) -> bool {
+        self.nodes[cycle.clone()].iter().any(|node| node.outlook == Outlook::Hopeless)
+    }
+
+    /// The drawing of the moment right after `event`.
+    pub fn at(facts: &Facts<'_>, event: EventId) -> Waiting {
+        let is_end = event.index() + 1 >= facts.trace().len();
+        let earlier = (!is_end).then(|| WaitGraph::at(facts, event));
+        Drawing::new(facts, earlier.as_ref().unwrap_or_else(|| facts.wait_graph())).whole()
+    }
+}
+
+struct Drawing<'f, 't> {
+    facts: &'f Facts<'t>,
+    graph: &'f WaitGraph,
+    /// By task: those who wait for it.
+    behind: HashMap<TaskId, Vec<&'f Stuck>>,
+    drawn: HashSet<TaskId>,
+    waiting: Waiting,
+}
+
+impl<'f, 't> Drawing<'f, 't> {
+    fn new(facts: &'f Facts<'t>, graph: &'f WaitGraph) -> Self {
+        let mut behind: HashMap<TaskId, Vec<&Stuck>> = HashMap::default();
+        for stuck in graph.stuck() {
+            if let Some(task) = next(stuck).and_then(|blocker| blocker.task()) {
+                behind.entry(task).or_default().push(stuck);
+            }
+        }
+        let waiting =
+            Waiting { tasks: graph.stuck().iter().filter(|stuck| !sleeps(stuck)).count(), ..Waiting::default() };
+        Drawing { facts, graph, behind, drawn: HashSet::default(), waiting }
+    }
+
+    /// Circles first, then by how long the first of each chain has waited.
+    fn whole(mut self) -> Waiting {
+        for cycle in self.graph.cycles() {
+            let steps: Vec<_> = cycle.steps.iter().rev().filter_map(|step| self.graph.of(step.wait.task)).collect();
+            self.circle(&steps);
+        }
+        let mut roots: Vec<&Stuck> = self.graph.stuck().iter().filter(|stuck| self.is_root(stuck)).collect();
+        roots.sort_by_key(|stuck| stuck.wait.begin);
+        for stuck in roots {
+            match next(stuck) {
+                // Who blocks them waits for nothing: a box of its own, and all who wait for it behind it.
+                Some(blocker) => self.blocker(stuck, blocker),
+                None if sleeps(stuck) && !self.behind.contains_key(&stuck.wait.task) => {}
+                None => self.tree(stuck, None),
+            }
+        }
+        let drawn = self.waiting.nodes.iter().filter(|node| matches!(node.outlook, Outlook::Waits | Outlook::Hopeless));
+        self.waiting.left_out = self.waiting.tasks.saturating_sub(drawn.count());
+        self.waiting
+    }
+
+    /// Whether nobody who waits stands between it and the end of its chain.
+    fn is_root(&self, stuck: &Stuck) -> bool {
+        next(stuck).and_then(|blocker| blocker.task()).is_none_or(|task| self.graph.of(task).is_none())
+    }
+
+    fn circle(&mut self, steps: &[&'f Stuck]) {
+        let (first, row) = (self.waiting.nodes.len(), self.next_row());
+        // Those who stand in it are not behind one another a second time.
+        if steps.iter().any(|step| self.drawn.contains(&step.wait.task)) {
+            return;
+        }
+        let half = steps.len().div_ceil(2);
+        for (number, step) in steps.iter().enumerate() {
+            let waits_for = Some(if number == 0 { first + steps.len() - 1 } else { first + number - 1 });
+            let place = if number < half { (number, row) } else { (2 * half - 1 - number, row + 1) };
+            self.put(step, place, waits_for);
+        }
+        self.waiting.circles.push(first..first + steps.len());
+        for (number, step) in steps.iter().enumerate() {
+            self.followers(step.wait.task, first + number);
+        }
+    }
+
+    /// A task that waits for nobody who waits, as the beginning of a tree.
+    fn tree(&mut self, stuck: &'f Stuck, waits_for: Option<usize>) {
+        if self.is_full() || self.drawn.contains(&stuck.wait.task) {
+            return;
+        }
+        let (place, row) = (self.waiting.nodes.len(), self.next_row());
+        self.put(stuck, (0, row), waits_for);
+        self.followers(stuck.wait.task, place);
+    }
+
+    /// One who waits for nothing, and all who wait for it.
+    fn blocker(&mut self, stuck: &'f Stuck, blocker: Blocker) {
+        let trace = self.facts.trace();
+        let Some(task) = blocker.task() else { return self.tree(stuck, None) };
+        if self.is_full() || !self.drawn.insert(task) {
+            return;
+        }
+        let event = match blocker {
+            Blocker::Holder { acquire, .. } => acquire,
+            Blocker::Handler { recv, .. } => recv,
+            Blocker::Poller { wait, .. } => wait,
+            Blocker::Child(child) => trace.task(child).begin.or(trace.task(child).spawn).unwrap_or(stuck.wait.begin),
+        };
+        let (deed, outlook) = match stuck.root {
+            Root::HolderEnded { .. } => ("has ended without releasing it", Outlook::Ended),
+            Root::Sleeping(_) => ("only waits for time to pass", Outlook::Sleeps),
+            _ => ("runs on, or hangs in what the trace does not show", Outlook::Runs),
+        };
+        let (place, row) = (self.waiting.nodes.len(), self.next_row());
+        let name = names::author(trace, event);
+        self.waiting.nodes.push(Node { name, deed: deed.into(), outlook, event, column: 0, row, waits_for: None });
+        self.followers(task, place);
+    }
+
+    /// All who wait for `task`, whose box is at `place`, and who wait for them in turn: the first of them beside it, others below.
+    fn followers(&mut self, task: TaskId, place: usize) {
+        let mut open = VecDeque::from([(task, place)]);
+        while let Some((task, place)) = open.pop_front() {
+            let mut behind = self.behind.get(&task).cloned().unwrap_or_default();
+            behind.retain(|stuck| !self.drawn.contains(&stuck.wait.task));
+            behind.sort_by_key(|stuck| stuck.wait.begin);
+            let Node { column, row, .. } = self.waiting.nodes[place];
+            let mut nested = Vec::new();
+            for stuck in behind {
+                if self.is_full() {
+                    return;
+                }
+                let is_free = self.waiting.nodes.iter().all(|node| node.row != row || node.column <= column);
+                let row = if is_free { row } else { self.next_row() };
+                nested.push((stuck.wait.task, self.waiting.nodes.len()));
+                self.put(stuck, (column + 1, row), Some(place));
+            }
+            // Depth first, so that rows stay together.
+            nested.into_iter().rev().for_each(|one| open.push_front(one));
+        }
+    }
+
+    fn put(&mut self, stuck: &Stuck, (column, row): (usize, usize), waits_for: Option<usize>) {
+        let name = names::author(self.facts.trace(), stuck.wait.begin);
+        let is_hopeless = self.facts.outlook(self.graph, stuck.wait.task) == facts::Outlook::Hung;
+        let outlook = match stuck.wait.on {
+            WaitOn::Sleep { .. } => Outlook::Sleeps,
+            _ if is_hopeless => Outlook::Hopeless,
+            _ => Outlook::Waits,
+        };
+        let deed = words::waits_for_any(self.facts, &stuck.wait);
+        self.drawn.insert(stuck.wait.task);
+        self.waiting.nodes.push(Node { name, deed, outlook, event: stuck.wait.begin, column, row, waits_for });
+    }
+
+    fn next_row(&self) -> usize {
+        self.waiting.nodes.iter().map(|node| node.row + 1).max().unwrap_or(0)
+    }
+
+    fn is_full(&self) -> bool {
+        self.waiting.nodes.len() >= MOST
+    }
+}
+
+/// Whom a task waits for, as its chain goes on.
+fn next(stuck: &Stuck) -> Option<Blocker> {
+    stuck.via.or(stuck.blockers.first().copied())
+}
+
+fn sleeps(stuck: &Stuck) -> bool {
+    matches!(stuck.wait.on, WaitOn::Sleep { .. })
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_analyzer::testing::trace_from_jsonl;
+
+    use super::*;
+
+    /// The drawing at an event, or at the end, as lines: `row column name: deed -> whom`.
+    fn drawn(story: &str, at: Option<u32>) -> (Vec<String>, Waiting) {
+        let trace = trace_from_jsonl(story);
+        let facts = Facts::new(&trace, &[]);
+        let waiting = Waiting::at(&facts, at.map_or_else(|| EventId(trace.len() as u32 - 1), EventId));
+        let line = |node: &Node| {
+            let whom = node.waits_for.map_or_else(String::new, |whom| format!(" -> {}", waiting.nodes[whom].name));
+            format!("{} {} {}: {}{whom}", node.row, node.column, node.name, node.deed)
+        };
+        (waiting.nodes.iter().map(line).collect(), waiting)
+    }
+
+    const CIRCLE: &str = r#"
+        {"ts":1,"task":1,"kind":"lock.acquire","lock":"a","seq":1}
+        {"ts":2,"task":2,"kind":"lock.acquire","lock":"b","seq":1}
+        {"ts":3,"task":1,"kind":"lock.wait","lock":"b"}
+        {"ts":4,"task":2,"kind":"lock.wait","lock":"a"}
+        {"ts":5,"task":3,"kind":"lock.wait","lock":"a"}
+        {"ts":6,"task":4,"kind":"sleep","for":1000}
+    "#;
+
+    #[test]
+    fn a_circle_goes_round_and_who_waits_for_it_stands_behind() {
+        let (lines, waiting) = drawn(CIRCLE, None);
+        assert_eq!(
+            lines,
+            [
+                "0 0 task 2: waits for a -> task 1",
+                "1 0 task 1: waits for b -> task 2",
+                "1 1 task 3: waits for a -> task 1",
+            ]
+        );
+        assert_eq!((waiting.circles.first(), waiting.tasks, waiting.left_out), (Some(&(0..2)), 3, 0));
+        assert!(waiting.nodes.iter().all(|node| node.outlook == Outlook::Hopeless));
+    }
+
+    #[test]
+    fn a_cycle_that_another_task_may_break_is_not_a_deadlock() {
+        let events = r#"
+            {"ts":1,"task":1,"kind":"lock.acquire","lock":"a"}
+            {"ts":2,"task":3,"kind":"lock.release","lock":"a"}
+            {"ts":3,"task":1,"kind":"lock.acquire","lock":"a"}
+            {"ts":4,"task":2,"kind":"lock.acquire","lock":"b"}
+            {"ts":5,"task":1,"kind":"lock.wait","lock":"b"}
+            {"ts":6,"task":2,"kind":"lock.wait","lock":"a"}
+        "#;
+        let waiting = drawn(events, None).1;
+        assert!(!waiting.is_deadlock(&waiting.circles[0]));
+        assert!(waiting.nodes.iter().all(|node| node.outlook == Outlook::Waits));
+    }
+
+    #[test]
+    fn before_the_circle_closes_somebody_runs() {
+        let (lines, waiting) = drawn(CIRCLE, Some(2));
+        assert_eq!(
+            lines,
+            ["0 0 task 2: runs on, or hangs in what the trace does not show", "0 1 task 1: waits for b -> task 2"]
+        );
+        let outlooks: Vec<_> = waiting.nodes.iter().map(|node| node.outlook).collect();
+        assert_eq!(outlooks, [Outlook::Runs, Outlook::Waits]);
+        assert_eq!(drawn(CIRCLE, Some(0)).0, Vec::<String>::new());
+    }
+
+    #[test]
+    fn of_thousands_the_first_are_drawn_and_the_rest_counted() {
+        let wait = |task: u32| format!("{{\"ts\":9,\"task\":{task},\"kind\":\"lock.wait\",\"lock\":\"a\"}}\n");
+        let mut story = r#"{"ts":1,"task":1,"kind":"lock.acquire","lock":"a","seq":1}"#.to_owned() + "\n";
+        story.extend((2..5_002).map(wait));
+        let waiting = drawn(&story, None).1;
+        assert_eq!((waiting.nodes.len(), waiting.tasks, waiting.left_out), (MOST, 5_000, 5_001 - MOST));
+    }
+}

@@ -1,0 +1,6 @@
+//! The view state, and the commands that change it.
+
+pub mod bookmarks;
+pub mod command;
+pub mod recent;
+pub mod state;

@@ -1,0 +1,103 @@
+//! Places that somebody marked, each with a note. A bookmark on an event says what that was: so it is found again in a trace that was
+//! read again, and known to be gone if it is.
+
+pub mod file;
+#[cfg(test)]
+mod tests;
+
+use peerscope_analyzer::model::{Dense, EventId, Trace};
+
+use crate::data::scene::Scene;
+use crate::data::words::names;
+use crate::time::axis::Times;
+use crate::time::clock::Clock;
+
+/// So many there can be.
+pub const MOST: usize = 1_000;
+/// Longer notes, and longer words on what was there, are cut, in characters.
+pub const MAX_NOTE: usize = 400;
+/// So many events around its time are looked at to find an event again: files that are read together have other times than alone.
+const NEAR: usize = 512;
+
+/// A place that somebody marked.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Bookmark {
+    /// When, in ns, by the program's clock.
+    pub at: i64,
+    /// What was there, if it is on an event: "peer 2, task 21: vote for=0".
+    pub what: Option<String>,
+    /// What somebody wrote to it; harmless, in one line.
+    pub note: String,
+    /// That event in the run that is open, if it has it.
+    pub event: Option<EventId>,
+}
+
+impl Bookmark {
+    /// One on `event`, which `trace` has.
+    pub fn on(trace: &Trace, event: EventId) -> Bookmark {
+        let (at, what) = (Times::new(trace, 0).at(event), Some(what(trace, event)));
+        Bookmark { at, what, note: String::new(), event: Some(event) }
+    }
+
+    /// One at the moment `at` of the axis.
+    pub fn at(trace: &Trace, scene: &Scene, at: i64) -> Bookmark {
+        let on_axis = (scene.times(trace), Times::new(trace, 0));
+        let at = if scene.clock() == Clock::Real { scene.moment(trace, at) } else { moved(trace, on_axis, at) };
+        Bookmark { at, ..Bookmark::default() }
+    }
+
+    /// When it is on the axis.
+    pub fn on_axis(&self, trace: &Trace, scene: &Scene) -> i64 {
+        match self.event.filter(|event| event.index() < trace.len()) {
+            Some(event) => scene.times(trace).at(event),
+            None if scene.clock() == Clock::Real => scene.place(trace, self.at),
+            None => moved(trace, (Times::new(trace, 0), scene.times(trace)), self.at),
+        }
+    }
+
+    /// Looks for its event in `trace`: the nearest in time that is the same.
+    pub fn find(&mut self, trace: &Trace) {
+        self.event = self.what.as_ref().and_then(|wanted| {
+            let times = Times::new(trace, 0);
+            let first = times.first_since(self.at).index();
+            let is_it = |event: &EventId| what(trace, *event) == *wanted;
+            let is_then = |event: &EventId| times.at(*event) == self.at;
+            // Mostly it is where it was.
+            let then = (first..trace.len()).map(EventId::from_index).take_while(is_then).find(is_it);
+            then.or_else(|| {
+                let near = first.saturating_sub(NEAR)..trace.len().min(first.saturating_add(NEAR));
+                let same = near.map(EventId::from_index).filter(is_it);
+                same.min_by_key(|event| (times.at(*event).abs_diff(self.at), *event))
+            })
+        });
+    }
+
+    /// Whether it is on an event that the open run does not have.
+    pub fn is_lost(&self) -> bool {
+        self.what.is_some() && self.event.is_none()
+    }
+}
+
+/// The moment `at` of one clock on another: that of the first event since then.
+fn moved(trace: &Trace, (from, to): (Times<'_>, Times<'_>), at: i64) -> i64 {
+    let Some(latest) = trace.len().checked_sub(1) else { return at };
+    to.at(EventId::from_index(from.first_since(at).index().min(latest)))
+}
+
+/// What tells an event from others of its moment. Peers and tasks have the ids that the program gave them, not those of the trace.
+fn what(trace: &Trace, event: EventId) -> String {
+    let event = trace.event(event);
+    let peer = event.peer().map(|peer| format!("peer {}", trace.peers().id(peer)));
+    let task = event.task().map(|task| format!("task {}", trace.tasks().id(task)));
+    let who: Vec<String> = peer.into_iter().chain(task).collect();
+    let who = if who.is_empty() { String::new() } else { format!("{}: ", who.join(", ")) };
+    let fields = event.record().fields().map(|(name, _, value)| format!(" {name}={value}"));
+    let mut said = format!("{who}{}", event.kind_name());
+    for field in fields {
+        if said.len() > 4 * MAX_NOTE {
+            break;
+        }
+        said.push_str(&field);
+    }
+    names::safe(&said, MAX_NOTE)
+}

@@ -1,0 +1,126 @@
+//! Bookmarks find their events again, and files of any sort do no harm.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use peerscope_analyzer::testing::trace_from_jsonl;
+use proptest::prelude::*;
+
+use super::*;
+use crate::data::run::Run;
+use crate::time::axis::Axis;
+
+const STORY: &str = r#"
+    {"ts":100,"peer":"a","task":1,"kind":"vote","for":0}
+    {"ts":200,"peer":"a","task":1,"kind":"log","msg":"one"}
+    {"ts":200,"peer":"a","task":2,"kind":"log","msg":"one"}
+    {"ts":300,"peer":"b","task":3,"kind":"log","msg":"two"}
+"#;
+
+/// Where a bookmark on the event `of` of [`STORY`] is in another story.
+fn again(of: u32, story: &str) -> Option<u32> {
+    let mut bookmark = Bookmark::on(&trace_from_jsonl(STORY), EventId(of));
+    bookmark.event = None;
+    bookmark.find(&trace_from_jsonl(story));
+    assert_eq!(bookmark.is_lost(), bookmark.event.is_none());
+    bookmark.event.map(|event| event.0)
+}
+
+#[test]
+fn a_bookmark_finds_its_event_again_though_others_came_before_it_or_its_time_is_another() {
+    assert_eq!((0..4).map(|event| again(event, STORY)).collect::<Vec<_>>(), [0, 1, 2, 3].map(Some));
+    let first = r#"{"ts":1,"task":9,"kind":"log","msg":"new"}"#;
+    assert_eq!(again(2, &format!("{first}{STORY}")), Some(3));
+    assert_eq!(again(2, &STORY.replace("\"ts\":200", "\"ts\":250")), Some(2));
+    let twice = format!(r#"{STORY}{{"ts":900,"peer":"b","task":3,"kind":"log","msg":"two"}}"#);
+    assert_eq!(again(3, &twice), Some(3), "of two that are the same, the one at its time");
+}
+
+#[test]
+fn a_bookmark_on_what_is_gone_leads_to_nothing_else() {
+    let changes = [("\"for\":0", "\"for\":1"), ("vote", "term"), ("\"peer\":\"a\"", "\"peer\":\"c\"")];
+    for (from, to) in changes {
+        assert_eq!(again(0, &STORY.replace(from, to)), None, "{to}");
+    }
+    assert_eq!(again(0, ""), None);
+    let trace = trace_from_jsonl(STORY);
+    let mut time = Bookmark { at: 150, ..Bookmark::default() };
+    time.find(&trace);
+    assert!(time.event.is_none() && !time.is_lost(), "a mere time is never lost");
+}
+
+#[test]
+fn it_is_where_it_belongs_on_either_clock() {
+    let line =
+        |ts: u64| format!("{{\"ts\":{ts},\"sim\":{},\"task\":1,\"kind\":\"log\",\"msg\":\"{ts}\"}}\n", ts * 1_000);
+    let run = Run::new(trace_from_jsonl(&[100, 200, 300].map(line).concat()), Vec::new());
+    let trace = run.trace();
+    let [real, simulated] = [Axis::Real, Axis::Simulated].map(|axis| run.facts(|facts| Scene::on(axis, facts)));
+    let event = Bookmark::on(trace, EventId(1));
+    assert_eq!([&real, &simulated].map(|scene| event.on_axis(trace, scene)), [200, 200_000]);
+    assert_eq!(Bookmark::at(trace, &real, 150).at, 150);
+    let time = Bookmark::at(trace, &simulated, 150_000);
+    assert_eq!([&real, &simulated].map(|scene| time.on_axis(trace, scene)), [200, 200_000], "with the next event");
+    assert_eq!(Bookmark { event: Some(EventId(9)), ..event }.on_axis(trace, &real), 200, "of a longer trace");
+}
+
+#[test]
+fn the_file_stands_beside_the_trace_or_the_folder() {
+    let file = |path: &str| file::of(&[PathBuf::from(path), PathBuf::from("/other")]).expect("it has a name");
+    assert_eq!(file("/runs/a.pscope"), Path::new("/runs/a.pscope.marks.toml"));
+    assert_eq!(file("/runs/17/"), Path::new("/runs/17.marks.toml"));
+    let here = std::env::current_dir().expect("there is one");
+    let own = here.file_name().expect("it has a name").to_string_lossy().into_owned();
+    assert_eq!(file("."), here.with_file_name(format!("{own}.marks.toml")));
+    assert!(file::of(&[PathBuf::from("/")]).is_err() && file::of(&[]).is_err());
+}
+
+#[test]
+fn what_is_written_is_read_and_nothing_else_is_left_in_the_folder() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("a.marks.toml");
+    assert_eq!(file::read(&path).expect("no file, no bookmarks"), []);
+    let one = Bookmark { at: -5, what: Some("peer 1: vote \"x\" \\".into()), note: "Ä → \"b\"".into(), event: None };
+    let two = Bookmark { at: i64::MAX, ..Bookmark::default() };
+    for bookmarks in [vec![one.clone()], vec![one, two]] {
+        file::write(&path, &bookmarks).expect("written");
+        assert_eq!(file::read(&path).expect("read"), bookmarks);
+    }
+    assert_eq!(fs::read_dir(&folder).expect("a folder").count(), 1);
+    file::write(&path, &[]).expect("removed");
+    file::write(&path, &[]).expect("it is gone already");
+    assert_eq!(fs::read_dir(&folder).expect("a folder").count(), 0);
+    assert!(file::write(&folder.path().join("none/a.marks.toml"), &[Bookmark::default()]).is_err());
+}
+
+#[test]
+fn a_file_that_is_none_is_refused_with_a_reason() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let why = |text: &str| {
+        let path = folder.path().join("a.marks.toml");
+        fs::write(&path, text).expect("written");
+        file::read(&path).expect_err("it is refused").to_string()
+    };
+    assert!(why("\n\n[[bookmark]\n").starts_with("line 3: "));
+    assert_eq!(why("bookmark = 3"), "line 1: [[bookmark]] is wanted");
+    assert_eq!(why("[[bookmark]]\nat = 5\n[[bookmark]]\nnote = \"x\"\n"), "line 3: `at` is wanted, in ns");
+    assert_eq!(why(&format!("#{}", "x".repeat(1 << 20))), "it is larger than 1 MiB");
+    assert!(why(&"[[bookmark]]\nat = 1\n".repeat(1_001)).contains("1000 are the most"));
+    assert!(!why(&format!("bookmark = {}", "[".repeat(500_000))).is_empty());
+    assert_eq!(file::read(folder.path()).expect_err("a folder").to_string(), "it is no regular file");
+}
+
+proptest! {
+    #[test]
+    fn any_note_comes_back_harmless(note in any::<String>(), what in any::<Option<String>>(), at in any::<i64>()) {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("a.marks.toml");
+        file::write(&path, &[Bookmark { at, what: what.clone(), note: note.clone(), event: None }]).expect("written");
+        let read = file::read(&path).expect("read");
+        let safe = |text: &str| names::safe(text, MAX_NOTE);
+        prop_assert_eq!(&read, &[Bookmark { at, what: what.as_deref().map(safe), note: safe(&note), event: None }]);
+        // What has been read once stays the same for good.
+        file::write(&path, &read).expect("written");
+        prop_assert_eq!(file::read(&path).expect("read"), read);
+    }
+}

@@ -1,0 +1,109 @@
+//! What was opened last, to be opened again. It is remembered with the settings.
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use crate::control::state::Settings;
+use crate::data::words::names;
+
+/// So many are remembered.
+const MOST: usize = 10;
+/// Longer names and folders are cut, in characters.
+const MAX_NAME: usize = 60;
+const MAX_FOLDER: usize = 80;
+
+/// Files and folders that were opened as one run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Recent {
+    /// Their whole paths.
+    pub paths: Vec<String>,
+    /// Whether one of them was not there when that was last looked at.
+    #[serde(skip)]
+    pub is_gone: bool,
+}
+
+impl Recent {
+    /// What they are called: "run.pscope and 2 more".
+    pub fn name(&self) -> String {
+        let first = self.paths.first().map(Path::new);
+        let name = first.and_then(|first| first.file_name().or(Some(first.as_os_str())));
+        let name = names::safe(&name.unwrap_or_default().to_string_lossy(), MAX_NAME);
+        if self.paths.len() > 1 { format!("{name} and {} more", self.paths.len() - 1) } else { name }
+    }
+
+    /// Where they are, or that they are there no more.
+    pub fn place(&self) -> String {
+        let folder = self.paths.first().and_then(|first| Path::new(first).parent());
+        let folder = names::safe(&folder.unwrap_or(Path::new("")).to_string_lossy(), MAX_FOLDER);
+        if self.is_gone { format!("gone: {folder}") } else { folder }
+    }
+
+    /// As they are opened.
+    pub fn files(&self) -> Vec<PathBuf> {
+        self.paths.iter().map(PathBuf::from).collect()
+    }
+}
+
+impl Settings {
+    /// Puts `paths` first, which were just opened. What has no name in Unicode is not remembered: settings are text.
+    pub fn remember(&mut self, paths: &[PathBuf]) {
+        let whole = |path: &PathBuf| std::path::absolute(path).ok()?.to_str().map(str::to_owned);
+        let paths = paths.iter().map(whole).collect::<Option<Vec<String>>>();
+        let Some(paths) = paths.filter(|paths| !paths.is_empty()) else { return };
+        self.recent.retain(|other| other.paths != paths);
+        self.recent.insert(0, Recent { paths, is_gone: false });
+        self.recent.truncate(MOST);
+    }
+
+    /// Takes note of what is gone of those that somebody `looked` for.
+    pub fn has_looked(&mut self, looked: &[Recent]) {
+        for one in &mut self.recent {
+            one.is_gone = looked.iter().any(|other| other.paths == one.paths && other.is_gone);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_was_opened_last_stands_first_and_once() {
+        let mut settings = Settings::default();
+        let all = (0..12).chain([5]).map(|place| format!("{place}.pscope"));
+        all.for_each(|name| settings.remember(&[PathBuf::from("/runs").join(name)]));
+        settings.remember(&[]);
+        let names: Vec<String> = settings.recent.iter().map(Recent::name).collect();
+        assert_eq!(names, [5, 11, 10, 9, 8, 7, 6, 4, 3, 2].map(|place| format!("{place}.pscope")));
+        let looked: Vec<Recent> =
+            settings.recent[..2].iter().map(|one| Recent { is_gone: true, ..one.clone() }).collect();
+        settings.remember(&["here.pscope", "/there.pscope"].map(PathBuf::from));
+        let files = settings.recent[0].files();
+        assert!(files.iter().all(|path| path.is_absolute()), "wherever the next window is opened from");
+        settings.has_looked(&looked);
+        let gone = settings.recent.iter().map(|one| one.is_gone).take(4).collect::<Vec<bool>>();
+        assert_eq!(gone, [false, true, true, false], "what came in between has not moved it");
+    }
+
+    #[test]
+    fn names_are_short_and_harmless() {
+        let recent =
+            |paths: &[&str], is_gone| Recent { paths: paths.iter().map(|path| (*path).into()).collect(), is_gone };
+        let several = recent(&["/runs/a\u{202e}b.pscope", "/runs/c.pscope"], false);
+        assert_eq!((several.name().as_str(), several.place().as_str()), ("a\\u{202e}b.pscope and 1 more", "/runs"));
+        assert_eq!(recent(&["/runs/a.pscope"], true).place(), "gone: /runs");
+        assert_eq!((recent(&["/"], false).name().as_str(), recent(&[], false).name().as_str()), ("/", ""));
+        assert!(recent(&[&"x".repeat(9_000)], false).name().chars().count() <= MAX_NAME);
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn a_name_that_is_no_text_is_not_remembered() {
+        use std::os::unix::ffi::OsStringExt;
+        let mut settings = Settings::default();
+        settings.remember(&[PathBuf::from(std::ffi::OsString::from_vec(vec![b'a', 0xff]))]);
+        assert_eq!(settings, Settings::default());
+    }
+}

@@ -1,0 +1,374 @@
+//! What is visible and selected. [`State::apply`] is the only way to change it.
+
+mod again;
+mod arranging;
+mod bookmarking;
+mod causes;
+mod folding;
+mod following;
+mod grouping;
+mod loaded;
+mod navigation;
+mod selection;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use peerscope_analyzer::model::EventId;
+use serde::{Deserialize, Serialize};
+
+use self::again::Around;
+pub use self::bookmarking::Noting;
+#[cfg(test)]
+pub(crate) use self::causes::tests::finding;
+pub use self::causes::{Chains, Told, told};
+use self::folding::Folding;
+pub use self::grouping::{FindingGroup, Grouping, Line, lines};
+pub use self::loaded::Loaded;
+use self::navigation::History;
+use crate::analysis::found::Found;
+use crate::analysis::statistics::Counted;
+use crate::control::bookmarks::Bookmark;
+use crate::control::command::Command;
+use crate::control::recent::Recent;
+use crate::render::arrangement::Arrangement;
+use crate::render::layout::{Folded, Layout};
+use crate::time::axis::Axis;
+use crate::time::timescale::Span;
+
+/// Light, dark, or as the system says.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Theme {
+    /// As the system says.
+    #[default]
+    System,
+    /// Light.
+    Light,
+    /// Dark.
+    Dark,
+}
+
+/// What is remembered from one window to the next.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Settings {
+    /// Light or dark.
+    pub theme: Theme,
+    /// Whether the findings are shown.
+    pub findings: bool,
+    /// Whether the details are shown.
+    pub details: bool,
+    /// Whether the table of events is shown.
+    pub events: bool,
+    /// Whether it is shown who waits for whom.
+    pub waiting: bool,
+    /// Whether it is shown how long calls, waits and holds last.
+    pub statistics: bool,
+    /// Whether the log is shown in a column for each peer.
+    pub log: bool,
+    /// Whether the arrows of messages are shown.
+    pub arrows: bool,
+    /// What was opened last, the latest first.
+    pub recent: Vec<Recent>,
+    /// Whether what the selected event cannot know of steps back.
+    pub past: bool,
+    /// Whether it is shown what tasks do for each other.
+    pub edges: bool,
+    /// By what findings are grouped.
+    pub grouping: Grouping,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Settings {
+            theme: Theme::System,
+            findings: true,
+            details: true,
+            events: true,
+            waiting: false,
+            statistics: false,
+            log: false,
+            arrows: true,
+            past: false,
+            recent: Vec::new(),
+            edges: true,
+            grouping: Grouping::Cause,
+        }
+    }
+}
+
+/// What is visible and selected.
+#[derive(Clone, Debug)]
+pub struct State {
+    /// What is remembered.
+    pub settings: Settings,
+    /// The visible time.
+    pub view: Span,
+    /// How far the lanes are scrolled down, in points.
+    pub scroll: f64,
+    /// The size of the timeline's strip on the screen, in points; told by the last frame.
+    pub strip: (f32, f32),
+    /// The selected event.
+    pub event: Option<EventId>,
+    /// The lane on which the selected event was reached, as a place in the scene: arrows go on there. A lock's lane shows
+    /// events that stand on the lanes of tasks, so that it does not follow from the event.
+    pub lane: Option<usize>,
+    /// The selected finding, as a place in the report.
+    pub finding: Option<usize>,
+    /// Groups of findings of which only the heading is shown, by their titles.
+    pub folded_findings: Arc<BTreeSet<String>>,
+    /// The moment (ns) that was asked for and is marked.
+    pub moment: Option<i64>,
+    /// The time that is marked, to be measured and looked at on its own.
+    pub range: Option<Span>,
+    /// Of a marked time between two events: where that is on the axis, and when it was. The order of causes does not tell.
+    pub between: Option<(Span, Span)>,
+    /// What the user marked, in the order of time; `None` until it has been read.
+    pub bookmarks: Option<Arc<Vec<Bookmark>>>,
+    /// The bookmark whose note is being written.
+    pub noting: Option<Noting>,
+    /// The events that were looked for, and are marked.
+    pub found: Found,
+    /// Which calls, waits and holds are counted.
+    pub counted: Counted,
+    /// Groups of which only the heading is shown.
+    pub collapsed: Folded,
+    /// Which lanes are hidden, and in what order groups stand.
+    pub arranged: Arrangement,
+    /// The rows that follow from that.
+    pub layout: Layout,
+    /// Whether only the lanes of the selected finding are shown.
+    pub alone: bool,
+    /// Whether the run grows while it is shown.
+    pub live: bool,
+    /// Whether the view goes along with its end.
+    pub at_end: bool,
+    /// Whether the line is shown by which one goes anywhere.
+    pub palette: bool,
+    /// Whether the keys are shown.
+    pub help: bool,
+    /// Whether it is shown what the picture shows.
+    pub legend: bool,
+    /// Where the pointer was when a key was last pressed, in points: while it rests there, nothing is told of what it is on.
+    pub resting: Option<(f32, f32)>,
+    /// Whether the user went anywhere, or selected something, since the run was opened.
+    pub touched: bool,
+    /// Whether the time was marked later than anything was selected.
+    is_range_last: bool,
+    folding: Folding,
+    history: History,
+    /// From where one went back to the event from which it came, step by step, and where that led.
+    trail: Vec<(EventId, EventId)>,
+    /// What the time axis of `view` shows.
+    axis: Axis,
+    /// What is to be visible once the run is drawn on that axis: one is on the way back there.
+    coming: Option<Around>,
+    /// Where one was on each axis, if one has not gone elsewhere since: whoever goes round them comes back there.
+    around: Vec<Around>,
+}
+
+/// What a command asks of the program around the state.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Effect {
+    /// Ask for files.
+    AskForFiles,
+    /// Ask where to save a picture of the window.
+    SavePicture,
+    /// Open these.
+    Open(Vec<PathBuf>),
+    /// Read again what is open, or what could not be opened.
+    Reload,
+    /// Show or hide the line in which one searches.
+    ToggleSearch,
+    /// Go to the next event that was found, or to the one before.
+    Hit {
+        /// The next.
+        forward: bool,
+    },
+    /// Go along with the end of the run, or no longer.
+    Follow,
+    /// Let the user type what lanes must say.
+    AskForLanes,
+    /// Put a bookmark on the time that is pointed at.
+    BookmarkTime,
+    /// Keep the bookmarks, which have changed.
+    KeepBookmarks,
+    /// Tell the user why nothing happens.
+    Say(&'static str),
+    /// Show the run on the next axis that it has.
+    NextAxis,
+    /// Show it on this one.
+    DrawOn(Axis),
+    /// Copy what is selected.
+    Copy,
+    /// Open the source of what is selected.
+    OpenSource,
+    /// Close the window.
+    Quit,
+}
+
+impl State {
+    /// The state of a window without a trace.
+    pub fn new(settings: Settings) -> State {
+        State {
+            settings,
+            view: Span::new(0, 1),
+            scroll: 0.0,
+            strip: (0.0, 0.0),
+            event: None,
+            lane: None,
+            finding: None,
+            folded_findings: Arc::default(),
+            moment: None,
+            range: None,
+            between: None,
+            bookmarks: None,
+            noting: None,
+            found: Found::default(),
+            counted: Counted::default(),
+            collapsed: Folded::default(),
+            arranged: Arrangement::default(),
+            layout: Layout::default(),
+            alone: false,
+            live: false,
+            at_end: false,
+            palette: false,
+            help: false,
+            legend: false,
+            resting: None,
+            touched: false,
+            is_range_last: false,
+            folding: Folding::default(),
+            history: History::default(),
+            trail: Vec::new(),
+            axis: Axis::default(),
+            coming: None,
+            around: Vec::new(),
+        }
+    }
+
+    /// Shows a run that was just opened: all of its time, nothing selected. If its rows are higher than the strip, peers are
+    /// folded as soon as that is known.
+    pub fn opened(&mut self, loaded: &Loaded) {
+        let (settings, strip, help, legend) = (self.settings.clone(), self.strip, self.help, self.legend);
+        let (live, at_end, palette) = (self.live, self.at_end, self.palette);
+        let axis = loaded.scene.axis();
+        *self = State { strip, help, legend, palette, live, at_end, axis, ..State::new(settings) };
+        self.lay_out(loaded);
+        self.view = navigation::whole(&loaded.scene);
+        self.folding = Folding::undecided();
+        self.fold_what_is_high(loaded);
+    }
+
+    /// Takes note that the report is there. If the user has not gone anywhere yet, the first cause is framed: that shows
+    /// the bug fastest, and [`Command::Back`] leads to the whole trace. `again` names the finding that was selected before
+    /// the run was read again.
+    pub fn judged(&mut self, loaded: &Loaded, again: Option<&str>) {
+        let Some(report) = &loaded.report else { return };
+        if let Some(id) = again {
+            self.finding = report.findings.iter().position(|finding| finding.id == id);
+            // Whoever had only its lanes before him still has.
+            if self.alone {
+                self.rearrange(loaded, |_| {});
+            }
+        } else if !self.touched
+            && !self.live
+            && let Some(first) = loaded.told().first()
+        {
+            self.select_finding(loaded, first.finding);
+        }
+    }
+
+    /// Takes note of how large the timeline's strip is on the screen, in points; gives whether the rows became others by
+    /// that, so that the next frame is another picture.
+    pub fn measured(&mut self, strip: (f32, f32), loaded: &Loaded) -> bool {
+        let is_other = self.strip.1 != strip.1 && !self.collapsed.is_empty();
+        self.strip = strip;
+        let before = self.layout.height();
+        if is_other {
+            self.lay_out(loaded);
+        }
+        self.set_scroll(self.scroll);
+        self.fold_what_is_high(loaded) || self.layout.height() != before
+    }
+
+    /// Whether one is on the way back to what was visible on another axis.
+    pub fn is_coming(&self) -> bool {
+        self.coming.is_some()
+    }
+
+    /// Takes note that the user goes on by keys while the pointer rests there, in points.
+    pub fn led_by_keys(&mut self, pointer: Option<(f32, f32)>) {
+        self.resting = pointer;
+    }
+
+    /// Changes the state. Without a run, commands that need one do nothing.
+    pub fn apply(&mut self, command: &Command, loaded: Option<&Loaded>) -> Option<Effect> {
+        match command {
+            Command::AskForFiles => return Some(Effect::AskForFiles),
+            Command::SavePicture => return Some(Effect::SavePicture),
+            Command::Open(paths) => return Some(Effect::Open(paths.clone())),
+            Command::Reload => return Some(Effect::Reload),
+            Command::Quit => return Some(Effect::Quit),
+            Command::ToggleSearch => return loaded.map(|_| Effect::ToggleSearch),
+            Command::NextHit => return loaded.map(|_| Effect::Hit { forward: true }),
+            Command::PreviousHit => return loaded.map(|_| Effect::Hit { forward: false }),
+            Command::ToggleFollow => return loaded.map(|_| Effect::Follow),
+            Command::AskForLanes => return loaded.map(|_| Effect::AskForLanes),
+            Command::NextAxis => return loaded.map(|_| Effect::NextAxis),
+            Command::Copy => return loaded.map(|_| Effect::Copy),
+            Command::OpenSource => return loaded.map(|_| Effect::OpenSource),
+            Command::ToggleFindings => self.settings.findings ^= true,
+            Command::ToggleDetails => self.settings.details ^= true,
+            Command::ToggleEvents => self.settings.events ^= true,
+            Command::ToggleWaiting => self.settings.waiting ^= true,
+            Command::ToggleStatistics => self.settings.statistics ^= true,
+            Command::ToggleLog => self.settings.log ^= true,
+            Command::Count(counted) => self.counted = *counted,
+            Command::ShowFound(found) => self.found = found.clone(),
+            Command::ToggleArrows => self.settings.arrows ^= true,
+            Command::TogglePast => self.toggle_past(loaded),
+            Command::ToggleEdges => self.settings.edges ^= true,
+            Command::NextGrouping => self.group_findings(self.settings.grouping.next()),
+            Command::GroupFindings(by) => self.group_findings(*by),
+            Command::ToggleFindingGroup(group) => self.toggle_findings_of(group),
+            // One lies over all else, so the other makes room.
+            Command::ToggleHelp => (self.help, self.legend, self.palette) = (!self.help, false, false),
+            Command::ToggleLegend => (self.help, self.legend, self.palette) = (false, !self.legend, false),
+            Command::TogglePalette => (self.help, self.legend, self.palette) = (false, false, !self.palette),
+            Command::NextTheme => {
+                self.settings.theme = match self.settings.theme {
+                    Theme::System => Theme::Light,
+                    Theme::Light => Theme::Dark,
+                    Theme::Dark => Theme::System,
+                }
+            }
+            Command::Bookmark
+            | Command::BookmarkAt(_)
+            | Command::NextBookmark
+            | Command::PreviousBookmark
+            | Command::GoToBookmark(_)
+            | Command::EditNote(_)
+            | Command::WriteNote(_)
+            | Command::DropBookmark(_) => {
+                let loaded = loaded?;
+                self.touched = true;
+                let effect = self.bookmark(command, loaded);
+                self.went(loaded);
+                return effect;
+            }
+            of_a_run => {
+                if let Some(loaded) = loaded {
+                    self.touched = true;
+                    let effect = self.navigate(of_a_run, loaded);
+                    self.went(loaded);
+                    return effect;
+                }
+            }
+        }
+        None
+    }
+}

@@ -1,0 +1,281 @@
+//! What was visible and selected, in a run that takes the place of another: it was read again, the whole comes after its
+//! outline, or it is shown on another axis. Nothing moves that is there in both.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+
+use peerscope_analyzer::model::{Dense, EventId, PeerId, Trace};
+
+use super::navigation::{History, Place, Step};
+use super::{Loaded, State, navigation};
+use crate::data::scene::Scene;
+use crate::render::arrangement::{Arrangement, Lanes};
+use crate::render::layout::Folded;
+use crate::time::axis::{Axis, Times};
+use crate::time::clock;
+use crate::time::timescale::Span;
+
+/// Where one was on an axis.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Around {
+    pub(super) axis: Axis,
+    pub(super) view: Span,
+    pub(super) moment: Option<i64>,
+    /// The time that is marked.
+    pub(super) range: Option<Span>,
+}
+
+impl State {
+    /// Shows a run in the place of `before`: what was visible and selected stays so if the run still has it. The report may
+    /// be another one: nothing of it is selected until [`State::judged`].
+    pub fn reopened(&mut self, before: &Loaded, loaded: &Loaded) {
+        let (old, new) = (before.run.trace(), loaded.run.trace());
+        let anchor = self.top_row(before);
+        let groups = Groups::new(&before.scene, &loaded.scene, before.is_outline());
+        self.event = self.event.and_then(|event| again(old, new, event));
+        self.lane = None;
+        self.finding = None;
+        // They are looked for in the new trace by whoever keeps them.
+        for bookmark in self.bookmarks.iter_mut().flat_map(Arc::make_mut) {
+            bookmark.event = bookmark.event.filter(|event| event.index() < new.len());
+        }
+        self.trail.clear();
+        (self.axis, self.coming) = (loaded.scene.axis(), None);
+        self.around.clear();
+        // Events and peers may have other numbers now.
+        self.found = self.found.moved(|event| again(old, new, event));
+        self.counted.peer = self.counted.peer.and_then(|peer| groups.peer(peer, &before.scene, &loaded.scene));
+        self.folding = self.folding.moved(&|group| groups.now(group), &groups.unknown);
+        self.collapsed = groups.folded(&self.collapsed);
+        self.arranged = groups.arranged(&self.arranged);
+        self.note_found(loaded);
+        self.lay_out(loaded);
+        let is_other = before.scene.axis() != loaded.scene.axis();
+        let is_placed = !is_other && loaded.scene.idle().is_none();
+        // Other stretches may be left out by now: the same times stay in sight and marked, not the same places.
+        let place = |at: i64| if is_placed { at } else { placed(before, loaded, at) };
+        let span = |span: Span| Span::new(place(span.begin), place(span.end));
+        (self.moment, self.range) = (self.moment.map(place), self.range.map(span));
+        let view = match is_placed || self.at_end && !is_other {
+            true => self.grown(&before.scene, &loaded.scene),
+            false => span(self.view),
+        };
+        self.view = navigation::valid(&loaded.scene, view);
+        let scroll = anchor.and_then(|anchor| self.anchored(&anchor, before, loaded));
+        self.set_scroll(scroll.unwrap_or(self.scroll));
+        // Findings that stand in the way back are others in another report; an outline had none. Of a run that grows, which is
+        // read many times a minute, the way stays without them.
+        self.history = if before.is_outline() || self.live {
+            let event = |event: Option<EventId>| event.and_then(|event| again(old, new, event));
+            let moved = |place: Place| {
+                let (event, folded) = (event(place.event), groups.folded(&place.folded));
+                let arranged = groups.arranged(&place.arranged);
+                let (view, range) = match !is_other && place.axis == loaded.scene.axis() {
+                    true => (span(place.view), place.range.map(span)),
+                    false => (place.view, place.range),
+                };
+                Place { event, folded, arranged, view, range, lane: None, finding: None, alone: false, ..place }
+            };
+            std::mem::take(&mut self.history).moved(moved)
+        } else {
+            History::default()
+        };
+    }
+
+    /// Takes note that one is on the way to another axis no more.
+    pub fn stays(&mut self) {
+        self.coming = None;
+    }
+
+    /// Takes note that the same run is shown on another axis than in `before`: what was in sight stays so. The way back leads
+    /// to the axis before.
+    pub fn redrawn(&mut self, before: &Scene, loaded: &Loaded) {
+        let place = self.place();
+        let here = Around { axis: before.axis(), view: self.view, moment: self.moment, range: self.range };
+        if !self.around.contains(&here) {
+            self.around = vec![here];
+        }
+        let known = self.around.iter().copied().find(|around| around.axis == loaded.scene.axis());
+        let there = known.unwrap_or_else(|| moved(here, before, loaded));
+        if known.is_none() {
+            self.around.push(there);
+        }
+        Around { axis: self.axis, view: self.view, moment: self.moment, range: self.range } = there;
+        // Which tasks share a lane is a matter of time.
+        self.lane = None;
+        let groups = Groups::new(before, &loaded.scene, false);
+        self.arranged = groups.arranged(&self.arranged);
+        self.lay_out(loaded);
+        self.set_scroll(self.scroll);
+        let arranged = |place: Place| Place { arranged: groups.arranged(&place.arranged), ..place };
+        self.history = std::mem::take(&mut self.history).moved(arranged);
+        match self.coming.take().filter(|coming| coming.axis == self.axis) {
+            Some(coming) => {
+                self.set_view(loaded, coming.view);
+                self.range = coming.range;
+            }
+            None => self.remember(arranged(place), Step::Large),
+        }
+    }
+}
+
+/// Where on the axis of `now` stands what stood at `at` on that of `before`, another reading of the run.
+fn placed(before: &Loaded, now: &Loaded, at: i64) -> i64 {
+    let (old, new) = (before.run.trace(), now.run.trace());
+    if before.scene.clock() == now.scene.clock() {
+        return now.scene.place(new, before.scene.moment(old, at));
+    }
+    // Mostly events keep their numbers.
+    let Some(latest) = new.len().checked_sub(1) else { return at };
+    now.scene.times(new).at(EventId::from_index(before.scene.times(old).first_since(at).index().min(latest)))
+}
+
+/// The same place on the axis of the scene that is shown now.
+fn moved(here: Around, before: &Scene, loaded: &Loaded) -> Around {
+    let (trace, now) = (loaded.run.trace(), &loaded.scene);
+    let times = (before.times(trace), now.times(trace));
+    let view = match here.view == navigation::whole(before) {
+        true => navigation::whole(now),
+        false => navigation::valid(now, clock::moved(trace, times, here.view)),
+    };
+    let moment = here.moment.map(|at| match before.clock() == now.clock() {
+        true => now.place(trace, before.moment(trace, at)),
+        false => {
+            let latest = trace.len().saturating_sub(1);
+            times.1.at(EventId::from_index(times.0.first_since(at).index().min(latest)))
+        }
+    });
+    let range = here.range.map(|range| clock::moved(trace, times, range));
+    Around { axis: now.axis(), view, moment, range }
+}
+
+/// Where the groups of one scene are in another.
+struct Groups<'a> {
+    scenes: (&'a Scene, &'a Scene),
+    /// The last arrangement that was asked for, and what is made of it: most places on the way back have the same one.
+    arranged: RefCell<(Arrangement, Arrangement)>,
+    /// By place before: the place now.
+    now: Vec<Option<usize>>,
+    /// Peers of which an outline knew nothing: they are folded as its others are.
+    unknown: BTreeSet<usize>,
+}
+
+impl<'a> Groups<'a> {
+    /// Groups are told by their names: a peer more, or a test, moves the places of the others.
+    fn new(before: &'a Scene, now: &'a Scene, is_outline: bool) -> Groups<'a> {
+        let names = now.groups.iter().enumerate().rev().map(|(place, group)| (group.label.as_str(), place));
+        let places: BTreeMap<&str, usize> = names.collect();
+        let now_at: Vec<_> = before.groups.iter().map(|group| places.get(group.label.as_str()).copied()).collect();
+        let known: BTreeSet<usize> = now_at.iter().flatten().copied().collect();
+        let is_unknown = |place: &usize| is_outline && now.groups[*place].peer.is_some() && !known.contains(place);
+        let unknown = (0..now.groups.len()).filter(is_unknown).collect();
+        Groups { scenes: (before, now), arranged: RefCell::default(), now: now_at, unknown }
+    }
+
+    fn now(&self, group: usize) -> Option<usize> {
+        self.now.get(group).copied().flatten()
+    }
+
+    fn peer(&self, peer: PeerId, before: &Scene, now: &Scene) -> Option<PeerId> {
+        let place = before.groups.iter().position(|group| group.peer == Some(peer))?;
+        now.groups[self.now(place)?].peer
+    }
+
+    fn folded(&self, before: &Folded) -> Folded {
+        Arc::new(before.iter().filter_map(|group| self.now(*group)).chain(self.unknown.iter().copied()).collect())
+    }
+
+    /// What the user made of the lanes: the same lanes are hidden, and what was typed is looked for anew. Lanes to which he went
+    /// since then stay.
+    fn arranged(&self, before: &Arrangement) -> Arrangement {
+        let mut last = self.arranged.borrow_mut();
+        if last.0 != *before {
+            let mut now = Arrangement { hidden: Arc::new(self.hidden(&before.hidden)), ..Arrangement::default() };
+            now.order = Arc::new(self.order(&before.order));
+            now.find(self.scenes.1, &before.text);
+            if let (Some(seen), Some(found)) = (&before.found, &mut now.found) {
+                let mut typed = Arrangement::default();
+                typed.find(self.scenes.0, &before.text);
+                let visited: Lanes = seen.iter().filter(|lane| !typed.shows(*lane)).collect();
+                self.hidden(&visited).iter().for_each(|lane| Arc::make_mut(found).insert(lane));
+            }
+            *last = (before.clone(), now);
+        }
+        last.1.clone()
+    }
+
+    /// Lanes are told by their names in their groups, and those of one name by their order. Of a group that was hidden
+    /// whole, what is new is hidden too.
+    fn hidden(&self, before: &Lanes) -> Lanes {
+        let (old, new) = self.scenes;
+        let mut hidden = Lanes::default();
+        let of_group = |place: usize| old.groups[place].lanes.clone();
+        for place in (0..old.groups.len()).filter(|place| of_group(*place).any(|lane| before.contains(lane))) {
+            let Some(now) = self.now(place).map(|now| new.groups[now].lanes.clone()) else { continue };
+            if of_group(place).all(|lane| before.contains(lane)) {
+                now.for_each(|lane| hidden.insert(lane));
+                continue;
+            }
+            let there: BTreeMap<(&str, usize), usize> = named(new, now).collect();
+            let gone = named(old, of_group(place)).filter(|(_, lane)| before.contains(*lane));
+            gone.filter_map(|(name, _)| there.get(&name)).for_each(|lane| hidden.insert(*lane));
+        }
+        hidden
+    }
+
+    /// What is new stands behind what it follows in the scene.
+    fn order(&self, before: &[usize]) -> Vec<usize> {
+        if before.is_empty() {
+            return Vec::new();
+        }
+        let ranks: BTreeMap<usize, usize> =
+            before.iter().enumerate().filter_map(|(rank, group)| Some((self.now(*group)?, rank + 1))).collect();
+        let mut rank = 0;
+        let mut order: Vec<(usize, usize)> = Vec::new();
+        for group in 0..self.scenes.1.groups.len() {
+            let known = ranks.get(&group);
+            rank = known.copied().unwrap_or(rank);
+            order.push((rank, if known.is_some() { 0 } else { group + 1 }));
+        }
+        let mut groups: Vec<usize> = (0..order.len()).collect();
+        groups.sort_by_key(|group| order[*group]);
+        groups
+    }
+}
+
+/// The lanes with their names, and how many of the same name come before each.
+fn named(scene: &Scene, lanes: Range<usize>) -> impl Iterator<Item = ((&str, usize), usize)> {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    lanes.filter_map(|lane| Some((scene.lanes.get(lane)?.label.as_str(), lane))).map(move |(name, lane)| {
+        let count = counts.entry(name).or_default();
+        *count += 1;
+        ((name, *count), lane)
+    })
+}
+
+/// So many events around its time are looked at: the trace's order is nearly that of times.
+const NEAR: usize = 4096;
+
+/// The event of `new` that is the same as `event` of `old`, as far as anybody can tell.
+pub(super) fn again(old: &Trace, new: &Trace, event: EventId) -> Option<EventId> {
+    let wanted = (event.index() < old.len()).then(|| told(old, event))?;
+    let is_it = |other: &EventId| new.event(*other).ts() == old.event(event).ts() && told(new, *other) == wanted;
+    // Mostly it has kept its number.
+    let same = Some(event).filter(|event| event.index() < new.len()).filter(is_it);
+    same.or_else(|| {
+        let first = Times::new(new, 0).first_since(Times::new(old, 0).at(event)).index();
+        let near = first.saturating_sub(NEAR)..new.len().min(first + NEAR);
+        near.map(EventId::from_index).find(is_it)
+    })
+}
+
+/// What tells events of one moment apart. Peers and tasks have the ids that the program gave them, not those of the trace.
+fn told(trace: &Trace, event: EventId) -> (Option<String>, Option<String>, String) {
+    let event = trace.event(event);
+    let peer = event.peer().map(|peer| trace.peers().id(peer).to_string());
+    let task = event.task().map(|task| trace.tasks().id(task).to_string());
+    let fields = event.record().fields().map(|(name, _, value)| format!(" {name}={value}"));
+    (peer, task, fields.fold(event.kind_name().to_owned(), |all, field| all + &field))
+}

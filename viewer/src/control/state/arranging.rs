@@ -1,0 +1,142 @@
+//! What the user makes of the lanes: hides them, leaves only those that say something, moves their groups. Nothing of it stands in the
+//! way of whoever goes to a lane: it comes back.
+
+use super::folding::group_of;
+use super::{Loaded, State};
+use crate::control::command::Command;
+use crate::render::arrangement::Lanes;
+use crate::render::layout::RowOf;
+
+impl State {
+    /// Carries out a command that arranges lanes.
+    pub(super) fn arrange(&mut self, command: &Command, loaded: &Loaded) {
+        let is_there = |row: &RowOf| match *row {
+            RowOf::Group(group) => group < loaded.scene.groups.len(),
+            RowOf::Lane(lane) => lane < loaded.scene.lanes.len(),
+        };
+        match command {
+            Command::Hide(row) if is_there(row) => self.hide(loaded, *row),
+            Command::HideOthers(row) if is_there(row) => self.hide_others(loaded, *row),
+            Command::HideSelected => self.hide_selected(loaded),
+            Command::HideRest => match self.selected_row(loaded) {
+                Some(row) => self.hide_others(loaded, row),
+                None => self.select_first(loaded),
+            },
+            Command::ShowAllLanes => {
+                self.alone = false;
+                self.rearrange(loaded, |state| {
+                    state.arranged.hidden = Default::default();
+                    state.arranged.find(&loaded.scene, "");
+                });
+                self.unfold_found(loaded);
+            }
+            Command::FilterLanes(text) => {
+                self.rearrange(loaded, |state| state.arranged.find(&loaded.scene, text));
+                self.unfold_found(loaded);
+            }
+            Command::PutGroup { group, before } if is_there(&RowOf::Group(*group)) => {
+                self.put(loaded, *group, *before);
+            }
+            Command::MoveGroup { group, down } => self.move_group(loaded, *group, *down),
+            Command::MoveUp | Command::MoveDown => {
+                let group = self.current(loaded).and_then(|(_, lane)| group_of(&loaded.scene, lane));
+                match group {
+                    Some(group) => self.move_group(loaded, group, *command == Command::MoveDown),
+                    None => self.select_first(loaded),
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Shows `lanes` again if they were hidden or do not say what was typed.
+    pub(super) fn bring_back(&mut self, loaded: &Loaded, lanes: &[usize]) {
+        let hidden = lanes.iter().filter(|lane| self.arranged.bring_back(**lane)).count();
+        if hidden > 0 {
+            self.lay_out(loaded);
+        }
+    }
+
+    /// The lanes for which a row stands, if it is that of a group all of the group's.
+    fn lanes_under(&self, loaded: &Loaded, row: RowOf) -> Lanes {
+        match row {
+            RowOf::Group(group) => loaded.scene.groups[group].lanes.clone().collect(),
+            RowOf::Lane(lane) => [lane].into_iter().collect(),
+        }
+    }
+
+    fn hide(&mut self, loaded: &Loaded, row: RowOf) {
+        let gone = self.lanes_under(loaded, row);
+        let hidden = self.arranged.hidden.iter().chain(gone.iter()).collect();
+        self.rearrange(loaded, |state| state.arranged.hidden = std::sync::Arc::new(hidden));
+        // Who hides what is selected goes on with something that is seen.
+        if self.current(loaded).is_some_and(|(_, lane)| gone.contains(lane)) {
+            (self.event, self.lane) = (None, None);
+        }
+    }
+
+    fn hide_others(&mut self, loaded: &Loaded, row: RowOf) {
+        let stays = self.lanes_under(loaded, row);
+        let is_gone = |lane: &usize| self.arranged.hidden.contains(*lane) || !stays.contains(*lane);
+        let hidden = (0..loaded.scene.lanes.len()).filter(is_gone).collect();
+        self.rearrange(loaded, |state| state.arranged.hidden = std::sync::Arc::new(hidden));
+        if self.current(loaded).is_some_and(|(_, lane)| !stays.contains(lane)) {
+            (self.event, self.lane) = (None, None);
+        }
+    }
+
+    /// What stands for the selected event: its lane, or its group if that is folded. None if it is not seen.
+    fn selected_row(&self, loaded: &Loaded) -> Option<RowOf> {
+        let (_, lane) = self.current(loaded)?;
+        self.layout.row_of_lane(lane).map(|row| row.of)
+    }
+
+    /// Hides the row of the selected event. The next one is selected, so that the same key hides that too. Where nothing is,
+    /// something is first: so one sees what the key will hide.
+    fn hide_selected(&mut self, loaded: &Loaded) {
+        let Some(row) = self.selected_row(loaded) else { return self.select_first(loaded) };
+        let times = loaded.scene.times(loaded.run.trace());
+        let is_seen = |(event, _): &(_, usize)| self.view.contains(times.at(*event));
+        let next = self.beside(loaded, true).filter(is_seen).or_else(|| self.beside(loaded, false).filter(is_seen));
+        self.hide(loaded, row);
+        (self.event, self.lane) = next.unzip();
+    }
+
+    /// Moves a group over the next one that is seen.
+    fn move_group(&mut self, loaded: &Loaded, group: usize, down: bool) {
+        let headings = self.layout.rows().iter().filter_map(|row| match row.of {
+            RowOf::Group(group) => Some(group),
+            RowOf::Lane(_) => None,
+        });
+        let headings: Vec<usize> = headings.collect();
+        let Some(place) = headings.iter().position(|other| *other == group) else { return };
+        if down && place + 1 < headings.len() {
+            self.put(loaded, group, headings.get(place + 2).copied());
+        } else if let Some(above) = place.checked_sub(1).filter(|_| !down) {
+            self.put(loaded, group, Some(headings[above]));
+        }
+    }
+
+    /// Puts a group before another one, or behind all, and keeps it in sight.
+    fn put(&mut self, loaded: &Loaded, group: usize, before: Option<usize>) {
+        if before == Some(group) {
+            return;
+        }
+        self.arranged.put(loaded.scene.groups.len(), group, before);
+        self.lay_out(loaded);
+        self.set_scroll(self.scroll);
+        let heading = self.layout.rows().iter().find(|row| row.of == RowOf::Group(group)).copied();
+        heading.into_iter().for_each(|row| self.reveal_row(row));
+    }
+
+    /// Changes which lanes are seen; the uppermost row that stays does not move.
+    pub(super) fn rearrange(&mut self, loaded: &Loaded, change: impl FnOnce(&mut State)) {
+        let seen = self.layout.visible(self.scroll, self.scroll + f64::from(self.strip.1));
+        let seen: Vec<(RowOf, f64)> = seen.iter().map(|row| (row.of, row.top - self.scroll)).collect();
+        change(self);
+        self.lay_out(loaded);
+        let place = |(of, above): &(RowOf, f64)| Some(self.layout.place_of(*of)?.top - above);
+        let scroll = seen.iter().find_map(place);
+        self.set_scroll(scroll.unwrap_or(self.scroll));
+    }
+}

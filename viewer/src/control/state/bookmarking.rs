@@ -1,0 +1,141 @@
+//! Bookmarks are set, get their notes, are walked from one to the next, and dropped. The way back knows nothing of them: who goes
+//! back to where he was must not lose what he wrote.
+
+use std::sync::Arc;
+
+use super::navigation::Step;
+use super::{Effect, Loaded, State};
+use crate::control::bookmarks::{Bookmark, MAX_NOTE, MOST};
+use crate::control::command::Command;
+use crate::data::words::names;
+
+/// The bookmark whose note is being written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Noting {
+    /// Its place among all.
+    pub place: usize,
+    /// Whether it was just set: who does not want to write then, does not want it.
+    pub is_new: bool,
+}
+
+impl State {
+    /// Takes note that these are all bookmarks of the run, in the order of time, and where they are in it.
+    pub fn has_bookmarks(&mut self, all: Vec<Bookmark>) {
+        // Whoever writes a note goes on with it.
+        let noted = self.noting.and_then(|noting| Some((noting, self.bookmarks.as_ref()?.get(noting.place)?)));
+        let place = |old: &Bookmark| all.iter().position(|new| (new.at, &new.what) == (old.at, &old.what));
+        self.noting = noted.and_then(|(noting, old)| Some(Noting { place: place(old)?, ..noting }));
+        self.bookmarks = Some(Arc::new(all));
+    }
+
+    /// Carries out a command on bookmarks.
+    pub(super) fn bookmark(&mut self, command: &Command, loaded: &Loaded) -> Option<Effect> {
+        let Some(all) = &mut self.bookmarks else {
+            return Some(Effect::Say("bookmarks can be used as soon as all of the trace has been read"));
+        };
+        match command {
+            Command::Bookmark => return self.bookmark_here(loaded),
+            Command::BookmarkAt(at) => {
+                return self.set_bookmark(Bookmark::at(loaded.run.trace(), &loaded.scene, *at));
+            }
+            Command::NextBookmark => self.step_to_bookmark(loaded, true),
+            Command::PreviousBookmark => self.step_to_bookmark(loaded, false),
+            Command::GoToBookmark(place) => self.go_to_bookmark(loaded, *place),
+            Command::EditNote(place) => {
+                self.noting = (*place < all.len()).then_some(Noting { place: *place, is_new: false });
+            }
+            Command::WriteNote(note) => {
+                let place = self.noting.take()?.place;
+                let note = names::safe(note.as_ref()?.trim(), MAX_NOTE);
+                let bookmark = Arc::make_mut(all).get_mut(place).filter(|bookmark| bookmark.note != note)?;
+                bookmark.note = note;
+                return Some(Effect::KeepBookmarks);
+            }
+            Command::DropBookmark(place) if *place < all.len() => {
+                Arc::make_mut(all).remove(*place);
+                self.noting = None;
+                return Some(Effect::KeepBookmarks);
+            }
+            _ => {}
+        }
+        None
+    }
+
+    /// Marks the selected event or the moment that was gone to, if that is in sight; else the program knows what is pointed at.
+    fn bookmark_here(&mut self, loaded: &Loaded) -> Option<Effect> {
+        let trace = loaded.run.trace();
+        let times = loaded.scene.times(trace);
+        if let Some(event) = self.event.filter(|event| self.view.contains(times.at(*event))) {
+            return self.set_bookmark(Bookmark::on(trace, event));
+        }
+        let Some(at) = self.moment.filter(|at| self.view.contains(*at)) else { return Some(Effect::BookmarkTime) };
+        // One that is seen there is meant: where the axis is not to scale, its time may be another.
+        let is_there = |old: &Bookmark| old.event.is_none() && old.on_axis(trace, &loaded.scene) == at;
+        let there = self.bookmarks.iter().flat_map(|all| all.iter()).position(is_there);
+        if let Some(place) = there {
+            self.noting = Some(Noting { place, is_new: false });
+            return None;
+        }
+        self.set_bookmark(Bookmark::at(trace, &loaded.scene, at))
+    }
+
+    /// Sets it and asks for its note; if there is one at this place already, its note is asked for.
+    fn set_bookmark(&mut self, new: Bookmark) -> Option<Effect> {
+        let all = Arc::make_mut(self.bookmarks.as_mut()?);
+        // In a trace that has changed its event may be at another time.
+        let is_on_event = |old: &Bookmark| old.event.is_some() && old.event == new.event;
+        let is_same = |old: &Bookmark| is_on_event(old) || (old.at, &old.what) == (new.at, &new.what);
+        if let Some(place) = all.iter().position(is_same) {
+            self.noting = Some(Noting { place, is_new: false });
+            return None;
+        }
+        if all.len() >= MOST {
+            return Some(Effect::Say("there are 1000 bookmarks, and that is the most"));
+        }
+        let place = all.partition_point(|old| old.at <= new.at);
+        all.insert(place, new);
+        self.noting = Some(Noting { place, is_new: true });
+        Some(Effect::KeepBookmarks)
+    }
+
+    /// Goes to the next one in time, or to the one before; behind the last comes the first again.
+    fn step_to_bookmark(&mut self, loaded: &Loaded, forward: bool) {
+        let (trace, all) = (loaded.run.trace(), self.bookmarks.iter().flat_map(|all| all.iter()));
+        let on_axis = |(place, bookmark): (usize, &Bookmark)| (bookmark.on_axis(trace, &loaded.scene), place);
+        let mut order: Vec<(i64, usize)> = all.clone().enumerate().map(on_axis).collect();
+        order.sort_unstable();
+        let is_here = |(at, place): &(i64, usize)| match all.clone().nth(*place).and_then(|bookmark| bookmark.event) {
+            Some(event) => self.event == Some(event),
+            None => self.event.is_none() && self.moment == Some(*at),
+        };
+        let now = self.anchor(loaded);
+        // Several may be at one place: they are passed together.
+        let (behind, before) = match (order.iter().position(is_here), order.iter().rposition(is_here)) {
+            (Some(first), Some(last)) => (last + 1, first),
+            _ => (order.partition_point(|(at, _)| *at < now), order.partition_point(|(at, _)| *at <= now)),
+        };
+        let next = if forward { order.get(behind).or(order.first()) } else { order[..before].last().or(order.last()) };
+        if let Some((_, place)) = next.copied() {
+            self.go_to_bookmark(loaded, place);
+        }
+    }
+
+    fn go_to_bookmark(&mut self, loaded: &Loaded, place: usize) {
+        let Some(bookmark) = self.bookmarks.as_ref().and_then(|all| all.get(place)) else { return };
+        let (event, at) = (bookmark.event, bookmark.on_axis(loaded.run.trace(), &loaded.scene));
+        let before = self.place();
+        match event {
+            Some(event) => {
+                self.moment = None;
+                self.select(loaded, event, None);
+            }
+            None => {
+                (self.event, self.lane, self.moment) = (None, None, Some(at));
+                if !self.view.contains(at) {
+                    self.center(loaded, at);
+                }
+            }
+        }
+        self.remember(before, Step::Large);
+    }
+}

@@ -1,0 +1,82 @@
+//! A run that grows: the view goes along with its end, or stays where one looks.
+
+use peerscope_analyzer::model::EventId;
+
+use super::again::again;
+use super::folding::group_of;
+use super::navigation::whole;
+use super::{Loaded, State};
+use crate::data::scene::Scene;
+use crate::render::layout::RowOf;
+use crate::time::timescale::Span;
+
+/// Where the end stands when one goes to it, as a part of the visible time.
+const END: f64 = 0.92;
+
+impl State {
+    /// Goes along with the end of whatever is shown, or no longer.
+    pub fn set_live(&mut self, is_live: bool) {
+        (self.live, self.at_end) = (is_live, is_live);
+    }
+
+    /// Goes to the end of a run that grows and along with it, or stays where one is.
+    pub fn toggle_follow(&mut self, loaded: &Loaded) {
+        (self.live, self.at_end) = (true, !self.at_end);
+        let end = loaded.scene.span.end;
+        if self.at_end && !self.view.contains(end) {
+            let before = (self.view.length() as f64 * END) as i64;
+            self.set_view(loaded, self.view.panned(end.saturating_sub(before).saturating_sub(self.view.begin)));
+        }
+    }
+
+    /// Takes note that the user went somewhere: who leaves the end does not want to be led back.
+    pub(super) fn went(&mut self, loaded: &Loaded) {
+        self.at_end &= self.view.contains(loaded.scene.span.end);
+    }
+
+    /// The view of a run that has grown since `before`.
+    pub(super) fn grown(&self, before: &Scene, now: &Scene) -> Span {
+        if !self.at_end {
+            self.view
+        } else if self.view == whole(before) {
+            whole(now)
+        } else {
+            self.view.panned(now.span.end.saturating_sub(before.span.end))
+        }
+    }
+
+    /// What tells the uppermost visible row when other rows have come, and how far it is scrolled.
+    pub(super) fn top_row(&self, before: &Loaded) -> Option<Anchor> {
+        let row = self.layout.visible(self.scroll, self.scroll + 1.0).first()?;
+        let (lane, is_heading) = match row.of {
+            RowOf::Group(group) => (before.scene.groups.get(group)?.lanes.start, true),
+            RowOf::Lane(lane) => (lane, false),
+        };
+        let what = before.scene.lanes.get(lane)?;
+        // The first thing on a lane stays on it, whatever comes behind.
+        let track = what.tracks.iter().find(|track| !track.is_empty())?;
+        let subject = std::mem::discriminant(&what.subject);
+        Some(Anchor { first: track.block(0).begin, subject, is_heading, below: self.scroll - row.top })
+    }
+
+    /// How far to scroll so that the row of `anchor` stands where it stood.
+    pub(super) fn anchored(&self, anchor: &Anchor, before: &Loaded, loaded: &Loaded) -> Option<f64> {
+        let (old, new) = (before.run.trace(), loaded.run.trace());
+        let lanes = loaded.scene.lanes_of(new, again(old, new, anchor.first)?);
+        let is_it = |lane: &usize| std::mem::discriminant(&loaded.scene.lanes[*lane].subject) == anchor.subject;
+        let lane = lanes.into_iter().find(is_it)?;
+        let group = group_of(&loaded.scene, lane)?;
+        let heading = || self.layout.rows().iter().find(|row| row.of == RowOf::Group(group)).copied();
+        let row = if anchor.is_heading { heading()? } else { self.layout.row_of_lane(lane)? };
+        Some(row.top + anchor.below)
+    }
+}
+
+/// A row, told by what first happened there.
+pub(super) struct Anchor {
+    first: EventId,
+    subject: std::mem::Discriminant<crate::data::lane::Subject>,
+    is_heading: bool,
+    /// How far its upper edge is above that of the strip, in points.
+    below: f64,
+}

@@ -1,0 +1,143 @@
+//! A run that is open, and what a check found in it.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+use peerscope_analyzer::model::{EventId, Trace};
+use peerscope_analyzer::report::Report;
+use peerscope_analyzer::vocabulary::Kind;
+
+use super::{Chains, FindingGroup, Grouping, Told, grouping, told};
+use crate::analysis::past::Past;
+use crate::data::lane::{Look, Subject};
+use crate::data::run::Run;
+use crate::data::scene::Scene;
+use crate::time::axis::Axis;
+
+/// A run that is open.
+pub struct Loaded {
+    /// The files, as they were given.
+    pub paths: Vec<PathBuf>,
+    /// The trace and its facts.
+    pub run: Arc<Run>,
+    /// What can be shown of it.
+    pub scene: Scene,
+    /// What a check found; `None` while that goes on.
+    pub report: Option<Report>,
+    pub(super) told: Vec<Told>,
+    pub(super) chains: Chains,
+    /// The findings by [`Grouping`]; made when it is first asked for.
+    pub(super) groups: [OnceLock<Vec<FindingGroup>>; Grouping::ALL.len()],
+    pub(super) failed: Vec<EventId>,
+    pub(super) gave_up: bool,
+    pub(super) is_simulated: bool,
+    /// What happened before the selected event, or before the one that was selected just now.
+    pub past: Option<Past>,
+    /// If this is but the outline of a run: how many events the whole has.
+    pub(super) outline_of: Option<usize>,
+}
+
+impl Loaded {
+    /// A run that is not judged yet.
+    pub fn new(paths: Vec<PathBuf>, run: Arc<Run>, scene: Scene) -> Loaded {
+        let failed = failed(run.trace(), &scene);
+        let (told, chains) = (Vec::new(), Chains::default());
+        let is_simulated = run.trace().is_simulated();
+        let (gave_up, groups) = (false, Default::default());
+        let (report, past, outline_of) = (None, None, None);
+        Loaded { paths, run, scene, report, told, chains, groups, failed, gave_up, is_simulated, past, outline_of }
+    }
+
+    /// Whether it can be shown on that axis.
+    pub fn has(&self, axis: Axis) -> bool {
+        match axis {
+            Axis::Real => true,
+            Axis::Simulated => self.is_simulated,
+            Axis::Compressed => !self.is_outline() && self.run.is_idle(),
+            Axis::Causal => !self.is_outline() && !self.run.trace().is_empty(),
+        }
+    }
+
+    /// The outline of a run that has so many events: what it does not show is not known yet.
+    pub fn outline(paths: Vec<PathBuf>, run: Arc<Run>, scene: Scene, events: usize) -> Loaded {
+        Loaded { outline_of: Some(events), ..Loaded::new(paths, run, scene) }
+    }
+
+    /// Whether this is but an outline, and the whole is still being read.
+    pub fn is_outline(&self) -> bool {
+        self.outline_of.is_some()
+    }
+
+    /// How many events the run has, also if this is but its outline.
+    pub fn events(&self) -> usize {
+        self.outline_of.unwrap_or_else(|| self.run.trace().len())
+    }
+
+    /// Takes in the scene of the same run on another axis, and gives the one before.
+    pub fn redraw(&mut self, mut scene: Scene) -> Scene {
+        if let Some(report) = &self.report {
+            scene.mark(self.run.trace(), report);
+        }
+        std::mem::replace(&mut self.scene, scene)
+    }
+
+    /// Takes in what a check found: the scene shows it, and its findings are told.
+    pub fn judge(&mut self, report: Report) {
+        self.scene.mark(self.run.trace(), &report);
+        self.told = told(&report);
+        self.chains = Chains::new(&report);
+        self.groups = Default::default();
+        self.report = Some(report);
+    }
+
+    /// Which finding led to which; nothing while there is no report.
+    pub fn chains(&self) -> &Chains {
+        &self.chains
+    }
+
+    /// Takes note that the check came to no end, and that there will be no report.
+    pub fn give_up(&mut self) {
+        self.gave_up = true;
+    }
+
+    /// Whether the check came to no end.
+    pub fn is_given_up(&self) -> bool {
+        self.gave_up
+    }
+
+    /// What stands where the report is not there: that it is on its way, or that there will be none.
+    pub fn unjudged(&self) -> &'static str {
+        match (self.gave_up, self.is_outline()) {
+            (true, _) => "could not be checked",
+            (false, true) => "not checked yet",
+            (false, false) => "checking…",
+        }
+    }
+
+    /// The ends of tests that failed, in the order of the trace.
+    pub fn failed(&self) -> &[EventId] {
+        &self.failed
+    }
+
+    /// The findings in the order in which they are told; none while the check goes on.
+    pub fn told(&self) -> &[Told] {
+        &self.told
+    }
+
+    /// The findings in groups; none while the check goes on.
+    pub fn finding_groups(&self, by: Grouping) -> &[FindingGroup] {
+        let Some(report) = &self.report else { return &[] };
+        self.groups[by as usize].get_or_init(|| grouping::groups(report, &self.told, by))
+    }
+}
+
+/// The events by which tests failed; lanes of tests show them.
+fn failed(trace: &Trace, scene: &Scene) -> Vec<EventId> {
+    let lanes = scene.lanes.iter().filter(|lane| matches!(lane.subject, Subject::Test(_)));
+    let tracks = lanes.flat_map(|lane| &lane.tracks);
+    let blocks = tracks.flat_map(|track| (0..track.len()).map(|index| track.block(index)));
+    let ends = blocks.filter(|block| block.look == Look::Failed).map(|block| block.end.unwrap_or(block.begin));
+    let ends = ends.filter(|end| trace.event(*end).kind() == Some(Kind::TestEnd));
+    ends.collect::<BTreeSet<EventId>>().into_iter().collect()
+}

@@ -1,0 +1,307 @@
+//! Where the view goes: zoom, pan, scroll, fit, and the way back.
+
+use std::collections::VecDeque;
+
+use peerscope_analyzer::model::EventId;
+
+use super::again::Around;
+use super::{Effect, Loaded, State};
+use crate::control::command::Command;
+use crate::data::scene::Scene;
+use crate::render::arrangement::Arrangement;
+use crate::render::layout::Folded;
+use crate::time::axis::{Axis, Times};
+use crate::time::timescale::Span;
+
+/// How many times as much time a step of zooming out shows.
+const ZOOM_STEP: f64 = 1.5;
+/// Which share of the visible time, or of the strip's height, a step of panning or scrolling goes.
+const STEP: f64 = 0.25;
+/// How many places one can go back to.
+const HISTORY: usize = 200;
+
+/// What was visible and selected.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Place {
+    pub(super) axis: Axis,
+    pub(super) view: Span,
+    pub(super) scroll: f64,
+    pub(super) folded: Folded,
+    pub(super) event: Option<EventId>,
+    pub(super) lane: Option<usize>,
+    pub(super) finding: Option<usize>,
+    pub(super) alone: bool,
+    pub(super) arranged: Arrangement,
+    pub(super) range: Option<Span>,
+}
+
+/// The way that led here.
+#[derive(Clone, Debug, Default)]
+pub(super) struct History {
+    past: VecDeque<Place>,
+    future: Vec<Place>,
+    /// The last step: the next small one of its kind joins it, so that one goes back to where a drag began.
+    last: Step,
+}
+
+impl History {
+    /// The same way through a run that takes the place of another, or is drawn anew; `moved` says where each place is now.
+    pub(super) fn moved(self, moved: impl Fn(Place) -> Place) -> History {
+        let (past, future) = (self.past.into_iter().map(&moved), self.future.into_iter().map(&moved));
+        History { past: past.collect(), future: future.collect(), last: self.last }
+    }
+}
+
+/// What a step on the way was.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Step {
+    /// One that is gone back on its own.
+    #[default]
+    Large,
+    /// A small one through time or over the lanes.
+    Drift,
+    /// From an event to one beside it.
+    Walk,
+    /// A letter more, or less, of what lanes must say.
+    Typed,
+    /// A time that is being marked.
+    Marked,
+}
+
+impl Step {
+    fn of(command: &Command) -> Step {
+        match command {
+            Command::ZoomIn
+            | Command::ZoomOut
+            | Command::ZoomAt { .. }
+            | Command::PanLeft
+            | Command::PanRight
+            | Command::PanBy(_)
+            | Command::ScrollBy(_)
+            | Command::ScrollUp
+            | Command::ScrollDown => Step::Drift,
+            Command::NextOnLane
+            | Command::PreviousOnLane
+            | Command::CameFrom
+            | Command::LedTo
+            | Command::NextEvent
+            | Command::PreviousEvent
+            | Command::LaneBelow
+            | Command::LaneAbove => Step::Walk,
+            // Who clears the field may want back what stood there.
+            Command::FilterLanes(text) if !text.is_empty() => Step::Typed,
+            Command::Measure(_) => Step::Marked,
+            _ => Step::Large,
+        }
+    }
+}
+
+impl State {
+    /// Carries out a command that needs a run.
+    pub(super) fn navigate(&mut self, command: &Command, loaded: &Loaded) -> Option<Effect> {
+        let before = self.place();
+        let shown = (self.alone, self.finding);
+        match command {
+            Command::Back => return self.travel(loaded, true),
+            Command::Forward => return self.travel(loaded, false),
+            Command::ToggleGroup(group) => {
+                self.toggle_group(*group, loaded);
+                return None;
+            }
+            Command::ToggleAllGroups => {
+                self.toggle_all_groups(loaded);
+                return None;
+            }
+            Command::ZoomIn => self.zoom(loaded, self.anchor(loaded), 1.0 / ZOOM_STEP),
+            Command::ZoomOut => self.zoom(loaded, self.anchor(loaded), ZOOM_STEP),
+            Command::ZoomAt { at, factor } => self.zoom(loaded, *at, *factor),
+            Command::Show(span) => self.set_view(loaded, *span),
+            Command::PanLeft => self.pan(loaded, -self.step()),
+            Command::PanRight => self.pan(loaded, self.step()),
+            Command::PanBy(by) => self.pan(loaded, *by),
+            Command::ScrollBy(by) => self.set_scroll(self.scroll + by),
+            Command::ScrollUp => self.set_scroll(self.scroll - self.page()),
+            Command::ScrollDown => self.set_scroll(self.scroll + self.page()),
+            Command::Fit => self.set_view(loaded, whole(&loaded.scene)),
+            Command::GoTo(at) => self.center(loaded, *at),
+            Command::Mark(at) => {
+                self.moment = Some(*at);
+                self.center(loaded, *at);
+            }
+            Command::Measure(range) => (self.range, self.is_range_last) = (*range, range.is_some()),
+            Command::MeasureSince => self.measure_since(loaded),
+            Command::Hide(_)
+            | Command::HideOthers(_)
+            | Command::HideSelected
+            | Command::HideRest
+            | Command::ShowAllLanes
+            | Command::FilterLanes(_)
+            | Command::PutGroup { .. }
+            | Command::MoveGroup { .. }
+            | Command::MoveUp
+            | Command::MoveDown => self.arrange(command, loaded),
+            Command::ToggleAlone => self.alone = !self.alone && self.finding.is_some(),
+            selecting => {
+                self.moment = None;
+                self.select_by(selecting, loaded);
+            }
+        }
+        self.show_alone(loaded, shown);
+        self.remember(before, Step::of(command));
+        None
+    }
+
+    /// Marks the time between the selected event and the last other one that was selected.
+    fn measure_since(&mut self, loaded: &Loaded) {
+        let Some(now) = self.event else { return };
+        let others = self.history.past.iter().rev().filter_map(|place| place.event);
+        if let Some(before) = others.into_iter().find(|event| *event != now) {
+            let (trace, scene) = (loaded.run.trace(), &loaded.scene);
+            let between = |times: Times<'_>| {
+                let (one, other) = (times.at(before), times.at(now));
+                Span::new(one.min(other), one.max(other))
+            };
+            let range = between(scene.times(trace));
+            self.between = Some((range, between(scene.clock_times(trace))));
+            (self.range, self.is_range_last) = (Some(range), true);
+        }
+    }
+
+    /// What is visible and selected.
+    pub(super) fn place(&self) -> Place {
+        let (event, lane, finding) = (self.event, self.lane, self.finding);
+        let here = Around { axis: self.axis, view: self.view, moment: self.moment, range: self.range };
+        let Around { axis, view, range, .. } = self.coming.unwrap_or(here);
+        Place {
+            axis,
+            view,
+            scroll: self.scroll,
+            folded: self.collapsed.clone(),
+            event,
+            lane,
+            finding,
+            alone: self.alone,
+            arranged: self.arranged.clone(),
+            range,
+        }
+    }
+
+    /// Enters `before` into the history, if all is not as it was; `step` is what led away from it.
+    pub(super) fn remember(&mut self, before: Place, step: Step) {
+        if before == self.place() {
+            return;
+        }
+        let history = &mut self.history;
+        if step == Step::Large || step != history.last {
+            if history.past.len() == HISTORY {
+                history.past.pop_front();
+            }
+            history.past.push_back(before);
+        }
+        history.last = step;
+        history.future.clear();
+    }
+
+    /// Goes where one was before, or forward again; if that was on another axis, the run is to be drawn on that.
+    fn travel(&mut self, loaded: &Loaded, back: bool) -> Option<Effect> {
+        let here = self.place();
+        let history = &mut self.history;
+        let there = if back { history.past.pop_back() } else { history.future.pop() };
+        let there = there?;
+        if back {
+            history.future.push(here);
+        } else {
+            history.past.push_back(here);
+        }
+        history.last = Step::Large;
+        let shown = (self.alone, self.finding);
+        (self.alone, self.finding) = (there.alone, there.finding);
+        let is_here = there.axis == self.axis;
+        // Whoever turns back on the way to another axis stays where he is.
+        let is_drawn = is_here && self.coming.is_none();
+        let Place { axis, view, range, .. } = there;
+        self.coming = (!is_here).then_some(Around { axis, view, moment: self.moment, range });
+        if is_here {
+            self.set_view(loaded, view);
+            self.range = range;
+        }
+        let is_arranged = self.arranged != there.arranged;
+        self.arranged = there.arranged;
+        if is_arranged || shown != (self.alone, self.finding) && (shown.0 || self.alone) {
+            self.note_found(loaded);
+            self.lay_out(loaded);
+        }
+        self.fold_as_before(loaded, &there.folded);
+        self.set_scroll(there.scroll);
+        (self.event, self.lane, self.finding) = (there.event, there.lane.filter(|_| is_here), there.finding);
+        (!is_drawn).then_some(Effect::DrawOn(there.axis))
+    }
+
+    fn zoom(&mut self, loaded: &Loaded, at: i64, factor: f64) {
+        // What a broken mouse says is no reason to lose the view.
+        if !(factor.is_finite() && factor > 0.0) {
+            return;
+        }
+        // A step that would lead beyond a limit leads to it, around the same moment: the view does not drift.
+        let zoomed = self.view.zoomed(at, factor);
+        let possible = valid(&loaded.scene, zoomed).length() as f64;
+        if possible == zoomed.length() as f64 {
+            self.set_view(loaded, zoomed);
+        } else if possible != self.view.length() as f64 {
+            self.set_view(loaded, self.view.zoomed(at, possible / self.view.length() as f64));
+        }
+    }
+
+    /// What zooming by keys keeps in its place: the selected event if it is visible, else the middle.
+    pub(super) fn anchor(&self, loaded: &Loaded) -> i64 {
+        let selected = self.event.map(|event| loaded.scene.times(loaded.run.trace()).at(event));
+        selected.filter(|at| self.view.contains(*at)).unwrap_or_else(|| middle(self.view))
+    }
+
+    fn pan(&mut self, loaded: &Loaded, by: i64) {
+        self.set_view(loaded, self.view.panned(by));
+    }
+
+    fn step(&self) -> i64 {
+        ((self.view.length() as f64 * STEP) as i64).max(1)
+    }
+
+    fn page(&self) -> f64 {
+        (f64::from(self.strip.1) * STEP * 2.0).max(24.0)
+    }
+
+    /// Shows `at` in the middle.
+    pub(super) fn center(&mut self, loaded: &Loaded, at: i64) {
+        self.set_view(loaded, self.view.centered(at));
+    }
+
+    /// Shows `span`, or what of it can be shown.
+    pub(super) fn set_view(&mut self, loaded: &Loaded, span: Span) {
+        self.view = valid(&loaded.scene, span);
+    }
+
+    /// Scrolls to `scroll`, or as far as there are rows.
+    pub(super) fn set_scroll(&mut self, scroll: f64) {
+        let last = (self.layout.height() - f64::from(self.strip.1)).max(0.0);
+        if scroll.is_finite() {
+            self.scroll = scroll.clamp(0.0, last);
+        } else {
+            self.scroll = self.scroll.clamp(0.0, last);
+        }
+    }
+}
+
+/// The whole trace, with a little room around it; without the silence in which a hang ended.
+pub(super) fn whole(scene: &Scene) -> Span {
+    scene.lively.fit()
+}
+
+/// The moment in the middle of `span`.
+pub(super) fn middle(span: Span) -> i64 {
+    span.begin.saturating_add(span.length() / 2)
+}
+
+/// What of `span` can be shown: neither too short nor too long, and with some of the trace in sight.
+pub(super) fn valid(scene: &Scene, span: Span) -> Span {
+    span.clamped(scene.span)
+}

@@ -1,0 +1,269 @@
+//! What the user makes of the lanes, and how it comes back.
+
+use super::*;
+
+/// The names of the rows from top to bottom; those of lanes with that of their group before them.
+fn rows(state: &State, loaded: &Loaded) -> Vec<String> {
+    let name = |row: &crate::render::layout::RowPlace| match row.of {
+        RowOf::Group(group) => loaded.scene.groups[group].label.clone(),
+        RowOf::Lane(lane) => {
+            let group = super::super::folding::group_of(&loaded.scene, lane).expect("every lane is in a group");
+            format!("{}/{}", loaded.scene.groups[group].label, loaded.scene.lanes[lane].label)
+        }
+    };
+    state.layout.rows().iter().map(name).collect()
+}
+
+/// Those of `all` that `is`.
+fn only(all: &[String], is: impl Fn(&str) -> bool) -> Vec<String> {
+    all.iter().filter(|name| is(name)).cloned().collect()
+}
+
+fn group(loaded: &Loaded, name: &str) -> usize {
+    loaded.scene.groups.iter().position(|group| group.label == name).expect("it is there")
+}
+
+fn headings(state: &State, loaded: &Loaded) -> Vec<String> {
+    only(&rows(state, loaded), |name| !name.contains('/'))
+}
+
+#[test]
+fn one_key_hides_lane_after_lane_and_another_shows_them_all_again() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened(&loaded);
+    let all = rows(&state, &loaded);
+    run(&mut state, &loaded, &[Command::HideSelected]);
+    assert_eq!(rows(&state, &loaded), all, "first it selects what it will hide");
+    let first = state.lane.expect("something is selected");
+    run(&mut state, &loaded, &[Command::HideSelected]);
+    assert_eq!(state.layout.row_of_lane(first), None);
+    let second = state.lane.expect("the next lane is selected");
+    run(&mut state, &loaded, &[Command::HideSelected]);
+    assert_eq!(state.layout.row_of_lane(second), None);
+    assert_eq!(state.layout.hidden(), 2);
+    run(&mut state, &loaded, &[Command::Back]);
+    assert_eq!((state.layout.hidden(), state.lane), (1, Some(second)), "each is a step on the way back");
+    run(&mut state, &loaded, &[Command::Forward, Command::ShowAllLanes]);
+    assert_eq!((rows(&state, &loaded), state.layout.hidden()), (all.clone(), 0));
+    run(&mut state, &loaded, &[Command::Back]);
+    assert_eq!(state.layout.hidden(), 2, "that too");
+    // Until nothing is left.
+    for _ in 0..all.len() {
+        run(&mut state, &loaded, &[Command::HideSelected]);
+    }
+    run(&mut state, &loaded, &[Command::HideOthers(RowOf::Lane(first)), Command::Hide(RowOf::Lane(first))]);
+    assert_eq!((rows(&state, &loaded), state.event), (Vec::new(), None));
+}
+
+#[test]
+fn a_group_or_all_but_one_are_hidden_and_a_folded_one_goes_whole() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened(&loaded);
+    let all = rows(&state, &loaded);
+    let one = RowOf::Group(group(&loaded, "peer 1"));
+    run(&mut state, &loaded, &[Command::Hide(one)]);
+    assert_eq!(rows(&state, &loaded), only(&all, |name| !name.starts_with("peer 1")));
+    run(&mut state, &loaded, &[Command::Back, Command::HideOthers(one)]);
+    assert_eq!(rows(&state, &loaded), only(&all, |name| name.starts_with("peer 1")));
+    let mut low = opened_low(&loaded);
+    let before = headings(&low, &loaded);
+    run(&mut low, &loaded, &[Command::Click { event: Some(EventId(0)), lane: None }, Command::HideSelected]);
+    assert_eq!(headings(&low, &loaded), only(&before, |name| name != "peer 2"));
+    run(&mut low, &loaded, &[Command::HideRest]);
+    assert_eq!(headings(&low, &loaded).len(), 1);
+}
+
+#[test]
+fn what_is_typed_leaves_the_lanes_that_say_it_and_unfolds_their_peers() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened_low(&loaded);
+    let folded = state.collapsed.clone();
+    let typed = ["r", "ra", "raf", "raft"].map(|text| Command::FilterLanes(text.into()));
+    run(&mut state, &loaded, &typed);
+    assert_eq!(rows(&state, &loaded), ["peer 0", "peer 0/raft"]);
+    run(&mut state, &loaded, &[Command::Back]);
+    assert_eq!((&*state.arranged.text, &state.collapsed), ("", &folded), "a word is one step, not four");
+    run(&mut state, &loaded, &[Command::Forward, Command::FilterLanes(String::new())]);
+    assert_eq!(state.layout.hidden(), 0);
+    assert_eq!(state.collapsed, folded);
+    run(&mut state, &loaded, &[Command::Back]);
+    assert_eq!(&*state.arranged.text, "raft", "who cleared the field gets it back");
+    run(&mut state, &loaded, &[Command::FilterLanes("nothing is called so".into())]);
+    assert_eq!((rows(&state, &loaded).len(), state.layout.hidden()), (0, loaded.scene.lanes.len()));
+}
+
+#[test]
+fn whoever_goes_to_a_hidden_lane_sees_it() {
+    let loaded = loaded(TWO_LEADERS);
+    let trace = loaded.run.trace();
+    for event in (0..trace.len() as u32).map(EventId) {
+        let Some(lane) = loaded.scene.lane_of(trace, event) else { continue };
+        let mut state = opened(&loaded);
+        let hidden = [Command::FilterLanes("no lane".into()), Command::Hide(RowOf::Lane(lane))];
+        run(&mut state, &loaded, &hidden);
+        run(&mut state, &loaded, &[Command::Select(event)]);
+        assert_eq!(state.layout.row_of_lane(lane).map(|row| row.of), Some(RowOf::Lane(lane)), "{event:?}");
+        assert_eq!(state.layout.hidden(), loaded.scene.lanes.len() - 1, "the others stay hidden");
+    }
+    let mut state = opened(&loaded);
+    let all = rows(&state, &loaded);
+    run(&mut state, &loaded, &[Command::Hide(RowOf::Group(0)), Command::Hide(RowOf::Group(2)), Command::NextFinding]);
+    let finding = state.finding.expect("one is selected");
+    for lane in super::super::selection::lanes_of_witnesses(&loaded, finding) {
+        assert!(state.layout.row_of_lane(lane).is_some(), "a finding brings back its witnesses");
+    }
+    run(&mut state, &loaded, &[Command::ToggleAlone, Command::ShowAllLanes]);
+    assert_eq!((rows(&state, &loaded), state.alone), (all, false), "whatever hid them");
+}
+
+#[test]
+fn groups_move_over_those_that_are_seen_and_the_selection_goes_with_them() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened(&loaded);
+    let before = headings(&state, &loaded);
+    let (first, second, third) = (before[0].clone(), before[1].clone(), before[2].clone());
+    run(&mut state, &loaded, &[Command::Hide(RowOf::Group(group(&loaded, &second)))]);
+    let moved = group(&loaded, &first);
+    run(&mut state, &loaded, &[Command::MoveGroup { group: moved, down: true }]);
+    assert_eq!(headings(&state, &loaded)[..2], [third.clone(), first.clone()], "one step, not one that nobody sees");
+    run(&mut state, &loaded, &[Command::MoveGroup { group: moved, down: false }, Command::ShowAllLanes]);
+    assert_eq!(only(&headings(&state, &loaded), |name| name != second)[..2], [first.clone(), third]);
+    run(&mut state, &loaded, &[Command::PutGroup { group: moved, before: None }]);
+    assert_eq!(headings(&state, &loaded).last(), Some(&first));
+    run(&mut state, &loaded, &[Command::Back]);
+    assert_ne!(headings(&state, &loaded).last(), Some(&first));
+    // Keys move the peer of what is selected, and go on from row to row as they are seen.
+    run(&mut state, &loaded, &[Command::Select(EventId(8)), Command::MoveUp, Command::MoveUp, Command::MoveUp]);
+    assert_eq!((headings(&state, &loaded)[0].as_str(), state.event), ("peer 1", Some(EventId(8))));
+    run(&mut state, &loaded, &[Command::LaneAbove, Command::LaneAbove, Command::LaneAbove]);
+    assert_eq!(state.lane, Some(loaded.scene.groups[group(&loaded, "peer 1")].lanes.start));
+    run(&mut state, &loaded, &[Command::MoveDown]);
+    assert_eq!(headings(&state, &loaded)[1], "peer 1");
+}
+
+#[test]
+fn the_row_at_which_one_looks_stays_where_it_is_when_others_go() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened_in(&loaded, 60.0);
+    run(&mut state, &loaded, &[Command::ToggleAllGroups, Command::ScrollBy(120.0)]);
+    let seen = *state.layout.visible(state.scroll, state.scroll + 60.0).last().expect("there are rows");
+    let above = state.layout.rows()[1];
+    assert!(above.top + f64::from(above.height) < state.scroll);
+    let place = |state: &State| state.layout.place_of(seen.of).map(|row| row.top - state.scroll);
+    let before = place(&state);
+    run(&mut state, &loaded, &[Command::Hide(above.of)]);
+    assert_eq!(place(&state), before);
+}
+
+#[test]
+fn a_run_that_was_read_again_has_the_same_lanes_hidden_and_its_groups_in_the_same_order() {
+    let story = |peers: &[u32]| {
+        let line = |peer: &u32| {
+            format!(
+                "{{\"ts\":2,\"peer\":{peer},\"task\":{peer},\"kind\":\"role\",\"role\":\"follower\",\"term\":1}}\n\
+                 {{\"ts\":2,\"peer\":{peer},\"task\":{peer},\"kind\":\"log\",\"msg\":\"x\"}}\n"
+            )
+        };
+        loaded(&peers.iter().map(line).collect::<String>())
+    };
+    let (before, after) = (story(&[3, 5, 7]), story(&[1, 3, 5, 7]));
+    let mut state = opened(&before);
+    let role = RowOf::Lane(before.scene.groups[group(&before, "peer 5")].lanes.start);
+    let commands = [
+        Command::Hide(RowOf::Group(group(&before, "peer 3"))),
+        Command::Hide(role),
+        Command::PutGroup { group: group(&before, "peer 7"), before: Some(0) },
+    ];
+    run(&mut state, &before, &commands);
+    let was = rows(&state, &before);
+    state.reopened(&before, &after);
+    assert_eq!(headings(&state, &after), ["peer 1", "peer 7", "peer 5"], "what is new is seen");
+    assert_eq!(only(&rows(&state, &after), |name| !name.starts_with("peer 1")), was);
+    run(&mut state, &after, &[Command::ShowAllLanes, Command::FilterLanes("peer 5".into())]);
+    state.reopened(&after, &before);
+    assert_eq!((headings(&state, &before), &*state.arranged.text), (vec!["peer 5".to_owned()], "peer 5"));
+}
+
+#[test]
+fn a_marked_time_is_framed_unless_something_was_selected_since_and_escape_forgets_it_first() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened(&loaded);
+    run(&mut state, &loaded, &[Command::Select(EventId(3))]);
+    let marked = [30_000, 40_000, 50_000].map(|end| Command::Measure(Some(Span::new(20_000, end))));
+    run(&mut state, &loaded, &marked);
+    let range = Span::new(20_000, 50_000);
+    assert_eq!((state.range, state.event), (Some(range), Some(EventId(3))));
+    run(&mut state, &loaded, &[Command::FitSelection]);
+    assert!(state.view.contains(20_000) && state.view.contains(50_000) && state.view.length() < 35_000);
+    run(&mut state, &loaded, &[Command::ClearSelection]);
+    assert_eq!((state.range, state.event), (None, Some(EventId(3))));
+    run(&mut state, &loaded, &[Command::Back]);
+    assert_eq!(state.range, Some(range));
+    run(&mut state, &loaded, &[Command::Back, Command::Back]);
+    assert_eq!((state.range, state.event), (None, Some(EventId(3))), "all of a drag is one step");
+    run(&mut state, &loaded, &[Command::Forward, Command::Select(EventId(13)), Command::FitSelection]);
+    assert!(!state.view.contains(20_000), "the event was chosen last");
+}
+
+#[test]
+fn whoever_wants_the_lanes_of_a_finding_alone_has_all_of_them_also_when_the_run_has_grown() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened(&loaded);
+    let whole = state.view;
+    let findings = &loaded.report.as_ref().expect("it is judged").findings;
+    let place = findings.iter().position(|finding| finding.detector == "two-leaders-in-term").expect("it is found");
+    run(&mut state, &loaded, &[Command::SelectFinding(place), Command::NextWitness]);
+    let mut lanes = super::super::selection::lanes_of_witnesses(&loaded, place).into_iter();
+    let other = lanes.find(|lane| Some(*lane) != state.lane).expect("two peers lead");
+    run(&mut state, &loaded, &[Command::Hide(RowOf::Lane(other)), Command::ToggleAlone]);
+    assert!(state.layout.row_of_lane(other).is_some(), "it was hidden");
+    let alone = rows(&state, &loaded);
+    state.live = true;
+    state.reopened(&loaded, &loaded);
+    state.judged(&loaded, Some(&findings[place].id));
+    assert_eq!((rows(&state, &loaded), state.finding), (alone, Some(place)));
+    // The way back is still there.
+    (0..4).for_each(|_| run(&mut state, &loaded, &[Command::Back]));
+    assert_eq!((state.view, state.alone, state.layout.hidden()), (whole, false, 0));
+}
+
+#[test]
+fn a_lane_to_which_one_went_stays_when_the_run_is_read_again() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened(&loaded);
+    run(&mut state, &loaded, &[Command::FilterLanes("raft".into()), Command::Select(EventId(8))]);
+    let seen = rows(&state, &loaded);
+    assert!(seen.iter().any(|name| name.starts_with("peer 1/")), "{seen:?}");
+    state.reopened(&loaded, &loaded);
+    assert_eq!(rows(&state, &loaded), seen);
+}
+
+#[test]
+fn keys_lead_on_from_an_event_whose_lane_is_not_seen_any_more() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened(&loaded);
+    run(&mut state, &loaded, &[Command::Select(EventId(8)), Command::FilterLanes("raft".into())]);
+    assert!(state.lane.is_some_and(|lane| state.layout.row_of_lane(lane).is_none()));
+    run(&mut state, &loaded, &[Command::LaneBelow]);
+    assert!(state.lane.is_some_and(|lane| state.layout.row_of_lane(lane).is_some()));
+    assert_eq!(rows(&state, &loaded), ["peer 0", "peer 0/raft"]);
+}
+
+#[test]
+fn the_lanes_of_a_finding_alone_stay_where_they_are_when_the_run_has_grown() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened(&loaded);
+    let findings = &loaded.report.as_ref().expect("it is judged").findings;
+    let place = findings.iter().position(|finding| finding.detector == "two-leaders-in-term").expect("it is found");
+    run(&mut state, &loaded, &[Command::SelectFinding(place), Command::ToggleAlone]);
+    // Now they are higher than the window.
+    state.measured((1000.0, 40.0), &loaded);
+    let heading = state.layout.place_of(RowOf::Group(group(&loaded, "peer 1"))).expect("it leads");
+    let down = heading.top - state.scroll;
+    run(&mut state, &loaded, &[Command::ScrollBy(down)]);
+    let there = (state.scroll, rows(&state, &loaded));
+    state.live = true;
+    state.reopened(&loaded, &loaded);
+    state.judged(&loaded, Some(&findings[place].id));
+    assert_eq!((state.scroll, rows(&state, &loaded)), there);
+}

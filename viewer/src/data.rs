@@ -1,0 +1,8 @@
+//! Everything that can be shown of a trace, as plain data: lanes, blocks, arrows and their text.
+
+pub mod fold;
+pub mod lane;
+pub mod lanes;
+pub mod run;
+pub mod scene;
+pub mod words;

@@ -1,0 +1,336 @@
+//! Lanes and their blocks: what a row of the timeline shows, as plain data.
+//!
+//! A block keeps the two events that bound it and a look, 5 to 9 bytes in all; when it was, what it says and whose it is follow
+//! from them. A lane has tracks, which lie over or below each other in its row; a track's blocks stand in the order of
+//! their begins.
+
+mod ends;
+mod look;
+#[cfg(test)]
+mod tests;
+
+use std::iter;
+
+use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::model::{ChannelId, ClientId, EventId, LockId, PeerId, TaskId, TestId, Trace, VariableId};
+use peerscope_analyzer::value::Term;
+
+use self::ends::Ends;
+pub use self::look::Look;
+use crate::data::fold::{Fold, Piece};
+pub use crate::time::axis::Times;
+use crate::time::axis::partition;
+use crate::time::timescale::Span;
+
+/// One thing on a lane.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Block {
+    /// The event that began it.
+    pub begin: EventId,
+    /// The event that ended it; the same as `begin` for a mere event; `None` if it goes on where the trace ends.
+    pub end: Option<EventId>,
+    /// What it shows.
+    pub look: Look,
+    /// How many at once, for queues, channels and what shows holds (255 = so many or more); else 1.
+    pub depth: u8,
+}
+
+impl Block {
+    /// A block that `begin` began and `end` ended.
+    pub fn new(begin: EventId, end: Option<EventId>, look: Look) -> Block {
+        Block { begin, end, look, depth: 1 }
+    }
+
+    /// A mere event.
+    pub fn point(event: EventId, look: Look) -> Block {
+        Block::new(event, Some(event), look)
+    }
+}
+
+/// Where a track lies in its lane's row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Place {
+    /// The upper part of the row, at full height: the lane's main thing. Several tracks may share it; later ones are drawn
+    /// over earlier ones.
+    Main,
+    /// A thin strip below; 0 is the uppermost.
+    Strip(u8),
+    /// Lines below the main part that are as high as a peer's log is long, or as it is committed and applied.
+    Levels,
+    /// Marks of single events, over the main part; of a role below all else.
+    Points,
+}
+
+/// Blocks that lie in one line, columnar, with the index that folds them.
+#[derive(Debug)]
+pub struct Track {
+    /// Where in its lane.
+    pub place: Place,
+    begins: Vec<EventId>,
+    ends: Ends,
+    /// Only one if all look alike.
+    looks: Vec<Look>,
+    /// Empty if all are 1, or if they are grades of the index.
+    depths: Vec<u8>,
+    /// The greatest depth, if blocks are as high as they are deep; else 0.
+    deepest: u8,
+    /// By block: the index of a log up to which it says that the peer is. Empty for all but [`Place::Levels`].
+    levels: Vec<u32>,
+    fold: Fold,
+    /// By block of a role: the event that said its term, or [`UNSAID`]. Empty if no block has a term of its own.
+    terms: Vec<u32>,
+    /// Whether blocks overlap: strips of holds that are nested too deeply, lives that hostile clocks make.
+    overlaps: bool,
+}
+
+/// Nobody said the term.
+const UNSAID: u32 = u32::MAX;
+
+/// How much a role weighs against others that are too small to be drawn each.
+fn weight(look: Look) -> u8 {
+    match look {
+        Look::Leader => 4,
+        Look::Candidate => 3,
+        Look::PreCandidate => 2,
+        Look::Down => 1,
+        _ => 0,
+    }
+}
+
+impl Track {
+    /// A track of `blocks`, which stand in the order of their begins.
+    pub fn new(place: Place, times: Times<'_>, blocks: &[Block]) -> Track {
+        let depths = if blocks.iter().all(|block| block.depth == 1) {
+            Vec::new()
+        } else {
+            blocks.iter().map(|block| block.depth).collect()
+        };
+        let alike = blocks.windows(2).all(|pair| pair[0].look == pair[1].look);
+        let looks = blocks.iter().take(if alike { 1 } else { blocks.len() }).map(|block| block.look).collect();
+        let mut track = Track {
+            place,
+            begins: blocks.iter().map(|block| block.begin).collect(),
+            ends: Ends::new(blocks.iter().map(|block| (block.begin, block.end))),
+            looks,
+            depths,
+            deepest: 0,
+            levels: Vec::new(),
+            fold: Fold::default(),
+            terms: Vec::new(),
+            overlaps: blocks.windows(2).any(|pair| pair[0].end.is_none_or(|end| end > pair[1].begin)),
+        };
+        track.fold = Fold::new(track.len(), |index| track.times(times, index));
+        track
+    }
+
+    /// The same for blocks of roles, with the event that said the term of each. Where many are too small to be drawn each,
+    /// the weightiest role stands for all: a leadership of a microsecond is not hidden by the follower around it.
+    pub fn with_terms(mut self, said: Vec<Option<EventId>>) -> Track {
+        self.terms = said.into_iter().map(|said| said.map_or(UNSAID, |event| event.0)).collect();
+        self.terms.resize(self.len(), UNSAID);
+        let grades = (0..self.len()).map(|index| weight(self.look(index))).collect();
+        self.fold = self.fold.graded(grades);
+        self
+    }
+
+    /// The same for blocks that are as high as they are deep. Of those that are too small to be drawn each, the deepest counts.
+    pub fn with_heights(mut self) -> Track {
+        let mut depths = std::mem::take(&mut self.depths);
+        depths.resize(self.len(), 1);
+        self.deepest = depths.iter().copied().max().unwrap_or(0);
+        self.fold = self.fold.graded(depths);
+        self
+    }
+
+    /// The same for blocks that are as high as an index. Those are graded that begin lower than where the one before them
+    /// ended: what goes back is seen however far one zooms out.
+    pub fn with_levels(mut self, levels: Vec<u32>) -> Track {
+        let falls =
+            |(index, pair): (usize, &[u32])| pair[1] < pair[0] && self.end(index) == Some(self.begins[index + 1]);
+        let grades = iter::once(0).chain(levels.windows(2).enumerate().map(|pair| u8::from(falls(pair)))).collect();
+        self.fold = self.fold.graded(grades);
+        self.levels = levels;
+        self.levels.shrink_to_fit();
+        self
+    }
+
+    /// The index up to which the block at `index` says that the peer is, if it is about that.
+    pub fn level(&self, index: usize) -> Option<u32> {
+        self.levels.get(index).copied()
+    }
+
+    /// The last index that was known at that time, in ns.
+    pub fn level_at(&self, times: Times<'_>, at: i64) -> Option<u32> {
+        let known = partition(self.levels.len(), |index| times.at(self.begins[index]) <= at);
+        known.checked_sub(1).map(|last| self.levels[last])
+    }
+
+    /// The lowest and the highest index in a time: of some of the blocks there, of which the first and the last are.
+    pub fn levels_in(&self, times: Times<'_>, visible: Span) -> Option<(u32, u32)> {
+        const LOOKED_AT: usize = 16;
+        let since = |at: i64| partition(self.levels.len(), |index| times.at(self.begins[index]) < at);
+        let (next, behind) = (since(visible.begin), since(visible.end));
+        // What began before may go on.
+        let lasts = next.checked_sub(1).filter(|last| self.times(times, *last).1 > visible.begin);
+        let some = (next..behind).step_by((behind.saturating_sub(next) / LOOKED_AT).max(1));
+        let last = behind.checked_sub(1).filter(|last| *last >= next);
+        let seen = lasts.into_iter().chain(some).chain(last).map(|index| self.levels[index]);
+        seen.fold(None, |range, level| {
+            let (low, high) = range.unwrap_or((level, level));
+            Some((low.min(level), high.max(level)))
+        })
+    }
+
+    /// How many at once `piece` shows, of which `block` is the one that stands for all; and its share of the height.
+    pub fn depth(&self, piece: Piece, block: Block) -> (u8, f32) {
+        match (self.deepest, block.look) {
+            (1.., Look::Stored) => (piece.grade, f32::from(piece.grade) / f32::from(self.deepest)),
+            _ => (block.depth, 1.0),
+        }
+    }
+
+    /// The term of the role at `index`.
+    pub fn term(&self, trace: &Trace, index: usize) -> Option<Term> {
+        let said = *self.terms.get(index)?;
+        if said == UNSAID { None } else { trace.event(EventId(said)).term() }
+    }
+
+    /// The block that stands for all of `piece`: the first of the highest grade if it has a look of its own, else the
+    /// longest.
+    pub fn standing_for(&self, piece: Piece) -> usize {
+        const LOOKED_AT: usize = 64;
+        let first = piece.first as usize;
+        let mut few = first..(first + (piece.count as usize).min(LOOKED_AT)).min(self.len());
+        let weightiest = few.find(|index| piece.grade > 0 && weight(self.look(*index)) == piece.grade);
+        weightiest.unwrap_or(piece.longest as usize)
+    }
+
+    /// How many blocks it has.
+    pub fn len(&self) -> usize {
+        self.begins.len()
+    }
+
+    /// Whether it has none.
+    pub fn is_empty(&self) -> bool {
+        self.begins.is_empty()
+    }
+
+    /// The block at `index`.
+    ///
+    /// # Panics
+    /// If there is none.
+    pub fn block(&self, index: usize) -> Block {
+        Block {
+            begin: self.begins[index],
+            end: self.end(index),
+            look: self.look(index),
+            depth: match self.deepest {
+                0 => self.depths.get(index).copied().unwrap_or(1),
+                _ => self.fold.grade(index),
+            },
+        }
+    }
+
+    #[inline]
+    fn look(&self, index: usize) -> Look {
+        if let [look] = self.looks[..] { look } else { self.looks[index] }
+    }
+
+    /// From when to when the block at `index` was, in ns.
+    #[inline]
+    pub fn times(&self, times: Times<'_>, index: usize) -> (i64, i64) {
+        let begin = times.at(self.begins[index]);
+        let end = if self.ends.are_same() { begin } else { times.end(self.end(index)) };
+        (begin, end.max(begin))
+    }
+
+    /// The event that ended the block at `index`.
+    #[inline]
+    fn end(&self, index: usize) -> Option<EventId> {
+        self.ends.get(index, self.begins[index])
+    }
+
+    /// The index that folds its blocks.
+    pub fn fold(&self) -> &Fold {
+        &self.fold
+    }
+
+    /// Gives the blocks that one of `witnesses`, sorted by event, began or ended (at least) its severity.
+    pub fn mark(&mut self, witnesses: &[(EventId, Severity)]) {
+        for (event, severity) in witnesses {
+            let first = self.begins.partition_point(|begin| begin < event);
+            let own = self.begins[first..].iter().take_while(|begin| *begin == event).count();
+            (first..first + own).for_each(|index| self.fold.mark(index, *severity));
+            // What `event` ended began before it: just before, unless blocks overlap.
+            let before = first.checked_sub(1).filter(|_| !self.overlaps);
+            if let Some(index) = before.filter(|index| self.end(*index) == Some(*event)) {
+                self.fold.mark(index, *severity);
+            }
+        }
+        for index in 0..if self.overlaps && !witnesses.is_empty() { self.len() } else { 0 } {
+            let witness = |end| witnesses.binary_search_by_key(&end, |(event, _)| *event).ok();
+            if let Some(place) = self.end(index).and_then(witness) {
+                self.fold.mark(index, witnesses[place].1);
+            }
+        }
+    }
+}
+
+/// What a lane is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Subject {
+    /// The phases of a test, and its faults.
+    Test(Option<TestId>),
+    /// A peer's role and term, and what it does as a member of its group.
+    Role(PeerId),
+    /// Tasks that follow each other, named by the first.
+    Tasks(TaskId),
+    /// Events of a peer that name no task.
+    Untasked(Option<PeerId>),
+    /// A lock.
+    Lock(LockId),
+    /// Channels that follow each other, named by the first.
+    Channel(ChannelId),
+    /// Shared variables that follow each other, named by the first.
+    Variable(VariableId),
+    /// What clients that follow each other asked of the system under test; named by the first.
+    Client(ClientId),
+}
+
+/// One row of the timeline.
+#[derive(Debug)]
+pub struct Lane {
+    /// What it is about.
+    pub subject: Subject,
+    /// What stands before it.
+    pub label: String,
+    /// A sentence on it, for whoever points at the label.
+    pub about: String,
+    /// Its tracks, in the order in which they are drawn.
+    pub tracks: Vec<Track>,
+}
+
+impl Lane {
+    /// The term of a role, a block of this lane: the last that the peer said; of a mere event its own.
+    pub fn term(&self, trace: &Trace, block: Block) -> Option<Term> {
+        if !matches!(self.subject, Subject::Role(_)) {
+            return None;
+        }
+        let of_role = |track: &Track| {
+            // A role of which nothing more is known begins where what is unknown begins.
+            let first = track.begins.partition_point(|begin| *begin < block.begin);
+            let own = (first..track.terms.len()).take_while(|index| track.begins[*index] == block.begin);
+            own.into_iter().find(|index| track.end(*index) == block.end).map(|index| track.term(trace, index))
+        };
+        self.tracks.iter().find_map(of_role).unwrap_or_else(|| trace.event(block.begin).term())
+    }
+
+    /// How many strips it has below its main part.
+    pub fn strips(&self) -> usize {
+        let strips = self.tracks.iter().filter_map(|track| match track.place {
+            Place::Strip(strip) => Some(usize::from(strip) + 1),
+            Place::Main | Place::Levels | Place::Points => None,
+        });
+        strips.max().unwrap_or(0)
+    }
+}

@@ -1,0 +1,201 @@
+//! The lanes of channels: how many values are in one, and how many tasks wait to send and to receive.
+//!
+//! How many there are follows from the ends of sends and receives. That needs a channel that was seen to be made, whose
+//! values each go to one receiver, and a trace that lacks nothing. Of any other the lane shows what was received, and says
+//! that the rest is not known.
+
+use peerscope_analyzer::facts::WaitOn;
+use peerscope_analyzer::model::{ChannelId, EventId, Trace};
+use peerscope_analyzer::vocabulary::{Body, ChanNew, Kind};
+
+use super::locks::queue;
+use super::material::{Material, NEVER};
+use super::tasks::names::stem;
+use super::things::{Life, Things, labels, name_of};
+use super::{Whose, push_track, shown};
+use crate::data::lane::{Block, Lane, Look, Place, Subject, Track};
+use crate::data::words::names;
+
+/// What they are called.
+const SORT: &str = "channel";
+
+/// The channels, each with the events that are about it.
+pub(super) fn things(trace: &Trace) -> Things<ChannelId> {
+    use Kind::{ChanClose, ChanNew, ChanReceived, ChanRecv, ChanSend, ChanSent};
+    let kinds = [ChanNew, ChanSend, ChanSent, ChanRecv, ChanReceived, ChanClose];
+    let life = |channel, events: &[EventId]| life(trace, channel, events);
+    Things::new(trace, trace.tables().channels.len(), &kinds, names::channel_of, life)
+}
+
+/// The lanes of the channels that belong to the peer, or to nobody, and were ever used.
+pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
+    if whose == Whose::Tests {
+        return;
+    }
+    let rows: Vec<&[ChannelId]> = material.channels.of(whose.peer()).collect();
+    for (row, label) in rows.iter().zip(labels(SORT, &material.trace.tables().channels, &rows)) {
+        let mut walk = Walk::default();
+        row.iter().for_each(|channel| walk.channel(material, *channel));
+        let about = walk.about(material, row);
+        lanes.push(Lane { subject: Subject::Channel(row[0]), label, about, tracks: walk.tracks(material) });
+    }
+}
+
+/// What the lane of a channel depends on, if anybody used it. Once it is closed, another may have its lane after its last event.
+fn life(trace: &Trace, channel: ChannelId, events: &[EventId]) -> Option<Life> {
+    let mut kinds = events.iter().filter_map(|event| trace.event(*event).kind());
+    let is_used = kinds.any(|kind| !matches!(kind, Kind::ChanNew | Kind::ChanClose));
+    let name = names::thing(SORT, &trace.tables().channels, channel);
+    is_used.then(|| Life { name, until: end_of(trace, events).unwrap_or(NEVER) })
+}
+
+/// What is known of how a channel was made: that stands before all else.
+fn made<'t>(trace: &'t Trace, events: &[EventId]) -> Option<ChanNew<'t>> {
+    trace.event(*events.first()?).typed()
+}
+
+/// Grows the tracks of channels that follow each other.
+#[derive(Default)]
+struct Walk {
+    stored: Vec<Block>,
+    senders: Vec<Block>,
+    receivers: Vec<Block>,
+    points: Vec<Block>,
+    sent: usize,
+    received: usize,
+    /// Why it is not known how many values are in one of them.
+    unknown: Option<&'static str>,
+}
+
+impl Walk {
+    fn channel(&mut self, material: &Material<'_, '_>, channel: ChannelId) {
+        let (trace, events) = (material.trace, material.channels.events(channel));
+        let Some(first) = events.first().copied() else { return };
+        let mut has_depths = false;
+        match made(trace, events) {
+            None => self.unknown_from(first, end_of(trace, events), "the trace does not say when it was made"),
+            Some(ChanNew { flavor: Some("watch" | "broadcast"), .. }) => {
+                self.unknown = self.unknown.or(Some("each value is for all who receive"));
+            }
+            // There each value goes from hand to hand, and is nowhere in between.
+            Some(ChanNew { capacity: Some(0), .. }) => {}
+            Some(made) => {
+                has_depths = true;
+                let end = end_of(trace, events);
+                let lost = material.unknown_after(first).filter(|lost| end.is_none_or(|end| *lost <= end));
+                let known = lost.map_or(events.len(), |lost| events.partition_point(|event| *event < lost));
+                self.depths(trace, &events[..known], made.capacity, lost.or(end));
+                lost.into_iter().for_each(|lost| self.unknown_from(lost, end, "events are missing"));
+            }
+        }
+        self.passes(trace, events, has_depths);
+        let mut steps = Vec::new();
+        for (sends, look, blocks) in
+            [(true, Look::WaitToSend, &mut self.senders), (false, Look::WaitToReceive, &mut self.receivers)]
+        {
+            let waits = material.waits_on_channel(channel);
+            let own = waits.filter(|wait| matches!(wait.on, WaitOn::Channel { sends: other, .. } if other == sends));
+            queue(own, look, &mut steps, blocks);
+        }
+    }
+
+    fn unknown_from(&mut self, event: EventId, end: Option<EventId>, why: &'static str) {
+        self.stored.push(Block::new(event, end, Look::Missing));
+        self.unknown = self.unknown.or(Some(why));
+    }
+
+    /// Counts what was sent and received, and marks that the channel was closed; also each value, unless depths show it.
+    fn passes(&mut self, trace: &Trace, events: &[EventId], has_depths: bool) {
+        for event in events.iter().map(|event| trace.event(*event)) {
+            match event.body() {
+                Body::ChanSent(body) if is_ok(body.outcome) => self.sent += 1,
+                Body::ChanReceived(body) if is_ok(body.outcome) => {
+                    self.received += 1;
+                    self.points.extend((!has_depths).then(|| Block::point(event.id(), Look::Read)));
+                }
+                Body::ChanClose(_) => self.points.push(Block::point(event.id(), Look::Other)),
+                _ => {}
+            }
+        }
+    }
+
+    /// How many values are in a channel that keeps `capacity`, or any number, until `end`.
+    fn depths(&mut self, trace: &Trace, events: &[EventId], capacity: Option<u64>, end: Option<EventId>) {
+        // A value without a name was sent when nothing was recorded, if others have one.
+        let mut sends = events.iter().filter_map(|event| match trace.event(*event).body() {
+            Body::ChanSent(body) if is_ok(body.outcome) => Some(body.item.is_some()),
+            _ => None,
+        });
+        let have_names = sends.next().unwrap_or(false);
+        let most = capacity.unwrap_or(u64::MAX).min(u64::from(u8::MAX)) as i64;
+        let (mut inside, mut depth) = (0_i64, 0_u8);
+        for event in events.iter().map(|event| trace.event(*event)) {
+            inside += match event.body() {
+                Body::ChanSent(body) if is_ok(body.outcome) => 1,
+                Body::ChanReceived(body) if is_ok(body.outcome) && (body.item.is_some() || !have_names) => -1,
+                _ => continue,
+            };
+            // Either end may be written first: for that moment there are none, or one too many.
+            let now = inside.clamp(0, most) as u8;
+            if now == depth {
+                continue;
+            }
+            if let Some(last) = self.stored.last_mut().filter(|_| depth > 0) {
+                last.end = Some(event.id());
+            }
+            if now > 0 {
+                self.stored.push(Block { depth: now, ..Block::new(event.id(), None, Look::Stored) });
+            }
+            depth = now;
+        }
+        if let Some(last) = self.stored.last_mut().filter(|_| depth > 0) {
+            last.end = end;
+        }
+    }
+
+    /// A sentence on the lane.
+    fn about(&self, material: &Material<'_, '_>, row: &[ChannelId]) -> String {
+        let (trace, events) = (material.trace, material.channels.events(row[0]));
+        let made = made(trace, events);
+        let room = match made {
+            Some(ChanNew { capacity: Some(0), .. }) => " without room: a send waits for its receive",
+            Some(ChanNew { capacity: Some(room), .. }) => &format!(" with room for {room}"),
+            _ => "",
+        };
+        let src = events.first().filter(|_| made.is_some()).and_then(|first| trace.event(*first).src());
+        let src = src.map_or_else(String::new, |src| format!(", made at {}", shown(src)));
+        let name = name_of(SORT, &trace.tables().channels, row[0]);
+        let who = match row.len() {
+            1 => format!("Channel {name}{room}{src}"),
+            count => format!("{count} channels “{}” that follow each other, the first{room}{src}", stem(&name)),
+        };
+        let unknown = self.unknown.map_or_else(String::new, |why| format!(" How many are in it is not known: {why}."));
+        let values = names::count(self.sent, "value");
+        format!("{who}: {values} sent, {} received.{unknown}", names::grouped(self.received))
+    }
+
+    fn tracks(mut self, material: &Material<'_, '_>) -> Vec<Track> {
+        let mut tracks = Vec::new();
+        push_track(&mut tracks, Place::Main, material.times, &mut self.stored);
+        tracks = tracks.into_iter().map(Track::with_heights).collect();
+        // Where no value ever rests, who waits has the room.
+        let places = [Place::Main, Place::Strip(0), Place::Strip(1)].into_iter().skip(tracks.len());
+        let waits = [self.senders, self.receivers].into_iter().filter(|blocks| !blocks.is_empty());
+        for (place, mut blocks) in places.zip(waits) {
+            push_track(&mut tracks, place, material.times, &mut blocks);
+        }
+        push_track(&mut tracks, Place::Points, material.times, &mut self.points);
+        tracks
+    }
+}
+
+fn is_ok(outcome: Option<&str>) -> bool {
+    matches!(outcome, None | Some("ok"))
+}
+
+/// Where a channel ends that is closed, and so what is in it: nobody comes for that any more.
+fn end_of(trace: &Trace, events: &[EventId]) -> Option<EventId> {
+    // After its close there is little more than what found it closed.
+    let is_close = |event: &EventId| trace.event(*event).kind() == Some(Kind::ChanClose);
+    events.last().copied().filter(|_| events.iter().rev().any(is_close))
+}

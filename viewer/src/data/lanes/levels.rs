@@ -1,0 +1,133 @@
+//! How far a peer is with its log: up to where it reaches, is committed and is applied, as three lines below its role.
+
+use peerscope_analyzer::model::{Event, EventId, PeerId};
+use peerscope_analyzer::vocabulary::{Body, Kind};
+
+use super::material::Material;
+use crate::data::lane::{Block, Look, Place, Track};
+
+/// Appends the lines of the peer, unless its log was always empty.
+pub(super) fn tracks(material: &Material<'_, '_>, peer: PeerId, tracks: &mut Vec<Track>) {
+    let lines = [log(material, peer)].into_iter().chain(indexes(material, peer));
+    let lines: Vec<Line> = lines.filter(|line| !line.blocks.is_empty()).collect();
+    if lines.iter().all(|line| line.levels.iter().all(|level| *level == 0)) {
+        return;
+    }
+    let losses = Losses::new(material, peer);
+    for mut line in lines {
+        line.blocks.iter_mut().for_each(|block| losses.cut(block));
+        tracks.push(Track::new(Place::Levels, material.times, &line.blocks).with_levels(line.levels));
+    }
+}
+
+/// A line that steps.
+struct Line {
+    look: Look,
+    blocks: Vec<Block>,
+    levels: Vec<u32>,
+}
+
+impl Line {
+    fn new(look: Look) -> Line {
+        Line { look, blocks: Vec::new(), levels: Vec::new() }
+    }
+
+    /// It is at `index` from `event` on.
+    fn step(&mut self, event: EventId, index: u64) {
+        let level = u32::try_from(index).unwrap_or(u32::MAX);
+        if self.now() == Some(level) {
+            return;
+        }
+        self.end(event);
+        self.blocks.push(Block::new(event, None, self.look));
+        self.levels.push(level);
+    }
+
+    /// Nobody knows where it is from `event` on.
+    fn end(&mut self, event: EventId) {
+        let open = self.blocks.last_mut().filter(|last| last.end.is_none());
+        open.into_iter().for_each(|last| last.end = Some(event.max(last.begin)));
+    }
+
+    /// Where it is, if that is known.
+    fn now(&self) -> Option<u32> {
+        self.blocks.last().filter(|last| last.end.is_none()).and(self.levels.last().copied())
+    }
+}
+
+/// Up to where the log reaches; it stays while the peer is down.
+fn log(material: &Material<'_, '_>, peer: PeerId) -> Line {
+    let mut line = Line::new(Look::LogLength);
+    let first = material.role_events(peer).first().copied();
+    for (event, length) in material.facts.logs().lengths(peer) {
+        match (event.or(first), length) {
+            (Some(event), Some(length)) => line.step(event, length),
+            (Some(event), None) => line.end(event),
+            (None, _) => {}
+        }
+    }
+    line
+}
+
+/// Up to where it is committed and applied, which a peer forgets when it stops.
+fn indexes(material: &Material<'_, '_>, peer: PeerId) -> [Line; 2] {
+    let (mut applied, mut committed) = (Line::new(Look::Applied), Line::new(Look::Committed));
+    let mut incarnation = 0;
+    for event in material.role_events(peer).iter().map(|event| material.trace.event(*event)) {
+        // What an older incarnation still writes is not where the peer is.
+        if event.scope().says_incarnation && event.incarnation() < incarnation {
+            continue;
+        }
+        let is_reborn = event.incarnation() > incarnation;
+        incarnation = incarnation.max(event.incarnation());
+        if is_reborn || matches!(event.kind(), Some(Kind::PeerStart | Kind::PeerStop)) {
+            applied.end(event.id());
+            committed.end(event.id());
+        }
+        step(event, &mut applied, &mut committed);
+    }
+    [committed, applied]
+}
+
+fn step(event: Event<'_>, applied: &mut Line, committed: &mut Line) {
+    // Most deeds of a peer say nothing of it, and need not be read.
+    if !matches!(event.kind(), Some(Kind::Commit | Kind::Apply | Kind::Snapshot)) {
+        return;
+    }
+    let id = event.id();
+    match event.body() {
+        Body::Commit(body) => body.index.into_iter().for_each(|index| committed.step(id, index.0)),
+        Body::Apply(body) => body.index.into_iter().for_each(|index| applied.step(id, index.0)),
+        Body::Snapshot(body) if body.how == Some("installed") => {
+            let Some(last) = body.last_index else { return };
+            // Who is farther already stays there.
+            for line in [applied, committed] {
+                line.step(id, last.0.max(line.now().unwrap_or(0).into()));
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Where events are missing that may have been about the peer.
+struct Losses<'m, 'f, 't> {
+    material: &'m Material<'f, 't>,
+    peer: PeerId,
+    own: Vec<EventId>,
+}
+
+impl<'m, 'f, 't> Losses<'m, 'f, 't> {
+    fn new(material: &'m Material<'f, 't>, peer: PeerId) -> Self {
+        let is_loss = |event: &EventId| material.trace.event(*event).kind() == Some(Kind::Lost);
+        Losses { material, peer, own: material.turns(peer).iter().copied().filter(is_loss).collect() }
+    }
+
+    /// Ends the block at the first of them, or where nobody knows any more whether it went on.
+    fn cut(&self, block: &mut Block) {
+        let own = self.own.get(self.own.partition_point(|lost| *lost <= block.begin)).copied();
+        let of_file = self.material.file_loss_after(self.material.trace.event(block.begin));
+        let known = self.material.known_until(self.peer, block.begin, block.end);
+        let ends = [own, of_file, known].into_iter().flatten().min();
+        block.end = ends.filter(|cut| block.end.is_none_or(|end| *cut < end)).or(block.end);
+    }
+}

@@ -1,0 +1,67 @@
+//! The lanes of clients: what each asked of the system under test, from its call to the answer.
+
+use peerscope_analyzer::model::{ClientId, EventId, Trace};
+use peerscope_analyzer::vocabulary::{Kind, OpReturn};
+
+use super::material::{Material, NEVER};
+use super::things::{Life, Things, labels, name_of};
+use super::{Whose, push_track};
+use crate::data::lane::{Block, Lane, Look, Place, Subject};
+use crate::data::words::names;
+
+/// What they are called.
+const SORT: &str = "client";
+
+/// So many clients have a lane each; more share some if they follow each other.
+const MOST_ALONE: usize = 32;
+
+/// The clients, each with its calls and returns.
+pub(super) fn things(trace: &Trace) -> Things<ClientId> {
+    let table = &trace.tables().clients;
+    let life = |client, events: &[EventId]| {
+        let last = *events.last()?;
+        let may_share = table.len() > MOST_ALONE && trace.event(last).kind() == Some(Kind::OpReturn);
+        let name = names::thing(SORT, table, client);
+        Some(Life { name, until: if may_share { last } else { NEVER } })
+    };
+    Things::new(trace, table.len(), &[Kind::OpCall, Kind::OpReturn], names::client_of, life)
+}
+
+/// The lanes of the clients that belong to the peer, or to nobody.
+pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
+    if whose == Whose::Tests {
+        return;
+    }
+    let table = &material.trace.tables().clients;
+    let rows: Vec<&[ClientId]> = material.clients.of(whose.peer()).collect();
+    for (row, label) in rows.iter().zip(labels(SORT, table, &rows)) {
+        let mut blocks = Vec::new();
+        row.iter().for_each(|client| operations(material.trace, material.clients.events(*client), &mut blocks));
+        let count = blocks.len();
+        let unanswered = blocks.iter().filter(|block| block.look != Look::Operation || block.end.is_none()).count();
+        let mut tracks = Vec::new();
+        push_track(&mut tracks, Place::Main, material.times, &mut blocks);
+        let who = match row.len() {
+            1 => format!("Client {}", name_of(SORT, table, row[0])),
+            several => format!("{several} clients that follow each other"),
+        };
+        let ill = if unanswered == 0 { String::new() } else { format!(", {unanswered} of them without success") };
+        let about = format!("{who}: {}{ill}.", names::count(count, "operation"));
+        lanes.push(Lane { subject: Subject::Client(row[0]), label, about, tracks });
+    }
+}
+
+/// Appends the operations of a client, which does one after the other.
+fn operations(trace: &Trace, events: &[EventId], blocks: &mut Vec<Block>) {
+    let mut call: Option<EventId> = None;
+    for event in events.iter().map(|event| trace.event(*event)) {
+        let answer = event.typed::<OpReturn<'_>>();
+        let is_done = answer.is_some_and(|answer| matches!(answer.outcome, None | Some("ok")));
+        let look = if is_done { Look::Operation } else { Look::OperationUnclear };
+        // Of an answer without a call it is not known when that was. Whoever calls again has given up the answer.
+        let begin = call.take().or(answer.map(|_| event.id()));
+        blocks.extend(begin.map(|begin| Block::new(begin, Some(event.id()), look)));
+        call = answer.is_none().then_some(event.id());
+    }
+    blocks.extend(call.map(|begin| Block::new(begin, None, Look::Operation)));
+}

@@ -1,0 +1,193 @@
+//! What tasks share besides locks (channels, variables): which events are about each, whose each is, and which of them share
+//! a lane. A program may make a channel for each of its requests.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::hash::Hash;
+
+use peerscope_analyzer::model::{Dense, Event, EventId, Grouped, PeerId, Table, Trace};
+use peerscope_analyzer::vocabulary::Kind;
+
+use super::material::group;
+use super::shown;
+use super::tasks::names::{form, stem};
+use crate::data::words::names;
+
+/// The things of one sort, and their lanes.
+#[derive(Debug)]
+pub struct Things<I> {
+    /// By thing: the events that are about it.
+    events: Grouped<EventId>,
+    /// By lane: the things that share it.
+    rows: Vec<Vec<I>>,
+    /// By group: places in `rows`.
+    owned: Grouped<u32>,
+}
+
+/// What a thing's lane depends on.
+pub(super) struct Life {
+    /// Its name: those that differ in numbers alone may share a lane.
+    pub(super) name: String,
+    /// Up to where its lane is its own; [`super::material::NEVER`] if nobody else may have it.
+    pub(super) until: EventId,
+}
+
+impl<I: Dense> Things<I> {
+    /// Sorts the events of these `kinds`; `thing` tells what one is about, of which there are `count`. What has no `life` has
+    /// no lane.
+    pub(super) fn new(
+        trace: &Trace,
+        count: usize,
+        kinds: &[Kind],
+        thing: impl Fn(Event<'_>) -> Option<I>,
+        life: impl Fn(I, &[EventId]) -> Option<Life>,
+    ) -> Things<I> {
+        let found = trace.events_of(kinds).filter_map(|event| Some((thing(event)?.index() as u32, event.id())));
+        let found: Vec<(u32, EventId)> = if count == 0 { Vec::new() } else { found.collect() };
+        let events = Grouped::new(count, || found.iter().map(|(thing, event)| (*thing as usize, *event)));
+        let lives = (0..count).filter_map(|place| {
+            let (thing, own) = (I::from_index(place), events.of(place));
+            let (begin, life) = (*own.first()?, life(thing, own)?);
+            Some(Span { whose: group(owner(trace, own)), thing, begin, life })
+        });
+        let rows = rows(lives.collect());
+        let whose: Vec<(usize, u32)> = rows.iter().map(|(whose, _)| *whose).zip(0..).collect();
+        Things {
+            owned: Grouped::new(trace.peers().len() + 1, || whose.iter().copied()),
+            rows: rows.into_iter().map(|(_, row)| row).collect(),
+            events,
+        }
+    }
+
+    /// Lane by lane, those of the peer, or of nobody; in the order in which they begin.
+    pub fn of(&self, peer: Option<PeerId>) -> impl Iterator<Item = &[I]> {
+        self.owned.of(group(peer)).iter().map(|row| self.rows[*row as usize].as_slice())
+    }
+
+    /// The events that are about `thing`, in the trace's order.
+    pub fn events(&self, thing: I) -> &[EventId] {
+        self.events.of(thing.index())
+    }
+
+    /// By thing: the one that names its lane, which is the first on it; `None` if it has no lane.
+    pub fn namesakes(&self) -> Vec<Option<I>> {
+        let mut namesakes = vec![None; self.events.len()];
+        for row in &self.rows {
+            row.iter().for_each(|thing| namesakes[thing.index()] = row.first().copied());
+        }
+        namesakes
+    }
+}
+
+/// The peer that wrote more than half of `events`.
+fn owner(trace: &Trace, events: &[EventId]) -> Option<PeerId> {
+    let peers = events.iter().map(|event| trace.event(*event).peer());
+    // Whoever outnumbers all others together outlasts them.
+    let (mut candidate, mut lead) = (None, 0_usize);
+    for peer in peers.clone() {
+        match lead {
+            0 => (candidate, lead) = (peer, 1),
+            _ if peer == candidate => lead += 1,
+            _ => lead -= 1,
+        }
+    }
+    let own = peers.filter(|peer| *peer == candidate).count();
+    candidate.filter(|_| own > events.len() / 2)
+}
+
+/// A thing in time, and the group that it belongs to.
+struct Span<I> {
+    whose: usize,
+    thing: I,
+    begin: EventId,
+    life: Life,
+}
+
+/// Lane by lane, whose it is and what is on it; in the order in which they begin: things of one form that follow each other
+/// share one.
+fn rows<I: Dense>(mut spans: Vec<Span<I>>) -> Vec<(usize, Vec<I>)> {
+    /// The lanes of one form: those in use, by when they are free again, and those that are free.
+    #[derive(Default)]
+    struct Form {
+        used: BinaryHeap<Reverse<(EventId, usize)>>,
+        free: BTreeSet<usize>,
+    }
+    spans.sort_unstable_by_key(|span| (span.begin, span.thing));
+    let mut rows: Vec<(usize, Vec<I>)> = Vec::new();
+    let mut forms: BTreeMap<(usize, String), Form> = BTreeMap::new();
+    for Span { whose, thing, begin, life } in spans {
+        let form = forms.entry((whose, form(&life.name))).or_default();
+        while let Some(Reverse((_, row))) = form.used.peek().copied().filter(|top| top.0.0 < begin) {
+            form.used.pop();
+            form.free.insert(row);
+        }
+        let row = form.free.pop_first().unwrap_or_else(|| {
+            rows.push((whose, Vec::new()));
+            rows.len() - 1
+        });
+        rows[row].1.push(thing);
+        form.used.push(Reverse((life.until, row)));
+    }
+    rows
+}
+
+/// What stands before `lanes` of things of a `sort`, which `table` names: "channel work", "channel reply ×20". Of those that would
+/// be called the same each has the number of its first thing as well.
+pub(super) fn labels<I: Dense, S: Copy + Eq + Hash>(sort: &str, table: &Table<I, S>, lanes: &[&[I]]) -> Vec<String> {
+    let label = |lane: &&[I]| {
+        let own = name_of(sort, table, lane[0]);
+        match (lane.len(), stem(&own)) {
+            (1, _) => format!("{sort} {own}"),
+            (count, stem) if stem == "…" => format!("{sort}s ×{count}"),
+            (count, stem) => format!("{sort} {stem} ×{count}"),
+        }
+    };
+    let labels: Vec<String> = lanes.iter().map(label).collect();
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    labels.iter().for_each(|label| *counts.entry(label).or_default() += 1);
+    let told_apart = labels.iter().zip(lanes).map(|(label, lane)| match counts.get(label.as_str()) {
+        Some(2..) => format!("{label} ({})", shown(&table.id(lane[0]).to_string())),
+        _ => label.clone(),
+    });
+    told_apart.collect()
+}
+
+/// "work", or "3" if it has no name but a number.
+pub(super) fn name_of<I: Dense, S: Copy + Eq + Hash>(sort: &str, table: &Table<I, S>, thing: I) -> String {
+    let name = names::thing(sort, table, thing);
+    name.strip_prefix(&format!("{sort} ")).map_or(name.clone(), str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_analyzer::model::ChannelId;
+
+    use super::*;
+    use crate::data::lanes::material::NEVER;
+
+    #[test]
+    fn things_of_one_form_that_follow_each_other_share_a_lane() {
+        let span = |(id, whose, name, begin, until): (u32, usize, &str, u32, EventId)| Span {
+            whose,
+            thing: ChannelId(id),
+            begin: EventId(begin),
+            life: Life { name: name.to_owned(), until },
+        };
+        let spans = [
+            (0, 1, "reply 1", 0, EventId(4)),
+            (1, 1, "reply 2", 2, EventId(3)),
+            (2, 1, "work", 4, NEVER),
+            (3, 1, "reply 3", 5, EventId(6)),
+            (4, 1, "reply 4", 6, NEVER),
+            (5, 1, "reply 5", 9, EventId(9)),
+            (6, 2, "reply 6", 20, NEVER),
+        ];
+        let rows = rows(spans.map(span).into());
+        let ids = rows.iter().map(|(whose, row)| (*whose, row.iter().map(|channel| channel.0).collect::<Vec<_>>()));
+        assert_eq!(
+            ids.collect::<Vec<_>>(),
+            [(1, vec![0, 3, 5]), (1, vec![1, 4]), (1, vec![2]), (2, vec![6])],
+            "but not with those of another peer"
+        );
+    }
+}

@@ -1,0 +1,19 @@
+//! In the place of the lanes that an outline does not have: a row that says so.
+
+use super::Whose;
+use super::material::Material;
+use crate::data::lane::{Lane, Subject};
+
+/// The row that stands for the tasks and locks of the peer, or of nobody, if there may be any.
+pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
+    let peer = whose.peer();
+    if whose == Whose::Tests || (material.tasks(peer).is_empty() && material.untasked(peer).is_empty()) {
+        return;
+    }
+    lanes.push(Lane {
+        subject: Subject::Untasked(peer),
+        label: "tasks, locks: being read…".to_owned(),
+        about: "Tasks and locks are shown as soon as all events have been read.".to_owned(),
+        tracks: Vec::new(),
+    });
+}

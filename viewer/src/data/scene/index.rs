@@ -1,0 +1,115 @@
+//! Where what has a lane of its own is shown, by its id.
+
+use peerscope_analyzer::model::{Dense, Event, LockId, PeerId, TaskId, TestId, Trace};
+
+use crate::data::lane::{Lane, Subject};
+use crate::data::lanes::material::Shared;
+use crate::data::words::names;
+
+const NONE: u32 = u32::MAX;
+
+/// By id: a place in the scene's lanes.
+#[derive(Debug)]
+pub(super) struct Index {
+    tasks: Vec<u32>,
+    locks: Vec<u32>,
+    channels: Vec<u32>,
+    variables: Vec<u32>,
+    clients: Vec<u32>,
+    roles: Vec<u32>,
+    /// First that of nobody, then those of peers.
+    untasked: Vec<u32>,
+    /// First that of events that name no test.
+    tests: Vec<u32>,
+}
+
+impl Index {
+    /// That of `lanes`; `shared` tells which things are on a lane that is named after another one.
+    pub(super) fn new(trace: &Trace, lanes: &[Lane], shared: &Shared) -> Index {
+        let none = |count: usize| vec![NONE; count];
+        let mut index = Index {
+            tasks: none(trace.tasks().len()),
+            locks: none(trace.locks().len()),
+            channels: none(trace.tables().channels.len()),
+            variables: none(trace.tables().variables.len()),
+            clients: none(trace.tables().clients.len()),
+            roles: none(trace.peers().len()),
+            untasked: none(trace.peers().len() + 1),
+            tests: none(trace.tests().len() + 1),
+        };
+        for (place, lane) in (0_u32..).zip(lanes) {
+            match lane.subject {
+                Subject::Test(test) => index.tests[test.map_or(0, |test| test.index() + 1)] = place,
+                Subject::Role(peer) => index.roles[peer.index()] = place,
+                Subject::Untasked(peer) => index.untasked[peer.map_or(0, |peer| peer.index() + 1)] = place,
+                Subject::Lock(lock) => index.locks[lock.index()] = place,
+                Subject::Channel(channel) => index.channels[channel.index()] = place,
+                Subject::Variable(variable) => index.variables[variable.index()] = place,
+                Subject::Client(client) => index.clients[client.index()] = place,
+                Subject::Tasks(_) => {
+                    // The first track has a block for each task that shares the lane, which its first event begins.
+                    let lives =
+                        lane.tracks.first().into_iter().flat_map(|track| (0..track.len()).map(|at| track.block(at)));
+                    for task in lives.filter_map(|life| trace.event(life.begin).task()) {
+                        index.tasks[task.index()] = place;
+                    }
+                }
+            }
+        }
+        index.channels = spread(&index.channels, &shared.channels);
+        index.variables = spread(&index.variables, &shared.variables);
+        index.clients = spread(&index.clients, &shared.clients);
+        index
+    }
+
+    pub(super) fn task(&self, task: TaskId) -> Option<usize> {
+        get(&self.tasks, task.index())
+    }
+
+    pub(super) fn lock(&self, lock: LockId) -> Option<usize> {
+        get(&self.locks, lock.index())
+    }
+
+    /// The lane of a lock, a channel, a variable or a client.
+    pub(super) fn thing(&self, thing: Subject) -> Option<usize> {
+        match thing {
+            Subject::Lock(lock) => self.lock(lock),
+            Subject::Channel(channel) => get(&self.channels, channel.index()),
+            Subject::Variable(variable) => get(&self.variables, variable.index()),
+            Subject::Client(client) => get(&self.clients, client.index()),
+            _ => None,
+        }
+    }
+
+    pub(super) fn role(&self, peer: PeerId) -> Option<usize> {
+        get(&self.roles, peer.index())
+    }
+
+    pub(super) fn untasked(&self, peer: Option<PeerId>) -> Option<usize> {
+        get(&self.untasked, peer.map_or(0, |peer| peer.index() + 1))
+    }
+
+    pub(super) fn test(&self, test: Option<TestId>) -> Option<usize> {
+        get(&self.tests, test.map_or(0, |test| test.index() + 1))
+    }
+}
+
+/// The places of things of which only those are in `places` that name a lane; `names` has the one that names the lane of each.
+fn spread<I: Dense>(places: &[u32], names: &[Option<I>]) -> Vec<u32> {
+    names.iter().map(|name| name.map_or(NONE, |name| places[name.index()])).collect()
+}
+
+fn get(places: &[u32], at: usize) -> Option<usize> {
+    places.get(at).filter(|place| **place != NONE).map(|place| *place as usize)
+}
+
+/// What has a lane of its own that an event is about, beside who wrote it: a lock, a channel, a variable.
+pub(super) fn thing_of(event: Event<'_>) -> Option<Subject> {
+    let topic = event.kind()?.topic();
+    match topic {
+        "lock" => names::lock_of(event).map(Subject::Lock),
+        "chan" => names::channel_of(event).map(Subject::Channel),
+        "var" => names::variable_of(event).map(Subject::Variable),
+        _ => None,
+    }
+}

@@ -1,0 +1,194 @@
+//! What tasks share besides locks: how full channels are, and who waits at their ends; who accesses variables. And what clients ask.
+
+use super::*;
+
+/// What the first lane with this label shows, without its name.
+fn shown(story: &str, label: &str) -> String {
+    let trace = trace_from_jsonl(story);
+    let scene = Scene::new(&Facts::new(&trace, &[]));
+    let text = render_lane(&trace, lane(&scene, label).1);
+    text.lines().skip(1).map(str::trim).collect::<Vec<_>>().join("; ")
+}
+
+fn about(story: &str, label: &str) -> String {
+    let trace = trace_from_jsonl(story);
+    lane(&Scene::new(&Facts::new(&trace, &[])), label).1.about.clone()
+}
+
+/// A producer is faster than its consumer; `made` is how the channel is made.
+fn producer(made: &str) -> String {
+    format!(
+        r#"
+        {{"ts":1,"task":"p","kind":"chan.new","chan":"work"{made}}}
+        {{"ts":2,"task":"p","kind":"chan.sent","chan":"work","item":1}}
+        {{"ts":3,"task":"p","kind":"chan.sent","chan":"work","item":2}}
+        {{"ts":4,"task":"p","kind":"chan.send","chan":"work","item":3}}
+        {{"ts":5,"task":"c","kind":"chan.received","chan":"work","seq":1,"item":1}}
+        {{"ts":6,"task":"p","kind":"chan.sent","chan":"work","item":3}}
+        {{"ts":7,"task":"c","kind":"chan.received","chan":"work","seq":2,"item":2}}
+        {{"ts":8,"task":"c","kind":"chan.received","chan":"work","seq":3,"item":3}}
+        {{"ts":9,"task":"c","kind":"chan.recv","chan":"work"}}
+        "#
+    )
+}
+
+#[test]
+fn a_channel_is_as_full_as_sends_and_receives_say() {
+    let full = "main: Stored 1-2 | Stored x2 2-4 | Stored 4-5 | Stored x2 5-6 | Stored 6-7; \
+                strip 0: WaitToSend 3-5; strip 1: WaitToReceive 8..";
+    assert_eq!(shown(&producer(",\"capacity\":2"), "channel work"), full);
+    assert_eq!(
+        about(&producer(",\"capacity\":2"), "channel work"),
+        "Channel work with room for 2: 3 values sent, 3 received."
+    );
+}
+
+#[test]
+fn where_values_go_from_hand_to_hand_each_receive_is_marked() {
+    let marks = "main: WaitToSend 3-5; strip 0: WaitToReceive 8..; points: Read 4 | Read 6 | Read 7";
+    assert_eq!(shown(&producer(",\"capacity\":0"), "channel work"), marks);
+    assert_eq!(shown(&producer(",\"flavor\":\"broadcast\""), "channel work"), marks);
+    let told = about(&producer(",\"flavor\":\"broadcast\""), "channel work");
+    assert!(told.ends_with("How many are in it is not known: each value is for all who receive."), "{told}");
+}
+
+#[test]
+fn how_full_a_channel_is_is_unknown_if_nobody_saw_it_made_or_events_are_lost() {
+    let unmade = producer("").replacen("chan.new", "log", 1);
+    assert!(shown(&unmade, "channel work").starts_with("main: Missing 1..;"), "{}", shown(&unmade, "channel work"));
+    let lost = r#"{"ts":4,"task":"x","kind":"lost","events":9}"#;
+    let story = producer("").replacen("{\"ts\":5", &format!("{lost}\n{{\"ts\":5"), 1);
+    let told = shown(&story, "channel work");
+    assert!(told.starts_with("main: Stored 1-2 | Stored x2 2-4 | Missing 4..;"), "{told}");
+}
+
+#[test]
+fn a_value_that_is_received_before_its_send_is_written_is_in_no_channel() {
+    let story = r#"
+        {"ts":1,"task":"p","kind":"chan.new","chan":"pipe"}
+        {"ts":2,"task":"c","kind":"chan.received","chan":"pipe","seq":1,"item":1}
+        {"ts":3,"task":"p","kind":"chan.sent","chan":"pipe","item":1}
+        {"ts":4,"task":"p","kind":"chan.sent","chan":"pipe","item":2}
+        {"ts":5,"task":"p","kind":"chan.close","chan":"pipe"}
+    "#;
+    assert_eq!(
+        shown(story, "channel pipe"),
+        "main: Stored 3-4; points: Other 4",
+        "what nobody received is gone with the channel"
+    );
+}
+
+#[test]
+fn a_channel_for_each_request_does_not_take_a_lane_for_each() {
+    let request = |at: u32| {
+        let line = |ts: u32, rest: &str| format!("{{\"ts\":{ts},\"peer\":0,\"task\":1,\"chan\":{at},{rest}}}\n");
+        line(at * 10, "\"kind\":\"chan.new\",\"name\":\"reply\"")
+            + &line(at * 10 + 1, "\"kind\":\"chan.sent\",\"item\":1")
+            + &line(at * 10 + 2, "\"kind\":\"chan.received\",\"item\":1")
+            + &line(at * 10 + 3, "\"kind\":\"chan.close\"")
+    };
+    let trace = trace_from_jsonl(&(0..3).map(request).collect::<String>());
+    let scene = Scene::new(&Facts::new(&trace, &[]));
+    let (place, _) = lane(&scene, "channel reply ×3");
+    assert_eq!(scene.groups[0].label, "peer 0", "it is the peer's, whose events they are");
+    for event in trace.events() {
+        assert!(scene.lanes_of(&trace, event.id()).contains(&place), "{event:?}");
+    }
+}
+
+#[test]
+fn lanes_are_called_what_they_are_and_never_the_same() {
+    let made = |at: usize, named: &str| {
+        format!(
+            "{{\"ts\":{at},\"kind\":\"chan.new\",\"chan\":{at}{named}}}\n{{\"ts\":{at},\"kind\":\"chan.sent\",\"chan\":{at}}}\n"
+        )
+    };
+    let names = ["", ",\"name\":\"work\"", ",\"name\":\"work\"", ",\"name\":\"done\""];
+    let story: String = names.iter().enumerate().map(|(at, named)| made(at + 1, named)).collect();
+    let scene = Scene::new(&Facts::new(&trace_from_jsonl(&story), &[]));
+    let labels: Vec<&str> = scene.lanes.iter().map(|lane| lane.label.as_str()).collect();
+    assert_eq!(labels, ["no task", "channel 1", "channel work (2)", "channel work (3)", "channel done"]);
+}
+
+#[test]
+fn a_variable_shows_each_access_and_what_it_holds_meanwhile() {
+    let story = r#"
+        {"ts":1,"peer":0,"task":"a","kind":"var.write","var":"count","value":0}
+        {"ts":2,"peer":0,"task":"a","kind":"var.read","var":"count","value":0}
+        {"ts":3,"peer":0,"task":"b","kind":"var.read","var":"count","value":0}
+        {"ts":4,"peer":0,"task":"a","kind":"var.write","var":"count","value":1}
+        {"ts":5,"peer":0,"task":"b","kind":"var.write","var":"count"}
+        {"ts":6,"peer":0,"task":"a","kind":"var.read","var":"count"}
+    "#;
+    let points = "points: Write 0 | Read 1 | Read 2 | Write 3 | Write 4 | Read 5";
+    let expected = format!("main: Value 0-3 | Value 3-4; {points}");
+    assert_eq!(shown(story, "variable count"), expected, "the last write does not say what it wrote");
+    assert_eq!(about(story, "variable count"), "Variable count: 3 reads, 3 writes, by 2 tasks.");
+    let trace = trace_from_jsonl(story);
+    let scene = Scene::new(&Facts::new(&trace, &[]));
+    let both = [lane(&scene, "b").0, lane(&scene, "variable count").0];
+    assert_eq!(scene.lanes_of(&trace, EventId(2)), both, "each access is seen on its task as well");
+}
+
+#[test]
+fn what_a_variable_holds_is_unknown_once_events_are_lost() {
+    let story = |lost: &str| {
+        format!(
+            r#"{{"ts":1,"task":"a","kind":"var.write","var":"x","value":1}}
+            {lost}
+            {{"ts":3,"task":"a","kind":"var.read","var":"x"}}
+            {{"ts":4,"task":"a","kind":"var.read","var":"x"}}"#
+        )
+    };
+    assert!(shown(&story(""), "variable x").starts_with("main: Value 0-2;"));
+    let lost = r#"{"ts":2,"task":"b","kind":"lost","events":3}"#;
+    assert!(shown(&story(lost), "variable x").starts_with("main: Value 0-1;"));
+}
+
+/// Two clients; the second one gives up an answer, and has none in the end.
+const CLIENTS: &str = r#"
+    {"ts":1,"task":1,"kind":"op.call","client":1,"model":"kv","op":"put","key":"x","args":1,"src":"kv.rs:7"}
+    {"ts":2,"task":1,"kind":"op.call","client":2,"model":"kv","op":"get","key":"x"}
+    {"ts":3,"task":1,"kind":"op.return","client":1,"outcome":"ok","result":null,"server":0}
+    {"ts":4,"task":1,"kind":"op.call","client":1,"model":"kv","op":"get","key":"x"}
+    {"ts":5,"task":1,"kind":"op.return","client":1,"result":1}
+    {"ts":6,"task":1,"kind":"op.call","client":2,"op":"append","key":"x","args":2}
+    {"ts":7,"task":1,"kind":"op.return","client":2,"outcome":"fail"}
+    {"ts":8,"task":1,"kind":"op.call","client":2,"op":"lock"}
+    {"ts":9,"task":1,"kind":"log","msg":"the end"}
+"#;
+
+#[test]
+fn a_client_has_its_operations_from_call_to_answer() {
+    assert_eq!(shown(CLIENTS, "client 1"), "main: Operation 0-2 | Operation 3-4");
+    assert_eq!(shown(CLIENTS, "client 2"), "main: OperationUnclear 1-5 | OperationUnclear 5-6 | Operation 7..");
+    assert_eq!(about(CLIENTS, "client 1"), "Client 1: 2 operations.");
+    assert_eq!(about(CLIENTS, "client 2"), "Client 2: 3 operations, 3 of them without success.");
+    let trace = trace_from_jsonl(CLIENTS);
+    let scene = Scene::new(&Facts::new(&trace, &[]));
+    assert_eq!(scene.lane_of(&trace, EventId(2)), Some(lane(&scene, "client 1").0), "and not on that of its task");
+}
+
+#[test]
+fn operations_say_what_was_asked_and_what_came_of_it() {
+    let trace = trace_from_jsonl(CLIENTS);
+    let facts = Facts::new(&trace, &[]);
+    let scene = Scene::new(&facts);
+    let words = |client: &str, at: usize| {
+        let lane = lane(&scene, client).1;
+        crate::data::words::block_labels(&facts, lane, lane.tracks[0].block(at))
+    };
+    assert_eq!(words("client 1", 0), ["put x=1", "put"]);
+    assert_eq!(words("client 1", 1), ["get x → 1", "get x", "get"]);
+    assert_eq!(words("client 2", 0), ["get x · no answer", "get x", "get"]);
+    assert_eq!(words("client 2", 1), ["append x+=2 · fail", "append x+=2", "append"]);
+    assert_eq!(words("client 2", 2), ["lock"]);
+    let put = lane(&scene, "client 1").1;
+    let story = crate::data::words::block_story(&facts, scene.times(&trace), put, put.tracks[0].block(0));
+    assert_eq!(story, ["client 1: put x=1", "lasted 2 ns", "answered by peer 0", "called by task 1", "kv.rs:7"]);
+    let text = |event: u32| crate::data::words::event_text(&facts, EventId(event));
+    assert_eq!(
+        [0, 2, 4, 6].map(text),
+        ["client 1 asks: put x=1", "client 1 is told that it is done", "client 1 is told 1", "client 2 is told: fail"]
+    );
+}

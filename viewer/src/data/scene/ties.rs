@@ -1,0 +1,98 @@
+//! What tasks do for each other without a message: start, end, wake, hand over.
+
+use std::iter::Peekable;
+use std::ops::Range;
+
+use peerscope_analyzer::facts::Facts;
+use peerscope_analyzer::model::{Event, EventId};
+use peerscope_analyzer::vocabulary::Kind;
+
+use crate::time::axis::Times;
+use crate::time::timescale::Span;
+
+/// An event that another task's event followed from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Tie {
+    /// What was done: a spawn, a notify, a release.
+    pub from: EventId,
+    /// What came of it: a begin, a wake-up, the lock that was waited for.
+    pub to: EventId,
+}
+
+/// All ties of a run.
+#[derive(Debug, Default)]
+pub struct Ties {
+    /// In the order of what came of them.
+    ties: Vec<Tie>,
+    /// Places in `ties`, in the order of what was done.
+    by_from: Vec<u32>,
+}
+
+impl Ties {
+    /// Those of the run that `facts` are about.
+    pub(super) fn new(facts: &Facts<'_>) -> Ties {
+        let trace = facts.trace();
+        let all = trace.follows_from(EventId(0)).map(|(from, to)| Tie { from, to });
+        let mut waited = facts.holds().waited().peekable();
+        let mut ties: Vec<Tie> = all.filter(|tie| is_worth_a_line(trace.event(tie.to), &mut waited)).collect();
+        ties.shrink_to_fit();
+        let mut by_from: Vec<u32> = (0..ties.len() as u32).collect();
+        by_from.sort_by_key(|place| ties[*place as usize].from);
+        Ties { ties, by_from }
+    }
+
+    /// How many there are.
+    pub fn len(&self) -> usize {
+        self.ties.len()
+    }
+
+    /// Whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.ties.is_empty()
+    }
+
+    /// Those of which an end is visible, unless that may be more than `most`.
+    pub fn within(&self, times: Times<'_>, visible: Span, most: usize) -> Option<Vec<Tie>> {
+        let (first, behind) = (times.first_since(visible.begin), times.first_since(visible.end.saturating_add(1)));
+        let (to, from) = (self.to(first..behind), self.from(first..behind));
+        if to.len() + from.len() > most {
+            return None;
+        }
+        // Of those that begin here, what ends here as well stands in the other list.
+        let leaves = from.map(|place| self.ties[self.by_from[place] as usize]).filter(|tie| tie.to >= behind);
+        Some(self.ties[to].iter().copied().chain(leaves).collect())
+    }
+
+    /// Those of `event`: what it followed from, and some of what came of it.
+    pub fn of(&self, event: EventId) -> impl Iterator<Item = Tie> {
+        /// A notify may wake thousands.
+        const MOST: usize = 64;
+        let own = event..EventId(event.0.saturating_add(1));
+        let from = self.from(own.clone()).take(MOST).map(|place| self.ties[self.by_from[place] as usize]);
+        self.ties[self.to(own)].iter().copied().take(MOST).chain(from)
+    }
+
+    fn to(&self, events: Range<EventId>) -> Range<usize> {
+        let place = |event| self.ties.partition_point(|tie| tie.to < event);
+        place(events.start)..place(events.end)
+    }
+
+    fn from(&self, events: Range<EventId>) -> Range<usize> {
+        let place = |event| self.by_from.partition_point(|place| self.ties[*place as usize].from < event);
+        place(events.start)..place(events.end)
+    }
+}
+
+/// Whether what `to` followed from is told by a line. Messages have arrows of their own; that a lock was free is worth none unless
+/// somebody waited for it: `waited` has the acquires of those who did, and is walked along with the events.
+fn is_worth_a_line(to: Event<'_>, waited: &mut Peekable<impl Iterator<Item = EventId>>) -> bool {
+    use Kind::{ChanReceived, CondWake, GroupPass, LockAcquire, OncePass, TaskBegin, TaskJoined, TaskPoll, TaskWake};
+    match to.kind() {
+        Some(LockAcquire) => {
+            while waited.next_if(|acquire| *acquire < to.id()).is_some() {}
+            waited.peek() == Some(&to.id())
+        }
+        Some(ChanReceived | CondWake | GroupPass | OncePass | TaskBegin | TaskJoined | TaskPoll | TaskWake) => true,
+        _ => false,
+    }
+}

@@ -1,0 +1,44 @@
+//! What is copied of an event, to be read elsewhere.
+
+use peerscope_analyzer::facts::Facts;
+use peerscope_analyzer::model::EventId;
+
+use super::names::{author, name};
+use super::{event_fields, event_text, on_clock};
+use crate::time::clock::Clock;
+
+/// An event with all that it says: which and when, who did what, and a line for each field.
+pub fn event_as_text(facts: &Facts<'_>, clock: Clock, event: EventId) -> String {
+    let written = facts.trace().event(event);
+    let kind = name(written.kind_name());
+    let mut text = format!("#{} {kind} at {}\n", event.0, on_clock(clock, written.ts(), written.sim()));
+    text.push_str(&format!("{}: {}\n", author(facts.trace(), event), event_text(facts, event)));
+    for (field, value) in event_fields(facts, event) {
+        text.push_str(&format!("  {field}: {value}\n"));
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_analyzer::testing::trace_from_jsonl;
+
+    use super::*;
+
+    #[test]
+    fn an_event_is_copied_with_all_that_it_says() {
+        let line = r#"{"ts":2000,"peer":1,"task":2,"term":3,"kind":"vote","for":0,"src":"src/raft.rs:7"}"#;
+        let trace = trace_from_jsonl(line);
+        let text = event_as_text(&Facts::new(&trace, &[]), Clock::Real, EventId(0));
+        let expected = "\
+#0 vote at 0.002 ms
+task 2 of peer 1: votes for peer 0 in term 3
+  peer: 1
+  task: task 2
+  term: 3
+  for: 0
+  src: src/raft.rs:7
+";
+        assert_eq!(text, expected);
+    }
+}

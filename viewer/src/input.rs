@@ -1,0 +1,5 @@
+//! Loads and follows trace files in the background.
+
+pub mod follow;
+pub mod load;
+pub mod memory;

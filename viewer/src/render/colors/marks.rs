@@ -1,0 +1,46 @@
+//! The colours of peers in their log, and that of what was looked for.
+
+use eframe::egui::Color32;
+
+use super::{Palette, rgb};
+
+/// By the number of the peer, cyclic, as in the terminal: cyan, magenta, green, yellow, blue, red; in the dark and in the light.
+const PEERS: [(Color32, Color32); 6] = [
+    (rgb(0x5FD0E0), rgb(0x0B6170)),
+    (rgb(0xE79BEA), rgb(0x8F2793)),
+    (rgb(0x7FD08A), rgb(0x1F6530)),
+    (rgb(0xE3C75A), rgb(0x705300)),
+    (rgb(0x86B4FF), rgb(0x1F50AB)),
+    (rgb(0xFF9088), rgb(0xA5271E)),
+];
+
+impl Palette {
+    /// What is written of a peer in the log; the columns tell peers apart as well.
+    pub fn peer(&self, number: usize) -> Color32 {
+        let (dark, light) = PEERS[number % PEERS.len()];
+        self.pick(dark, light)
+    }
+
+    /// The points that mark what was looked for.
+    pub fn found(&self) -> Color32 {
+        self.pick(rgb(0x4DE3FF), rgb(0x006D86))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::render::colors::contrast;
+
+    #[test]
+    fn what_peers_say_is_legible_also_where_it_is_selected() {
+        for palette in [Palette::new(true), Palette::new(false)] {
+            for ground in [palette.panel(), palette.selection_background(), palette.hovered()] {
+                for color in (0..PEERS.len()).map(|peer| palette.peer(peer)) {
+                    assert!(contrast(color, ground) >= 4.5, "{color:?} on {ground:?}: {}", contrast(color, ground));
+                }
+            }
+            assert!(contrast(palette.found(), palette.background()) >= 4.5);
+        }
+    }
+}

@@ -1,0 +1,144 @@
+//! Bundles of messages: a line from peer to peer, broader the more there are, with how many they are a second. The share that
+//! went wrong is dashed, has a cross, and is told by its number.
+
+use eframe::egui::{Align2, Color32, FontId, Painter, Pos2, Rect, Stroke, pos2, vec2};
+
+use super::arrows::cross;
+use super::blocks::rect_of;
+use super::canvas::Canvas;
+use super::focus::BACK;
+use crate::data::lane::Look;
+use crate::data::scene::Fate;
+use crate::data::words;
+use crate::render::colors::Palette;
+use crate::render::picture::{Bundle, Picture};
+
+/// The narrowest and the broadest line, in points.
+const WIDTH: (f32, f32) = (2.0, 9.0);
+/// Dashes and the gaps between them, and the least that is dashed.
+const DASH: (f32, f32) = (4.0, 3.0);
+const LEAST: f32 = 10.0;
+/// How large the dots at their ends are.
+const END: f32 = 3.0;
+/// The most bundles that say how many they are, and how far apart the places are where they may.
+const MOST_WORDS: usize = 40;
+const APART: f32 = 8.0;
+
+/// Paints the lines, below the blocks: roles and waits are to be seen through them. Of what went wrong a part is dashed, as long
+/// as its share.
+pub(super) fn lines(painter: &Painter, picture: &Picture, palette: Palette) {
+    let (ordinary, wrong) = (palette.fate(Fate::Arrived), palette.fate(Fate::Dropped));
+    let strength = strength(picture);
+    let mut lines = Canvas::new(painter);
+    for bundle in &picture.bundles {
+        let (top, bottom) = bundle.y;
+        let half = width(bundle.count) / 2.0;
+        let mut part = |from: f32, to: f32, color: Color32| {
+            lines.rect(Rect::from_min_max(pos2(bundle.x - half, from), pos2(bundle.x + half, to)), color);
+        };
+        let share = bundle.wrong as f32 / bundle.count.max(1) as f32;
+        let dashed = if bundle.wrong > 0 { ((bottom - top) * share).max(LEAST).min(bottom - top) } else { 0.0 };
+        part(top, bottom - dashed, ordinary.gamma_multiply(strength));
+        for dash in 0..(dashed / (DASH.0 + DASH.1)).ceil() as usize {
+            let from = bottom - dashed + dash as f32 * (DASH.0 + DASH.1) + DASH.1;
+            part(from, (from + DASH.0).min(bottom), wrong.gamma_multiply(strength));
+        }
+    }
+    lines.paint(painter);
+}
+
+/// Paints their ends, over the blocks: which peers they join. A cross is where some went wrong.
+pub(super) fn ends(painter: &Painter, picture: &Picture, palette: Palette) {
+    let strength = strength(picture);
+    let (ordinary, wrong) = (palette.fate(Fate::Arrived), palette.fate(Fate::Dropped));
+    for bundle in &picture.bundles {
+        let (top, bottom) = (pos2(bundle.x, bundle.y.0), pos2(bundle.x, bundle.y.1));
+        let ground = Stroke::new(1.0, palette.background());
+        painter.circle(top, END, ordinary.gamma_multiply(strength), ground);
+        if bundle.wrong > 0 {
+            cross(painter, bottom, 0.7, wrong.gamma_multiply(strength), palette.background());
+        } else {
+            painter.circle(bottom, END, ordinary.gamma_multiply(strength), ground);
+        }
+    }
+}
+
+/// They step back while something else stands out.
+fn strength(picture: &Picture) -> f32 {
+    if picture.focus.lanes.is_empty() && picture.past.is_none() { 1.0 } else { BACK }
+}
+
+/// A line is broader by as much for each doubling.
+fn width(count: u64) -> f32 {
+    (WIDTH.0 + (count.max(1) as f32).log2() * 0.5).min(WIDTH.1)
+}
+
+/// Writes beside the lines how many messages there are a second, and how many went wrong: of those with the most that went
+/// wrong first, where that hides nothing.
+pub(super) fn words(painter: &Painter, picture: &Picture, palette: Palette) {
+    // While something else stands out, words would stand out as well.
+    if strength(picture) < 1.0 {
+        return;
+    }
+    let mut order: Vec<&Bundle> = picture.bundles.iter().collect();
+    order.sort_by_key(|bundle| std::cmp::Reverse((bundle.wrong, bundle.count)));
+    let mut taken: Vec<Rect> = Vec::new();
+    for bundle in order.into_iter().take(MOST_WORDS) {
+        taken.extend(write(painter, picture, bundle, &taken, palette));
+    }
+}
+
+fn write(painter: &Painter, picture: &Picture, bundle: &Bundle, taken: &[Rect], palette: Palette) -> Option<Rect> {
+    let written = |text: String, color: Color32| painter.layout_no_wrap(text, FontId::proportional(11.0), color);
+    let rate = written(words::rate(bundle.count, bundle.lasts), palette.text());
+    let wrong = (bundle.wrong > 0).then(|| written(format!("{} failed", bundle.wrong), palette.fate(Fate::Dropped)));
+    let wrong_size = wrong.as_ref().map_or(vec2(0.0, 0.0), |wrong| wrong.size());
+    let size = vec2(rate.size().x.max(wrong_size.x), rate.size().y + wrong_size.y) + vec2(6.0, 2.0);
+    let (top, bottom) = bundle.y;
+    let beside = bundle.x + width(bundle.count) / 2.0 + 2.0;
+    let middle = (top + bottom) / 2.0;
+    // From the middle on, up and down.
+    let places = (0..((bottom - top) / APART) as i32)
+        .map(|step| middle + (step / 2 + step % 2) as f32 * APART * if step % 2 == 0 { 1.0 } else { -1.0 });
+    let rect_at = |y: f32| Align2::LEFT_CENTER.anchor_size(pos2(beside, y), size);
+    let rects = places.map(rect_at);
+    let near = Near::new(picture, Rect::from_x_y_ranges(rect_at(middle).x_range(), painter.clip_rect().y_range()));
+    let is_free = |rect: &Rect| {
+        painter.clip_rect().contains_rect(*rect)
+            && !near.is_hidden_by(*rect)
+            && !taken.iter().any(|other| other.intersects(*rect))
+    };
+    let rect = rects.take(60).find(is_free)?;
+    painter.rect_filled(rect, 3.0, palette.background().gamma_multiply(0.9));
+    let at = rect.min + vec2(3.0, 1.0);
+    let below: Pos2 = at + vec2(0.0, rate.size().y);
+    painter.galley(at.round(), rate, palette.text());
+    wrong.into_iter().for_each(|wrong| painter.galley(below.round(), wrong, palette.text()));
+    Some(rect)
+}
+
+/// Blocks that may have words, and witnesses, in a column of the strip. A bundle has dozens of places for its words, all in one
+/// column, and the strip has thousands of blocks.
+struct Near {
+    blocks: Vec<Rect>,
+    witnesses: Vec<Pos2>,
+}
+
+impl Near {
+    /// How near words may come to a witness, in points.
+    const ROOM: f32 = 8.0;
+
+    fn new(picture: &Picture, column: Rect) -> Near {
+        let blocks = picture.blocks.iter().filter(|block| block.look != Look::Alive);
+        let blocks = blocks.map(rect_of).filter(|block| block.intersects(column));
+        let witnesses = picture.markers.iter().map(|marker| pos2(marker.disc.0, marker.disc.1));
+        let witnesses = witnesses.filter(|disc| column.expand(Near::ROOM).contains(*disc));
+        Near { blocks: blocks.collect(), witnesses: witnesses.collect() }
+    }
+
+    /// Whether `words` in the column would lie over any of them.
+    fn is_hidden_by(&self, words: Rect) -> bool {
+        self.blocks.iter().any(|block| block.intersects(words))
+            || self.witnesses.iter().any(|disc| words.expand(Near::ROOM).contains(*disc))
+    }
+}

@@ -1,0 +1,49 @@
+//! How far peers are with their logs: lines that step. Up to where the log reaches there is a pale area, up to where it is committed
+//! a strong one, and where it is applied a row of dots.
+
+use eframe::egui::{Rect, pos2};
+
+use super::blocks::rect_of;
+use super::canvas::Canvas;
+use crate::data::lane::Look;
+use crate::render::colors::Palette;
+use crate::render::picture::Placed;
+
+/// How thick lines are, in points.
+const LINE: f32 = 1.5;
+/// From one dot to the next, and how wide they are, in points.
+const DOTS: f32 = 5.0;
+const DOT: f32 = 2.0;
+/// The most dots of a line.
+const MOST_DOTS: u32 = 2_000;
+
+/// Where the line of a block lies: the lowest one is seen as well.
+fn height_of(block: &Placed) -> f32 {
+    block.filled_to().min(block.bottom - LINE)
+}
+
+/// Paints a part of a line; `before` is the part at its left, if it goes on there.
+pub(super) fn paint(canvas: &mut Canvas, block: &Placed, before: Option<&Placed>, palette: Palette) {
+    let (rect, y, fill) = (rect_of(block), height_of(block), palette.fill(block.look, block.term, block.depth));
+    let line = fill.outline.unwrap_or(fill.color);
+    if block.look == Look::Applied {
+        let first = (rect.left() / DOTS).ceil();
+        let dots = ((rect.right() - first * DOTS) / DOTS).ceil().clamp(0.0, MOST_DOTS as f32) as u32;
+        for dot in 0..dots {
+            let x = (first + dot as f32) * DOTS;
+            canvas.rect(Rect::from_min_max(pos2(x, y), pos2(x + DOT, y + LINE)), line);
+        }
+        return;
+    }
+    canvas.rect(Rect::from_min_max(pos2(rect.left(), y), rect.max), fill.color);
+    canvas.horizontal(rect.x_range(), y, LINE, line);
+    let Some(from) = before.map(height_of) else { return };
+    canvas.rect(Rect::from_min_max(pos2(rect.left(), y.min(from)), pos2(rect.left() + 1.0, y.max(from))), line);
+    // What is committed never goes back, unless something is wrong: it is marked from top to bottom.
+    if block.look == Look::Committed && block.piece.grade > 0 {
+        let color = palette.falls();
+        canvas.vertical(rect.left(), rect.y_range(), 2.0, color);
+        let (x, y) = (rect.left() + 1.0, rect.bottom());
+        canvas.polygon(&[pos2(x - 5.0, y - 6.0), pos2(x + 5.0, y - 6.0), pos2(x, y)], color);
+    }
+}

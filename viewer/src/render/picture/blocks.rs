@@ -1,0 +1,120 @@
+//! Blocks in their places.
+
+use peerscope_analyzer::value::Term;
+
+use super::kept::{Folded, Key};
+use super::levels::Scales;
+use super::share::{Source, share};
+use super::{MOST_BLOCKS, Placed, Row, View};
+use crate::data::fold::{Grain, Piece};
+use crate::data::lane::{Look, Track};
+use crate::render::layout::{RowOf, extent, extent_in_heading};
+
+/// Blocks narrower than this many points are folded.
+const SMALLEST: f32 = 1.5;
+/// How narrow a piece may be drawn, in points; and one with a finding.
+const NARROWEST: f32 = 1.5;
+const NARROWEST_MARKED: f32 = 4.0;
+
+/// A track that is visible, with its upper and lower edge on the screen.
+struct Shown<'a> {
+    lane: usize,
+    number: usize,
+    track: &'a Track,
+    top: f32,
+    bottom: f32,
+}
+
+/// A piece and what stands for it: all of a block in its place that does not change while one moves.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Dressed {
+    piece: Piece,
+    look: Look,
+    open: bool,
+    term: u64,
+    depth: u8,
+    level: Level,
+}
+
+/// How high a block is filled.
+#[derive(Clone, Copy, Debug)]
+enum Level {
+    Share(f32),
+    /// Up to an index of a log; how high that is follows from what else is visible.
+    Index(u32),
+}
+
+/// The blocks of all visible rows.
+pub(super) fn place<'a>(view: &View<'a>, rows: &[Row], kept: &mut Folded<Dressed>) -> Vec<Placed> {
+    let shown: Vec<Shown<'a>> = rows.iter().flat_map(|row| tracks_of(view, row)).collect();
+    let grain = Grain::steady(view.viewport.scale.ns(SMALLEST));
+    let of = shown.iter().map(|shown| (shown.lane as u32, shown.number as u32)).collect();
+    let key = Key { tile: grain.tiled(view.visible()), grain, of };
+    let folded = kept.of(key, |key| fold(view, &shown, key));
+    let is_seen = |dressed: &&Dressed| dressed.piece.touches(view.visible());
+    let scales = Scales::new(view);
+    let of_track = |(shown, pieces)| {
+        let (pieces, scales): (&Vec<Dressed>, _) = (pieces, &scales);
+        pieces.iter().filter(is_seen).map(move |dressed| placed(view, scales, shown, *dressed))
+    };
+    shown.iter().zip(folded).flat_map(of_track).collect()
+}
+
+/// The pieces of each track.
+fn fold<'a>(view: &View<'a>, shown: &[Shown<'a>], key: &Key) -> Vec<Vec<Dressed>> {
+    let times = view.scene.times(view.trace);
+    let source = |shown: &Shown<'a>| {
+        let track = shown.track;
+        Source { fold: track.fold(), times: Box::new(move |index| track.times(times, index)) }
+    };
+    let sources: Vec<Source<'a>> = shown.iter().map(source).collect();
+    let pieces = share(&sources, key.tile, key.grain, MOST_BLOCKS);
+    let dress = |(shown, pieces): (&Shown<'_>, Vec<Piece>)| -> Vec<Dressed> {
+        pieces.into_iter().map(|piece| dressed(view, shown.track, piece)).collect()
+    };
+    shown.iter().zip(pieces).map(dress).collect()
+}
+
+/// The tracks of a row. The heading of a collapsed group shows its first lane's main part: a peer's role.
+fn tracks_of<'a>(view: &View<'a>, row: &Row) -> Vec<Shown<'a>> {
+    let (lane, is_heading) = match row.of {
+        RowOf::Lane(lane) => (lane, false),
+        RowOf::Group(group) => match view.scene.groups.get(group).map(|group| group.lanes.start) {
+            Some(lane) if view.layout.is_collapsed(lane) => (lane, true),
+            _ => return Vec::new(),
+        },
+    };
+    let Some(what) = view.scene.lanes.get(lane) else { return Vec::new() };
+    let tracks = what.tracks.iter().enumerate();
+    let shown = tracks.filter(|(_, track)| !track.is_empty()).filter_map(|(number, track)| {
+        let (top, bottom) = if is_heading { extent_in_heading(track.place)? } else { extent(what, track.place) };
+        Some(Shown { lane, number, track, top: row.top + top, bottom: row.top + bottom })
+    });
+    shown.collect()
+}
+
+fn dressed(view: &View<'_>, track: &Track, piece: Piece) -> Dressed {
+    let stands = track.standing_for(piece);
+    let block = track.block(stands);
+    let term = track.term(view.trace, stands).map_or(0, |Term(term)| term);
+    let (depth, share) = track.depth(piece, block);
+    // Of many steps the last one stands for all.
+    let last = track.level((piece.first + piece.count) as usize - 1);
+    let level = last.map_or(Level::Share(share), Level::Index);
+    Dressed { piece, look: block.look, open: block.end.is_none(), term, depth, level }
+}
+
+fn placed(view: &View<'_>, scales: &Scales, shown: &Shown<'_>, dressed: Dressed) -> Placed {
+    let Dressed { piece, look, open, term, depth, level } = dressed;
+    let (begin, end) = view.viewport.scale.edges();
+    let scale = view.viewport.scale;
+    let narrowest = if piece.worst.is_some() { NARROWEST_MARKED } else { NARROWEST };
+    let left = scale.x(piece.begin).clamp(begin, (end - narrowest).max(begin));
+    let right = scale.x(piece.end).clamp(begin, end).max((left + narrowest).min(end));
+    let level = match level {
+        Level::Share(share) => share,
+        Level::Index(index) => scales.share(view, shown.lane, index),
+    };
+    let (lane, track, top, bottom) = (shown.lane as u32, shown.number as u16, shown.top, shown.bottom);
+    Placed { lane, track, piece, look, left, right, top, bottom, open, term, depth, level }
+}

@@ -1,0 +1,175 @@
+//! Messages between two peers that are too many to be told apart: one line for each stretch of the strip, with how many they
+//! are and how many of them went wrong.
+//!
+//! Stretches are cells of a grid that is fixed in time, so that nothing changes while one pans. Where few messages are in one,
+//! each is an arrow.
+
+use std::collections::BTreeMap;
+
+use peerscope_analyzer::model::PeerId;
+
+use super::arrows::Whereabouts;
+use super::kept::{Folded, Key};
+use super::share::{Source, share};
+use super::{Arrow, View, arrows};
+use crate::data::fold::{Grain, Piece};
+use crate::data::scene::Route;
+use crate::time::timescale::Span;
+
+/// A stretch is at least so wide, in points, and less than twice as wide.
+const WIDE: f32 = 90.0;
+/// So many messages in one stretch are drawn each: more would be a haze. Where there are more, two peers with no more than
+/// [`FEW`] have no bundle.
+const CLEAR: u64 = 40;
+const FEW: u64 = 4;
+/// What is left of a stretch at the edge of the strip shows nothing if it is narrower than this, in points.
+const NARROWEST: f32 = 12.0;
+/// The most pieces of which bundles are made.
+const MOST: usize = 3_000;
+
+/// What a bundle has of one route: legs that follow each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Strand {
+    /// The route, as a place in [`crate::data::scene::Scene::routes`].
+    pub route: u32,
+    /// Its first leg.
+    pub first: u32,
+    /// How many they are.
+    pub count: u32,
+}
+
+/// The messages between two peers in one stretch of the strip, to and fro.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Bundle {
+    /// Whose they are; the peer with the smaller id first.
+    pub between: (PeerId, PeerId),
+    /// Which they are.
+    pub strands: Vec<Strand>,
+    /// How many.
+    pub count: u64,
+    /// How many of them went wrong.
+    pub wrong: u64,
+    /// The stretch, a part of the time axis.
+    pub span: Span,
+    /// How long that is by the clock, in ns.
+    pub lasts: i64,
+    /// Where its line stands, in points.
+    pub x: f32,
+    /// From where to where that goes, down: from the row of one peer to that of the other, or from or to the edge of the strip.
+    pub y: (f32, f32),
+}
+
+/// The bundles. What they have is taken from `arrows`, but for what findings point at.
+pub(super) fn place(view: &View<'_>, kept: &mut Folded<Piece>, arrows: &mut Vec<Arrow>) -> Vec<Bundle> {
+    let is_between = |route: &Route| route.from.is_some() && route.to.is_some() && route.from != route.to;
+    // Where a peer has no row a line would lead nowhere: its messages are cut, and each is drawn.
+    let has_row = |peer: Option<PeerId>| peer.is_some_and(|peer| row_of(view, peer).is_some());
+    let is_seen = |route: &Route| arrows::may_be_seen(view, route) && has_row(route.from) && has_row(route.to);
+    let routes = view.scene.routes.iter().enumerate();
+    let routes: Vec<_> = routes.filter(|(_, route)| is_between(route) && is_seen(route)).collect();
+    let grain = Grain { smallest: i64::MAX, ..Grain::new(view.viewport.scale.ns(WIDE)) };
+    let of = routes.iter().map(|(number, _)| (*number as u32, 0)).collect();
+    let key = Key { tile: grain.tiled(view.visible()), grain, of };
+    let folded = kept.of(key, |key| fold(view, &routes, key));
+    let mut cells: BTreeMap<i64, BTreeMap<(PeerId, PeerId), Vec<Strand>>> = BTreeMap::new();
+    for ((number, route), pieces) in routes.iter().zip(folded) {
+        let (Some(from), Some(to)) = (route.from, route.to) else { continue };
+        for piece in pieces {
+            let strand = Strand { route: *number as u32, first: piece.first, count: piece.count };
+            let cell = cells.entry(piece.begin >> grain.cell.min(63)).or_default();
+            cell.entry((from.min(to), from.max(to))).or_default().push(strand);
+        }
+    }
+    let (mut bundles, mut bundled) = (Vec::new(), Vec::new());
+    for (cell, mut pairs) in cells {
+        let count = |strands: &Vec<Strand>| strands.iter().map(|strand| u64::from(strand.count)).sum::<u64>();
+        if pairs.values().map(count).sum::<u64>() <= CLEAR {
+            continue;
+        }
+        pairs.retain(|_, strands| count(strands) > FEW);
+        bundled.extend(pairs.values().flatten().copied());
+        let all = pairs.len();
+        let span = cell_span(cell, grain);
+        let dense = pairs.into_iter().enumerate();
+        bundles
+            .extend(dense.filter_map(|(slot, (between, strands))| bundle(view, span, (slot, all), between, strands)));
+    }
+    leave_out(&bundled, arrows);
+    bundles
+}
+
+fn fold(view: &View<'_>, routes: &[(usize, &Route)], key: &Key) -> Vec<Vec<Piece>> {
+    let times = view.scene.times(view.trace);
+    let sources = routes.iter().map(|(_, route)| {
+        let route: &Route = route;
+        Source { fold: &route.fold, times: Box::new(move |index| route.legs.times(times, index)) }
+    });
+    share(&Vec::from_iter(sources), key.tile, key.grain, MOST)
+}
+
+/// The time of a cell of the grid.
+fn cell_span(cell: i64, grain: Grain) -> Span {
+    let edge = |cell: i128| {
+        let at = cell << grain.cell.min(63);
+        i64::try_from(at).unwrap_or(if at < 0 { i64::MIN } else { i64::MAX })
+    };
+    Span::new(edge(i128::from(cell)), edge(i128::from(cell) + 1))
+}
+
+/// A bundle in its place; `slot` says the how manyth of how many in its stretch it is: they stand side by side. `None` if nothing
+/// of it can be seen.
+fn bundle(
+    view: &View<'_>,
+    span: Span,
+    (slot, all): (usize, usize),
+    between: (PeerId, PeerId),
+    strands: Vec<Strand>,
+) -> Option<Bundle> {
+    let scale = view.viewport.scale;
+    let (from, until) = scale.edges();
+    let (left, right) = (scale.x(span.begin).max(from), scale.x(span.end).min(until));
+    let x = left + (right - left) * (slot as f32 + 0.5) / all as f32;
+    let (top, bottom) = view.strip();
+    let (one, other) = (row_of(view, between.0)?, row_of(view, between.1)?);
+    let (upper, lower) = if one.0 < other.0 { (one.1, other.0) } else { (other.1, one.0) };
+    let is_seen = right - left >= NARROWEST && lower >= top && upper <= bottom;
+    let wrong = |strand: &Strand| {
+        let route = view.scene.routes.get(strand.route as usize);
+        let legs = strand.first as usize..strand.first as usize + strand.count as usize;
+        route.map_or(0, |route| route.legs.wrong_within(legs) as u64)
+    };
+    is_seen.then(|| Bundle {
+        between,
+        count: strands.iter().map(|strand| u64::from(strand.count)).sum(),
+        wrong: strands.iter().map(wrong).sum(),
+        strands,
+        span,
+        lasts: view.scene.moment(view.trace, span.end).saturating_sub(view.scene.moment(view.trace, span.begin)).max(1),
+        x,
+        y: (upper.clamp(top, bottom), lower.clamp(top, bottom)),
+    })
+}
+
+/// Upper and lower edge of a peer's first row on the screen: its role, or its heading.
+fn row_of(view: &View<'_>, peer: PeerId) -> Option<(f32, f32)> {
+    match arrows::whereabouts(view, Some(peer)) {
+        Whereabouts::Rows(first, _) => Some(first),
+        Whereabouts::Unknown | Whereabouts::Hidden(_) => None,
+    }
+}
+
+/// Takes out of `arrows` what is in a bundle.
+fn leave_out(strands: &[Strand], arrows: &mut Vec<Arrow>) {
+    let mut bundled: BTreeMap<u32, Vec<(u32, u32)>> = BTreeMap::new();
+    for strand in strands {
+        bundled.entry(strand.route).or_default().push((strand.first, strand.first.saturating_add(strand.count)));
+    }
+    bundled.values_mut().for_each(|strands| strands.sort_unstable());
+    arrows.retain(|arrow| {
+        let is_in = |strands: &Vec<(u32, u32)>| {
+            let next = strands.partition_point(|(first, _)| *first <= arrow.piece.first);
+            next.checked_sub(1).is_some_and(|before| arrow.piece.first < strands[before].1)
+        };
+        arrow.piece.worst.is_some() || !bundled.get(&arrow.route).is_some_and(is_in)
+    });
+}

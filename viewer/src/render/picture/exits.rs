@@ -1,0 +1,64 @@
+//! Messages of which one end is visible, and the other earlier, later or on a hidden lane: where they leave the strip or are cut,
+//! and where they lead.
+
+use super::{Arrow, Exit, Focus, View};
+use crate::data::scene::Fate;
+
+/// So many are spoken of; and how far apart they stand at one edge, in points.
+const MOST: usize = 8;
+const APART: f32 = 16.0;
+/// So many that are cut are spoken of, and how far apart they stand at one height, in points.
+const MOST_CUT: usize = 20;
+const APART_CUT: f32 = 70.0;
+
+/// Where messages leave the strip: first those of the selected finding, then those that went wrong, then the others from top
+/// to bottom. What would stand over another is left out.
+pub(super) fn exits(view: &View<'_>, arrows: &[Arrow], focus: &Focus) -> Vec<Exit> {
+    // Beside a finding, messages with which nothing is wrong are not worth words.
+    let is_told = |place: usize, arrow: &Arrow| {
+        focus.lanes.is_empty() || focus.arrows.contains(&place) || arrow.fate != Fate::Arrived
+    };
+    let told = arrows.iter().enumerate().filter(|(place, arrow)| is_told(*place, arrow));
+    let mut found: Vec<Exit> = told.filter_map(|(place, arrow)| exit(view, place, arrow)).collect();
+    let is_cut = |exit: &Exit| arrows[exit.arrow].cut.is_some();
+    let rank =
+        |exit: &Exit| (!focus.arrows.contains(&exit.arrow), is_cut(exit), arrows[exit.arrow].fate == Fate::Arrived);
+    found.sort_by(|one, other| rank(one).cmp(&rank(other)).then(one.at.1.total_cmp(&other.at.1)));
+    let mut shown: Vec<Exit> = Vec::new();
+    let mut room = [MOST, MOST_CUT];
+    for exit in found {
+        let is_beside = |other: &Exit| match is_cut(&exit) {
+            true => (other.at.0 - exit.at.0).abs() < APART_CUT || other.event == exit.event,
+            false => other.at.0 == exit.at.0,
+        };
+        let is_free = |other: &Exit| !is_beside(other) || (other.at.1 - exit.at.1).abs() >= APART;
+        let room = &mut room[usize::from(is_cut(&exit))];
+        if *room > 0 && shown.iter().all(is_free) {
+            *room -= 1;
+            shown.push(exit);
+        }
+    }
+    shown
+}
+
+fn exit(view: &View<'_>, place: usize, arrow: &Arrow) -> Option<Exit> {
+    if let Some(cut) = arrow.cut {
+        let at = if cut.is_sender { arrow.from } else { arrow.to };
+        return Some(Exit { arrow: place, at, event: cut.event });
+    }
+    if !arrow.arrived || arrow.piece.count > 1 {
+        return None;
+    }
+    let leg = view.scene.routes.get(arrow.route as usize)?.legs.get(arrow.piece.first as usize)?;
+    let (left, right) = view.viewport.scale.edges();
+    let is_in = |(x, _): (f32, f32)| left <= x && x <= right;
+    let (inside, outside, event) = match (is_in(arrow.from), is_in(arrow.to)) {
+        (true, false) => (arrow.from, arrow.to, leg.to?),
+        (false, true) => (arrow.to, arrow.from, leg.from),
+        _ => return None,
+    };
+    let edge = if outside.0 > right { right } else { left };
+    let share = (edge - inside.0) / (outside.0 - inside.0);
+    let at = (edge, inside.1 + (outside.1 - inside.1) * share);
+    at.1.is_finite().then_some(Exit { arrow: place, at, event })
+}

@@ -1,0 +1,145 @@
+//! What stands out while a finding is selected, and what steps back.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use peerscope_analyzer::model::{Event, EventId, VariableId};
+use peerscope_analyzer::vocabulary::Kind;
+
+use super::{Arrow, Emphasis, Placed, View};
+use crate::data::words::names::variable_of;
+
+/// Of so many witnesses it is known what stands out; of a finding with more it is too much to be told apart.
+pub(super) const MOST: usize = 500;
+/// Of a bundle of more messages it is not known which of them witnesses received: nobody could tell them apart.
+const MOST_RECEIVED: usize = 64;
+
+/// What stands out while a finding is selected; of everything else it is known that it steps back.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Focus {
+    /// The lanes of the finding and of what follows from it, as places in [`crate::data::scene::Scene::lanes`]. None: no lane
+    /// steps back.
+    pub lanes: BTreeSet<u32>,
+    /// What witnesses began: places in [`super::Picture::blocks`].
+    pub blocks: BTreeSet<usize>,
+    /// What witnesses sent or received: places in [`super::Picture::arrows`].
+    pub arrows: BTreeSet<usize>,
+    /// From witnesses that wait to what they wait for.
+    pub links: Vec<Link>,
+    /// What witnesses of the next consequence sent or received: places in [`super::Picture::arrows`].
+    pub effects: BTreeSet<usize>,
+    /// The links of those witnesses.
+    pub effect_links: Vec<Link>,
+    /// Between witnesses that access one variable, the one right after the other and by another task: the two of a race.
+    pub races: Vec<Link>,
+}
+
+/// A witness waits for what another event began; or both access one variable.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Link {
+    /// The event that waits, or the later access.
+    pub from: EventId,
+    /// The event that began what is waited for, or the earlier access.
+    pub to: EventId,
+    /// Where `from` stands, in points; what is above or below the strip, at its edge.
+    pub from_at: (f32, f32),
+    /// Where `to` stands.
+    pub to_at: (f32, f32),
+}
+
+impl Focus {
+    /// What of a picture stands out.
+    pub(super) fn new(view: &View<'_>, emphasis: Emphasis<'_>, blocks: &[Placed], arrows: &[Arrow]) -> Focus {
+        if emphasis.witnesses.is_empty() {
+            return Focus::default();
+        }
+        let first = |events: &[EventId]| events.iter().take(MOST).copied().collect::<BTreeSet<EventId>>();
+        let (witnesses, effects) = (first(emphasis.witnesses), first(emphasis.effects));
+        let links =
+            |pairs: &[(EventId, EventId)]| pairs.iter().filter_map(|(from, to)| link(view, *from, *to)).collect();
+        Focus {
+            lanes: lanes(view, emphasis),
+            blocks: (0..blocks.len()).filter(|place| is_begun(view, &blocks[*place], &witnesses)).collect(),
+            arrows: messages(view, arrows, &witnesses),
+            links: links(emphasis.links),
+            effects: messages(view, arrows, &effects),
+            effect_links: links(emphasis.effect_links),
+            races: links(&races(view, &witnesses)),
+        }
+    }
+
+    /// Whether the blocks of a lane step back.
+    pub fn steps_back(&self, lane: u32) -> bool {
+        !self.lanes.is_empty() && !self.lanes.contains(&lane)
+    }
+}
+
+/// The lanes of the witnesses; of a collapsed group the one that its heading shows.
+fn lanes(view: &View<'_>, emphasis: Emphasis<'_>) -> BTreeSet<u32> {
+    let events = emphasis.witnesses.iter().take(MOST).chain(emphasis.related.iter().take(MOST));
+    let mut lanes: BTreeSet<u32> = BTreeSet::new();
+    for lane in events.flat_map(|event| view.scene.lanes_of(view.trace, *event)) {
+        lanes.insert(lane as u32);
+        if view.layout.is_collapsed(lane) {
+            let group = view.scene.groups.partition_point(|group| group.lanes.end <= lane);
+            lanes.extend(view.scene.groups.get(group).map(|group| group.lanes.start as u32));
+        }
+    }
+    lanes
+}
+
+/// Accesses of one variable that follow each other, by different tasks, of which one writes: the later and the earlier one.
+fn races(view: &View<'_>, witnesses: &BTreeSet<EventId>) -> Vec<(EventId, EventId)> {
+    let mut last: BTreeMap<VariableId, Event<'_>> = BTreeMap::new();
+    let races = witnesses.iter().filter_map(|witness| {
+        let access = view.trace.event(*witness);
+        let before = last.insert(variable_of(access)?, access)?;
+        let writes = [before, access].iter().any(|access| access.kind() == Some(Kind::VarWrite));
+        (writes && before.line() != access.line()).then_some((access.id(), before.id()))
+    });
+    races.collect()
+}
+
+fn is_begun(view: &View<'_>, block: &Placed, witnesses: &BTreeSet<EventId>) -> bool {
+    let track = || view.scene.lanes.get(block.lane as usize)?.tracks.get(usize::from(block.track));
+    // Only what bears witness is marked, and of a folded run nobody could tell which one it is.
+    block.piece.worst.is_some()
+        && !block.look.is_level()
+        && block.piece.count == 1
+        && block.piece.begin < block.piece.end
+        && track().is_some_and(|track| witnesses.contains(&track.block(block.piece.longest as usize).begin))
+}
+
+/// The messages that witnesses sent or received. It goes from the witnesses, not from the messages: a bundle may have a
+/// hundred thousand.
+fn messages(view: &View<'_>, arrows: &[Arrow], witnesses: &BTreeSet<EventId>) -> BTreeSet<usize> {
+    let mut sent: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
+    let mut is_theirs = |arrow: &Arrow| {
+        let legs = view.scene.routes.get(arrow.route as usize).map(|route| &route.legs);
+        let Some(legs) = legs.filter(|_| arrow.piece.worst.is_some()) else { return false };
+        let sent = sent
+            .entry(arrow.route)
+            .or_insert_with(|| witnesses.iter().flat_map(|witness| legs.sent_by(*witness)).collect());
+        let (first, count) = (arrow.piece.first as usize, arrow.piece.count as usize);
+        let next = sent.get(sent.partition_point(|leg| *leg < first));
+        next.is_some_and(|leg| *leg < first + count)
+            || count <= MOST_RECEIVED
+                && legs.within(first..first + count).any(|leg| leg.to.is_some_and(|to| witnesses.contains(&to)))
+    };
+    (0..arrows.len()).filter(|place| is_theirs(&arrows[*place])).collect()
+}
+
+fn link(view: &View<'_>, from: EventId, to: EventId) -> Option<Link> {
+    let (top, bottom) = view.strip();
+    let at = |event: EventId| {
+        let x = view.viewport.scale.x(view.scene.times(view.trace).at(event));
+        Some((x, view.middle_of(view.scene.lane_of(view.trace, event)?)?))
+    };
+    let ((from_x, from_y), (to_x, to_y)) = (at(from)?, at(to)?);
+    let is_seen = from_y.max(to_y) >= top && from_y.min(to_y) <= bottom;
+    is_seen.then(|| Link {
+        from,
+        to,
+        from_at: (from_x, from_y.clamp(top, bottom)),
+        to_at: (to_x, to_y.clamp(top, bottom)),
+    })
+}

@@ -1,0 +1,68 @@
+//! What is at a place of the screen.
+
+use super::{Arrow, Bundle, Marker, Picture, Placed, Row, TieLine};
+use crate::data::lane::Look;
+
+/// How near to a line counts as on it, in points.
+const NEAR_LINE: f32 = 2.0;
+
+impl Picture {
+    /// The block at a place, in points: the one that is drawn over the others.
+    pub fn block_at(&self, x: f32, y: f32) -> Option<&Placed> {
+        let has = |block: &&Placed| {
+            let is_on = match block.look {
+                // Lines of a log lie over each other: one is pointed at, the others as far as they are filled.
+                Look::Applied => (block.filled_to() - y).abs() <= NEAR_LINE,
+                look if look.is_level() => block.filled_to() - NEAR_LINE <= y && y <= block.bottom,
+                _ => block.top <= y && y <= block.bottom,
+            };
+            is_on && block.left <= x && x <= block.right
+        };
+        self.blocks.iter().rev().find(has)
+    }
+
+    /// The arrow that is nearest to a place, at most `tolerance` points from it.
+    pub fn arrow_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&Arrow> {
+        let distances = self.arrows.iter().map(|arrow| (arrow, distance((x, y), arrow.from, arrow.to)));
+        let near = distances.filter(|(_, distance)| *distance <= tolerance);
+        near.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(arrow, _)| arrow)
+    }
+
+    /// The bundle whose line is nearest to a place, at most `tolerance` points from it.
+    pub fn bundle_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&Bundle> {
+        let is_beside = |bundle: &&Bundle| bundle.y.0 <= y && y <= bundle.y.1;
+        let distances = self.bundles.iter().filter(is_beside).map(|bundle| (bundle, (bundle.x - x).abs()));
+        let near = distances.filter(|(_, distance)| *distance <= tolerance);
+        near.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(bundle, _)| bundle)
+    }
+
+    /// What one task did for another whose line is nearest to a place, at most `tolerance` points from it.
+    pub fn tie_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&TieLine> {
+        let distances = self.ties.iter().map(|tie| (tie, distance((x, y), tie.from, tie.to)));
+        let near = distances.filter(|(_, distance)| *distance <= tolerance);
+        near.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(tie, _)| tie)
+    }
+
+    /// The row at a height, in points on the screen.
+    pub fn row_at(&self, y: f32) -> Option<&Row> {
+        self.rows.iter().find(|row| row.top <= y && y < row.top + row.height)
+    }
+
+    /// The marker that is nearest to a place, at most `tolerance` points from it; one with a number before one without.
+    pub fn marker_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&Marker> {
+        let distances = self.markers.iter().map(|marker| (marker, (marker.disc.0 - x).hypot(marker.disc.1 - y)));
+        let near = distances.filter(|(_, distance)| *distance <= tolerance);
+        let key = |(marker, distance): &(&Marker, f32)| (marker.number.is_none(), *distance);
+        near.min_by(|one, other| key(one).0.cmp(&key(other).0).then(key(one).1.total_cmp(&key(other).1)))
+            .map(|(marker, _)| marker)
+    }
+}
+
+/// From a point to the line between two others.
+fn distance(point: (f32, f32), from: (f32, f32), to: (f32, f32)) -> f32 {
+    let (dx, dy) = (to.0 - from.0, to.1 - from.1);
+    let length = dx * dx + dy * dy;
+    let share = if length > 0.0 { ((point.0 - from.0) * dx + (point.1 - from.1) * dy) / length } else { 0.0 };
+    let share = share.clamp(0.0, 1.0);
+    (point.0 - from.0 - share * dx).hypot(point.1 - from.1 - share * dy)
+}

@@ -1,0 +1,180 @@
+//! What the time axis shows, and where events stand on it: the time in which the program ran, that of its simulator, the
+//! former without its idle stretches, or the order of causes.
+
+pub mod idle;
+
+use peerscope_analyzer::model::{EventId, Trace};
+use peerscope_analyzer::order::Steps;
+
+pub use self::idle::Idle;
+use crate::time::clock::{Clock, Simulated};
+
+/// What the time axis shows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Axis {
+    /// The time in which the program ran.
+    #[default]
+    Real,
+    /// That which a simulator gave it.
+    Simulated,
+    /// Real time, but where nothing happens for long there is a break.
+    Compressed,
+    /// Each event behind all that it knows of, at equal distances.
+    Causal,
+}
+
+impl Axis {
+    /// All, in the order in which a key goes round.
+    pub const ALL: [Axis; 4] = [Axis::Real, Axis::Simulated, Axis::Compressed, Axis::Causal];
+
+    /// What the command line calls it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Axis::Real => "real",
+            Axis::Simulated => "simulated",
+            Axis::Compressed => "compressed",
+            Axis::Causal => "causal",
+        }
+    }
+
+    /// What stands beside it: if it is not to scale it says so.
+    pub fn words(self) -> &'static str {
+        match self {
+            Axis::Real => "real time",
+            Axis::Simulated => "simulated time",
+            Axis::Compressed => "idle time left out",
+            Axis::Causal => "in causal order, not to scale",
+        }
+    }
+
+    /// The same where there is no room for so many words.
+    pub fn brief(self) -> &'static str {
+        if self.is_adjusted() { "not to scale" } else { self.words() }
+    }
+
+    /// Whether equal distances are not equal times.
+    pub fn is_adjusted(self) -> bool {
+        matches!(self, Axis::Compressed | Axis::Causal)
+    }
+
+    /// Whose time words speak of beside it.
+    pub fn clock(self) -> Clock {
+        if self == Axis::Simulated { Clock::Simulated } else { Clock::Real }
+    }
+
+    /// Why a run is not shown on it that was to be.
+    pub fn refusal(self) -> &'static str {
+        match self {
+            Axis::Simulated => "this program did not run under a simulator: there is only real time",
+            Axis::Compressed => "nothing is idle for long in this run: there is no time to leave out",
+            Axis::Real | Axis::Causal => "this run cannot be shown on that axis",
+        }
+    }
+}
+
+/// How long a step of the causal order is on the axis: so many parts can be told apart by whoever zooms in.
+pub const STEP: i64 = 1_000;
+
+/// Where events stand on an axis that does not show real time.
+#[derive(Debug)]
+pub enum Places {
+    /// By the clock of a simulator.
+    Simulated(Simulated),
+    /// By a clock that stands still where the program does.
+    Compressed(Idle),
+    /// By what they know of.
+    Causal(Steps),
+}
+
+impl Places {
+    /// Those of `trace` on that axis; `None` on that of real time, or if it would be the same on the other.
+    pub fn new(axis: Axis, trace: &Trace) -> Option<Places> {
+        match axis {
+            Axis::Real => None,
+            Axis::Simulated => Simulated::new(trace).map(Places::Simulated),
+            Axis::Compressed => Idle::new(Times::new(trace, 0)).map(Places::Compressed),
+            Axis::Causal => (!trace.is_empty()).then(|| Places::Causal(Steps::new(trace))),
+        }
+    }
+
+    /// The axis on which they are.
+    pub fn axis(&self) -> Axis {
+        match self {
+            Places::Simulated(_) => Axis::Simulated,
+            Places::Compressed(_) => Axis::Compressed,
+            Places::Causal(_) => Axis::Causal,
+        }
+    }
+
+    /// Where `event` stands; `real` says when it was, in ns.
+    #[inline]
+    pub fn of(&self, event: EventId, real: impl FnOnce() -> i64) -> i64 {
+        match self {
+            Places::Simulated(simulated) => simulated.at(event),
+            Places::Compressed(idle) => idle.place(real()),
+            Places::Causal(steps) => i64::from(steps.of(event)) * STEP,
+        }
+    }
+}
+
+/// When events are on the time axis. All of the viewer asks here, so that aligned clocks have one way in.
+#[derive(Clone, Copy, Debug)]
+pub struct Times<'t> {
+    trace: &'t Trace,
+    end: i64,
+    places: Option<&'t Places>,
+}
+
+impl<'t> Times<'t> {
+    /// The times of `trace`; `end` is when it ends, in ns: the latest time of any event.
+    pub fn new(trace: &'t Trace, end: i64) -> Self {
+        Times { trace, end, places: None }
+    }
+
+    /// The same on an axis that does not show real time; `end` is a place on that, too.
+    pub fn on(self, places: Option<&'t Places>, end: i64) -> Self {
+        Times { places, end, ..self }
+    }
+
+    /// When `event` was, in ns.
+    #[inline]
+    pub fn at(&self, event: EventId) -> i64 {
+        let real = || ns(self.trace.event(event).ts());
+        self.places.map_or_else(real, |places| places.of(event, real))
+    }
+
+    /// The event from which on the trace is not before `at` ns: where its clocks agree, the first such event. Times are nearly
+    /// sorted in the trace's order, not strictly; this costs a few looks instead of a scan.
+    pub fn first_since(self, at: i64) -> EventId {
+        EventId(partition(self.trace.len(), |event| self.at(EventId(event as u32)) < at) as u32)
+    }
+
+    /// When each event was, in the trace's order.
+    pub fn all(self) -> impl Iterator<Item = i64> {
+        let at = move |(event, ts)| match self.places {
+            None => ns(ts),
+            Some(places) => places.of(EventId(event as u32), || ns(ts)),
+        };
+        self.trace.times().enumerate().map(at)
+    }
+
+    /// When what `end` ended was over: the trace's end if nothing ended it.
+    #[inline]
+    pub fn end(&self, end: Option<EventId>) -> i64 {
+        end.map_or(self.end, |event| self.at(event))
+    }
+}
+
+fn ns(time: u64) -> i64 {
+    i64::try_from(time).unwrap_or(i64::MAX)
+}
+
+/// The first of `count` places that is not `before`.
+pub(crate) fn partition(count: usize, before: impl Fn(usize) -> bool) -> usize {
+    let (mut low, mut high) = (0, count);
+    while low < high {
+        let half = low + (high - low) / 2;
+        if before(half) { low = half + 1 } else { high = half }
+    }
+    low
+}

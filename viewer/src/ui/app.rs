@@ -1,0 +1,502 @@
+//! The window's content: a run, its state, and the panels around the timeline.
+
+mod axes;
+mod below;
+mod bookmarks;
+mod editor;
+mod files;
+mod following;
+mod fonts;
+mod keys;
+mod message;
+mod outside;
+mod past;
+mod places;
+mod recent;
+mod saving;
+mod searching;
+#[cfg(test)]
+mod tests;
+mod welcome;
+mod wish;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::thread;
+
+use eframe::egui::{CentralPanel, Context, Panel, ThemePreference, Ui, ViewportCommand};
+use peerscope_analyzer::report::Report;
+
+use self::bookmarks::Keeper;
+use self::files::Asking;
+use self::following::Following;
+#[cfg(test)]
+pub(crate) use self::fonts::install as install_letters;
+use self::message::Message;
+use self::outside::Editing;
+use self::places::Places;
+use self::recent::Looking;
+use self::saving::Saving;
+use self::searching::Searching;
+use crate::analysis::past::LookingBack;
+use crate::args::At;
+use crate::control::command::Command;
+use crate::control::state::{Effect, Loaded, Settings, State, Theme};
+use crate::data::run::Run;
+use crate::data::scene::Scene;
+use crate::input::load::{Loading, Step};
+use crate::render::colors::{self, Palette};
+use crate::time::axis::Axis;
+use crate::ui::panels::{bar, details, findings, focus, help, legend, palette, search};
+use crate::ui::{latest, timeline};
+
+/// What is to be loaded.
+#[derive(Clone, Default)]
+struct Attempt {
+    paths: Vec<PathBuf>,
+    /// Where to go then.
+    at: Option<At>,
+    /// Whether it is open already, and is read again.
+    again: bool,
+    /// Whether its outline is shown.
+    is_outlined: bool,
+    /// Whether it was opened: what is left is the check.
+    is_open: bool,
+    /// Whether it is shown already, and has grown.
+    is_live: bool,
+    /// For which axis it is read.
+    axis: Axis,
+}
+
+/// All that a window shows. It knows no window: tests and pictures drive it without one.
+pub struct App {
+    /// What is visible and selected.
+    pub state: State,
+    /// The open run.
+    pub loaded: Option<Loaded>,
+    /// The load that goes on.
+    pub loading: Option<Loading>,
+    /// The axis on which runs are to be shown that have it.
+    axis: Axis,
+    /// What is open is being drawn anew, on that axis.
+    redrawing: Option<Loading>,
+    /// What it is to load; after the load, what it was.
+    attempt: Attempt,
+    /// What could not be loaded, until the user has done with that; if he tries again it is shown at once, though it grew.
+    failed: Option<Attempt>,
+    /// The finding that was selected before the run was read again, by its id.
+    reselect: Option<String>,
+    /// Where to go as soon as that is known.
+    at: Option<At>,
+    /// Whether a report came that the state has not taken note of.
+    is_news: bool,
+    searching: Searching,
+    /// The open run, if it grows.
+    following: Option<Following>,
+    keeper: Keeper,
+    looking: Looking,
+    /// To wake the window from elsewhere.
+    context: Option<Context>,
+    /// The past of the selected event is being worked out.
+    looking_back: Option<LookingBack>,
+    editing: Editing,
+    message: Option<Message>,
+    asking: Option<Asking>,
+    saving: Saving,
+    wants_dialog: bool,
+    dressed: bool,
+    /// Whether nothing is shown of a run before all of it is there.
+    is_patient: bool,
+}
+
+impl App {
+    /// A window that shows nothing of a run before all of it is there, for pictures.
+    pub fn patient(settings: Settings) -> App {
+        App { is_patient: true, ..App::new(settings) }
+    }
+
+    /// A window without a run.
+    pub fn new(settings: Settings) -> App {
+        App {
+            state: State::new(settings),
+            loaded: None,
+            loading: None,
+            axis: Axis::default(),
+            redrawing: None,
+            attempt: Attempt::default(),
+            failed: None,
+            reselect: None,
+            at: None,
+            is_news: false,
+            searching: Searching::default(),
+            following: None,
+            keeper: Keeper::default(),
+            looking: Looking::default(),
+            context: None,
+            looking_back: None,
+            editing: Editing::default(),
+            message: None,
+            asking: None,
+            saving: Saving::No,
+            wants_dialog: false,
+            dressed: false,
+            is_patient: false,
+        }
+    }
+
+    /// Begins to open `paths` as one run, and goes to `at` once that is there.
+    pub fn open(&mut self, context: &Context, paths: Vec<PathBuf>, at: Option<At>) {
+        self.following = None;
+        self.state.set_live(false);
+        self.load(context, Attempt { paths, at, ..Attempt::default() });
+    }
+
+    /// Whether nothing is on its way: the run is open and judged, or failed, and the view is where it was sent.
+    pub fn is_settled(&self) -> bool {
+        let is_up_to_date = self.following.as_ref().is_none_or(Following::is_up_to_date);
+        let is_loaded = self.loading.is_none() && self.redrawing.is_none();
+        let is_known = !self.keeper.is_busy() && !self.looking.is_busy();
+        let is_thought_over = is_known && self.looking_back.is_none() && is_up_to_date && !self.is_saving();
+        is_loaded && is_thought_over && self.at.is_none() && !self.is_news
+    }
+
+    /// What went wrong, if that is still on the screen: in one line.
+    pub fn message(&self) -> Option<&str> {
+        self.message.as_ref().map(|message| message.text.as_str())
+    }
+
+    /// What was not possible, if that is still on the screen: files that cannot be read, a place that is not there.
+    pub fn failure(&self) -> Option<&str> {
+        self.message.as_ref().filter(|message| message.is_failure()).map(|message| message.text.as_str())
+    }
+
+    /// Whether the user asked for the system's dialog for files since this was last called. Whoever has a window shows it
+    /// and gives [`App::chose`] the answer.
+    pub fn takes_dialog(&mut self) -> bool {
+        std::mem::take(&mut self.wants_dialog)
+    }
+
+    /// The answer of the system's dialog; `None` if it was closed, or could not be shown.
+    pub fn chose(&mut self, context: &Context, paths: Option<Vec<PathBuf>>) {
+        match paths.filter(|paths| !paths.is_empty()) {
+            Some(paths) => {
+                self.asking = None;
+                self.open(context, paths, None);
+            }
+            None => {
+                self.asking.get_or_insert_with(Asking::default).no_dialog();
+                context.request_repaint();
+            }
+        }
+    }
+
+    /// Shows it all in `ui`, takes in what the user does, and changes the state accordingly.
+    pub fn show(&mut self, ui: &mut Ui) {
+        let context = ui.ctx().clone();
+        if !self.dressed {
+            colors::install(&context);
+            fonts::install(&context);
+            if self.is_patient {
+                latest::be_patient(&context);
+            }
+            self.dressed = true;
+            // The letters are there from the next frame on; what is drawn before would lack some.
+            context.request_repaint();
+            return;
+        }
+        self.set_theme(&context);
+        self.poll_recent(&context);
+        self.poll();
+        self.keep_up(&context);
+        self.poll_bookmarks();
+        self.look_back(&context);
+        self.poll_editor();
+        let mut commands = Vec::new();
+        files::dropped(&context, &mut commands);
+        if self.asking.is_none() && !self.asks_for_picture() {
+            let is_covered = self.state.help || self.state.legend || self.state.palette || self.state.noting.is_some();
+            keys::pressed(&context, is_covered, &mut commands);
+            if !commands.is_empty() {
+                self.state.led_by_keys(context.pointer_hover_pos().map(|at| (at.x, at.y)));
+            }
+        }
+        self.panels(ui, &mut commands);
+        files::hovered(&context);
+        if self.state.help {
+            help::show(&context, &mut commands);
+        }
+        if self.state.legend {
+            legend::show(&context, &mut commands);
+        }
+        if self.state.palette {
+            palette::show(&context, &self.state, self.loaded.as_ref(), &mut commands);
+        } else {
+            palette::forget(&context);
+        }
+        self.ask(&context, &mut commands);
+        self.poll_saving(&context);
+        focus::ring(&context, Palette::of(ui.visuals()).accent());
+        if !commands.is_empty() {
+            for command in &commands {
+                self.apply(&context, command);
+            }
+            context.request_repaint();
+        }
+        if self.go_to_place() {
+            // Nor does the pointer tell of what comes to lie under it here.
+            self.state.led_by_keys(context.pointer_hover_pos().map(|at| (at.x, at.y)));
+            context.request_repaint();
+        }
+    }
+
+    /// Carries out one command, and what it asks of the program around the state.
+    pub fn apply(&mut self, context: &Context, command: &Command) {
+        // Who is done with all that is selected is done with the message too: keys alone suffice.
+        if *command == Command::ClearSelection {
+            (self.message, self.failed) = (None, None);
+        }
+        if *command == Command::Back && self.stays_on_axis() {
+            return;
+        }
+        match self.state.apply(command, self.loaded.as_ref()) {
+            None => {}
+            Some(Effect::AskForFiles) => self.asking = Some(Asking::default()),
+            Some(Effect::SavePicture) => self.save_picture(),
+            Some(Effect::Open(paths)) => self.open(context, paths, None),
+            Some(Effect::ToggleSearch) => self.toggle_search(context),
+            Some(Effect::Hit { forward }) => self.hit(context, forward),
+            Some(Effect::Follow) => self.toggle_follow(context),
+            Some(Effect::AskForLanes) => timeline::ask_for_lanes(context),
+            Some(Effect::BookmarkTime) => self.bookmark_time(context),
+            Some(Effect::KeepBookmarks) => self.keep_bookmarks(),
+            Some(Effect::Say(why)) => self.message = Some(Message::note(why)),
+            Some(Effect::NextAxis) => self.next_axis(context),
+            Some(Effect::DrawOn(axis)) => self.draw_on(context, axis),
+            Some(Effect::Copy) => self.copy(context),
+            Some(Effect::OpenSource) => self.open_source(context),
+            Some(Effect::Quit) => context.send_viewport_cmd(ViewportCommand::Close),
+            Some(Effect::Reload) => {
+                let open = self.loaded.as_ref().map(|loaded| loaded.paths.clone());
+                // Whoever reads again before the check is done still wants to go where `--at` says.
+                let at = self.at.clone().filter(|_| self.attempt.is_open);
+                let again = || Some(Attempt { paths: open?, at, again: true, ..Attempt::default() });
+                if let Some(attempt) = self.failed.take().or_else(again) {
+                    self.load(context, attempt);
+                }
+            }
+        }
+    }
+
+    fn load(&mut self, context: &Context, attempt: Attempt) {
+        let wake = context.clone();
+        // That a reading failed is no news once the next one begins.
+        if !attempt.is_live || self.failed.is_some() {
+            self.message = None;
+        }
+        self.reads_again();
+        self.failed = None;
+        self.is_news = false;
+        self.at.clone_from(&attempt.at);
+        let attempt = Attempt { is_open: false, is_outlined: false, axis: self.axis, ..attempt };
+        // Whoever reads again has a better picture than an outline.
+        let wants_outline = !attempt.again && !self.is_patient && self.axis == Axis::Real;
+        let paths = attempt.paths.clone();
+        self.loading = Some(Loading::start(paths, self.axis, wants_outline, move || wake.request_repaint()));
+        self.attempt = attempt;
+    }
+
+    /// Takes in what the load has come to.
+    fn poll(&mut self) {
+        while let Some(step) = self.loading.as_mut().and_then(Loading::poll) {
+            self.take_in(step);
+        }
+        if let Some(step) = self.redrawing.as_mut().and_then(Loading::poll) {
+            self.redrawing = None;
+            self.take_in(step);
+        }
+    }
+
+    /// Waits for the load that goes on, for pictures: what they show must not depend on how long it takes.
+    pub fn finish_loading(&mut self) {
+        while let Some(step) = self.loading.as_mut().and_then(Loading::wait) {
+            self.take_in(step);
+        }
+    }
+
+    fn take_in(&mut self, step: Step) {
+        match step {
+            Step::Outlined(run, scene, events) => {
+                let loaded = Loaded::outline(self.attempt.paths.clone(), run, *scene, events);
+                self.state.opened(&loaded);
+                // What is being drawn anew is the run before.
+                (self.attempt.is_outlined, self.reselect, self.redrawing) = (true, None, None);
+                drop_elsewhere(self.loaded.replace(loaded));
+            }
+            Step::Opened(run, scene, _) if self.attempt.is_live => self.hold_back(run, scene),
+            Step::Opened(run, scene, notes) => self.opened(run, *scene, &notes),
+            Step::Checked(report) => self.caught_up(report).into_iter().for_each(|report| self.judged(*report)),
+            Step::Redrawn(scene) => self.redrawn(*scene),
+            Step::Failed(why) => {
+                // What is shown and not judged will not be, nor will an outline be completed: this load or one before was for that.
+                self.loading = None;
+                if let Some(loaded) = self.loaded.as_mut().filter(|loaded| loaded.report.is_none()) {
+                    loaded.give_up();
+                }
+                self.at = None;
+                self.message = Some(Message::failed(&why));
+                self.failed = Some(Attempt { is_live: false, ..self.attempt.clone() });
+                self.look_for_recent();
+            }
+        }
+    }
+
+    fn opened(&mut self, run: Arc<Run>, scene: Scene, notes: &[String]) {
+        let loaded = Loaded::new(self.attempt.paths.clone(), run, scene);
+        let takes_place = self.attempt.again || self.attempt.is_outlined;
+        if let Some(before) = self.loaded.as_ref().filter(|_| takes_place) {
+            // Whoever reads again before the check is done had selected it before.
+            self.reselect = selected(&self.state, before).or(self.reselect.take());
+            self.state.reopened(before, &loaded);
+        } else {
+            self.reselect = None;
+            self.state.opened(&loaded);
+        }
+        self.attempt.is_open = true;
+        (self.redrawing, self.looking_back) = (None, None);
+        let shown = loaded.scene.axis();
+        // Whoever has chosen another one while it was read gets that.
+        let chosen = Some(self.axis).filter(|axis| *axis != self.attempt.axis && loaded.has(*axis));
+        let refusal = (chosen.is_none() && self.axis != shown).then(|| self.axis.refusal());
+        self.axis = shown;
+        drop_elsewhere(self.loaded.replace(loaded));
+        if let Some((context, axis)) = self.context.clone().zip(chosen) {
+            self.draw_on(&context, axis);
+        }
+        self.find_bookmarks();
+        self.remember();
+        let notes: Vec<&str> = notes.iter().map(String::as_str).chain(refusal).collect();
+        if !notes.is_empty() {
+            self.message = Some(Message::note(&notes.join("; ")));
+        }
+    }
+
+    fn judged(&mut self, report: Report) {
+        self.loading = None;
+        let Some(loaded) = &mut self.loaded else { return };
+        loaded.judge(report);
+        if self.attempt.is_live {
+            // Nothing is painted before the finding is selected again: all that follows it would move.
+            self.state.judged(loaded, self.reselect.take().as_deref());
+        } else if self.at.is_none() {
+            // Whoever asked for a place goes there, not to the first finding.
+            self.is_news = true;
+        }
+    }
+
+    /// Goes where `--at` says, once the run is there and (for a finding) it is judged; else to what a check found. Both
+    /// only when the strip has been measured: before, nobody knows what fits on the screen.
+    fn go_to_place(&mut self) -> bool {
+        let Some(loaded) = self.loaded.as_ref().filter(|_| self.state.strip.1 > 0.0) else { return false };
+        // What is not in an outline may be in the whole.
+        if loaded.is_outline() {
+            return false;
+        }
+        if std::mem::take(&mut self.is_news) {
+            self.state.judged(loaded, self.reselect.take().as_deref());
+            return true;
+        }
+        let Some(at) = &self.at else { return false };
+        if matches!(at, At::Finding(_)) && loaded.report.is_none() {
+            return false;
+        }
+        match wish::commands(loaded, at) {
+            Ok(commands) => commands.iter().for_each(|command| drop(self.state.apply(command, Some(loaded)))),
+            Err(why) => self.message = Some(Message::refused(&why)),
+        }
+        self.at = None;
+        true
+    }
+
+    fn panels(&mut self, ui: &mut Ui, commands: &mut Vec<Command>) {
+        // One that is read again and again says so in a word.
+        let progress = self.loading.as_ref().filter(|_| !self.attempt.is_live).map(Loading::progress);
+        let loaded = self.loaded.as_ref();
+        let state = &self.state;
+        Panel::top("bar").show(ui, |ui| bar::show(ui, state, loaded, progress, commands));
+        if let Some(message) = &self.message {
+            let shown = Panel::top("message").show(ui, |ui| message.show(ui, commands)).inner;
+            if !shown {
+                (self.message, self.failed) = (None, None);
+            }
+        }
+        if self.searching.is_stale(loaded) {
+            self.searching.seek(ui.ctx(), loaded, commands);
+        }
+        self.searching.tell();
+        if let Some(line) = &mut self.searching.line {
+            let is_other = Panel::top("search").show(ui, |ui| search::show(ui, line, commands)).inner;
+            if is_other {
+                self.searching.seek(ui.ctx(), loaded, commands);
+            }
+        }
+        let Some(loaded) = loaded else {
+            CentralPanel::default().show(ui, |ui| welcome::show(ui, state, progress, commands));
+            return;
+        };
+        let places = Places::of(ui);
+        let settings = &state.settings;
+        if settings.findings && settings.details && places.is_one_column() {
+            whole(places.column(), ui, |ui| {
+                whole(places.details_below(), ui, |ui| details::show(ui, state, loaded, commands));
+                findings::show(ui, state, loaded, commands);
+            });
+        } else {
+            if settings.findings {
+                whole(places.findings(), ui, |ui| findings::show(ui, state, loaded, commands));
+            }
+            if settings.details {
+                whole(places.details(), ui, |ui| details::show(ui, state, loaded, commands));
+            }
+        }
+        below::show(places, ui, state, loaded, commands);
+        let strip = CentralPanel::no_frame().show(ui, |ui| timeline::show(ui, state, loaded, commands)).inner;
+        if self.state.measured(strip, loaded) {
+            ui.ctx().request_repaint();
+        }
+    }
+
+    fn set_theme(&self, context: &Context) {
+        let theme = match self.state.settings.theme {
+            Theme::System => ThemePreference::System,
+            Theme::Light => ThemePreference::Light,
+            Theme::Dark => ThemePreference::Dark,
+        };
+        if context.options(|options| options.theme_preference) != theme {
+            context.set_theme(theme);
+            context.request_repaint();
+        }
+    }
+}
+
+/// Shows a panel that keeps its size whatever is in it: a short word in an early frame must not make it narrow for good,
+/// and a long one not wider than it may be.
+fn whole(panel: Panel, ui: &mut Ui, content: impl FnOnce(&mut Ui)) {
+    panel.show(ui, |ui| {
+        let area = ui.available_rect_before_wrap();
+        ui.expand_to_include_rect(area);
+        content(ui);
+    });
+}
+
+/// Drops a run, or what is shown of it, away from the thread of the window: one of ten million events takes a tenth of a second.
+/// Without a thread for that it is dropped here.
+fn drop_elsewhere<T: Send + 'static>(run: Option<T>) {
+    if let Some(run) = run {
+        drop(thread::Builder::new().name("drop".to_owned()).spawn(move || drop(run)));
+    }
+}
+
+/// The id of the selected finding.
+fn selected(state: &State, loaded: &Loaded) -> Option<String> {
+    loaded.report.as_ref()?.findings.get(state.finding?).map(|finding| finding.id.clone())
+}

@@ -1,0 +1,63 @@
+//! What the time axis shows: the same run is drawn anew on another one, in a thread, and the view is where it was.
+
+use std::sync::Arc;
+
+use eframe::egui::Context;
+
+use super::message::Message;
+use super::{App, drop_elsewhere};
+use crate::data::scene::Scene;
+use crate::input::load::Loading;
+use crate::time::axis::Axis;
+
+impl App {
+    /// Shows runs on that axis from now on, if they have it.
+    pub fn show_on(&mut self, axis: Axis) {
+        self.axis = axis;
+    }
+
+    /// Shows what is open on the next axis that it has.
+    pub(super) fn next_axis(&mut self, context: &Context) {
+        let Some(loaded) = &self.loaded else { return };
+        if loaded.is_outline() {
+            self.message = Some(Message::note("there are other axes when all events have been read"));
+            return;
+        }
+        let mut round =
+            Axis::ALL.into_iter().cycle().skip_while(|axis| *axis != self.axis).skip(1).take(Axis::ALL.len());
+        if let Some(next) = round.find(|axis| loaded.has(*axis)) {
+            self.draw_on(context, next);
+        }
+    }
+
+    /// Begins to draw what is open on that axis; whoever wants the one that is shown need not wait.
+    pub(super) fn draw_on(&mut self, context: &Context, axis: Axis) {
+        let Some(loaded) = &self.loaded else { return };
+        self.axis = axis;
+        let is_shown = loaded.scene.axis() == axis;
+        if is_shown {
+            self.state.stays();
+        }
+        self.redrawing = (!is_shown).then(|| {
+            let wake = context.clone();
+            Loading::redraw(Arc::clone(&loaded.run), axis, move || wake.request_repaint())
+        });
+    }
+
+    /// Gives up another axis that was asked for and is not drawn yet; gives whether there was one.
+    pub(super) fn stays_on_axis(&mut self) -> bool {
+        let is_asked = self.redrawing.is_some() && !self.state.is_coming();
+        if let Some(loaded) = self.loaded.as_ref().filter(|_| is_asked) {
+            (self.axis, self.redrawing) = (loaded.scene.axis(), None);
+        }
+        is_asked
+    }
+
+    /// Takes in what is open, drawn anew.
+    pub(super) fn redrawn(&mut self, scene: Scene) {
+        let Some(loaded) = &mut self.loaded else { return };
+        let before = loaded.redraw(scene);
+        self.state.redrawn(&before, loaded);
+        drop_elsewhere(Some(before));
+    }
+}

@@ -1,0 +1,44 @@
+//! What stands below the timeline: tables and drawings beside each other, as many as are switched on.
+
+use eframe::egui::{Frame, Margin, Ui};
+
+use super::places::Places;
+use super::whole;
+use crate::control::command::Command;
+use crate::control::state::{Loaded, Settings, State};
+use crate::ui::panels::{events, log, statistics, waiting};
+
+/// A panel there.
+struct Below {
+    name: &'static str,
+    is_on: fn(&Settings) -> bool,
+    /// Whether it fills its place from edge to edge.
+    is_table: bool,
+    show: fn(&mut Ui, &State, &Loaded, &mut Vec<Command>),
+}
+
+/// From left to right.
+const ALL: &[Below] = &[
+    Below { name: "events", is_on: |settings| settings.events, is_table: true, show: events::show },
+    Below { name: "log", is_on: |settings| settings.log, is_table: true, show: log::show },
+    Below { name: "waiting", is_on: |settings| settings.waiting, is_table: false, show: waiting::show },
+    Below { name: "statistics", is_on: |settings| settings.statistics, is_table: false, show: statistics::show },
+];
+
+/// Shows those that are switched on.
+pub(super) fn show(places: Places, ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+    let shown: Vec<&Below> = ALL.iter().filter(|below| (below.is_on)(&state.settings)).collect();
+    let Some((first, others)) = shown.split_first() else { return };
+    let frame = |below: &Below, ui: &Ui| {
+        let frame = Frame::side_top_panel(ui.style());
+        if below.is_table { frame.inner_margin(Margin::ZERO) } else { frame }
+    };
+    whole(places.events().frame(frame(first, ui)), ui, |ui| {
+        // The rightmost takes its place first.
+        for (left, below) in others.iter().enumerate().rev() {
+            let panel = Places::beside(ui, below.name, left + 1).frame(frame(below, ui));
+            whole(panel, ui, |ui| (below.show)(ui, state, loaded, commands));
+        }
+        (first.show)(ui, state, loaded, commands);
+    });
+}

@@ -1,0 +1,132 @@
+//! A run that grows while it is shown: it is read again when there is more of it. What was visible and selected stays so.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use eframe::egui::Context;
+use peerscope_analyzer::report::Report;
+
+use super::message::Message;
+use super::{App, Attempt};
+use crate::args::At;
+use crate::data::run::Run;
+use crate::data::scene::Scene;
+use crate::input::follow::Watch;
+
+/// After a reading it rests so many times as long: most of the machine is left to the program that is followed.
+const REST: u32 = 2;
+
+/// A run that grows.
+pub(super) struct Following {
+    paths: Vec<PathBuf>,
+    watch: Watch,
+    /// How many bytes it had when it was last read.
+    read: u64,
+    /// When the last reading began, and how long it took.
+    begun: Instant,
+    took: Duration,
+    /// What was read, and waits for its report: both are shown at once, so that nothing flickers.
+    unjudged: Option<(Arc<Run>, Box<Scene>)>,
+}
+
+impl Following {
+    fn new(context: &Context, paths: Vec<PathBuf>) -> Following {
+        let wake = context.clone();
+        let watch = Watch::start(&paths, move || wake.request_repaint());
+        let read = watch.now().bytes;
+        Following { paths, watch, read, begun: Instant::now(), took: Duration::ZERO, unjudged: None }
+    }
+
+    /// Whether all that is there has been read.
+    pub(super) fn is_up_to_date(&self) -> bool {
+        self.watch.now().bytes == self.read
+    }
+}
+
+impl App {
+    /// Opens `paths` as one run, goes on with it while it grows, and stays at its end. No file need be there yet.
+    pub fn follow(&mut self, context: &Context, paths: Vec<PathBuf>, at: Option<At>) {
+        let following = Following::new(context, paths.clone());
+        if following.read > 0 {
+            self.open(context, paths, at);
+        } else {
+            self.at = at;
+            self.message = Some(Message::note(&format!("waits for {}", names(&paths))));
+        }
+        self.state.set_live(true);
+        self.following = Some(following);
+    }
+
+    /// Goes along with the end of the open run, or no longer.
+    pub(super) fn toggle_follow(&mut self, context: &Context) {
+        let Some(loaded) = &self.loaded else { return };
+        if self.following.is_none() {
+            let following = Following::new(context, loaded.paths.clone());
+            if !following.watch.now().goes_on {
+                self.message = Some(Message::note("the program has ended: there is nothing to follow"));
+                return;
+            }
+            // What came since it was opened is not shown yet.
+            self.following = Some(Following { read: 0, ..following });
+        }
+        self.state.toggle_follow(loaded);
+    }
+
+    /// Reads the run again if there is more of it.
+    pub(super) fn keep_up(&mut self, context: &Context) {
+        if self.loading.is_some() || self.redrawing.is_some() {
+            return;
+        }
+        let Some(following) = &mut self.following else { return };
+        let now = following.watch.now();
+        if now.bytes == following.read {
+            if !now.goes_on {
+                self.following = None;
+                self.state.set_live(false);
+            }
+            return;
+        }
+        let rest = (following.took * (REST + 1)).saturating_sub(following.begun.elapsed());
+        if !rest.is_zero() {
+            context.request_repaint_after(rest);
+            return;
+        }
+        (following.read, following.begun) = (now.bytes, Instant::now());
+        let (paths, again) = (following.paths.clone(), self.loaded.is_some());
+        let at = self.at.take();
+        self.load(context, Attempt { paths, at, again, is_live: again, ..Attempt::default() });
+    }
+
+    /// Takes note that a reading begins, be it one that the user asked for: what was held back of another is not wanted any more.
+    pub(super) fn reads_again(&mut self) {
+        if let Some(following) = &mut self.following {
+            (following.begun, following.unjudged) = (Instant::now(), None);
+        }
+    }
+
+    /// Keeps what was read until it is judged.
+    pub(super) fn hold_back(&mut self, run: Arc<Run>, scene: Box<Scene>) {
+        if let Some(following) = &mut self.following {
+            following.unjudged = Some((run, scene));
+        }
+    }
+
+    /// Shows what was held back, now that there is a report; gives that, unless the user wants another picture by now.
+    pub(super) fn caught_up(&mut self, report: Box<Report>) -> Option<Box<Report>> {
+        let Some(following) = &mut self.following else { return Some(report) };
+        following.took = following.begun.elapsed();
+        let Some((run, scene)) = following.unjudged.take() else { return Some(report) };
+        if self.redrawing.is_some() || self.axis != self.attempt.axis {
+            // It is on the axis of before: the next reading has the right one.
+            (following.read, self.loading) = (0, None);
+            return None;
+        }
+        self.opened(run, *scene, &[]);
+        Some(report)
+    }
+}
+
+fn names(paths: &[PathBuf]) -> String {
+    paths.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>().join(", ")
+}

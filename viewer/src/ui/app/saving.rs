@@ -1,0 +1,159 @@
+//! The window as a picture in a file: its path is asked for, the next frame is caught, and a thread of its own draws and
+//! writes it.
+
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::thread;
+
+use eframe::egui::epaint::ClippedShape;
+use eframe::egui::{Context, FullOutput, Id, Key, Modal, Plugin, TextEdit};
+use peerscope_analyzer::report::escape::escape;
+
+use super::App;
+use super::bookmarks::PATIENCE;
+use super::files::at_home;
+use super::message::Message;
+use crate::ui::screenshot;
+
+/// Where a picture is on its way.
+#[derive(Default)]
+pub(super) enum Saving {
+    /// None is wanted.
+    #[default]
+    No,
+    /// The path that is being typed, and whether the field has had the focus.
+    Asking(String, bool),
+    /// The next frame is wanted for this file; the one in which that was said still shows the question.
+    Due(PathBuf),
+    /// It is being written.
+    Writing(Written),
+}
+
+/// What came of a picture, in a sentence, as soon as that is known. Whoever closes the window waits for it: else it would be lost.
+pub(super) struct Written(Receiver<Result<String, String>>);
+
+impl Drop for Written {
+    fn drop(&mut self) {
+        drop(self.0.recv_timeout(PATIENCE));
+    }
+}
+
+/// Catches what a frame shows, as egui gives it to whoever paints.
+#[derive(Default)]
+struct Catcher {
+    wanted: Option<Sender<Vec<ClippedShape>>>,
+}
+
+impl Plugin for Catcher {
+    fn debug_name(&self) -> &'static str {
+        "pictures"
+    }
+
+    fn output_hook(&mut self, _: &Context, output: &mut FullOutput) {
+        // Who does not wait any more has closed the window.
+        self.wanted.take().into_iter().for_each(|wanted| drop(wanted.send(output.shapes.clone())));
+    }
+}
+
+impl App {
+    /// Asks where to.
+    pub(super) fn save_picture(&mut self) {
+        if self.is_saving() {
+            // Two that are written at once would spoil each other.
+            self.message = Some(Message::note("the picture before is still being written"));
+            return;
+        }
+        // `.` and `..` have no name that a picture could have.
+        let first = self.loaded.as_ref().and_then(|loaded| loaded.paths.first());
+        let first = first.filter(|first| first.file_name().is_some());
+        let path = first.map_or_else(|| PathBuf::from("peerscope.png"), |first| first.with_extension("png"));
+        self.saving = Saving::Asking(unused(&path).to_string_lossy().into_owned(), false);
+    }
+
+    /// Whether the question for the path is on the screen.
+    pub(super) fn asks_for_picture(&self) -> bool {
+        matches!(self.saving, Saving::Asking(..))
+    }
+
+    /// Whether a picture is on its way.
+    pub(super) fn is_saving(&self) -> bool {
+        matches!(self.saving, Saving::Due(_) | Saving::Writing(_))
+    }
+
+    /// Shows the question, catches the frame that is wanted, and says what came of it.
+    pub(super) fn poll_saving(&mut self, context: &Context) {
+        self.saving = match std::mem::take(&mut self.saving) {
+            Saving::No => Saving::No,
+            Saving::Asking(path, had_focus) => ask(context, path, had_focus),
+            Saving::Due(file) => {
+                let traces = self.loaded.as_ref().map_or_else(Vec::new, |loaded| loaded.paths.clone());
+                Saving::Writing(catch(context, file, traces))
+            }
+            Saving::Writing(written) => match written.0.try_recv() {
+                Err(TryRecvError::Empty) => Saving::Writing(written),
+                told => {
+                    // A thread that never began, or broke off, tells nothing.
+                    let said = told.unwrap_or_else(|_| Err("the picture could not be drawn".to_owned()));
+                    self.message = Some(said.map_or_else(|why| Message::refused(&why), |said| Message::note(&said)));
+                    Saving::No
+                }
+            },
+        };
+    }
+}
+
+/// `path`, or if that is there already the next of that name: "run-2.png".
+fn unused(path: &Path) -> PathBuf {
+    let numbered = |number: u32| {
+        let (name, ending) = (path.file_stem().unwrap_or_default(), path.extension().unwrap_or_default());
+        path.with_file_name(format!("{}-{number}.{}", name.to_string_lossy(), ending.to_string_lossy()))
+    };
+    let mut names = std::iter::once(path.to_owned()).chain((2..1_000).map(numbered));
+    names.find(|name| !name.exists()).unwrap_or_else(|| path.to_owned())
+}
+
+fn ask(context: &Context, mut path: String, had_focus: bool) -> Saving {
+    let modal = Modal::new(Id::unique("save a picture")).show(context, |ui| {
+        ui.set_width(480.0);
+        ui.heading("Save a picture of the window");
+        let label = ui.label("FILE.png for pixels, FILE.svg for a drawing that stays sharp at any size");
+        let field = ui.add(TextEdit::singleline(&mut path).desired_width(f32::INFINITY)).labelled_by(label.id);
+        if !had_focus {
+            field.request_focus();
+        }
+        let enter = field.lost_focus() && ui.input(|input| input.key_pressed(Key::Enter));
+        ui.horizontal(|ui| {
+            let is_saved = ui.button("Save").clicked() || enter;
+            (is_saved && !path.trim().is_empty(), ui.button("Cancel").clicked())
+        })
+        .inner
+    });
+    match modal.inner {
+        (true, _) => {
+            context.request_repaint();
+            Saving::Due(at_home(path.trim()))
+        }
+        (_, true) => Saving::No,
+        _ if modal.should_close() => Saving::No,
+        _ => Saving::Asking(path, true),
+    }
+}
+
+/// Has this frame drawn into `file` as soon as it is there.
+fn catch(context: &Context, file: PathBuf, traces: Vec<PathBuf>) -> Written {
+    let ((wanted, caught), (tell, done)) = (channel(), channel());
+    context.add_plugin(Catcher::default());
+    context.with_plugin(|catcher: &mut Catcher| catcher.wanted = Some(wanted));
+    let wake = context.clone();
+    let work = move || {
+        // The window was closed before it showed anything.
+        let Ok(shapes) = caught.recv() else { return };
+        let saved = screenshot::save(&wake, shapes, &file, &traces);
+        drop(tell.send(saved.map(|()| format!("saved as {}", escape(&Path::new(&file).to_string_lossy())))));
+        // Nobody waits for more.
+        drop(tell);
+        wake.request_repaint();
+    };
+    drop(thread::Builder::new().name("picture".to_owned()).spawn(work));
+    Written(done)
+}

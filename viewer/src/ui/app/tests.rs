@@ -1,0 +1,303 @@
+//! What a window shows of a long run: first the outline, then the whole in its place.
+
+use eframe::egui::{Key, Modifiers};
+use egui_kittest::Harness;
+use egui_kittest::kittest::Queryable;
+use peerscope_analyzer::model::Dense;
+use peerscope_analyzer::report::{self, Options};
+use peerscope_analyzer::testing::trace_from_jsonl;
+
+use super::*;
+use crate::data::words::names;
+use crate::time::timescale::Span;
+
+const TWO_LEADERS: &str = include_str!("../../../tests/app/two_leaders.jsonl");
+/// Kinds that an outline has; the first and the last event it has whatever they are.
+const KINDS: [&str; 7] = ["peer.start", "role", "term", "test.begin", "test.phase", "fault", "process.end"];
+
+fn run(jsonl: &str) -> Arc<Run> {
+    Arc::new(Run::new(trace_from_jsonl(jsonl), Vec::new()))
+}
+
+fn outline() -> Step {
+    let is_in = |line: &&str| KINDS.iter().any(|kind| line.contains(&format!("\"kind\":\"{kind}\"")));
+    let run = run(&TWO_LEADERS.lines().filter(is_in).collect::<Vec<_>>().join("\n"));
+    let scene = run.facts(|facts| Scene::outline(facts, &[1; 100]));
+    Step::Outlined(run, Box::new(scene), 12_345_678)
+}
+
+fn whole() -> Step {
+    opened(TWO_LEADERS)
+}
+
+/// A window that has come so far with a load.
+fn window(steps: impl IntoIterator<Item = Step>) -> Harness<'static, App> {
+    // Threads ask for frames whenever they are done.
+    let builder = Harness::builder().with_size([1400.0, 900.0]).with_max_steps(64);
+    let mut harness = builder.build_ui_state(|ui, app: &mut App| app.show(ui), App::new(Settings::default()));
+    harness.run();
+    steps.into_iter().for_each(|step| harness.state_mut().take_in(step));
+    harness.run();
+    harness
+}
+
+fn press(harness: &mut Harness<'_, App>, keys: &[Key]) {
+    for key in keys {
+        harness.key_press(*key);
+        harness.run();
+    }
+}
+
+/// The selected event: when, who, what.
+fn selected(app: &App) -> Option<(u64, Option<String>, String)> {
+    let trace = app.loaded.as_ref()?.run.trace();
+    let event = trace.event(app.state.event?);
+    Some((event.ts(), event.peer().map(|peer| trace.peers().name(peer).into_owned()), event.kind_name().to_owned()))
+}
+
+#[test]
+fn an_outline_says_what_it_is_and_nothing_of_what_it_lacks() {
+    let mut harness = window([outline()]);
+    let events = names::grouped(12_345_678);
+    harness.get_by_label(&format!(
+        "Outline of {events} events: the tests, and what each peer was; tasks, locks and messages are still being read"
+    ));
+    for label in ["not checked yet", &events, "The check begins when all events have been read."] {
+        assert!(harness.query_all_by_label(label).next().is_some(), "{label}");
+    }
+    for label in ["tasks", "locks", "checking…", "clean", "Nothing was found."] {
+        assert!(harness.query_by_label(label).is_none(), "{label}");
+    }
+    press(&mut harness, &[Key::Num5]);
+    harness.get_by_label("calls and locks are counted when all events have been read");
+    // A role can be selected; of the events around it nobody knows yet.
+    press(&mut harness, &[Key::U, Key::ArrowDown, Key::ArrowRight]);
+    let event = selected(harness.state()).expect("there is a role");
+    harness.get_by_label("They are shown when all events have been read.");
+    press(&mut harness, &[Key::J, Key::J, Key::N]);
+    assert_eq!(selected(harness.state()), Some(event));
+}
+
+#[test]
+fn the_whole_takes_the_place_of_its_outline_and_nothing_moves() {
+    let mut harness = window([outline()]);
+    press(&mut harness, &[Key::ArrowDown, Key::ArrowRight, Key::ArrowRight, Key::W, Key::D]);
+    let before = |harness: &Harness<'_, App>| {
+        let (app, loaded) = (harness.state(), harness.state().loaded.as_ref().expect("it is open"));
+        let folded: Vec<_> =
+            app.state.collapsed.iter().map(|group| loaded.scene.groups[*group].label.clone()).collect();
+        (app.state.view, app.state.scroll, selected(app), folded)
+    };
+    let there = before(&harness);
+    assert!(there.2.is_some() && !there.3.is_empty(), "{there:?}");
+    harness.state_mut().take_in(whole());
+    harness.run();
+    assert_eq!(before(&harness), there);
+    assert!(harness.query_by_label_contains("Outline of").is_none());
+    // The way back leads through what was seen of the outline.
+    press(&mut harness, &[Key::Backspace, Key::Backspace, Key::Backspace]);
+    let (_, _, event, _) = before(&harness);
+    assert!(event.is_none(), "{event:?}");
+    let all = harness.state().loaded.as_ref().expect("it is open").scene.span;
+    assert_eq!(harness.state().state.view, all.fit());
+}
+
+#[test]
+fn a_place_that_was_asked_for_waits_for_the_whole() {
+    let run = run(TWO_LEADERS);
+    let last = run.trace().len() - 1;
+    let mut harness = window([]);
+    harness.state_mut().at = Some(At::Event(last as u32));
+    harness.state_mut().take_in(outline());
+    harness.run();
+    assert_eq!((harness.state().state.event, harness.state().message()), (None, None));
+    harness.state_mut().take_in(whole());
+    harness.run();
+    assert_eq!(harness.state().state.event.map(Dense::index), Some(last));
+}
+
+#[test]
+fn a_load_that_fails_after_its_outline_leaves_that_and_says_so() {
+    let mut harness = window([outline(), Step::Failed("no more memory".into())]);
+    harness.get_by_label_contains("tasks, locks and messages were not read");
+    assert_eq!(harness.state().failure(), Some("no more memory"));
+    // Reading again brings the whole into its place.
+    harness.state_mut().attempt.again = true;
+    harness.state_mut().take_in(whole());
+    harness.run();
+    assert!(harness.query_by_label_contains("were not read").is_none());
+}
+
+#[test]
+fn findings_are_framed_once_the_whole_is_judged_unless_the_user_has_gone_elsewhere() {
+    let judged = |keys: &[Key]| {
+        let mut harness = window([outline()]);
+        press(&mut harness, keys);
+        let report = report::check(run(TWO_LEADERS).trace(), &[], &Options::default());
+        harness.state_mut().take_in(whole());
+        harness.state_mut().take_in(Step::Checked(Box::new(report)));
+        harness.run();
+        harness.state().state.finding
+    };
+    assert!(judged(&[]).is_some());
+    assert_eq!(judged(&[Key::W]), None);
+}
+
+/// Two peers under a simulator: what takes a second there takes a microsecond.
+const SIMULATED: &str = r#"
+    {"ts":1000,"sim":1000000000,"peer":0,"task":1,"term":1,"kind":"role","role":"leader"}
+    {"ts":2000,"sim":2000000000,"peer":1,"task":2,"term":1,"kind":"role","role":"leader"}
+    {"ts":3000,"sim":9000000000,"peer":1,"task":2,"term":1,"kind":"log","msg":"late"}
+"#;
+
+fn opened(jsonl: &str) -> Step {
+    let run = run(jsonl);
+    let scene = run.facts(Scene::new);
+    Step::Opened(run, Box::new(scene), Vec::new())
+}
+
+/// Shows frames until nothing is on its way: what is drawn anew is made by a thread.
+fn settle(harness: &mut Harness<'_, App>) {
+    while harness.state().redrawing.is_some() {
+        harness.step();
+        thread::yield_now();
+    }
+    harness.run();
+}
+
+fn axis(harness: &Harness<'_, App>) -> Axis {
+    harness.state().loaded.as_ref().expect("it is open").scene.axis()
+}
+
+/// Goes to the next axis so many times.
+fn go_round(harness: &mut Harness<'_, App>, times: usize) {
+    for _ in 0..times {
+        press(harness, &[Key::C]);
+        settle(harness);
+    }
+}
+
+#[test]
+fn a_simulated_run_is_shown_on_either_clock() {
+    let report = report::check(run(SIMULATED).trace(), &[], &Options::default());
+    let mut harness = window([opened(SIMULATED), Step::Checked(Box::new(report))]);
+    let span = |harness: &Harness<'_, App>| harness.state().loaded.as_ref().expect("it is open").scene.span;
+    press(&mut harness, &[Key::Num0, Key::ArrowDown, Key::ArrowDown]);
+    let event = harness.state().state.event;
+    let marks = |harness: &Harness<'_, App>| harness.state().loaded.as_ref().map(|it| it.scene.marks.all().len());
+    let (real, marked) = (harness.state().state.view, marks(&harness));
+    assert_eq!((span(&harness), real), (Span::new(1_000, 3_000), Span::new(1_000, 3_000).fit()));
+    harness.get_by_label("time axis: real time").click();
+    harness.run();
+    settle(&mut harness);
+    harness.get_by_label("time axis: simulated time");
+    assert_eq!(span(&harness), Span::new(1_000_000_000, 9_000_000_000));
+    assert_eq!((harness.state().state.view, marks(&harness)), (span(&harness).fit(), marked));
+    assert!(event.is_some() && harness.state().state.event == event);
+    go_round(&mut harness, 2);
+    assert_eq!((axis(&harness), harness.state().state.view), (Axis::Real, real));
+}
+
+#[test]
+fn round_all_axes_one_comes_back_to_where_one_was() {
+    let mut harness = window([whole()]);
+    press(&mut harness, &[Key::ArrowDown, Key::ArrowRight, Key::ArrowRight, Key::W, Key::W]);
+    let place = |harness: &Harness<'_, App>| (axis(harness), harness.state().state.view, harness.state().state.event);
+    let there = place(&harness);
+    go_round(&mut harness, 1);
+    harness.get_by_label("time axis: idle time left out");
+    let time = |harness: &Harness<'_, App>| harness.state().loaded.as_ref().map(|it| (it.scene.time, it.scene.span));
+    let (real, shown) = time(&harness).expect("it is open");
+    assert!(shown.length() < real.length() / 2, "{shown:?} of {real:?}");
+    go_round(&mut harness, 1);
+    harness.get_by_label("time axis: in causal order, not to scale");
+    let causal = place(&harness);
+    assert_eq!(causal.2, there.2, "what is selected stays so");
+    go_round(&mut harness, 1);
+    assert_eq!(place(&harness), there);
+    // The way back leads over the axes, and to the same places on them.
+    press(&mut harness, &[Key::Backspace]);
+    settle(&mut harness);
+    assert_eq!(place(&harness), causal);
+    harness.key_press_modifiers(Modifiers::SHIFT, Key::Backspace);
+    harness.run();
+    settle(&mut harness);
+    assert_eq!(place(&harness), there);
+}
+
+#[test]
+fn a_moment_means_the_same_on_each_axis() {
+    for axis in [Axis::Real, Axis::Compressed, Axis::Causal] {
+        let mut harness = window([]);
+        harness.state_mut().show_on(axis);
+        harness.state_mut().at = Some(At::Time(82_000));
+        let run = run(TWO_LEADERS);
+        let scene = run.facts(|facts| Scene::on(axis, facts));
+        harness.state_mut().take_in(Step::Opened(run, Box::new(scene), Vec::new()));
+        harness.run();
+        let app = harness.state();
+        let (loaded, moment) = (app.loaded.as_ref().expect("it is open"), app.state.moment.expect("it is marked"));
+        assert_eq!((app.message(), loaded.scene.moment(loaded.run.trace(), moment)), (None, 82_000), "{axis:?}");
+        assert!(app.state.view.contains(moment), "{axis:?}");
+    }
+}
+
+#[test]
+fn what_a_run_has_not_is_no_axis_of_it() {
+    for (wanted, has) in [(Axis::Simulated, TWO_LEADERS), (Axis::Compressed, SIMULATED)] {
+        let mut harness = window([]);
+        harness.state_mut().show_on(wanted);
+        harness.state_mut().take_in(opened(has));
+        assert_eq!(harness.state().message(), Some(wanted.refusal()));
+        go_round(&mut harness, 4);
+        assert!(harness.state().is_settled() && axis(&harness) != wanted);
+    }
+}
+
+#[test]
+fn what_is_drawn_anew_of_one_run_is_never_shown_of_the_next() {
+    let mut harness = window([whole()]);
+    let context = harness.ctx.clone();
+    harness.state_mut().draw_on(&context, Axis::Causal);
+    harness.state_mut().take_in(outline());
+    settle(&mut harness);
+    assert_eq!(axis(&harness), Axis::Real);
+    assert!(harness.state().loaded.as_ref().is_some_and(Loaded::is_outline));
+}
+
+#[test]
+fn what_could_not_be_read_while_it_grew_is_shown_once_it_can_be_though_nobody_follows_it() {
+    let mut harness = window([whole()]);
+    let context = harness.ctx.clone();
+    let app = harness.state_mut();
+    app.attempt = Attempt { again: true, is_live: true, ..Attempt::default() };
+    app.take_in(Step::Failed("it was cut short".to_owned()));
+    app.apply(&context, &Command::Reload);
+    app.loading = None;
+    app.take_in(opened("{\"ts\":1,\"task\":1,\"kind\":\"log\",\"msg\":\"\"}"));
+    assert_eq!(app.loaded.as_ref().map(Loaded::events), Some(1));
+}
+
+#[test]
+fn whoever_turns_round_on_the_way_to_another_axis_is_on_his_way_no_more() {
+    let mut harness = window([whole()]);
+    go_round(&mut harness, 2);
+    let context = harness.ctx.clone();
+    let app = harness.state_mut();
+    app.apply(&context, &Command::Back);
+    assert!(app.state.is_coming() && app.redrawing.is_some());
+    // The next one is that which is still shown.
+    app.apply(&context, &Command::NextAxis);
+    assert!(!app.state.is_coming() && app.redrawing.is_none());
+}
+
+#[test]
+fn whoever_chooses_another_axis_while_a_run_is_read_again_gets_it() {
+    let mut harness = window([whole()]);
+    go_round(&mut harness, 1);
+    // What is read now was asked for before that.
+    harness.state_mut().attempt = Attempt { again: true, axis: Axis::Real, ..Attempt::default() };
+    harness.state_mut().take_in(whole());
+    settle(&mut harness);
+    assert_eq!((axis(&harness), harness.state().message()), (Axis::Compressed, None));
+}

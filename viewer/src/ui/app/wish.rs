@@ -1,0 +1,68 @@
+//! Where `--at` leads: a wish becomes commands, or a sentence that says what there is instead.
+
+use peerscope_analyzer::model::EventId;
+use peerscope_analyzer::report::escape::clip;
+
+use crate::args::At;
+use crate::control::command::Command;
+use crate::control::state::Loaded;
+use crate::data::words;
+use crate::time::timescale::Span;
+
+/// So many events before and after the one that was asked for are shown with it.
+const AROUND: u32 = 100;
+/// So many findings are named to whoever asked for one that is not there.
+const MOST_NAMED: usize = 12;
+
+/// What leads to `at` in a run that was just opened.
+pub(super) fn commands(loaded: &Loaded, at: &At) -> Result<Vec<Command>, String> {
+    match at {
+        At::Finding(id) => Ok(vec![finding(loaded, id)?]),
+        At::Event(event) => {
+            let len = loaded.run.trace().len();
+            if *event as usize >= len {
+                return Err(format!("there is no event {event}; the trace has {len}, from 0 on"));
+            }
+            Ok(vec![Command::Show(around(loaded, EventId(*event))), Command::Select(EventId(*event))])
+        }
+        At::Time(at) => {
+            let end = loaded.scene.time.end;
+            if *at > end {
+                let words = |ns: i64| words::moment(ns, 1_000.0);
+                return Err(format!("there is no time {}; the trace ends at {}", words(*at), words(end)));
+            }
+            let trace = loaded.run.trace();
+            let place = loaded.scene.place(trace, *at);
+            let next = loaded.scene.times(trace).first_since(place);
+            Ok(vec![Command::Show(around(loaded, next)), Command::Mark(place)])
+        }
+    }
+}
+
+/// The time of the events around `event`: in all of a long trace nobody would see it.
+fn around(loaded: &Loaded, event: EventId) -> Span {
+    let trace = loaded.run.trace();
+    let Some(last) = (trace.len() as u32).checked_sub(1) else { return loaded.scene.span };
+    let times = loaded.scene.times(trace);
+    let at = |event: u32| times.at(EventId(event.min(last)));
+    // Clocks of tasks disagree by a little, so that an earlier event may have a later time.
+    let (before, after) = (at(event.0.saturating_sub(AROUND)), at(event.0.saturating_add(AROUND)));
+    Span::new(before.min(after), before.max(after)).framed()
+}
+
+/// The command that goes to the finding `id`, or a sentence with the ids that there are.
+fn finding(loaded: &Loaded, id: &str) -> Result<Command, String> {
+    let shown = clip(id, 80);
+    let findings = loaded.report.as_ref().map_or(&[][..], |report| &report.findings);
+    if let Some(place) = findings.iter().position(|finding| finding.id == id) {
+        return Ok(Command::SelectFinding(place));
+    }
+    let mut ids: Vec<&str> = findings.iter().take(MOST_NAMED).map(|finding| finding.id.as_str()).collect();
+    if findings.len() > MOST_NAMED {
+        ids.push("…");
+    }
+    match ids.is_empty() {
+        true => Err(format!("there is no finding `{shown}`; nothing was found")),
+        false => Err(format!("there is no finding `{shown}`; there are: {}", ids.join(", "))),
+    }
+}

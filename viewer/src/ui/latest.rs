@@ -1,0 +1,119 @@
+//! What would take longer than a frame has, worked out in a thread of its own: the last result stays until the next is there.
+
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, Weak};
+use std::thread;
+
+use eframe::egui::{Context, Id};
+use peerscope_analyzer::facts::Facts;
+
+use crate::data::run::Run;
+
+/// Of a run with so few events it takes less than a thread does: the result is there at once, and nothing flickers.
+const AT_ONCE: usize = 20_000;
+
+/// The last that was worked out of a run, and what it was worked out for.
+pub(crate) struct Latest<K, T> {
+    /// As long as this is here, no other run can have its place in memory.
+    run: Weak<Run>,
+    done: Option<(K, Arc<T>)>,
+    underway: Option<(K, Receiver<T>)>,
+}
+
+impl<K, T> Default for Latest<K, T> {
+    fn default() -> Self {
+        Latest { run: Weak::new(), done: None, underway: None }
+    }
+}
+
+impl<K: Clone + PartialEq, T: Send + 'static> Latest<K, T> {
+    /// What `work` makes of the run for `key`; until that is known, what was made for the key before, and which that was. One
+    /// thread works at a time: whoever asks for something else in each frame gets what there was time for.
+    pub(crate) fn of(
+        &mut self,
+        context: &Context,
+        run: &Arc<Run>,
+        key: K,
+        work: impl FnOnce(&Facts<'_>) -> T + Send + 'static,
+    ) -> Option<(K, Arc<T>)> {
+        if Weak::as_ptr(&self.run) != Arc::as_ptr(run) {
+            *self = Latest { run: Arc::downgrade(run), ..Latest::default() };
+        }
+        if let Some(result) = self.underway.as_ref().and_then(|(_, result)| result.try_recv().ok()) {
+            self.done = self.underway.take().map(|(key, _)| (key, Arc::new(result)));
+        }
+        let is_known = self.done.as_ref().is_some_and(|(of, _)| *of == key);
+        if is_known || self.underway.is_some() {
+            return self.done.clone();
+        }
+        if run.trace().len() <= AT_ONCE || is_patient(context) {
+            self.done = Some((key, Arc::new(run.facts(work))));
+            return self.done.clone();
+        }
+        let (give, result) = channel();
+        let (run, wake) = (Arc::clone(run), context.clone());
+        let work = move || {
+            // Nobody may want to know any more.
+            drop(give.send(run.facts(work)));
+            wake.request_repaint();
+        };
+        // Without a thread there is no result, and the panel says so.
+        drop(thread::Builder::new().name("latest".to_owned()).spawn(work));
+        self.underway = Some((key, result));
+        self.done.clone()
+    }
+}
+
+/// Makes all that is shown there wait for its results: a picture must not depend on how fast a thread is.
+pub(crate) fn be_patient(context: &Context) {
+    context.data_mut(|data| data.insert_temp(Id::unique("patient"), true));
+}
+
+fn is_patient(context: &Context) -> bool {
+    context.data(|data| data.get_temp(Id::unique("patient"))).unwrap_or(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_analyzer::testing::trace_from_jsonl;
+
+    use super::*;
+
+    fn run(events: usize) -> Arc<Run> {
+        Arc::new(Run::new(trace_from_jsonl(&"{\"ts\":1,\"kind\":\"log\",\"msg\":\"\"}\n".repeat(events)), Vec::new()))
+    }
+
+    #[test]
+    fn the_last_result_stays_until_the_next_is_there() {
+        let (context, run) = (Context::default(), run(AT_ONCE + 1));
+        let mut latest: Latest<u32, u32> = Latest::default();
+        let (open, gate) = channel::<()>();
+        let slow = move |_: &Facts<'_>| gate.recv().map_or(0, |()| 10);
+        assert_eq!(latest.of(&context, &run, 1, slow), None);
+        assert_eq!(latest.of(&context, &run, 2, |_| panic!("one works at a time")), None);
+        open.send(()).expect("somebody waits for it");
+        let mut first = None;
+        while first.is_none() {
+            first = latest.of(&context, &run, 1, |_| panic!("it is known, or on its way"));
+            thread::yield_now();
+        }
+        assert_eq!(first, Some((1, Arc::new(10))));
+        assert_eq!(latest.of(&context, &run, 2, |_| 20), first, "nothing goes away before the next is there");
+        let second = Some((2, Arc::new(20)));
+        while latest.of(&context, &run, 2, |_| panic!("it is known, or on its way")) != second {
+            thread::yield_now();
+        }
+    }
+
+    #[test]
+    fn of_another_run_nothing_stays_and_short_ones_need_no_thread() {
+        let context = Context::default();
+        let mut latest: Latest<u32, usize> = Latest::default();
+        let count = |facts: &Facts<'_>| facts.trace().len();
+        assert_eq!(latest.of(&context, &run(3), 1, count), Some((1, Arc::new(3))));
+        assert_eq!(latest.of(&context, &run(4), 1, count), Some((1, Arc::new(4))));
+        be_patient(&context);
+        let long = AT_ONCE + 1;
+        assert_eq!(latest.of(&context, &run(long), 1, count), Some((1, Arc::new(long))));
+    }
+}

@@ -1,0 +1,220 @@
+//! The log with a column for each peer, as `peerscope log --columns` writes it: the same words in the same order and colours,
+//! a line an event, in step with the timeline. Where there are more peers than columns have room, those are shown beside which
+//! the selected event stands; Shift and the wheel lead to the others.
+
+use std::ops::Range;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use eframe::egui::text::{LayoutJob, TextWrapping};
+use eframe::egui::{Align2, Color32, FontId, Id, Pos2, Rect, Ui, pos2, vec2};
+use peerscope_analyzer::facts::Facts;
+use peerscope_analyzer::model::{Dense, EventId, PeerId};
+use peerscope_analyzer::report::log::{by_column, describe};
+
+use super::events;
+use super::table::{MARKS, ROW, Row, Rows};
+use crate::control::command::Command;
+use crate::control::state::{Loaded, State};
+use crate::data::words::names;
+use crate::render::colors::Palette;
+
+/// A column has at least so much room, in points.
+const LEAST: f32 = 130.0;
+/// Between two columns, in points.
+const GAP: f32 = 8.0;
+/// How wide a letter of the time is, in points.
+const LETTER: f32 = 7.0;
+
+/// Which peer has which column, and which columns are in sight; kept from frame to frame.
+#[derive(Debug, Default)]
+struct Columns {
+    /// Of which run, by its scene.
+    version: u64,
+    /// From left to right.
+    peers: Vec<PeerId>,
+    /// By peer: its place there.
+    places: Vec<usize>,
+    first: usize,
+    /// What the wheel has turned beyond whole columns, in points.
+    rest: f32,
+    /// The event whose column was last brought into sight: after that the user may turn away from it.
+    followed: Option<EventId>,
+}
+
+impl Columns {
+    fn new(version: u64, peers: Vec<PeerId>) -> Columns {
+        let mut places = vec![0; peers.iter().map(|peer| peer.index() + 1).max().unwrap_or(0)];
+        peers.iter().enumerate().for_each(|(place, peer)| places[peer.index()] = place);
+        Columns { version, peers, places, ..Columns::default() }
+    }
+
+    fn place_of(&self, peer: PeerId) -> usize {
+        self.places.get(peer.index()).copied().unwrap_or(0)
+    }
+
+    /// The columns in sight where there is room for so many, after the wheel has turned by so many points, and with that of
+    /// `event`, which `peer` wrote, if it was just selected.
+    fn in_sight(&mut self, room: usize, turned: f32, event: Option<(EventId, PeerId)>) -> Range<usize> {
+        self.rest -= turned;
+        let whole = (self.rest / LEAST).trunc();
+        self.rest -= whole * LEAST;
+        self.first = self.first.saturating_add_signed(whole as isize);
+        if let Some((event, peer)) = event.filter(|(event, _)| self.followed != Some(*event)) {
+            self.followed = Some(event);
+            let place = self.place_of(peer);
+            if !(self.first..self.first + room).contains(&place) {
+                self.first = place.saturating_sub(room / 2);
+            }
+        }
+        self.first = self.first.min(self.peers.len().saturating_sub(room));
+        self.first..(self.first + room).min(self.peers.len())
+    }
+}
+
+/// Shows it in `ui`.
+pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+    let id = Id::unique("log in columns");
+    let pointed = ui.rect_contains_pointer(ui.available_rect_before_wrap());
+    let Some(rows) = Rows::new(ui, id, state, loaded) else { return };
+    let trace = loaded.run.trace();
+    let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Arc<Mutex<Columns>>>(id)));
+    let mut columns = kept.lock().unwrap_or_else(PoisonError::into_inner);
+    if columns.version != loaded.scene.version() {
+        let new = Columns::new(loaded.scene.version(), by_column(trace, trace.peers().ids()));
+        // A run that has grown, or is on another axis, has mostly the same ones: then nothing moves.
+        let (first, followed) = if new.peers == columns.peers { (columns.first, columns.followed) } else { (0, None) };
+        *columns = Columns { first, followed, ..new };
+    }
+    let last = loaded.scene.time.end / 1_000_000;
+    let time = (last.to_string().len() + 4) as f32 * LETTER;
+    let left = rows.area.left() + MARKS + time + GAP;
+    let width = (rows.area.right() - left).max(LEAST);
+    let turned = if pointed { ui.input(|input| input.smooth_scroll_delta().x) } else { 0.0 };
+    let selected = state.event.filter(|event| event.index() < trace.len());
+    let selected = selected.and_then(|event| Some((event, trace.event(event).peer()?)));
+    let in_sight = columns.in_sight(((width / LEAST) as usize).max(1), turned, selected);
+    let page = Page { columns: &columns, wide: width / in_sight.len().max(1) as f32, in_sight, left, width };
+    page.heading(ui, loaded, rows.area);
+    loaded.run.facts(|facts| {
+        for (event, area) in rows.events() {
+            page.row(ui, facts, Row { state, loaded, event }, (id.with(event.0), area), commands);
+        }
+    });
+}
+
+/// The columns in their places.
+struct Page<'c> {
+    columns: &'c Columns,
+    in_sight: Range<usize>,
+    /// Where the first begins, how wide all are together, and how wide each is, in points.
+    left: f32,
+    width: f32,
+    wide: f32,
+}
+
+impl Page<'_> {
+    fn column(&self, place: usize) -> f32 {
+        self.left + (place - self.in_sight.start) as f32 * self.wide
+    }
+
+    fn heading(&self, ui: &Ui, loaded: &Loaded, area: Rect) {
+        let (trace, palette) = (loaded.run.trace(), Palette::of(ui.visuals()));
+        let middle = area.top() + ROW / 2.0;
+        line(ui, pos2(area.left() + MARKS, middle), "ms", LEAST, palette.text_weak());
+        for place in self.in_sight.clone() {
+            let peer = self.columns.peers[place];
+            // How many more there are at either side.
+            let (before, behind) = (self.in_sight.start, self.columns.peers.len() - self.in_sight.end);
+            let is_first = place == self.in_sight.start && before > 0;
+            let is_last = place + 1 == self.in_sight.end && behind > 0;
+            let before = if is_first { format!("← {before}   ") } else { String::new() };
+            let behind = if is_last { format!("   {behind} →") } else { String::new() };
+            let title = format!("{before}{}{behind}", names::peer(trace, peer));
+            line(ui, pos2(self.column(place), middle), &title, self.wide - GAP, palette.peer(peer.index()));
+        }
+        let y = area.top() + ROW - 0.5;
+        ui.painter().hline(area.x_range(), y, ui.visuals().widgets.noninteractive.bg_stroke);
+    }
+
+    fn row(&self, ui: &Ui, facts: &Facts<'_>, row: Row<'_>, (id, area): (Id, Rect), commands: &mut Vec<Command>) {
+        let (trace, palette) = (facts.trace(), Palette::of(ui.visuals()));
+        let event = trace.event(row.event);
+        let text = names::safe(&describe(event), names::MAX_TEXT);
+        let author = event.peer().map(|peer| names::peer(trace, peer));
+        let label = format!("{}: {text}", author.as_deref().unwrap_or("nobody"));
+        let response = row.ground(ui, id, area, &label, commands);
+        let middle = area.center().y;
+        let time = events::time(facts, row.loaded.scene.clock_times(trace), row.event);
+        line(ui, pos2(area.left() + MARKS, middle), &time, LEAST, palette.text_weak());
+        let is_whole = match event.peer().map(|peer| (self.columns.place_of(peer), palette.peer(peer.index()))) {
+            // What belongs to no peer (the test, the network) is a line across all columns.
+            None => line(ui, pos2(self.left, middle), &format!("-- {text}"), self.width, palette.text_strong()),
+            Some((place, color)) if self.in_sight.contains(&place) => {
+                // Nobody else says anything in this line: it may run on over the columns behind its own.
+                let room = self.left + self.width - self.column(place);
+                line(ui, pos2(self.column(place), middle), &text, room, color)
+            }
+            Some((place, _)) => {
+                let (at, align) = match place < self.in_sight.start {
+                    true => (pos2(self.left, middle), Align2::LEFT_CENTER),
+                    false => (pos2(self.left + self.width, middle), Align2::RIGHT_CENTER),
+                };
+                let author = author.as_deref().unwrap_or_default();
+                let whose =
+                    if align == Align2::LEFT_CENTER { format!("← {author}") } else { format!("{author} →") };
+                ui.painter().text(at, align, whose, FontId::proportional(11.0), palette.text_weak());
+                false
+            }
+        };
+        if response.hovered() && !is_whole {
+            response.show_tooltip_text(label);
+        }
+    }
+}
+
+/// Writes `text` behind `at`, the middle of its left edge; gives whether all of it has room.
+fn line(ui: &Ui, at: Pos2, text: &str, width: f32, color: Color32) -> bool {
+    let mut job = LayoutJob::simple_singleline(text.to_owned(), FontId::monospace(11.5), color);
+    job.wrap = TextWrapping::truncate_at_width(width.max(1.0));
+    let galley = ui.painter().layout_job(job);
+    let is_whole = !galley.elided;
+    ui.painter().galley(at - vec2(0.0, galley.size().y / 2.0), galley, color);
+    is_whole
+}
+
+#[cfg(test)]
+mod tests {
+    use egui_kittest::Harness;
+    use egui_kittest::kittest::Queryable as _;
+
+    use super::*;
+    use crate::ui::panels::details::tests::{Bench, loaded};
+
+    #[test]
+    fn the_column_of_what_is_selected_comes_into_sight_once() {
+        let mut columns = Columns::new(1, (0..20).rev().map(PeerId::from_index).collect());
+        let event = |event: u32, peer: usize| Some((EventId(event), PeerId::from_index(peer)));
+        assert_eq!(columns.in_sight(4, 0.0, None), 0..4);
+        assert_eq!(columns.in_sight(4, 0.0, event(7, 9)), 8..12, "peer 9 has the column at 10");
+        assert_eq!(columns.in_sight(4, 2.0 * LEAST, event(7, 9)), 6..10, "the user may turn away");
+        assert_eq!(columns.in_sight(4, -1e6, event(7, 9)), 16..20);
+        assert_eq!(columns.in_sight(40, 0.0, None), 0..20);
+    }
+
+    #[test]
+    fn each_peer_has_a_column_and_the_words_are_those_of_the_log() {
+        const TALK: &str = r#"
+            {"ts":1000,"peer":0,"task":1,"kind":"log","msg":"asks {n} peers","args":{"n":2}}
+            {"ts":2000,"peer":1,"task":2,"kind":"vote","for":0}
+            {"ts":3000,"kind":"fault","what":"partition"}
+        "#;
+        let bench = Bench::new(loaded(TALK, false));
+        let show = |ui: &mut Ui, bench: &mut Bench| show(ui, &bench.state, &bench.loaded, &mut bench.commands);
+        let mut harness = Harness::builder().with_size(vec2(800.0, 200.0)).build_ui_state(show, bench);
+        harness.get_by_label("peer 0: asks 2 peers");
+        harness.get_by_label("nobody: fault what=partition");
+        harness.get_by_label("peer 1: vote for=0").click();
+        harness.run();
+        assert_eq!(harness.state().commands, [Command::Select(EventId(1))]);
+    }
+}

@@ -1,0 +1,390 @@
+//! One line to go anywhere: commands, findings, bookmarks, peers and tasks by their names, terms, moments, events.
+
+use std::sync::Arc;
+
+use eframe::egui::{
+    Align, Context, Id, Key, Layout, Modal, Modifiers, Response, RichText, ScrollArea, Sense, TextEdit, Ui, WidgetInfo,
+    accesskit::Role, vec2,
+};
+use peerscope_analyzer::model::EventId;
+use peerscope_analyzer::report::moment::Moment;
+
+use crate::control::bookmarks::Bookmark;
+use crate::control::command::{Command, NAMED, sign};
+use crate::control::recent::Recent;
+use crate::control::state::{Loaded, State};
+use crate::data::scene::Group;
+use crate::data::words::names;
+
+/// So many places are offered.
+const MOST: usize = 40;
+/// The height of an offer, in points.
+const ROW: f32 = 22.0;
+
+/// Something to go to, or to do.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Offer {
+    /// What it is called.
+    pub title: String,
+    /// What it is, or its keys.
+    pub about: String,
+    /// What is done.
+    pub command: Command,
+}
+
+/// What was typed, and which offer is chosen; kept while it is open.
+#[derive(Clone, Debug, Default)]
+struct Typed {
+    text: String,
+    chosen: usize,
+    /// What was offered last, and for what: to look through the names of all lanes takes longer than a frame may.
+    offers: Arc<Vec<Offer>>,
+    of: Option<(String, [usize; 3])>,
+}
+
+impl Typed {
+    /// What is offered for the text, looked for only if that, the run, its axis, findings or bookmarks are others than before.
+    fn offers(&mut self, state: &State, loaded: Option<&Loaded>, is_mac: bool) -> Arc<Vec<Offer>> {
+        let run = loaded.map_or((0, 0), |loaded| (loaded.scene.version() as usize, loaded.told().len()));
+        let bookmarks = state.bookmarks.as_ref().map_or(0, |all| Arc::as_ptr(all) as usize);
+        let of = Some((self.text.clone(), [run.0, run.1, bookmarks]));
+        if self.of != of {
+            (self.offers, self.of) = (Arc::new(offers(&self.text, state, loaded, is_mac)), of);
+        }
+        Arc::clone(&self.offers)
+    }
+}
+
+/// Shows it above everything else.
+pub fn show(context: &Context, state: &State, loaded: Option<&Loaded>, commands: &mut Vec<Command>) {
+    let id = Id::unique("palette");
+    let kept = context.data(|data| data.get_temp::<Typed>(id));
+    let is_new = kept.is_none();
+    let mut typed = kept.unwrap_or_default();
+    let modal = Modal::new(id).show(context, |ui| {
+        ui.set_width(560.0_f32.min(ui.ctx().content_rect().width() - 40.0));
+        // Before the text field, which would move its cursor.
+        let [down, up, enter] = [Key::ArrowDown, Key::ArrowUp, Key::Enter]
+            .map(|key| ui.input_mut(|input| input.count_and_consume_key(Modifiers::NONE, key)));
+        let field = TextEdit::singleline(&mut typed.text).desired_width(f32::INFINITY);
+        let field = ui.add(field.hint_text("12.5 ms, term 3, peer 2, #812, a task, a finding, a bookmark, a command"));
+        field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "go to"));
+        if is_new {
+            field.request_focus();
+        }
+        if field.changed() {
+            typed.chosen = 0;
+        }
+        let offers = typed.offers(state, loaded, ui.ctx().os().is_mac());
+        typed.chosen = (typed.chosen + down).saturating_sub(up).min(offers.len().saturating_sub(1));
+        let mut taken = offers.get(typed.chosen).filter(|_| enter > 0).cloned();
+        ui.add_space(4.0);
+        if offers.is_empty() {
+            ui.weak("there is nothing of that name");
+        }
+        ScrollArea::vertical().max_height(12.0 * ROW).auto_shrink([false, true]).show(ui, |ui| {
+            for (place, offer) in offers.iter().enumerate() {
+                let row = row(ui, offer, place == typed.chosen, down + up > 0);
+                if row.gained_focus() {
+                    // Tab leads from row to row as well as the arrows do.
+                    typed.chosen = place;
+                }
+                if row.clicked() {
+                    taken = Some(offer.clone());
+                }
+            }
+        });
+        taken
+    });
+    if modal.inner.is_some() || modal.should_close() {
+        context.data_mut(|data| data.remove::<Typed>(id));
+        commands.push(Command::TogglePalette);
+        // The palette itself is gone already.
+        commands.extend(modal.inner.map(|offer| offer.command).filter(|command| *command != Command::TogglePalette));
+    } else {
+        context.data_mut(|data| data.insert_temp(id, typed));
+    }
+}
+
+/// Forgets what was typed, once it is not shown: who closed it by its key begins anew as well.
+pub fn forget(context: &Context) {
+    context.data_mut(|data| data.remove::<Typed>(Id::unique("palette")));
+}
+
+/// Shows an offer.
+fn row(ui: &mut Ui, offer: &Offer, is_chosen: bool, has_moved: bool) -> Response {
+    let (rect, response) = ui.allocate_exact_size(vec2(ui.available_width(), ROW), Sense::click());
+    let label = format!("{}, {}", offer.title, offer.about);
+    response.widget_info(|| WidgetInfo::selected(Role::ListBoxOption, true, is_chosen, &label));
+    if is_chosen && has_moved {
+        response.scroll_to_me(None);
+    }
+    if is_chosen || response.hovered() {
+        let fill = if is_chosen { ui.visuals().selection.bg_fill } else { ui.visuals().widgets.hovered.weak_bg_fill };
+        ui.painter().rect_filled(rect, 3.0, fill);
+    }
+    let inner = rect.shrink2(vec2(6.0, 0.0));
+    let mut right =
+        ui.new_child(eframe::egui::UiBuilder::new().max_rect(inner).layout(Layout::right_to_left(Align::Center)));
+    right.label(RichText::new(&offer.about).size(11.0).weak());
+    let room = right.min_rect().left() - inner.left() - 8.0;
+    let left = eframe::egui::Rect::from_min_size(inner.min, vec2(room.max(20.0), inner.height()));
+    let mut left =
+        ui.new_child(eframe::egui::UiBuilder::new().max_rect(left).layout(Layout::left_to_right(Align::Center)));
+    left.add(eframe::egui::Label::new(RichText::new(&offer.title).size(13.0)).truncate().selectable(false));
+    response
+}
+
+/// What `text` may mean, the likeliest first. Without a run, only commands.
+pub fn offers(text: &str, state: &State, loaded: Option<&Loaded>, is_mac: bool) -> Vec<Offer> {
+    let text = text.trim().to_lowercase();
+    let words: Vec<&str> = text.split_whitespace().collect();
+    let is_meant = |name: &str| {
+        let name = name.to_lowercase();
+        words.iter().all(|word| name.contains(word))
+    };
+    let mut found: Vec<Offer> = loaded.map(|loaded| places(&text, loaded)).unwrap_or_default();
+    let named = NAMED.iter().filter(|named| is_meant(named.title) || is_meant(named.name));
+    found.extend(named.map(|named| Offer {
+        title: named.title.to_owned(),
+        about: named.keys.first().map_or_else(String::new, |key| sign(key, is_mac)),
+        command: named.command.clone(),
+    }));
+    if !words.is_empty() {
+        found.extend(recent(state, &is_meant));
+    }
+    if let Some(loaded) = loaded.filter(|_| !words.is_empty()) {
+        found.extend(bookmarks(state, loaded, &is_meant));
+        found.extend(findings(loaded, &is_meant));
+        let lanes = lanes(loaded, &is_meant);
+        let is_new = |offer: &Offer| !found.contains(offer);
+        let new: Vec<Offer> = lanes.into_iter().filter(is_new).collect();
+        found.extend(new);
+    }
+    found.truncate(MOST);
+    found
+}
+
+/// `12.5 ms`, `term 3`, `peer 2`, `#812`; what a number alone may be, if it is there.
+fn places(text: &str, loaded: &Loaded) -> Vec<Offer> {
+    let number = |name: &str| text.strip_prefix(name).unwrap_or(text).trim().parse::<u64>().ok();
+    let event = text.strip_prefix('#').map_or_else(|| number("event "), |number| number.parse().ok());
+    let event = event.and_then(|number| event_of(loaded, number));
+    let term = number("term ").and_then(|term| begin_of(loaded, term));
+    let found = [moment(text, loaded), event, term].into_iter().flatten();
+    found.chain(peers(text, loaded)).collect()
+}
+
+fn event_of(loaded: &Loaded, number: u64) -> Option<Offer> {
+    let event = u32::try_from(number).ok().filter(|number| (*number as usize) < loaded.run.trace().len())?;
+    Some(go_to(loaded, EventId(event), format!("event {number}")))
+}
+
+/// Where some peer was the first to be in that term.
+fn begin_of(loaded: &Loaded, term: u64) -> Option<Offer> {
+    let trace = loaded.run.trace();
+    let of_term = |event: &EventId| trace.event(*event).term().is_some_and(|of| of.0 == term);
+    let first = loaded.run.facts(|facts| facts.roles().all().iter().map(|role| role.begin).find(of_term));
+    first.map(|event| go_to(loaded, event, format!("term {term}")))
+}
+
+fn go_to(loaded: &Loaded, event: EventId, title: String) -> Offer {
+    let at = crate::data::words::moment(loaded.scene.clock_times(loaded.run.trace()).at(event), 1_000.0);
+    Offer { title, about: at, command: Command::Select(event) }
+}
+
+/// A moment with its unit, as the axis says it; without one it is in ms, as there.
+fn moment(text: &str, loaded: &Loaded) -> Option<Offer> {
+    let text = text.replace(' ', "").replace(['µ', 'μ'], "u");
+    let unit = if text.ends_with('s') { "" } else { "ms" };
+    let Moment::Time(time) = format!("time:{text}{unit}").parse().ok()? else { return None };
+    let at = i64::try_from(time).ok().filter(|at| loaded.scene.time.contains(*at))?;
+    let place = loaded.scene.place(loaded.run.trace(), at);
+    Some(Offer {
+        title: crate::data::words::moment(at, 1_000.0),
+        about: "moment".into(),
+        command: Command::Mark(place),
+    })
+}
+
+/// Peers that are called so, or have that number: whoever types a whole name means no finding that speaks of it.
+fn peers(text: &str, loaded: &Loaded) -> Vec<Offer> {
+    let groups = loaded.scene.groups.iter().filter(|group| {
+        let name = group.label.to_lowercase();
+        group.peer.is_some() && !text.is_empty() && (name == text || name.strip_prefix("peer ") == Some(text))
+    });
+    groups.filter_map(|group| of_group(loaded, group)).take(MOST).collect()
+}
+
+fn of_group(loaded: &Loaded, group: &Group) -> Option<Offer> {
+    let event = group.lanes.clone().find_map(|lane| first_of(loaded, lane))?;
+    Some(Offer { title: group.label.clone(), about: "all its lanes".into(), command: Command::Select(event) })
+}
+
+fn first_of(loaded: &Loaded, lane: usize) -> Option<EventId> {
+    let tracks = loaded.scene.lanes.get(lane)?.tracks.iter().filter(|track| !track.is_empty());
+    tracks.map(|track| track.block(0).begin).min()
+}
+
+/// What was opened before, by its name.
+fn recent(state: &State, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
+    let recent = state.settings.recent.iter().filter(|recent| is_meant(&format!("open again {}", recent.name())));
+    let offer = |recent: &Recent| Offer {
+        title: format!("Open again: {}", recent.name()),
+        about: recent.place(),
+        command: Command::Open(recent.files()),
+    };
+    recent.map(offer).collect()
+}
+
+/// Bookmarks by their notes; those without one by what they are on.
+fn bookmarks(state: &State, loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
+    let all = state.bookmarks.iter().flat_map(|all| all.iter()).enumerate();
+    let (trace, scene) = (loaded.run.trace(), &loaded.scene);
+    // By the clock, whatever the axis shows.
+    let at = |bookmark: &Bookmark| match bookmark.event.filter(|event| (event.0 as usize) < trace.len()) {
+        Some(event) => scene.clock_times(trace).at(event),
+        None => scene.moment(trace, bookmark.on_axis(trace, scene)),
+    };
+    let offer = |(place, bookmark): (usize, &Bookmark)| {
+        let what = bookmark.what.as_deref().unwrap_or("a moment");
+        let title = if bookmark.note.is_empty() { what } else { &bookmark.note };
+        is_meant(&format!("bookmark {title}")).then(|| Offer {
+            title: title.to_owned(),
+            about: format!("bookmark, {}", crate::data::words::moment(at(bookmark), 1_000.0)),
+            command: Command::GoToBookmark(place),
+        })
+    };
+    all.filter_map(offer).collect()
+}
+
+fn findings(loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
+    let Some(report) = &loaded.report else { return Vec::new() };
+    let offer = |told: &crate::control::state::Told| {
+        let finding = report.findings.get(told.finding)?;
+        let all = format!("{} {}", finding.id, finding.title);
+        let title = names::safe(&finding.title, names::MAX_TEXT);
+        is_meant(&all).then(|| Offer {
+            title,
+            about: finding.id.clone(),
+            command: Command::SelectFinding(told.finding),
+        })
+    };
+    loaded.told().iter().filter_map(offer).collect()
+}
+
+/// Groups and lanes by their names; one goes to the first thing that stands there.
+fn lanes(loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
+    let scene = &loaded.scene;
+    let mut found = Vec::new();
+    for group in &scene.groups {
+        found.extend(is_meant(&group.label).then(|| of_group(loaded, group)).flatten());
+        for lane in group.lanes.clone() {
+            let Some(what) = scene.lanes.get(lane).filter(|what| is_meant(&format!("{} {}", group.label, what.label)))
+            else {
+                continue;
+            };
+            found.extend(first_of(loaded, lane).map(|event| Offer {
+                title: what.label.clone(),
+                about: group.label.clone(),
+                command: Command::Select(event),
+            }));
+            if found.len() >= MOST {
+                return found;
+            }
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use peerscope_analyzer::facts::Facts;
+    use peerscope_analyzer::report::{Options, check_facts};
+    use peerscope_analyzer::testing::trace_from_jsonl;
+
+    use super::{Offer, *};
+    use crate::control::state::Settings;
+    use crate::data::run::Run;
+    use crate::data::scene::Scene;
+
+    fn two_leaders() -> Loaded {
+        let trace = trace_from_jsonl(include_str!("../../../tests/app/two_leaders.jsonl"));
+        let run = Arc::new(Run::new(trace, Vec::new()));
+        let scene = run.facts(Scene::new);
+        let report = run.facts(|facts: &Facts<'_>| check_facts(facts, &Options::default()));
+        let mut loaded = Loaded::new(Vec::new(), run, scene);
+        loaded.judge(report);
+        loaded
+    }
+
+    /// What is offered to whoever has set nothing.
+    fn offers(text: &str, loaded: Option<&Loaded>, is_mac: bool) -> Vec<Offer> {
+        super::offers(text, &State::new(Settings::default()), loaded, is_mac)
+    }
+
+    #[test]
+    fn bookmarks_are_found_by_their_notes() {
+        let loaded = two_leaders();
+        let mut state = State::new(Settings::default());
+        let event = Bookmark::on(loaded.run.trace(), EventId(3));
+        let noted = Bookmark { note: "the OLD vote".into(), ..event.clone() };
+        state.bookmarks.replace(Arc::new(vec![event, noted]));
+        let found = |text: &str| -> Vec<Command> {
+            let offers = super::offers(text, &state, Some(&loaded), false).into_iter();
+            let commands = offers.map(|offer| offer.command);
+            commands.filter(|command| matches!(command, Command::GoToBookmark(_))).collect()
+        };
+        assert_eq!(found("old vote"), [Command::GoToBookmark(1)]);
+        assert_eq!(found("rpc.send"), [Command::GoToBookmark(0)], "without a note, by what it is on");
+        assert_eq!(found("bookmark"), [Command::GoToBookmark(0), Command::GoToBookmark(1)]);
+        assert_eq!(found(""), []);
+    }
+
+    #[test]
+    fn bookmarks_say_their_time_by_the_clock_on_each_axis() {
+        let mut loaded = two_leaders();
+        let mut state = State::new(Settings::default());
+        state.bookmarks.replace(Arc::new(vec![Bookmark::on(loaded.run.trace(), EventId(8))]));
+        let about = |loaded: &Loaded| {
+            let offers = super::offers("bookmark vote", &state, Some(loaded), false).into_iter();
+            offers.map(|offer| offer.about).find(|about| about.starts_with("bookmark"))
+        };
+        assert_eq!(about(&loaded).as_deref(), Some("bookmark, 0.041 ms"));
+        let scene = loaded.run.facts(|facts| Scene::on(crate::time::axis::Axis::Causal, facts));
+        drop(loaded.redraw(scene));
+        assert_eq!(about(&loaded).as_deref(), Some("bookmark, 0.041 ms"));
+    }
+
+    #[test]
+    fn what_is_typed_may_mean_a_command_a_place_or_a_finding() {
+        let loaded = two_leaders();
+        let first = |text: &str| offers(text, Some(&loaded), false).into_iter().next();
+        let command = |text: &str| first(text).map(|offer| offer.command);
+        assert_eq!(command("zoom in"), Some(Command::ZoomIn));
+        assert_eq!(command("IN zoom"), Some(Command::ZoomIn));
+        assert_eq!(command("#3"), Some(Command::Select(EventId(3))));
+        assert!(matches!(command("two-leaders"), Some(Command::SelectFinding(_))));
+        assert!(matches!(command("0.9 ms"), Some(Command::Mark(900_000))), "{:?}", first("0.9 ms"));
+        let Some(Command::Select(event)) = command("term 2") else { panic!("{:?}", first("term 2")) };
+        assert_eq!(loaded.run.trace().event(event).term().map(|term| term.0), Some(2));
+        let title = |text: &str| first(text).map(|offer| offer.title);
+        assert_eq!(title("peer 1").as_deref(), Some("peer 1"), "not a finding that speaks of it");
+        assert_eq!(title("event 3").as_deref(), Some("event 3"));
+        // The axis says it so.
+        assert_eq!(command("900 µs"), Some(Command::Mark(900_000)));
+        assert_eq!(command("0.9"), Some(Command::Mark(900_000)));
+        let titles: Vec<String> = offers("2", Some(&loaded), false).into_iter().map(|offer| offer.title).collect();
+        assert_eq!(titles[..3], ["event 2", "term 2", "peer 2"], "a number may be each of them");
+        assert_eq!(first("no such thing at all"), None);
+        assert_eq!(first("#99999999"), None);
+    }
+
+    #[test]
+    fn without_a_run_there_are_the_commands() {
+        assert_eq!(offers("", None, false).len(), NAMED.len().min(MOST));
+        assert_eq!(offers("term 2", None, false), []);
+    }
+}

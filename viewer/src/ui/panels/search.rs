@@ -1,0 +1,54 @@
+//! The line in which one searches, above the timeline.
+
+use eframe::egui::{Button, EventFilter, Key, Modifiers, TextEdit, Ui, WidgetInfo, accesskit::Role};
+
+use crate::control::command::Command;
+
+/// What stands in the line.
+#[derive(Clone, Debug, Default)]
+pub struct Line {
+    /// What was typed.
+    pub text: String,
+    /// What came of it: how many events, or what makes no sense.
+    pub result: String,
+    /// Whether it was just opened, and takes the keys.
+    pub is_new: bool,
+}
+
+/// Shows it in `ui`; whether something else is sought now.
+pub fn show(ui: &mut Ui, line: &mut Line, commands: &mut Vec<Command>) -> bool {
+    ui.horizontal(|ui| {
+        let [back, on, close] =
+            [(Modifiers::SHIFT, Key::Enter), (Modifiers::NONE, Key::Enter), (Modifiers::NONE, Key::Escape)].map(
+                // Only while the field has them: elsewhere they are keys of the timeline.
+                |(held, key)| {
+                    let is_here = ui.memory(|memory| memory.has_focus(ui.scope_id().with("query")));
+                    is_here && ui.input_mut(|input| input.consume_key(held, key))
+                },
+            );
+        let field = TextEdit::singleline(&mut line.text).id(ui.scope_id().with("query")).desired_width(360.0);
+        let field = ui.add(field.hint_text("kind:lock.wait  peer:2  >5ms  or words"));
+        field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "find events"));
+        if field.has_focus() {
+            // Escape closes the line; without this it would merely leave the field.
+            let keeps = EventFilter { horizontal_arrows: true, vertical_arrows: true, escape: true, tab: false };
+            ui.memory_mut(|memory| memory.set_focus_lock_filter(field.id, keeps));
+        }
+        if std::mem::take(&mut line.is_new) {
+            field.request_focus();
+        }
+        commands.extend(back.then_some(Command::PreviousHit).or(on.then_some(Command::NextHit)));
+        if ui.add(Button::new("previous").small()).clicked() {
+            commands.push(Command::PreviousHit);
+        }
+        if ui.add(Button::new("next").small()).clicked() {
+            commands.push(Command::NextHit);
+        }
+        ui.label(&line.result);
+        if close || ui.add(Button::new("close").small()).clicked() {
+            commands.push(Command::ToggleSearch);
+        }
+        field.changed()
+    })
+    .inner
+}

@@ -1,0 +1,259 @@
+//! Rows of events, one each, in step with the timeline.
+//!
+//! They are virtual: what is kept is the number of the first row, and only the rows that fit are laid out, so that ten million
+//! events cost what twenty do. (A scroll area would be 180 million points high, and its f32 would jump by 16 points.)
+//! They follow the moment that was asked for, else the selected event, else the selected finding's first witness, and where
+//! neither can be seen, the beginning of the visible time; the wheel and the bar at the right move them freely until one of
+//! these changes.
+
+use std::ops::Range;
+
+use eframe::egui::{
+    Align2, CornerRadius, FontId, Id, Rect, Response, Sense, Stroke, StrokeKind, Ui, WidgetInfo, accesskit::Role, pos2,
+    vec2,
+};
+use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::model::{Dense, EventId};
+
+use crate::control::command::Command;
+use crate::control::state::{Loaded, State};
+use crate::render::colors::Palette;
+use crate::time::timescale::Span;
+
+/// The height of a row, in points.
+pub(super) const ROW: f32 = 18.0;
+/// The width of the bar at the right, in points.
+const BAR: f32 = 10.0;
+/// A row's first points are for the marks of witnesses.
+pub(super) const MARKS: f32 = 22.0;
+
+/// What the rows follow: a moment that was asked for, the selected event, the selected finding, the visible time.
+type Followed = (Option<i64>, Option<EventId>, Option<usize>, Span);
+
+/// The rows that a frame shows.
+pub(super) struct Rows {
+    /// Where they stand, with the heading above them.
+    pub(super) area: Rect,
+    /// The numbers of their events.
+    events: Range<usize>,
+}
+
+impl Rows {
+    /// Takes all that is left of `ui`. If there is nothing to list, that is said, and there are no rows.
+    pub(super) fn new(ui: &mut Ui, id: Id, state: &State, loaded: &Loaded) -> Option<Rows> {
+        let trace = loaded.run.trace();
+        let rect = ui.available_rect_before_wrap();
+        ui.allocate_rect(rect, Sense::hover());
+        let instead = match (loaded.is_outline(), loaded.is_given_up()) {
+            (true, false) => Some("events are listed when all have been read"),
+            (true, true) => Some("the events could not be read"),
+            (false, _) => trace.is_empty().then_some("the trace has no events"),
+        };
+        if let Some(words) = instead {
+            let (font, color) = (FontId::proportional(12.0), ui.visuals().weak_text_color());
+            ui.painter().text(rect.center(), Align2::CENTER_CENTER, words, font, color);
+            return None;
+        }
+        let area = Rect::from_min_max(rect.min, pos2(rect.right() - BAR - 2.0, rect.bottom()));
+        let rows = ((rect.height() - ROW) / ROW).floor().max(1.0) as usize;
+        let mut place = ui.data(|data| data.get_temp::<Place>(id)).unwrap_or_default();
+        place.follow(loaded, state, rows);
+        if ui.rect_contains_pointer(rect) {
+            place.turn(ui.input(|input| input.smooth_scroll_delta().y), trace.len(), rows);
+        }
+        let bar = Rect::from_min_max(pos2(rect.right() - BAR, rect.top() + ROW), rect.max);
+        place.drag(ui, id.with("bar"), bar, trace.len(), rows);
+        place.first = place.first.min(trace.len().saturating_sub(rows));
+        ui.data_mut(|data| data.insert_temp(id, place));
+        ui.set_clip_rect(ui.clip_rect().intersect(rect));
+        // One more than fits: its upper part fills what is left below.
+        Some(Rows { area, events: place.first..(place.first + rows + 1).min(trace.len()) })
+    }
+
+    /// The events, and where the row of each stands.
+    pub(super) fn events(&self) -> impl Iterator<Item = (EventId, Rect)> {
+        let area = self.area;
+        let row = move |line: usize| pos2(area.left(), area.top() + ROW * (line + 1) as f32);
+        let rows = self.events.clone().enumerate();
+        rows.map(move |(line, event)| (EventId(event as u32), Rect::from_min_size(row(line), vec2(area.width(), ROW))))
+    }
+}
+
+/// Where the rows are; kept from frame to frame.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+struct Place {
+    /// The first.
+    first: usize,
+    /// What the wheel has turned beyond whole rows, in points.
+    rest: f32,
+    /// What they last followed.
+    followed: Option<Followed>,
+}
+
+impl Place {
+    /// Goes where the selection or the visible time has gone since the last frame.
+    fn follow(&mut self, loaded: &Loaded, state: &State, rows: usize) {
+        let now = (state.moment, state.event, state.finding, state.view);
+        let before = self.followed.replace(now);
+        if before != Some(now) {
+            // What was just selected is to be read, also if it began before the visible time.
+            let is_new = state.event.is_some() && before.is_none_or(|(_, event, ..)| event != state.event);
+            self.settle(loaded, state, rows, is_new);
+        }
+    }
+
+    /// Shows what comes next after the moment that was asked for, else the selected event if it `is_new` or the timeline shows
+    /// it; else the first witness of the selected finding; else the beginning of the visible time.
+    fn settle(&mut self, loaded: &Loaded, state: &State, rows: usize, is_new: bool) {
+        let trace = loaded.run.trace();
+        let seen = |event: &EventId| {
+            (event.0 as usize) < trace.len() && (is_new || state.view.contains(loaded.scene.times(trace).at(*event)))
+        };
+        let witness = || {
+            let finding = loaded.report.as_ref()?.findings.get(state.finding?)?;
+            finding.witnesses.first().map(|witness| EventId(witness.event))
+        };
+        match state.event.or_else(witness).filter(seen).filter(|_| state.moment.is_none()) {
+            Some(event) => {
+                let row = event.0 as usize;
+                if row < self.first || row >= self.first + rows {
+                    self.first = row.saturating_sub(rows / 2);
+                }
+            }
+            None => {
+                self.first = loaded.scene.times(trace).first_since(state.moment.unwrap_or(state.view.begin)).index()
+            }
+        }
+        self.rest = 0.0;
+    }
+
+    /// Moves by so many points of the wheel; more than 0 is up.
+    fn turn(&mut self, points: f32, len: usize, rows: usize) {
+        if points == 0.0 {
+            return;
+        }
+        self.rest -= points;
+        let whole = (self.rest / ROW).trunc();
+        self.rest -= whole * ROW;
+        let most = len.saturating_sub(rows);
+        self.first = self.first.saturating_add_signed(whole as isize).min(most);
+    }
+
+    /// The bar at the right: shows where the rows are, and takes them where it is dragged.
+    fn drag(&mut self, ui: &Ui, id: Id, bar: Rect, len: usize, rows: usize) {
+        let most = len.saturating_sub(rows);
+        if most == 0 {
+            return;
+        }
+        let response = ui.interact(bar, id, Sense::click_and_drag());
+        response.widget_info(|| WidgetInfo::labeled(Role::ScrollBar, true, "scroll the events"));
+        let handle = (bar.height() * rows as f32 / len as f32).clamp(24.0_f32.min(bar.height()), bar.height());
+        let room = (bar.height() - handle).max(1.0);
+        if let Some(at) = response.interact_pointer_pos() {
+            let share = f64::from(((at.y - bar.top() - handle / 2.0) / room).clamp(0.0, 1.0));
+            self.first = (share * most as f64).round() as usize;
+            self.rest = 0.0;
+        }
+        let top = bar.top() + room * (self.first.min(most) as f64 / most as f64) as f32;
+        let handle = Rect::from_min_size(pos2(bar.left() + 2.0, top), vec2(bar.width() - 4.0, handle));
+        let visuals = ui.style().interact(&response);
+        ui.painter().rect_filled(handle, CornerRadius::same(3), visuals.bg_fill);
+    }
+}
+
+/// An event as a row.
+#[derive(Clone, Copy)]
+pub(super) struct Row<'s> {
+    pub(super) state: &'s State,
+    pub(super) loaded: &'s Loaded,
+    pub(super) event: EventId,
+}
+
+impl Row<'_> {
+    /// What lies behind the words: whether the event is selected, pointed at, in the visible time, and a witness. `label` is
+    /// what the row is called for those who hear it. A click selects the event, two frame it.
+    pub(super) fn ground(&self, ui: &Ui, id: Id, area: Rect, label: &str, commands: &mut Vec<Command>) -> Response {
+        let response = ui.interact(area, id, Sense::click());
+        let selected = self.is_selected();
+        response.widget_info(|| WidgetInfo::selected(Role::Row, true, selected, label));
+        let at = self.loaded.scene.times(self.loaded.run.trace()).at(self.event);
+        let visuals = ui.visuals();
+        let fill = if selected {
+            Some(visuals.selection.bg_fill)
+        } else if response.hovered() {
+            Some(visuals.widgets.hovered.weak_bg_fill)
+        } else {
+            self.state.view.contains(at).then_some(visuals.faint_bg_color)
+        };
+        if let Some(fill) = fill {
+            ui.painter().rect_filled(area, CornerRadius::ZERO, fill);
+        }
+        if response.has_focus() {
+            ui.painter().rect_stroke(area, CornerRadius::ZERO, visuals.selection.stroke, StrokeKind::Inside);
+        }
+        self.mark(ui, area);
+        // The second click of two quick ones may be on another row than the first.
+        if response.clicked() {
+            commands.push(Command::Select(self.event));
+        }
+        if response.double_clicked() {
+            commands.push(Command::FitSelection);
+        }
+        response
+    }
+
+    /// Whether its event is the selected one.
+    pub(super) fn is_selected(&self) -> bool {
+        self.state.event == Some(self.event)
+    }
+
+    /// The mark of a witness: its number in the selected finding's proof, or a bar in the colour of another's; and a point
+    /// for what was looked for.
+    fn mark(&self, ui: &Ui, area: Rect) {
+        let palette = Palette::of(ui.visuals());
+        if self.state.found.has(self.event) {
+            let tip = pos2(area.left() + 10.0, area.center().y);
+            let corners = vec![tip, tip + vec2(-6.0, -4.5), tip + vec2(-6.0, 4.5)];
+            ui.painter().add(eframe::egui::Shape::convex_polygon(corners, palette.found(), Stroke::NONE));
+        }
+        let finding = self.state.finding.and_then(|place| self.loaded.report.as_ref()?.findings.get(place));
+        let number = finding.and_then(|finding| {
+            let place = finding.witnesses.iter().position(|witness| witness.event == self.event.0)?;
+            Some((place + 1, finding.severity))
+        });
+        // The same colour as in the proof and on the timeline: that of the finding that is told.
+        let Some(severity) = number.map(|(_, severity)| severity).or_else(|| self.severity()) else { return };
+        let color = palette.severity(severity);
+        let bar = Rect::from_min_size(area.min, vec2(3.0, area.height()));
+        ui.painter().rect_filled(bar, CornerRadius::ZERO, color);
+        if let Some((number, _)) = number {
+            let center = pos2(area.left() + 12.0, area.center().y);
+            ui.painter().circle(center, 7.0, ui.visuals().panel_fill, Stroke::new(1.5, color));
+            ui.painter().text(center, Align2::CENTER_CENTER, number, FontId::proportional(10.0), color);
+        }
+    }
+
+    fn severity(&self) -> Option<Severity> {
+        self.loaded.scene.marks.of(self.event).map(|mark| mark.severity)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn places_stay_within_the_trace() {
+        let mut place = Place::default();
+        place.turn(1e9, 100, 10);
+        assert_eq!(place.first, 0);
+        place.turn(-1e9, 100, 10);
+        assert_eq!(place.first, 90);
+        place.turn(9.0, 100, 10);
+        assert_eq!(place.first, 90, "half a row is no row");
+        place.turn(9.0, 100, 10);
+        assert_eq!(place.first, 89);
+        place.turn(-1e9, 3, 10);
+        assert_eq!(place.first, 0);
+    }
+}

@@ -1,0 +1,191 @@
+//! Who waits for whom at the moment of what is selected: boxes and arrows; a click on a box leads to where that wait began.
+
+use std::ops::Range;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use eframe::egui::text::{LayoutJob, TextWrapping};
+use eframe::egui::{
+    Color32, CornerRadius, CursorIcon, FontId, Id, Painter, Pos2, Rect, RichText, ScrollArea, Sense, Stroke,
+    StrokeKind, TextFormat, Ui, Vec2, WidgetInfo, accesskit::Role, pos2, vec2,
+};
+use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::model::EventId;
+
+use super::focus;
+use crate::analysis::waiting::{Node, Outlook, Waiting};
+use crate::control::command::Command;
+use crate::control::state::{Loaded, State};
+use crate::data::lane::Look;
+use crate::data::words::{moment, names};
+use crate::render::colors::Palette;
+use crate::ui::latest::Latest;
+
+/// The size of a box, in points.
+const WIDTH: f32 = 200.0;
+const HEIGHT: f32 = 38.0;
+/// The room between two boxes of a row, and between two rows.
+const BESIDE: f32 = 32.0;
+const BELOW: f32 = 22.0;
+/// So much room a circle has around it.
+const AROUND: f32 = 11.0;
+
+/// The last drawing, by the event after which it is so; kept from frame to frame.
+type Kept = Arc<Mutex<Latest<EventId, Waiting>>>;
+
+/// Shows it in `ui`.
+pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+    let Some(event) = last_before(state, loaded) else {
+        ui.weak("who waits for whom is known when all events have been read");
+        return;
+    };
+    let Some((event, waiting)) = kept(ui, loaded, event) else {
+        ui.weak("who waits for whom is being worked out…");
+        return;
+    };
+    let at = loaded.scene.clock_times(loaded.run.trace()).at(event);
+    ui.horizontal_wrapped(|ui| {
+        ui.label(RichText::new(format!("Who waits for whom at {}", moment(at, 1_000.0))).size(12.0).strong());
+        ui.label(RichText::new(summary(&waiting)).size(12.0).weak());
+    });
+    ScrollArea::both().id_salt("waiting").auto_shrink(false).show(ui, |ui| {
+        draw(ui, state, &waiting, commands);
+        focus::follow(ui);
+    });
+}
+
+/// The last event that has happened at the moment of what is selected; without anything selected, of the trace.
+fn last_before(state: &State, loaded: &Loaded) -> Option<EventId> {
+    let trace = loaded.run.trace();
+    let last = EventId(trace.len().checked_sub(1)? as u32);
+    if loaded.is_outline() {
+        return None;
+    }
+    let finding = || loaded.report.as_ref()?.findings.get(state.finding?);
+    let witness = || finding()?.witnesses.iter().map(|witness| EventId(witness.event)).max();
+    let times = loaded.scene.times(trace);
+    let asked = state.moment.map(|at| EventId(times.first_since(at.saturating_add(1)).0.saturating_sub(1)));
+    Some(asked.or(state.event).or_else(witness).map_or(last, |event| event.min(last)))
+}
+
+/// The drawing of that moment; until it is there, the one before, and of which moment that is.
+fn kept(ui: &Ui, loaded: &Loaded, event: EventId) -> Option<(EventId, Arc<Waiting>)> {
+    let id = Id::unique("who waits for whom");
+    let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Kept>(id)));
+    let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
+    kept.of(ui.ctx(), &loaded.run, event, move |facts| Waiting::at(facts, event))
+}
+
+fn summary(waiting: &Waiting) -> String {
+    let tasks = match waiting.tasks {
+        0 => return "nobody waits for anybody".into(),
+        1 => "1 task waits".into(),
+        several => format!("{} wait", names::count(several, "task")),
+    };
+    let (certain, possible): (Vec<_>, Vec<_>) = waiting.circles.iter().partition(|cycle| waiting.is_deadlock(cycle));
+    let possible = match possible.len() {
+        0 => String::new(),
+        cycles => format!(", {}", names::count(cycles, "unconfirmed cycle")),
+    };
+    let circles = match &certain[..] {
+        [] => String::new(),
+        [circle] => format!(", {} of them in a circle: those can never go on", circle.len()),
+        several => format!(", {} circles of them can never go on", several.len()),
+    };
+    let more = if waiting.left_out == 0 { String::new() } else { format!("; {} are not drawn", waiting.left_out) };
+    format!("{tasks}{circles}{possible}{more}")
+}
+
+fn draw(ui: &mut Ui, state: &State, waiting: &Waiting, commands: &mut Vec<Command>) {
+    let palette = Palette::of(ui.visuals());
+    let columns = waiting.nodes.iter().map(|node| node.column + 1).max().unwrap_or(0) as f32;
+    let rows = waiting.nodes.iter().map(|node| node.row + 1).max().unwrap_or(0) as f32;
+    let size = vec2(columns * (WIDTH + BESIDE) + AROUND, rows * (HEIGHT + BELOW) + 2.0 * AROUND);
+    let (all, _) = ui.allocate_exact_size(size, Sense::hover());
+    let origin = all.min + vec2(AROUND, AROUND);
+    let area = |node: &Node| {
+        let at = vec2(node.column as f32 * (WIDTH + BESIDE), node.row as f32 * (HEIGHT + BELOW));
+        Rect::from_min_size(origin + at, vec2(WIDTH, HEIGHT))
+    };
+    let painter = ui.painter().clone();
+    let color_of = |cycle: &Range<usize>| {
+        palette.severity(if waiting.is_deadlock(cycle) { Severity::Error } else { Severity::Info })
+    };
+    for circle in &waiting.circles {
+        let around = waiting.nodes[circle.clone()].iter().map(area).fold(Rect::NOTHING, Rect::union);
+        painter.rect_stroke(around.expand(AROUND - 1.0), 6.0, Stroke::new(1.5, color_of(circle)), StrokeKind::Inside);
+    }
+    for (place, node) in waiting.nodes.iter().enumerate() {
+        let cycle = waiting.circles.iter().find(|circle| circle.contains(&place));
+        let color = cycle.map_or(palette.text_weak(), color_of);
+        if let Some(whom) = node.waits_for {
+            arrow(&painter, area(node), area(&waiting.nodes[whom]), Stroke::new(1.5, color));
+        }
+    }
+    for (place, node) in waiting.nodes.iter().enumerate() {
+        let rect = area(node);
+        let response = ui.interact(rect, ui.scope_id().with(("task that waits", place)), Sense::click());
+        let label = format!("{}: {}", node.name, node.deed);
+        let is_selected = state.event == Some(node.event);
+        response.widget_info(|| WidgetInfo::selected(Role::Button, true, is_selected, &label));
+        if ui.is_rect_visible(rect) {
+            let is_near = response.hovered() || response.has_focus();
+            paint(&painter, palette, node, rect, is_selected, is_near);
+        }
+        if response.on_hover_text(label).on_hover_cursor(CursorIcon::PointingHand).clicked() {
+            commands.push(Command::Select(node.event));
+        }
+    }
+}
+
+/// A box: who, and what it does. What becomes of the task shows in the bar at its left and in its words.
+fn paint(painter: &Painter, palette: Palette, node: &Node, rect: Rect, is_selected: bool, is_near: bool) {
+    let bar = match node.outlook {
+        Outlook::Hopeless => palette.severity(Severity::Error),
+        Outlook::Waits => palette.fill(Look::WaitsForLock, 0, 0).color,
+        Outlook::Runs => palette.fill(Look::Held, 0, 0).color,
+        Outlook::Sleeps | Outlook::Ended => palette.text_weak(),
+    };
+    let ground = if is_near { palette.hovered() } else { palette.raised() };
+    painter.rect_filled(rect, CornerRadius::same(4), ground);
+    let frame = if is_selected { Stroke::new(1.5, palette.accent()) } else { Stroke::new(1.0, palette.border()) };
+    painter.rect_stroke(rect, CornerRadius::same(4), frame, StrokeKind::Inside);
+    painter.rect_filled(Rect::from_min_size(rect.min, vec2(4.0, rect.height())), CornerRadius::same(2), bar);
+    let at = rect.min + vec2(10.0, 3.0);
+    line(painter, at, &node.name, 12.0, palette.text_strong());
+    line(painter, at + vec2(0.0, 16.0), &node.deed, 11.0, palette.text());
+}
+
+/// As much of `text` in one line as a box has room for.
+fn line(painter: &Painter, at: Pos2, text: &str, size: f32, color: Color32) {
+    let mut job = LayoutJob::single_section(text.to_owned(), TextFormat::simple(FontId::proportional(size), color));
+    job.wrap = TextWrapping::truncate_at_width(WIDTH - 16.0);
+    painter.galley(at, painter.layout_job(job), color);
+}
+
+/// From a box to the one for whom it waits: beside it, above or below it; else at its left and further up.
+fn arrow(painter: &Painter, from: Rect, to: Rect, stroke: Stroke) {
+    let way = to.center() - from.center();
+    let (path, way) = if way.x == 0.0 {
+        // Two that wait for each other have two arrows between them.
+        let (way, share) = if way.y > 0.0 { (Vec2::DOWN, 0.35) } else { (Vec2::UP, 0.65) };
+        let x = from.left() + from.width() * share;
+        let (begin, end) = if way.y > 0.0 { (from.bottom(), to.top()) } else { (from.top(), to.bottom()) };
+        (vec![pos2(x, begin), pos2(x, end)], way)
+    } else if way.y == 0.0 && way.x > 0.0 {
+        (vec![from.right_center(), to.left_center()], Vec2::RIGHT)
+    } else {
+        let (begin, end) = (from.left_center(), to.right_center());
+        let turn = end.x + BESIDE * 0.4;
+        (vec![begin, pos2(turn, begin.y), pos2(turn, end.y), end], Vec2::LEFT)
+    };
+    let end = path.last().copied().unwrap_or(to.center());
+    painter.line(path, stroke);
+    head(painter, end, way, stroke.color);
+}
+
+/// The point of an arrow that goes this way.
+fn head(painter: &Painter, at: Pos2, way: Vec2, color: Color32) {
+    let (back, beside) = (at - way * 7.0, way.rot90() * 4.0);
+    let corners = vec![at, back + beside, back - beside];
+    painter.add(eframe::egui::Shape::convex_polygon(corners, color, Stroke::NONE));
+}

@@ -1,0 +1,266 @@
+//! A picture of the viewer as a file (PNG, SVG), drawn without a window: the same bytes for the same trace and arguments.
+
+mod target;
+
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use eframe::egui::epaint::{ClippedShape, ImageDelta};
+use eframe::egui::{Context, RawInput, Rect, TextureId, TextureOptions, TexturesDelta, Theme as SystemTheme, vec2};
+use peerscope_analyzer::report::escape::escape;
+
+use crate::args::{Format, Screenshot, Wish};
+use crate::control::state::{Settings, Theme};
+use crate::export::raster::{Image, Raster};
+pub use crate::export::raster::{MOST_PIXELS, SIDES, is_possible, possible};
+use crate::export::svg;
+use crate::ui::app::App;
+
+/// The most pixels that a side of a texture has.
+const MOST_TEXTURE: usize = 16_384;
+/// So many frames before the one that is drawn: panels take their sizes, and the view its place, from the frame before.
+const PASSES: usize = 8;
+
+/// Opens the traces, goes where the wish says, and writes the picture into each of the files.
+///
+/// # Errors
+/// If the traces cannot be read, there is nothing at that place, or a file cannot be written: one line that says so.
+pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
+    let line = |file: &Path, error: io::Error| format!("{}: {error}", escape(&file.to_string_lossy()));
+    // Before anything is read: whoever mistook a name should not wait for it.
+    let target = |(file, format): &(PathBuf, Format)| {
+        let target = target::of(file, &wish.traces).map_err(|error| line(file, error))?;
+        Ok((target, *format))
+    };
+    let files = screenshot.files.iter().map(target).collect::<Result<Vec<_>, String>>()?;
+    let title = title(&wish.traces);
+    let (studio, shapes) = draw(wish, screenshot)?;
+    for (file, format) in files {
+        let written = match format {
+            Format::Png => write(&file, |out| encode(out, &studio.image(shapes.clone()))),
+            Format::Svg => write(&file, |out| out.write_all(svg::drawing(&shapes, studio.size, &title).as_bytes())),
+        };
+        written.map_err(|error| line(&file, error))?;
+    }
+    Ok(())
+}
+
+/// Writes what a window has just shown of `traces`: lines and words if the file is called FILE.svg, else pixels.
+///
+/// # Errors
+/// If the file is called as no picture is, or cannot be written: one line that says so.
+pub fn save(window: &Context, shapes: Vec<ClippedShape>, file: &Path, traces: &[PathBuf]) -> Result<(), String> {
+    let line = |error: io::Error| format!("{}: {error}", escape(&file.to_string_lossy()));
+    let target = target::of(file, traces).map_err(line)?;
+    let is_called = |ending: &str| file.extension().is_some_and(|found| found.eq_ignore_ascii_case(ending));
+    if file.extension().is_some() && !is_called("png") && !is_called("svg") {
+        // As on the command line: it is a slip of the pen, and may be a trace that is not open.
+        return Err(line(io::Error::other("a picture is called FILE.png or FILE.svg")));
+    }
+    let (page, pixels_per_point) = (window.content_rect().size(), window.pixels_per_point());
+    if is_called("svg") {
+        let size = (page.x.round() as u32, page.y.round() as u32);
+        return write(&target, |out| out.write_all(svg::drawing(&shapes, size, &title(traces)).as_bytes()))
+            .map_err(line);
+    }
+    let pixels = page * pixels_per_point;
+    let primitives = window.tessellate(shapes, pixels_per_point);
+    let mut letters = TexturesDelta::default();
+    letters.push(TextureId::default(), ImageDelta::full(window.fonts(|fonts| fonts.image()), TextureOptions::LINEAR));
+    let mut raster = Raster::default();
+    raster.update(&letters);
+    letters.clear();
+    let image = raster.draw(&primitives, pixels_per_point, (pixels.x.round() as u32, pixels.y.round() as u32));
+    write(&target, |out| encode(out, &image)).map_err(line)
+}
+
+/// What a drawing is called: after what it shows, but not after where that lies.
+fn title(traces: &[PathBuf]) -> String {
+    let names = traces.iter().filter_map(|path| path.file_name()).take(8);
+    let names: Vec<String> = names.map(|name| escape(&name.to_string_lossy()).into_owned()).collect();
+    format!("Peerscope: {}", names.join(", "))
+}
+
+/// The shapes of the picture, and where they can be drawn.
+fn draw(wish: Wish, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape>), String> {
+    let Wish { traces, at, axis, waiting, past, .. } = wish;
+    let (width, height) = screenshot.size;
+    if !is_possible(screenshot.size) {
+        return Err(format!("a picture of {width}x{height} pixels is not possible: {}", possible()));
+    }
+    let theme = if screenshot.light { Theme::Light } else { Theme::Dark };
+    let mut studio = Studio::new(screenshot.size);
+    let mut app = App::patient(Settings { theme, waiting, past, ..Settings::default() });
+    app.show_on(axis);
+    if !traces.is_empty() {
+        app.open(&studio.context, traces, at);
+    }
+    // Frames are counted from when all is there: a slow machine draws the same picture.
+    app.finish_loading();
+    for _ in 0..PASSES {
+        studio.frame(&mut app);
+    }
+    if let Some(message) = app.failure() {
+        return Err(message.to_owned());
+    }
+    let shapes = studio.frame(&mut app);
+    Ok((studio, shapes))
+}
+
+/// A window's worth of egui, without a window.
+struct Studio {
+    context: Context,
+    raster: Raster,
+    size: (u32, u32),
+    frames: u32,
+}
+
+impl Studio {
+    fn new(size: (u32, u32)) -> Studio {
+        Studio { context: Context::default(), raster: Raster::default(), size, frames: 0 }
+    }
+
+    fn input(&mut self) -> RawInput {
+        self.frames += 1;
+        RawInput {
+            screen_rect: Some(Rect::from_min_size(Default::default(), vec2(self.size.0 as f32, self.size.1 as f32))),
+            // Time goes by frames and not by the clock.
+            time: Some(f64::from(self.frames) / 60.0),
+            max_texture_side: Some(MOST_TEXTURE),
+            system_theme: Some(SystemTheme::Dark),
+            focused: false,
+            ..RawInput::default()
+        }
+    }
+
+    /// The shapes of the next frame.
+    fn frame(&mut self, app: &mut App) -> Vec<ClippedShape> {
+        let input = self.input();
+        let mut output = self.context.run_ui(input, |ui| app.show(ui));
+        self.raster.update(&output.textures_delta);
+        output.textures_delta.clear();
+        output.shapes
+    }
+
+    fn image(&self, shapes: Vec<ClippedShape>) -> Image {
+        self.raster.draw(&self.context.tessellate(shapes, 1.0), 1.0, self.size)
+    }
+}
+
+/// Writes it beside `file` first, so that nobody ever sees half a picture.
+fn write(file: &Path, content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>) -> io::Result<()> {
+    // A name of its own: that of the file with something behind it may be longer than names can be.
+    let part = file.with_file_name(format!(".peerscope-{}.part", std::process::id()));
+    let written = File::create(&part).map(BufWriter::new).and_then(|mut out| {
+        content(&mut out)?;
+        out.flush()
+    });
+    let written = written.and_then(|()| fs::rename(&part, file));
+    if written.is_err() {
+        // The first error is what matters.
+        let _ = fs::remove_file(&part);
+    }
+    written
+}
+
+fn encode(out: &mut BufWriter<File>, image: &Image) -> io::Result<()> {
+    let mut encoder = png::Encoder::new(out, image.width, image.height);
+    encoder.set_color(png::ColorType::Rgba);
+    encoder.set_depth(png::BitDepth::Eight);
+    encoder.set_compression(png::Compression::Balanced);
+    let mut writer = encoder.write_header()?;
+    writer.write_image_data(&image.rgba)?;
+    writer.finish()?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::PathBuf;
+
+    use super::*;
+    use crate::args::At;
+
+    fn shot(file: PathBuf, size: (u32, u32)) -> Screenshot {
+        Screenshot { files: vec![(file, Format::Png)], size, light: false }
+    }
+
+    fn wish(trace: PathBuf, at: Option<At>) -> Wish {
+        Wish { traces: vec![trace], at, ..Wish::default() }
+    }
+
+    fn trace() -> PathBuf {
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/app/two_leaders.jsonl")
+    }
+
+    #[test]
+    fn the_same_trace_and_arguments_give_the_same_bytes_and_other_arguments_others() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let take_as = |name: &str, light: bool, at: Option<At>| {
+            let screenshot = Screenshot { light, ..shot(folder.path().join(name), (900, 500)) };
+            take(wish(trace(), at), &screenshot).expect("it can be drawn");
+            fs::read(&screenshot.files[0].0).expect("it was written")
+        };
+        let first = take_as("1.png", false, None);
+        assert!(first == take_as("2.png", false, None), "the bytes differ");
+        assert!(first != take_as("3.png", true, None), "light is as dark");
+        assert!(first != take_as("4.png", false, Some(At::Event(3))), "the place does not matter");
+        let left: Vec<_> = fs::read_dir(folder.path()).expect("it is there").collect();
+        assert_eq!(left.len(), 4, "nothing else is left behind: {left:?}");
+        let reader = png::Decoder::new(io::Cursor::new(first)).read_info().expect("it is a PNG");
+        assert_eq!((reader.info().width, reader.info().height), (900, 500));
+    }
+
+    #[test]
+    fn one_look_gives_pixels_and_a_drawing_whose_words_can_be_searched() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = |name: &str| folder.path().join(name);
+        let files = vec![(file("p.png"), Format::Png), (file("p.svg"), Format::Svg), (file("again.svg"), Format::Svg)];
+        let screenshot = Screenshot { files, ..shot(PathBuf::new(), (1400, 900)) };
+        take(wish(trace(), None), &screenshot).expect("it can be drawn");
+        let drawing = fs::read_to_string(file("p.svg")).expect("it was written");
+        assert!(drawing == fs::read_to_string(file("again.svg")).expect("it was written"), "the bytes differ");
+        assert!(fs::read(file("p.png")).expect("it was written").starts_with(b"\x89PNG"));
+        let document = roxmltree::Document::parse(&drawing).expect("it is XML");
+        let texts: Vec<&str> = document.descendants().filter_map(|node| node.text()).collect();
+        assert!(texts.contains(&"Peerscope: two_leaders.jsonl"), "{texts:?}");
+        assert!(
+            texts.contains(&"Findings") && texts.iter().any(|text| text.contains("two-leaders-in-term/1")),
+            "{texts:?}"
+        );
+    }
+
+    #[test]
+    fn a_trace_survives_being_named_as_the_picture_and_long_names_are_names() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let copy = folder.path().join("copy.jsonl");
+        fs::copy(trace(), &copy).expect("copied");
+        let error = take(wish(copy.clone(), None), &shot(copy.clone(), (300, 200))).expect_err("it would be gone");
+        assert!(error.contains("copy.jsonl") && !error.contains('\n'), "{error}");
+        assert_eq!(fs::read(&copy).expect("it is there"), fs::read(trace()).expect("it is there"));
+        let long = folder.path().join(format!("{}.png", "p".repeat(251)));
+        take(wish(copy, None), &shot(long.clone(), (300, 200))).expect("255 letters are a name");
+        assert!(fs::read(long).expect("it was written").starts_with(b"\x89PNG"));
+    }
+
+    #[test]
+    fn what_cannot_be_drawn_is_said_in_one_line() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = folder.path().join("picture.png");
+        for size in [(0, 10), (10, 0), (20_000, 10), (99, 200), (10_001, 200), (9_000, 9_000), (u32::MAX, u32::MAX)] {
+            let error = take(wish(trace(), None), &shot(file.clone(), size)).expect_err("that is no size");
+            assert!(error.contains(&size.0.to_string()) && !error.contains('\n'), "{error}");
+        }
+        let missing = folder.path().join("missing.pscope");
+        let error = take(wish(missing, None), &shot(file.clone(), (300, 200))).expect_err("there is no trace");
+        assert!(error.contains("missing.pscope") && !error.contains('\n'), "{error}");
+        let nowhere = folder.path().join("no/such/folder.png");
+        let error = take(wish(trace(), None), &shot(nowhere, (300, 200))).expect_err("there is no folder");
+        assert!(error.contains("folder.png") && !error.contains('\n'), "{error}");
+        let at = Some(At::Finding("no-such/9".to_owned()));
+        let error = take(wish(trace(), at), &shot(file.clone(), (300, 200))).expect_err("there is no such finding");
+        assert!(error.contains("no-such/9") && !error.contains('\n'), "{error}");
+        assert!(!file.exists());
+    }
+}

@@ -1,0 +1,41 @@
+//! What a bundle of messages says to whoever points at it.
+
+use eframe::egui::{Context, Id};
+
+use super::Timeline;
+use crate::data::scene::Fate;
+use crate::data::words;
+use crate::render::picture::{Bundle, Strand};
+
+/// A story, and of what it is: which scene, which messages, in how much time.
+type Told = ((u64, Vec<Strand>, i64), Vec<String>);
+
+/// How many there are, how often, how they fared, and how one sees each. That takes a look at each message, of which there may be
+/// a million: the last story is kept.
+pub(super) fn story(timeline: &Timeline<'_>, context: &Context, bundle: &Bundle) -> Vec<String> {
+    let id = Id::unique("story of a bundle");
+    let of = (timeline.loaded.scene.version(), bundle.strands.clone(), bundle.lasts);
+    if let Some((_, lines)) = context.data(|data| data.get_temp::<Told>(id)).filter(|(told, _)| *told == of) {
+        return lines;
+    }
+    let lines = tell(timeline, bundle);
+    context.data_mut(|data| data.insert_temp::<Told>(id, (of, lines.clone())));
+    lines
+}
+
+fn tell(timeline: &Timeline<'_>, bundle: &Bundle) -> Vec<String> {
+    let mut fates = [0; Fate::ALL.len()];
+    let (mut overtaken, mut copies) = (0, 0);
+    for strand in &bundle.strands {
+        let Some(route) = timeline.loaded.scene.routes.get(strand.route as usize) else { continue };
+        let legs = strand.first as usize..strand.first as usize + strand.count as usize;
+        let disorder = route.legs.disorder_within(legs.clone());
+        (overtaken, copies) = (overtaken + disorder.0, copies + disorder.1);
+        route.legs.fates_within(legs).into_iter().zip(&mut fates).for_each(|(more, fate)| *fate += more);
+    }
+    let trace = timeline.loaded.run.trace();
+    let mut lines = words::bundle_story(trace, bundle.between, &fates, bundle.lasts);
+    lines.extend(words::disorder(overtaken, copies));
+    lines.push("A click shows each of them, or less at once.".to_owned());
+    lines
+}

@@ -1,0 +1,77 @@
+//! The corner above the names of the lanes: what lanes must say to be seen, and how many are not.
+
+use eframe::egui::{
+    Align, Button, Context, EventFilter, FontId, Id, Key, Layout, Modifiers, Rect, RichText, TextEdit, Ui, UiBuilder,
+    WidgetInfo, accesskit::Role, pos2, vec2,
+};
+
+use super::Timeline;
+use crate::control::command::Command;
+use crate::data::words::names;
+
+/// How large its letters are, in points.
+const LETTERS: f32 = 11.0;
+/// Nobody types more letters than this.
+const MOST_LETTERS: usize = 200;
+
+/// Lets the user type what lanes must say.
+pub(crate) fn ask_for_lanes(context: &Context) {
+    context.memory_mut(|memory| memory.request_focus(field()));
+}
+
+fn field() -> Id {
+    Id::unique("what lanes must say")
+}
+
+/// Shows it beside the overview.
+pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Command>) {
+    let (gutter, overview) = (timeline.parts.gutter, timeline.parts.overview);
+    let corner = Rect::from_min_max(gutter.min, pos2(gutter.right() - 1.0, overview.bottom()));
+    let corner = corner.shrink2(vec2(6.0, 1.0));
+    let mut ui = ui.new_child(UiBuilder::new().max_rect(corner).layout(Layout::top_down(Align::LEFT)));
+    let spacing = ui.spacing_mut();
+    (spacing.item_spacing.y, spacing.interact_size.y, spacing.button_padding) = (1.0, 16.0, vec2(4.0, 0.0));
+    find(timeline, &mut ui, commands);
+    let hidden = timeline.state.layout.hidden();
+    if hidden > 0 {
+        let chip = RichText::new(format!("{} hidden", names::count(hidden, "lane"))).size(LETTERS);
+        let chip = ui.add(Button::new(chip).truncate()).on_hover_text("a click shows them again, as Shift+X does");
+        if chip.clicked() {
+            commands.push(Command::ShowAllLanes);
+        }
+    }
+}
+
+/// The field, if it has the keys or something stands in it; else a button that leads there.
+fn find(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Command>) {
+    let id = field();
+    let mut text = timeline.state.arranged.text.to_string();
+    let has_focus = ui.memory(|memory| memory.has_focus(id));
+    if !has_focus && text.is_empty() {
+        let button = Button::new(RichText::new("Find lanes…").size(LETTERS).color(timeline.palette.text_weak()));
+        let button = ui.add(button.frame(false)).on_hover_text("V: type what they must say");
+        if button.clicked() {
+            commands.push(Command::AskForLanes);
+        }
+        return;
+    }
+    let is_over = has_focus && ui.input_mut(|input| input.consume_key(Modifiers::NONE, Key::Escape));
+    let edit = TextEdit::singleline(&mut text).id(id).char_limit(MOST_LETTERS).desired_width(f32::INFINITY);
+    let edit = ui.add(edit.font(FontId::proportional(LETTERS)).hint_text("raft  -ticker"));
+    edit.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "what lanes must say"));
+    if edit.has_focus() {
+        // Escape shows all lanes; without this it would merely leave the field.
+        let keeps = EventFilter { horizontal_arrows: true, vertical_arrows: true, escape: true, tab: false };
+        ui.memory_mut(|memory| memory.set_focus_lock_filter(id, keeps));
+    }
+    if is_over {
+        edit.surrender_focus();
+        text.clear();
+    }
+    if *text != *timeline.state.arranged.text {
+        commands.push(Command::FilterLanes(text));
+    }
+    edit.on_hover_text(
+        "Each word must be said by the lane or its peer, and none behind a minus. Enter: done. Esc: forget them.",
+    );
+}

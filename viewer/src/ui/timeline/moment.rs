@@ -1,0 +1,19 @@
+//! What time it is at a place of the axis, in words; also where the axis is not to scale.
+
+use super::Timeline;
+use crate::data::words;
+use crate::time::timescale::TimeScale;
+
+/// So many points beside the place it is looked how fast time goes there.
+const BESIDE: f32 = 8.0;
+
+/// The time at `place`, a place on the axis that `scale` shows, with as many digits as tell it from those beside it.
+pub(super) fn at(timeline: &Timeline<'_>, scale: TimeScale, place: i64) -> String {
+    let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
+    if !scene.axis().is_adjusted() {
+        return words::moment(place, scale.ns_per_point());
+    }
+    let moment = scene.moment(trace, place);
+    let beside = scene.moment(trace, place.saturating_add(scale.ns(BESIDE)));
+    words::moment(moment, beside.saturating_sub(moment) as f64 / f64::from(BESIDE))
+}
