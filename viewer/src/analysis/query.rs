@@ -62,7 +62,7 @@ impl Query {
 fn part(word: &str) -> Result<Part, String> {
     let time = |text: &str| match format!("time:{text}").parse() {
         Ok(Moment::Time(ns)) => Ok(ns),
-        _ => Err(format!("`{word}` wants a time: >5ms, <300us")),
+        _ => Err(format!("invalid time filter `{word}`: expected a time, as in >5ms or <300us")),
     };
     if let Some(text) = word.strip_prefix('>') {
         return time(text).map(Part::Longer);
@@ -76,7 +76,9 @@ fn part(word: &str) -> Result<Part, String> {
         Some(("peer", peer)) => Part::Peer(peer.into()),
         Some(("task", task)) => Part::Task(task.into()),
         Some(("src", src)) => Part::Source(src.into()),
-        Some(("term", term)) => Part::Term(term.parse().map_err(|_| format!("`{word}` is no term: term:3"))?),
+        Some(("term", term)) => Part::Term(
+            term.parse().map_err(|_| format!("invalid term filter `{word}`: expected a number, as in term:3"))?,
+        ),
         _ => Part::Text(lower),
     })
 }

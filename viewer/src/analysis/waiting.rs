@@ -166,9 +166,9 @@ impl<'f, 't> Drawing<'f, 't> {
             Blocker::Child(child) => trace.task(child).begin.or(trace.task(child).spawn).unwrap_or(stuck.wait.begin),
         };
         let (deed, outlook) = match stuck.root {
-            Root::HolderEnded { .. } => ("has ended without releasing it", Outlook::Ended),
-            Root::Sleeping(_) => ("only waits for time to pass", Outlook::Sleeps),
-            _ => ("runs on, or hangs in what the trace does not show", Outlook::Runs),
+            Root::HolderEnded { .. } => ("ended without releasing it", Outlook::Ended),
+            Root::Sleeping(_) => ("is waiting for a timer", Outlook::Sleeps),
+            _ => ("is running, or blocked in untracked code", Outlook::Runs),
         };
         let (place, row) = (self.waiting.nodes.len(), self.next_row());
         let name = names::author(trace, event);
@@ -292,7 +292,7 @@ mod tests {
         let (lines, waiting) = drawn(CIRCLE, Some(2));
         assert_eq!(
             lines,
-            ["0 0 task 2: runs on, or hangs in what the trace does not show", "0 1 task 1: waits for b -> task 2"]
+            ["0 0 task 2: is running, or blocked in untracked code", "0 1 task 1: waits for b -> task 2"]
         );
         let outlooks: Vec<_> = waiting.nodes.iter().map(|node| node.outlook).collect();
         assert_eq!(outlooks, [Outlook::Runs, Outlook::Waits]);

@@ -37,7 +37,7 @@ impl Recent {
     pub fn place(&self) -> String {
         let folder = self.paths.first().and_then(|first| Path::new(first).parent());
         let folder = names::safe(&folder.unwrap_or(Path::new("")).to_string_lossy(), MAX_FOLDER);
-        if self.is_gone { format!("gone: {folder}") } else { folder }
+        if self.is_gone { format!("missing: {folder}") } else { folder }
     }
 
     /// As they are opened.

@@ -327,7 +327,7 @@ fn counts(times: impl Iterator<Item = i64>, span: Span) -> Vec<u32> {
 /// What stands above a group's lanes.
 fn label(trace: &Trace, whose: Whose) -> String {
     let Whose::Peer(peer) = whose else {
-        let nobodys = if trace.peers().is_empty() { "tasks and locks" } else { "outside the peers" };
+        let nobodys = if trace.peers().is_empty() { "tasks and locks" } else { "no peer" };
         return if whose == Whose::Tests { "tests" } else { nobodys }.to_owned();
     };
     let scope = trace.peers().scope(peer);

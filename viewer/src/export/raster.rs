@@ -117,7 +117,12 @@ pub fn is_possible((width, height): (u32, u32)) -> bool {
 
 /// Which sizes are possible, in words.
 pub fn possible() -> String {
-    format!("{} to {} pixels a side, {} million in all", SIDES.start(), SIDES.end(), MOST_PIXELS / 1_000_000)
+    format!(
+        "{} to {} pixels per side, at most {} million in total",
+        SIDES.start(),
+        SIDES.end(),
+        MOST_PIXELS / 1_000_000
+    )
 }
 
 #[cfg(test)]

@@ -66,7 +66,7 @@ enum Doing {
 /// How far a load is.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Progress {
-    /// What it does: "reads the files", "finds who waited for whom", "checks"; the end of a sentence.
+    /// What it does: "reads the files", "analyzing waits", "checking"; the end of a sentence.
     pub doing: &'static str,
     /// How much of that is done, from 0 to 1, where it can be known.
     pub share: Option<f32>,
@@ -98,7 +98,7 @@ impl Loading {
         let spawned = thread::Builder::new().name("load".to_owned()).spawn(move || job.run(work));
         if let Err(error) = spawned {
             // There is nobody who could fail later.
-            drop(send.send(Step::Failed(one_line(&format!("no thread to load it on: {error}")))));
+            drop(send.send(Step::Failed(one_line(&format!("cannot start the loader thread: {error}")))));
         }
         Loading { steps, shared }
     }
@@ -119,10 +119,10 @@ impl Loading {
         let reading = &self.shared.reading;
         let (doing, share) = match doing {
             doing if doing == Doing::Reads as u8 => (reading.stage().name(), Some(reading.share())),
-            doing if doing == Doing::Computes as u8 => ("finds who waited for whom", None),
-            doing if doing == Doing::Shows as u8 => ("lays out the lanes", None),
-            doing if doing == Doing::Checks as u8 => ("checks", None),
-            _ => ("is done", Some(1.0)),
+            doing if doing == Doing::Computes as u8 => ("analyzing waits", None),
+            doing if doing == Doing::Shows as u8 => ("laying out lanes", None),
+            doing if doing == Doing::Checks as u8 => ("checking", None),
+            _ => ("done", Some(1.0)),
         };
         Progress { doing, share }
     }
@@ -148,7 +148,7 @@ impl Job {
         let failed = match catch_unwind(AssertUnwindSafe(|| work(&self))) {
             Ok(Ok(())) => None,
             Ok(Err(why)) => Some(why),
-            Err(panic) => Some(format!("the viewer has a mistake, and cannot go on with this file: {}", said(&*panic))),
+            Err(panic) => Some(format!("internal error in the viewer while loading this file: {}", said(&*panic))),
         };
         memory::give_back();
         self.begin(Doing::Done);
@@ -174,7 +174,7 @@ impl Job {
         let folder = std::env::current_dir().ok();
         let (settings, mut notes) = match folder.as_deref().map_or_else(|| Ok(Settings::default()), Settings::nearest) {
             Ok(settings) => (settings, Vec::new()),
-            Err(error) => (Settings::default(), vec![format!("not used: {error}")]),
+            Err(error) => (Settings::default(), vec![format!("ignored: {error}")]),
         };
         notes.extend(settings.notes());
         let notes = reading.notes.iter().chain(&notes).map(|note| one_line(note)).collect();
@@ -227,7 +227,7 @@ impl Job {
 /// What a panic says.
 fn said(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<String>().map(String::as_str);
-    text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("it does not say why")
+    text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no panic message")
 }
 
 /// A text as one line of a sane length that is fit for the screen.

@@ -42,7 +42,7 @@ impl Axis {
         match self {
             Axis::Real => "real time",
             Axis::Simulated => "simulated time",
-            Axis::Compressed => "idle time left out",
+            Axis::Compressed => "idle time compressed",
             Axis::Causal => "in causal order, not to scale",
         }
     }
@@ -65,8 +65,8 @@ impl Axis {
     /// Why a run is not shown on it that was to be.
     pub fn refusal(self) -> &'static str {
         match self {
-            Axis::Simulated => "this program did not run under a simulator: there is only real time",
-            Axis::Compressed => "nothing is idle for long in this run: there is no time to leave out",
+            Axis::Simulated => "the trace has no simulated time: the program did not run under a simulator",
+            Axis::Compressed => "the trace has no long idle periods to compress",
             Axis::Real | Axis::Causal => "this run cannot be shown on that axis",
         }
     }

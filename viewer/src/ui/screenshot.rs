@@ -56,7 +56,7 @@ pub fn save(window: &Context, shapes: Vec<ClippedShape>, file: &Path, traces: &[
     let is_called = |ending: &str| file.extension().is_some_and(|found| found.eq_ignore_ascii_case(ending));
     if file.extension().is_some() && !is_called("png") && !is_called("svg") {
         // As on the command line: it is a slip of the pen, and may be a trace that is not open.
-        return Err(line(io::Error::other("a picture is called FILE.png or FILE.svg")));
+        return Err(line(io::Error::other("invalid screenshot name: expected FILE.png or FILE.svg")));
     }
     let (page, pixels_per_point) = (window.content_rect().size(), window.pixels_per_point());
     if is_called("svg") {
@@ -87,7 +87,7 @@ fn draw(wish: Wish, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape
     let Wish { traces, at, axis, waiting, past, .. } = wish;
     let (width, height) = screenshot.size;
     if !is_possible(screenshot.size) {
-        return Err(format!("a picture of {width}x{height} pixels is not possible: {}", possible()));
+        return Err(format!("invalid screenshot size {width}x{height}: expected {}", possible()));
     }
     let theme = if screenshot.light { Theme::Light } else { Theme::Dark };
     let mut studio = Studio::new(screenshot.size);

@@ -43,7 +43,7 @@ pub fn run(wish: Wish) -> Result<(), String> {
 }
 
 fn no_display(why: &str) -> String {
-    format!("no display: {} (--screenshot FILE.png draws a picture without one)", escape(why))
+    format!("no display: {} (--screenshot FILE.png works without one)", escape(why))
 }
 
 /// Whether a window can be asked for at all. Elsewhere than on Unix there always is a display.
@@ -114,7 +114,7 @@ impl Window {
 fn show_dialog(context: Context) -> Receiver<Option<Vec<PathBuf>>> {
     let (answer, answers) = mpsc::channel();
     thread::spawn(move || {
-        let dialog = rfd::FileDialog::new().set_title("Open traces, together one run");
+        let dialog = rfd::FileDialog::new().set_title("Open traces as one run");
         let paths = dialog.add_filter("Peerscope traces", &["pscope", "jsonl"]).pick_files();
         // If nobody waits any more, the window was closed, and so nothing is to be opened.
         let _ = answer.send(paths);

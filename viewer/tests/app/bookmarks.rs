@@ -25,7 +25,7 @@ fn says(viewer: &Viewer, words: &str) -> bool {
 /// Sets a bookmark on what is selected, with this note.
 fn bookmark(viewer: &mut Viewer, note: &str) {
     viewer.press(Key::M);
-    viewer.0.get_by_label("note of the bookmark").type_text(note);
+    viewer.0.get_by_label("bookmark note").type_text(note);
     viewer.0.run_ok();
     viewer.press(Key::Enter);
     viewer.settle();
@@ -36,7 +36,7 @@ fn a_bookmark_outlives_the_window() {
     let folder = Folder::new();
     let mut viewer = open(&folder);
     bookmark(&mut viewer, "the old vote");
-    assert!(says(&viewer, "bookmark: the old vote") && !says(&viewer, "note of the bookmark"));
+    assert!(says(&viewer, "bookmark: the old vote") && !says(&viewer, "bookmark note"));
     let kept = fs::read_to_string(marks(&folder)).expect("it is kept beside the trace");
     assert!(kept.contains("note = \"the old vote\"") && kept.contains("vote for=0"), "{kept}");
     drop(viewer);
@@ -68,7 +68,7 @@ fn escape_takes_back_a_bookmark_that_was_just_set_but_none_that_was_there() {
     bookmark(&mut viewer, "stays");
     viewer.press(Key::M);
     viewer.press(Key::Escape);
-    assert!(says(&viewer, "bookmark: stays") && !says(&viewer, "note of the bookmark"));
+    assert!(says(&viewer, "bookmark: stays") && !says(&viewer, "bookmark note"));
 }
 
 #[test]

@@ -95,11 +95,11 @@ fn a_run_that_was_opened_without_a_wish_is_followed_by_a_key() {
     let path = folder.path("run.jsonl");
     write(&path, 0, 10);
     let mut viewer = Viewer::open(&[&path], None);
-    assert!(["live", "live, at the end"].iter().all(|chip| viewer.0.query_by_label(chip).is_none()));
+    assert!(["live", "live, following"].iter().all(|chip| viewer.0.query_by_label(chip).is_none()));
     write(&path, 10, 20);
     viewer.press(Key::End);
     viewer.wait_for(20);
-    assert!(viewer.0.query_by_label("live, at the end").is_some());
+    assert!(viewer.0.query_by_label("live, following").is_some());
 }
 
 #[test]
@@ -112,11 +112,11 @@ fn whoever_writes_a_note_is_not_interrupted_by_what_comes() {
     viewer.wait_for(10);
     viewer.press(Key::J);
     viewer.press(Key::M);
-    viewer.0.get_by_label("note of the bookmark").type_text("half");
+    viewer.0.get_by_label("bookmark note").type_text("half");
     viewer.0.run_ok();
     write(&path, 10, 20);
     viewer.wait_for(20);
-    viewer.0.get_by_label("note of the bookmark").type_text(" a note");
+    viewer.0.get_by_label("bookmark note").type_text(" a note");
     viewer.0.run_ok();
     viewer.press(Key::Enter);
     viewer.settle();

@@ -35,7 +35,7 @@ fn both_forms_of_a_trace_open_and_their_findings_are_listed() {
 #[test]
 fn a_newcomer_sees_the_first_cause_and_goes_back_to_the_whole() {
     let (_folder, mut viewer) = two_leaders();
-    let first = viewer.app().state.finding.expect("the first cause is selected");
+    let first = viewer.app().state.finding.expect("the root cause is selected");
     let loaded = viewer.app().loaded.as_ref().expect("it is open");
     let span = loaded.scene.span;
     assert_eq!(loaded.report.as_ref().expect("it is judged").findings[first].id, FINDINGS[0]);
@@ -111,7 +111,7 @@ fn modifiers_tell_keys_apart() {
 fn help_shows_every_key_and_goes_away() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press(Key::Questionmark);
-    for title in ["Keys and mouse", "Next finding", "Show the whole trace"] {
+    for title in ["Keyboard and mouse", "Next finding", "Show the whole trace"] {
         assert!(viewer.0.query_all_by_label_contains(title).next().is_some(), "{title}");
     }
     let signs: String = NAMED.iter().flat_map(|named| named.keys).map(|key| sign(key, false)).collect();
@@ -199,9 +199,9 @@ fn a_menu_has_the_commands_with_their_keys_and_closes_by_escape() {
     let finding = viewer.app().state.finding;
     viewer.0.get_by_label("Go").click();
     viewer.0.run_ok();
-    assert!(viewer.0.query_by_label_contains("Lanes up").is_some());
+    assert!(viewer.0.query_by_label_contains("Scroll up").is_some());
     viewer.press(Key::Escape);
-    assert!(viewer.0.query_by_label_contains("Lanes up").is_none(), "the menu is closed");
+    assert!(viewer.0.query_by_label_contains("Scroll up").is_none(), "the menu is closed");
     assert_eq!(viewer.app().state.finding, finding, "and nothing else happened");
     viewer.0.get_by_label("View").click();
     viewer.0.run_ok();
@@ -361,7 +361,7 @@ fn who_waits_for_whom_is_shown_at_the_moment_of_what_is_selected() {
     let waits: Vec<_> = viewer.0.query_all_by_label_contains("task 22").collect();
     assert!(!waits.is_empty(), "the task that waits for its own lock has a box");
     viewer.press(Key::Num4);
-    assert!(viewer.0.query_all_by_label_contains("Who waits for whom at").next().is_none());
+    assert!(viewer.0.query_all_by_label_contains("Wait-for graph at").next().is_none());
 }
 
 #[test]

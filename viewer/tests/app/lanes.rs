@@ -54,7 +54,7 @@ fn lanes_are_found_by_what_is_typed() {
     viewer.press(Key::Escape);
     assert!(says(&viewer, "lane raft, peer 0") && !says(&viewer, "hidden"));
     assert!(viewer.0.query_by_role(Role::TextInput).is_none());
-    viewer.0.get_by_label("Find lanes…").click();
+    viewer.0.get_by_label("Filter lanes…").click();
     viewer.0.run_ok();
     assert!(viewer.0.get_by_role(Role::TextInput).is_focused());
 }

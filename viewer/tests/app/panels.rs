@@ -35,12 +35,12 @@ fn copied(viewer: &Viewer) -> Option<String> {
 fn statistics_lead_to_what_they_count() {
     let mut viewer = open(TWO_LEADERS);
     [Key::Num3, Key::Num5].into_iter().for_each(|key| viewer.press(key));
-    viewer.0.get_by_label("1 wait without an end in the trace");
-    viewer.0.get_by_label("1 hold; 1 more without an end in the trace");
+    viewer.0.get_by_label("1 wait unfinished");
+    viewer.0.get_by_label("1 hold; 1 more unfinished");
     click(&mut viewer, "1 call of 20 µs to 50 µs");
     assert_eq!(selected(&viewer).as_deref(), Some("rpc.send of 0"));
     assert_eq!(viewer.app().state.found.len(), 1, "it is marked");
-    click(&mut viewer, "state  908 µs in 1 wait without an end; the longest 908 µs, while task 22 of peer 2 had it");
+    click(&mut viewer, "state  908 µs in 1 wait unfinished; the longest 908 µs, while task 22 of peer 2 had it");
     assert_eq!(selected(&viewer).as_deref(), Some("lock.wait of 2"));
     let (state, loaded) = (&viewer.app().state, viewer.app().loaded.as_ref().expect("it is open"));
     assert_eq!(state.lane.map(|lane| loaded.scene.lanes[lane].label.as_str()), Some("state"));
@@ -48,11 +48,11 @@ fn statistics_lead_to_what_they_count() {
     click(&mut viewer, "of any peer ▾");
     click(&mut viewer, "of peer 2");
     assert!(viewer.0.query_by_label("1 call of 20 µs to 50 µs").is_none());
-    viewer.0.get_by_label("1 wait without an end in the trace");
+    viewer.0.get_by_label("1 wait unfinished");
     click(&mut viewer, "of peer 2 ▾");
     click(&mut viewer, "of any peer");
     click(&mut viewer, "of the whole trace ▾");
-    click(&mut viewer, "that begin in the visible time");
+    click(&mut viewer, "starting in the visible range");
     (0..4).for_each(|_| viewer.press(Key::W));
     assert!(viewer.0.query_by_label("1 call of 20 µs to 50 µs").is_none(), "it was earlier");
     viewer.press(Key::Num0);
@@ -104,7 +104,7 @@ fn a_source_that_cannot_be_opened_is_copied_and_it_is_said_why() {
     };
     let (why, copied) = refused(Key::J, "vim");
     assert_eq!(copied, "src/lib.rs:1");
-    assert_eq!(why, "`vim` needs a terminal, and the viewer has none for it; src/lib.rs:1 is copied");
+    assert_eq!(why, "`vim` needs a terminal, which the viewer cannot provide; src/lib.rs:1 is copied");
     let (why, copied) = refused(Key::J, "code");
     assert_eq!(copied, "../Cargo.toml:1");
     assert!(why.starts_with("there is no such file below the folder"), "{why}");

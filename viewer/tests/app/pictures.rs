@@ -24,7 +24,7 @@ fn a_picture_of_the_window_is_saved_beside_the_trace_or_where_one_says() {
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let mut viewer = Viewer::open(&[&trace], None);
     viewer.press_with(Modifiers::COMMAND, Key::S);
-    assert!(viewer.0.query_by_label("Save a picture of the window").is_some());
+    assert!(viewer.0.query_by_label("Save a screenshot of the window").is_some());
     viewer.press(Key::Enter);
     viewer.settle();
     assert!(viewer.app().message().is_some_and(|said| said.contains("lab.png")), "{:?}", viewer.app().message());
@@ -37,7 +37,7 @@ fn a_picture_of_the_window_is_saved_beside_the_trace_or_where_one_says() {
     save_as(&mut viewer, &drawing);
     viewer.settle();
     let drawing = fs::read_to_string(drawing).expect("it was written");
-    assert!(drawing.contains(">Findings<") && !drawing.contains("Save a picture"), "the question is gone by then");
+    assert!(drawing.contains(">Findings<") && !drawing.contains("Save a screenshot"), "the question is gone by then");
 }
 
 #[test]

@@ -34,20 +34,20 @@ fn the_next_window_offers_what_was_open_and_says_what_is_gone() {
     fs::remove_file(&clean).expect("it was there");
 
     let mut viewer = next_window(settings.clone());
-    assert!(viewer.0.query_by_label_contains("clean.jsonl gone: ").is_some(), "it says so before it is clicked");
+    assert!(viewer.0.query_by_label_contains("clean.jsonl missing: ").is_some(), "it says so before it is clicked");
     viewer.0.get_by_label_contains("lab.jsonl").click();
     viewer.0.run_ok();
     viewer.settle();
     assert_eq!(open(&viewer), "lab.jsonl");
     viewer.0.get_by_label("File").click();
     viewer.0.run_ok();
-    viewer.0.get_by_label_contains("Open again").click();
+    viewer.0.get_by_label_contains("Open recent").click();
     viewer.0.run_ok();
-    assert!(viewer.0.query_by_label_contains("clean.jsonl gone: ").is_some(), "and in the menu");
+    assert!(viewer.0.query_by_label_contains("clean.jsonl missing: ").is_some(), "and in the menu");
 
     let mut viewer = next_window(settings);
     viewer.press_with(Modifiers::COMMAND, Key::P);
-    viewer.0.get_by_role(Role::TextInput).type_text("again lab");
+    viewer.0.get_by_role(Role::TextInput).type_text("recent lab");
     viewer.0.run_ok();
     viewer.press(Key::Enter);
     viewer.settle();

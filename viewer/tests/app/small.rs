@@ -19,7 +19,7 @@ fn the_timeline_keeps_more_than_half_of_a_small_window() {
         let least = width * 0.55 * 0.72 - 12.0;
         assert!(strip >= least, "{strip} of {width}, at least {least}");
         assert!(rows >= height * 0.45, "{rows} of {height}");
-        for heading in ["Findings", "Proof"] {
+        for heading in ["Findings", "Witnesses"] {
             assert!(viewer.0.query_all_by_label(heading).next().is_some(), "{heading} at {width}x{height}");
         }
         viewer.press(Key::Num1);

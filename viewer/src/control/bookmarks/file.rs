@@ -23,8 +23,7 @@ const ENDS: &str = ".marks.toml";
 /// The largest that is read, in bytes.
 const MAX_BYTES: u64 = 1 << 20;
 /// What stands above all.
-const HEAD: &str =
-    "# Bookmarks of peerscope-viewer: when (ns), what was there, and a note. The viewer writes this file anew.\n";
+const HEAD: &str = "# peerscope-viewer bookmarks: time (ns), event and note. The viewer overwrites this file.\n";
 
 /// The file for the bookmarks of these traces.
 ///
@@ -47,13 +46,13 @@ pub fn read(file: &Path) -> io::Result<Vec<Bookmark>> {
     match fs::metadata(file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         // A pipe might never end.
-        Ok(there) if !there.is_file() => return Err(io::Error::other("it is no regular file")),
+        Ok(there) if !there.is_file() => return Err(io::Error::other("not a regular file")),
         _ => {}
     }
     let mut text = String::new();
     let length = File::open(file)?.take(MAX_BYTES + 1).read_to_string(&mut text)?;
     if length as u64 > MAX_BYTES {
-        return Err(io::Error::other("it is larger than 1 MiB"));
+        return Err(io::Error::other("the file is larger than 1 MiB"));
     }
     parse(&text).map_err(io::Error::other)
 }
@@ -124,13 +123,13 @@ fn parse(text: &str) -> Result<Vec<Bookmark>, String> {
         DeTable::parse(text).map_err(|error| wrong(error.span().map_or(0, |span| span.start), error.message()))?;
     let Some(bookmarks) = all.get_ref().get("bookmark") else { return Ok(Vec::new()) };
     let Some(list) = bookmarks.get_ref().as_array() else {
-        return Err(wrong(bookmarks.span().start, "[[bookmark]] is wanted"));
+        return Err(wrong(bookmarks.span().start, "expected [[bookmark]]"));
     };
     if list.len() > MOST {
-        return Err(format!("there are {} bookmarks, and {MOST} are the most", list.len()));
+        return Err(format!("too many bookmarks ({}): the limit is {MOST}", list.len()));
     }
     let read = |value: &Spanned<DeValue<'_>>| {
-        bookmark(value).ok_or_else(|| wrong(value.span().start, "`at` is wanted, in ns"))
+        bookmark(value).ok_or_else(|| wrong(value.span().start, "expected `at`, a time in ns"))
     };
     list.iter().map(read).collect()
 }

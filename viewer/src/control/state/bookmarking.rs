@@ -31,7 +31,7 @@ impl State {
     /// Carries out a command on bookmarks.
     pub(super) fn bookmark(&mut self, command: &Command, loaded: &Loaded) -> Option<Effect> {
         let Some(all) = &mut self.bookmarks else {
-            return Some(Effect::Say("bookmarks can be used as soon as all of the trace has been read"));
+            return Some(Effect::Say("bookmarks are available once the trace has loaded"));
         };
         match command {
             Command::Bookmark => return self.bookmark_here(loaded),
@@ -90,7 +90,7 @@ impl State {
             return None;
         }
         if all.len() >= MOST {
-            return Some(Effect::Say("there are 1000 bookmarks, and that is the most"));
+            return Some(Effect::Say("too many bookmarks: the limit is 1000"));
         }
         let place = all.partition_point(|old| old.at <= new.at);
         all.insert(place, new);

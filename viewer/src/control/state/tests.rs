@@ -160,7 +160,7 @@ fn a_hold_that_lasts_is_framed_with_the_circle_that_it_closes_however_much_later
     let report = loaded.report.as_ref().expect("it is judged");
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::NextFinding]);
-    let cause = &report.findings[state.finding.expect("the first cause is selected")];
+    let cause = &report.findings[state.finding.expect("the root cause is selected")];
     assert_eq!(cause.detector, "lock-held-across-rpc");
     let circle = report.findings.iter().find(|finding| finding.detector == "distributed-deadlock");
     for seen in &circle.expect("it is found").witnesses {

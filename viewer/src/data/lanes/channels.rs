@@ -73,9 +73,9 @@ impl Walk {
         let Some(first) = events.first().copied() else { return };
         let mut has_depths = false;
         match made(trace, events) {
-            None => self.unknown_from(first, end_of(trace, events), "the trace does not say when it was made"),
+            None => self.unknown_from(first, end_of(trace, events), "its creation was not recorded"),
             Some(ChanNew { flavor: Some("watch" | "broadcast"), .. }) => {
-                self.unknown = self.unknown.or(Some("each value is for all who receive"));
+                self.unknown = self.unknown.or(Some("every receiver gets every value"));
             }
             // There each value goes from hand to hand, and is nowhere in between.
             Some(ChanNew { capacity: Some(0), .. }) => {}
@@ -158,18 +158,18 @@ impl Walk {
         let (trace, events) = (material.trace, material.channels.events(row[0]));
         let made = made(trace, events);
         let room = match made {
-            Some(ChanNew { capacity: Some(0), .. }) => " without room: a send waits for its receive",
-            Some(ChanNew { capacity: Some(room), .. }) => &format!(" with room for {room}"),
+            Some(ChanNew { capacity: Some(0), .. }) => " (unbuffered)",
+            Some(ChanNew { capacity: Some(room), .. }) => &format!(" with capacity {room}"),
             _ => "",
         };
         let src = events.first().filter(|_| made.is_some()).and_then(|first| trace.event(*first).src());
-        let src = src.map_or_else(String::new, |src| format!(", made at {}", shown(src)));
+        let src = src.map_or_else(String::new, |src| format!(", created at {}", shown(src)));
         let name = name_of(SORT, &trace.tables().channels, row[0]);
         let who = match row.len() {
             1 => format!("Channel {name}{room}{src}"),
-            count => format!("{count} channels “{}” that follow each other, the first{room}{src}", stem(&name)),
+            count => format!("{count} successive channels “{}”, the first{room}{src}", stem(&name)),
         };
-        let unknown = self.unknown.map_or_else(String::new, |why| format!(" How many are in it is not known: {why}."));
+        let unknown = self.unknown.map_or_else(String::new, |why| format!(" Queue length unknown: {why}."));
         let values = names::count(self.sent, "value");
         format!("{who}: {values} sent, {} received.{unknown}", names::grouped(self.received))
     }

@@ -33,7 +33,7 @@ fn words(material: &Material<'_, '_>, lock: LockId) -> (String, String) {
     let waited = material.waits_for_lock(lock).count();
     let times = |count: usize| if count == 1 { "once".to_owned() } else { format!("{count} times") };
     let src = |event: EventId| trace.event(event).src().map(shown);
-    let made = material.made(lock).and_then(src).map(|src| format!(", made at {src}"));
+    let made = material.made(lock).and_then(src).map(|src| format!(", created at {src}"));
     let first = material.holds_of_lock(lock).next().map(|(hold, _)| hold.acquire);
     let first = first.map(|first| {
         let at = src(first).map_or_else(String::new, |src| format!(" at {src}"));
@@ -42,8 +42,8 @@ fn words(material: &Material<'_, '_>, lock: LockId) -> (String, String) {
     let (made, first) = (made.unwrap_or_default(), first.unwrap_or_default());
     let name = names::full_lock(trace, lock);
     let about = match taken {
-        0 => format!("Lock {name}{made}: never taken; waited for {}.", times(waited)),
-        _ => format!("Lock {name}{made}: taken {}{first}; waited for {}.", times(taken), times(waited)),
+        0 => format!("Lock {name}{made}: never acquired; waited for {}.", times(waited)),
+        _ => format!("Lock {name}{made}: acquired {}{first}; waited for {}.", times(taken), times(waited)),
     };
     (label, about)
 }

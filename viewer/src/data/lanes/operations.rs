@@ -43,9 +43,9 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
         push_track(&mut tracks, Place::Main, material.times, &mut blocks);
         let who = match row.len() {
             1 => format!("Client {}", name_of(SORT, table, row[0])),
-            several => format!("{several} clients that follow each other"),
+            several => format!("{several} successive clients"),
         };
-        let ill = if unanswered == 0 { String::new() } else { format!(", {unanswered} of them without success") };
+        let ill = if unanswered == 0 { String::new() } else { format!(", {unanswered} of them unsuccessful") };
         let about = format!("{who}: {}{ill}.", names::count(count, "operation"));
         lanes.push(Lane { subject: Subject::Client(row[0]), label, about, tracks });
     }

@@ -38,7 +38,7 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
 }
 
 fn words(material: &Material<'_, '_>, test: Option<TestId>) -> (String, String) {
-    let Some(test) = test else { return ("run".to_owned(), "What was done to the run, and names no test.".to_owned()) };
+    let Some(test) = test else { return ("run".to_owned(), "Phases and faults outside any test.".to_owned()) };
     let name = shown(&material.trace.tests().name(test));
     let about = format!("Phases of test “{name}”, and the faults that it injects.");
     (format!("test {name}"), about)

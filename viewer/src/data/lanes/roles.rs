@@ -29,9 +29,7 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
 
 fn about(material: &Material<'_, '_>, peer: PeerId) -> String {
     let name = shown(&material.trace.peers().name(peer));
-    format!(
-        "Role and term of peer {name}; below, how far it is with its log, and what it did with that and with its votes."
-    )
+    format!("Role and term of peer {name}; below, its log progress, log events and votes.")
 }
 
 /// How an event looks for which no block stands.

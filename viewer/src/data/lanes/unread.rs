@@ -12,8 +12,8 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     }
     lanes.push(Lane {
         subject: Subject::Untasked(peer),
-        label: "tasks, locks: being read…".to_owned(),
-        about: "Tasks and locks are shown as soon as all events have been read.".to_owned(),
+        label: "tasks, locks: loading…".to_owned(),
+        about: "Tasks and locks appear once the trace has loaded.".to_owned(),
         tracks: Vec::new(),
     });
 }

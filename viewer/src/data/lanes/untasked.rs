@@ -32,7 +32,7 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     lanes.push(Lane {
         subject: Subject::Untasked(whose.peer()),
         label: "no task".to_owned(),
-        about: "Events that name no task.".to_owned(),
+        about: "Events recorded without a task.".to_owned(),
         tracks,
     });
 }

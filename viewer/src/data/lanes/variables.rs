@@ -69,7 +69,7 @@ fn about(material: &Material<'_, '_>, row: &[VariableId]) -> String {
     let who = match row.len() {
         1 if accesses().next().is_some_and(is_atomic) => format!("Atomic variable {name}"),
         1 => format!("Variable {name}"),
-        count => format!("{count} variables “{}” that follow each other", stem(&name)),
+        count => format!("{count} successive variables “{}”", stem(&name)),
     };
     let (reads, writes) = (names::count(accesses().count() - writes, "read"), names::count(writes, "write"));
     format!("{who}: {reads}, {writes}, by {}.", names::count(tasks, "task"))

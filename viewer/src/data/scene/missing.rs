@@ -63,13 +63,13 @@ fn why(event: Event<'_>) -> Option<String> {
 /// events of each task in pieces of their own.
 fn somewhere(facts: &Facts<'_>, span: Span) -> Option<Missing> {
     let mut why = words(facts, |kind| match kind {
-        ProblemKind::Truncated => Some("the file ends too early, so that events of any time may be missing"),
-        ProblemKind::Corrupt => Some("a part of the file is damaged: events of any time may be missing"),
+        ProblemKind::Truncated => Some("the file is truncated: events may be missing anywhere"),
+        ProblemKind::Corrupt => Some("the file is damaged: events may be missing anywhere"),
         _ => None,
     });
     let counted = facts.trace().sources().iter().fold(0_u64, |sum, source| sum.saturating_add(source.lost_events));
     if counted > 0 {
-        why.push(format!("{counted} events found no room in the file; where is not known"));
+        why.push(format!("{counted} events did not fit in the file; their times are unknown"));
     }
     let is_any = !why.is_empty();
     is_any.then(|| Missing { peer: None, lane: None, is_placed: false, span, why: why.join("; ") })
@@ -78,8 +78,8 @@ fn somewhere(facts: &Facts<'_>, span: Span) -> Option<Missing> {
 /// What may be missing where the trace ends.
 fn behind(facts: &Facts<'_>, span: Span) -> Option<Missing> {
     let why = words(facts, |kind| match kind {
-        ProblemKind::CutOff => Some("the program was cut off, or is still running"),
-        ProblemKind::Truncated => Some("the file ends too early"),
+        ProblemKind::CutOff => Some("the program was killed, or is still running"),
+        ProblemKind::Truncated => Some("the file is truncated"),
         _ => None,
     });
     let end = span.end.saturating_add((span.length() / 50).max(1));

@@ -326,7 +326,7 @@ fn a_run_without_tasks_has_lanes_of_its_peers() {
         points: Line 0
         mu
         main: Held 1-2
-        == outside the peers
+        == no peer
         no task
         points: Other 3",
     );
@@ -349,7 +349,7 @@ fn where_events_were_lost_nothing_is_claimed() {
         scene.missing.iter().map(|gap| (gap.peer.map(|peer| peer.0), gap.span, gap.why.as_str())).collect();
     let expected = [
         (Some(0), Span::new(20, 40), "12 events are missing: full"),
-        (None, Span::new(110, 112), "the program was cut off, or is still running"),
+        (None, Span::new(110, 112), "the program was killed, or is still running"),
     ];
     assert_eq!(missing, expected);
 }

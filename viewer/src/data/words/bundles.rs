@@ -35,8 +35,8 @@ pub fn bundle_story(trace: &Trace, (one, other): (PeerId, PeerId), fates: &[u64]
 
 /// In which order messages came, if not in that in which they were sent: so many were overtaken, so many are copies.
 pub fn disorder(overtaken: u64, copies: u64) -> Option<String> {
-    let overtaken = (overtaken > 0).then(|| format!("{} overtaken on the way", names::grouped(overtaken as usize)));
-    let copies = (copies > 0).then(|| format!("{} came once more", names::grouped(copies as usize)));
+    let overtaken = (overtaken > 0).then(|| format!("{} reordered", names::grouped(overtaken as usize)));
+    let copies = (copies > 0).then(|| format!("{} duplicated", names::grouped(copies as usize)));
     let told: Vec<String> = overtaken.into_iter().chain(copies).collect();
     (!told.is_empty()).then(|| told.join(", "))
 }
@@ -45,12 +45,12 @@ pub fn disorder(overtaken: u64, copies: u64) -> Option<String> {
 pub fn fared(fate: Fate) -> &'static str {
     match fate {
         Fate::Arrived => "arrived",
-        Fate::Unknown => "of unknown fate",
-        Fate::NotTaken => "not taken",
+        Fate::Unknown => "with unknown outcome",
+        Fate::NotTaken => "not received",
         Fate::StaleTerm => "stale",
         Fate::Late => "too late",
         Fate::Dropped => "lost",
-        Fate::Unanswered => "unanswered",
+        Fate::Unanswered => "without a reply",
     }
 }
 

@@ -26,7 +26,7 @@ pub fn event_text(facts: &Facts<'_>, event: EventId) -> String {
         .or_else(|| object_text(event))
         .or_else(|| operation_text(event))
         .or_else(|| test_text(event));
-    let restored = if event.restored() { " (read back from disk)" } else { "" };
+    let restored = if event.restored() { " (restored from disk)" } else { "" };
     // What has no words of its own here is shown as it is in the log.
     let text = text.unwrap_or_else(|| describe(event));
     format!("{}{restored}", safe(&text, MAX_TEXT))
@@ -42,22 +42,26 @@ fn raft_text(event: Event<'_>) -> Option<String> {
         Body::TermChange(_) => format!("moves to term {}", event.term()?),
         Body::Vote(body) => format!("votes for {}{}", named_peer(event, body.candidate), in_term(event)),
         Body::LogAppend(body) => match (body.first, body.entries.map(|entries| entries.len() as u64)) {
-            (Some(first), Some(0 | 1) | None) => format!("writes entry {first}"),
-            (Some(first), Some(count)) => format!("writes entries {first} to {}", first.0.saturating_add(count - 1)),
-            (None, _) => "writes entries".into(),
+            (Some(first), Some(0 | 1) | None) => format!("appends entry {first}"),
+            (Some(first), Some(count)) => format!("appends entries {first} to {}", first.0.saturating_add(count - 1)),
+            (None, _) => "appends entries".into(),
         },
-        Body::LogTruncate(body) => format!("removes entry {} and all behind it", body.from?),
+        Body::LogTruncate(body) => format!("truncates its log from index {}", body.from?),
         Body::Commit(body) => format!("commits up to {}", body.index?),
         Body::Apply(body) => format!("applies entry {}", body.index?),
         Body::Progress(body) => {
             let part =
                 |what: &str, index: Option<_>| index.map_or_else(String::new, |index| format!(", {what} {index}"));
-            let (next, matched) = (part("next", body.next), part("match", body.matched));
-            format!("knows of {}{next}{matched}", named_peer(event, body.of))
+            let (next, matched) = (part("nextIndex", body.next), part("matchIndex", body.matched));
+            format!("updates the progress of {}{next}{matched}", named_peer(event, body.of))
         }
         Body::Persist(body) => {
-            let term = body.durable_term.map_or_else(String::new, |term| format!(" of term {term}"));
-            format!("has its state{term} on disk")
+            let vote = |id| if matches!(id, Id::Negative(_)) { "none".into() } else { named_peer(event, Some(id)) };
+            let mut values = Vec::new();
+            values.extend(body.durable_term.map(|term| format!("term {term}")));
+            values.extend(body.vote.map(|id| format!("votedFor {}", vote(id))));
+            values.extend(body.last_index.map(|index| format!("log up to index {index}")));
+            if values.is_empty() { "persists its state".into() } else { format!("persists {}", values.join(", ")) }
         }
         Body::Snapshot(body) => match body.how {
             Some("installed") => format!("installs a snapshot up to {}", body.last_index?),
@@ -65,7 +69,7 @@ fn raft_text(event: Event<'_>) -> Option<String> {
         },
         Body::Invariant(body) => {
             let name = body.name.map_or_else(|| "an invariant".into(), |text| format!("invariant {}", name(text)));
-            format!("{name} {}", if body.holds == Some(false) { "is broken" } else { "holds" })
+            format!("{name} {}", if body.holds == Some(false) { "is violated" } else { "holds" })
         }
         Body::PeerStart(body) => format!("starts{}", how(body.how)),
         Body::PeerStop(body) => format!("stops{}", how(body.how)),
@@ -94,14 +98,14 @@ fn message_text(facts: &Facts<'_>, event: Event<'_>) -> Option<String> {
     let in_term = |term: Option<_>| term.map_or_else(String::new, |term| format!(", term {term}"));
     Some(match body {
         Body::RpcSend(body) => {
-            format!("asks {}: {}{}", callee(body.to), method(body.method), in_term(body.msg_term))
+            format!("sends a request to {}: {}{}", callee(body.to), method(body.method), in_term(body.msg_term))
         }
         Body::RpcRecv(body) => {
-            format!("takes {} of {}{}", method(body.method), caller(body.from), in_term(body.msg_term))
+            format!("receives {} from {}{}", method(body.method), caller(body.from), in_term(body.msg_term))
         }
         Body::RpcReply(body) => {
             let verdict = verdict(body.outcome, body.granted, body.success, body.msg_term);
-            format!("answers {} of {}{verdict}", method(body.method), caller(body.to))
+            format!("replies to {} from {}{verdict}", method(body.method), caller(body.to))
         }
         Body::RpcReturn(body) => {
             let verdict = verdict(body.outcome.or(Some("ok")), body.granted, body.success, body.msg_term);
@@ -111,7 +115,7 @@ fn message_text(facts: &Facts<'_>, event: Event<'_>) -> Option<String> {
             format!("sends {} to {}{}", method(body.method), named_peer(event, body.to), in_term(body.msg_term))
         }
         Body::MsgRecv(body) => {
-            format!("takes {} of {}{}", method(body.method), named_peer(event, body.from), in_term(body.msg_term))
+            format!("receives {} from {}{}", method(body.method), named_peer(event, body.from), in_term(body.msg_term))
         }
         Body::MsgDrop(body) => {
             format!("{} to {} is lost{}", method(body.method), named_peer(event, body.to), how(body.why))
@@ -134,18 +138,18 @@ fn verdict<T: std::fmt::Display>(
 ) -> String {
     let mut parts: Vec<String> = outcome.map(name).into_iter().collect();
     parts.extend(granted.map(|yes| if yes { "granted".to_owned() } else { "not granted".into() }));
-    parts.extend(success.map(|yes| if yes { "success".to_owned() } else { "no success".into() }));
+    parts.extend(success.map(|yes| if yes { "success".to_owned() } else { "rejected".into() }));
     parts.extend(term.map(|term| format!("term {term}")));
     if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) }
 }
 
 fn task_text(event: Event<'_>) -> Option<String> {
     Some(match event.body() {
-        Body::TaskSpawn(body) => format!("starts {}", named_task(event, body.child)),
+        Body::TaskSpawn(body) => format!("spawns {}", named_task(event, body.child)),
         Body::TaskBegin(_) => "begins".into(),
         Body::TaskEnd(body) => format!("ends{}", body.how.map_or_else(String::new, |how| format!(": {how}"))),
-        Body::TaskJoin(body) => format!("waits for the end of {}", named_task(event, body.child)),
-        Body::TaskJoined(body) => format!("has seen the end of {}", named_task(event, body.child)),
+        Body::TaskJoin(body) => format!("waits to join {}", named_task(event, body.child)),
+        Body::TaskJoined(body) => format!("joins {}", named_task(event, body.child)),
         Body::Sleep(body) => format!("sleeps{}", after(body.duration)),
         Body::SleepEnd(_) => "wakes".into(),
         Body::TimerSet(body) => {
@@ -170,20 +174,20 @@ fn lock_text(facts: &Facts<'_>, event: Event<'_>) -> Option<String> {
     let lock = || lock_of(event).map_or_else(|| "a lock".into(), |lock| names::lock(facts, lock));
     let mode = |mode: Option<&str>| match mode {
         None | Some("exclusive") => String::new(),
-        Some("shared") => " to read".into(),
+        Some("shared") => " for reading".into(),
         Some(other) => format!(" ({})", name(other)),
     };
     Some(match body {
-        Body::LockNew(_) => format!("makes {}", lock()),
+        Body::LockNew(_) => format!("creates {}", lock()),
         Body::LockWait(body) => format!("waits for {}{}", lock(), mode(body.mode)),
         Body::LockAcquire(body) => match body.outcome {
-            None | Some("ok") => format!("takes {}{}", lock(), mode(body.mode)),
-            Some("poisoned") => format!("takes {}{} (poisoned)", lock(), mode(body.mode)),
-            Some(other) => format!("does not get {}{}: {}", lock(), mode(body.mode), name(other)),
+            None | Some("ok") => format!("acquires {}{}", lock(), mode(body.mode)),
+            Some("poisoned") => format!("acquires {}{} (poisoned)", lock(), mode(body.mode)),
+            Some(other) => format!("fails to acquire {}{}: {}", lock(), mode(body.mode), name(other)),
         },
         Body::LockRelease(body) => format!("releases {}{}", lock(), mode(body.mode)),
-        Body::LockUpgrade(_) => format!("upgrades its hold of {}", lock()),
-        Body::LockDowngrade(_) => format!("downgrades its hold of {}", lock()),
+        Body::LockUpgrade(_) => format!("upgrades {}", lock()),
+        Body::LockDowngrade(_) => format!("downgrades {}", lock()),
         _ => return None,
     })
 }

@@ -53,7 +53,7 @@ pub fn block_labels(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String>
         },
         Look::LogLength | Look::Committed | Look::Applied => vec![levels::reached(facts, block)],
         Look::Missing if matches!(lane.subject, Subject::Channel(_)) => {
-            vec!["how many values are in it is not known".into(), "not known".into(), "?".into()]
+            vec!["queue length unknown".into(), "unknown".into(), "?".into()]
         }
         Look::Missing => vec!["events are missing".into(), "missing".into(), "?".into()],
         // The bar of a task's life has its name before it, in the lane's heading.
@@ -195,7 +195,7 @@ pub(super) fn waits_for(facts: &Facts<'_>, on: WaitOn) -> String {
     let (trace, tables) = (facts.trace(), facts.trace().tables());
     match on {
         WaitOn::Lock(lock) => format!("waits for {}", names::lock(facts, lock)),
-        WaitOn::Join(child) => format!("waits for the end of {}", names::task(trace, child)),
+        WaitOn::Join(child) => format!("waits to join {}", names::task(trace, child)),
         WaitOn::Rpc(rpc) => {
             let callee = facts.rpcs().get(rpc).callee;
             let of = callee.map_or_else(String::new, |callee| format!(" of {}", names::peer(trace, callee)));
@@ -203,7 +203,9 @@ pub(super) fn waits_for(facts: &Facts<'_>, on: WaitOn) -> String {
         }
         WaitOn::Sleep { for_ns: Some(ns) } => format!("sleeps {}", duration(i64::try_from(ns).unwrap_or(i64::MAX))),
         WaitOn::Sleep { for_ns: None } => "sleeps".into(),
-        WaitOn::Condition(id) => format!("waits for a notify of {}", names::thing("condition", &tables.conditions, id)),
+        WaitOn::Condition(id) => {
+            format!("waits for a notification on {}", names::thing("condition", &tables.conditions, id))
+        }
         WaitOn::Channel { channel, sends: true } => {
             format!("waits to send on {}", names::thing("channel", &tables.channels, channel))
         }
@@ -225,7 +227,7 @@ fn hold(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String> {
     let holder = facts.holds().holders_at(lock, block.begin).next().and_then(|hold| hold.task);
     match holder {
         _ if block.depth > 1 => {
-            let who = if block.look == Look::HeldShared { "readers" } else { "have it" };
+            let who = if block.look == Look::HeldShared { "readers" } else { "holders" };
             vec![format!("{}{} {who}", block.depth, over(block.depth)), block.depth.to_string()]
         }
         Some(holder) => holder_labels(facts, holder),
@@ -273,21 +275,21 @@ fn point(facts: &Facts<'_>, event: Event<'_>) -> Vec<String> {
             None => "append".into(),
         },
         Body::LogTruncate(body) => match body.from {
-            Some(from) => format!("cut from {from}"),
-            None => "cut".into(),
+            Some(from) => format!("truncate from {from}"),
+            None => "truncate".into(),
         },
         Body::Snapshot(body) => match body.last_index {
             Some(last) => format!("snapshot {last}"),
             None => "snapshot".into(),
         },
-        Body::Persist(_) => "on disk".into(),
+        Body::Persist(_) => "persist".into(),
         // As everybody's code calls it.
         Body::Progress(body) => match (body.matched, body.next) {
             (Some(matched), _) => format!("match[{}]={matched}", id(body.of)),
             (None, Some(next)) => format!("next[{}]={next}", id(body.of)),
             (None, None) => "progress".into(),
         },
-        Body::Invariant(body) if body.holds == Some(false) => "broken".into(),
+        Body::Invariant(body) if body.holds == Some(false) => "violated".into(),
         Body::Invariant(_) => "holds".into(),
         Body::ReplyUsed(_) => "reply used".into(),
         Body::VarRead(_) => "read".into(),

@@ -26,7 +26,7 @@ pub(super) fn reached(facts: &Facts<'_>, block: Block) -> String {
         Look::Applied => format!("applied up to {index}"),
         _ => match event.peer().and_then(|peer| length(facts, peer, block.begin)) {
             Some(0) => "its log is empty".into(),
-            Some(last) => format!("its log goes up to {last}"),
+            Some(last) => format!("its last log index is {last}"),
             None => "its log".into(),
         },
     }

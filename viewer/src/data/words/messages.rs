@@ -60,8 +60,8 @@ fn one_way_story(trace: &Trace, times: Times<'_>, leg: Leg, id: MessageId) -> Ve
     let method =
         sender.record().fields().find(|(name, ..)| *name == "method").map(|(.., value)| name(&value.to_string()));
     let fate = match leg.fate {
-        Fate::Dropped => "lost on the way",
-        Fate::Unanswered => "nobody has received it, as far as the trace goes",
+        Fate::Dropped => "lost in transit",
+        Fate::Unanswered => "never received in the trace",
         Fate::Arrived | Fate::Unknown | Fate::NotTaken | Fate::StaleTerm | Fate::Late => "arrived",
     };
     vec![
@@ -78,8 +78,8 @@ fn arrival(trace: &Trace, times: Times<'_>, leg: Leg) -> String {
     let Some(to) = leg.to else { return "its arrival is not in the trace".into() };
     let took = times.at(to).saturating_sub(times.at(leg.from));
     // Clocks of two machines may disagree by more than a message takes.
-    let took = if took < 0 { "before it was sent, by the clocks".into() } else { format!("after {}", duration(took)) };
-    format!("arrived {took}, taken by {}", author(trace, to))
+    let took = if took < 0 { "before it was sent (clock skew)".into() } else { format!("after {}", duration(took)) };
+    format!("arrived {took}, received by {}", author(trace, to))
 }
 
 fn who(trace: &Trace, peer: Option<PeerId>) -> String {
@@ -89,26 +89,22 @@ fn who(trace: &Trace, peer: Option<PeerId>) -> String {
 /// What became of a message, as a sentence.
 fn leg_fate(trace: &Trace, rpc: &Rpc<'_>, leg: Leg) -> String {
     match leg.fate {
-        Fate::Arrived if leg.to.is_none() => "its receipt is not in the trace, but it was answered".into(),
+        Fate::Arrived if leg.to.is_none() => "its receipt was not recorded, but its reply was".into(),
         Fate::Arrived => "arrived in time".into(),
-        Fate::Unknown => {
-            "several calls have this id: which request, receipt and reply belong together is unknown".into()
-        }
-        Fate::NotTaken if fate::answered_at(rpc).is_some() => "not taken: its caller had an answer already".into(),
-        Fate::NotTaken => "sent in time, but not taken".into(),
+        Fate::Unknown => "several calls share this id: requests and replies cannot be matched".into(),
+        Fate::NotTaken if fate::answered_at(rpc).is_some() => "not received: the caller already had a reply".into(),
+        Fate::NotTaken => "sent in time, but not received".into(),
         Fate::StaleTerm => {
             let now = leg.to.and_then(|to| trace.event(to).term());
             let moved = now.map_or_else(|| "moved on".into(), |term| format!("moved on to term {term}"));
             format!("arrived after its caller had {moved}: a stale reply")
         }
-        Fate::Late => "came after its caller had given up: nobody took it any more".into(),
-        Fate::Dropped => "lost on the way".into(),
-        Fate::Unanswered if leg.to.is_none() && !leg.is_reply => {
-            "nobody has received it, as far as the trace goes".into()
-        }
-        Fate::Unanswered if leg.is_reply => "nobody has had it, as far as the trace goes".into(),
-        Fate::Unanswered if rpc.recvs.is_empty() => "never answered".into(),
-        Fate::Unanswered => "received, but never answered, as far as the trace goes".into(),
+        Fate::Late => "not received: the caller had given up".into(),
+        Fate::Dropped => "lost in transit".into(),
+        Fate::Unanswered if leg.to.is_none() && !leg.is_reply => "never received in the trace".into(),
+        Fate::Unanswered if leg.is_reply => "never received in the trace".into(),
+        Fate::Unanswered if rpc.recvs.is_empty() => "no reply".into(),
+        Fate::Unanswered => "received, but the trace has no reply".into(),
     }
 }
 
@@ -116,28 +112,28 @@ fn leg_fate(trace: &Trace, rpc: &Rpc<'_>, leg: Leg) -> String {
 pub fn rpc_fate(facts: &Facts<'_>, id: RpcId) -> String {
     let (trace, rpc) = (facts.trace(), facts.rpcs().get(id));
     if rpc.ambiguous {
-        return "sent more than once under one id: which reply is to which request is unknown".into();
+        return "sent more than once with the same id: replies cannot be matched to requests".into();
     }
     let acted_on = !rpc.used.is_empty();
     match (rpc.return_, rpc.outcome) {
         _ if let Some((asked, now)) = fate::stale_terms(trace, &rpc) => {
             let used = if acted_on { ", and was acted on" } else { "" };
-            format!("asked in term {asked}, but the caller had moved on to term {now} when the reply came: stale{used}")
+            format!("sent in term {asked}, but the caller was in term {now} when the reply arrived: stale{used}")
         }
-        (Some(_), Some("error")) => "answered with an error".into(),
-        (Some(_), Some("ok") | None) if acted_on => "answered in time, and acted on".into(),
-        (Some(_), Some("ok") | None) => "answered in time".into(),
+        (Some(_), Some("error")) => "returned an error".into(),
+        (Some(_), Some("ok") | None) if acted_on => "reply received in time, and acted on".into(),
+        (Some(_), Some("ok") | None) => "reply received in time".into(),
         (Some(return_), Some(outcome)) => {
             let after = match rpc.replies.first() {
-                Some(reply) if *reply > return_ => "; the handler answered too late",
-                Some(_) => "; the handler had answered by then, but that was not taken",
+                Some(reply) if *reply > return_ => "; the handler replied too late",
+                Some(_) => "; the handler had replied, but the reply was not received",
                 None => "",
             };
-            format!("the caller had no answer ({}){after}", name(outcome))
+            format!("the caller got no reply ({}){after}", name(outcome))
         }
-        (None, _) if !rpc.replies.is_empty() => "answered, but the caller never took the reply".into(),
-        (None, _) if !rpc.recvs.is_empty() => "received, but never answered, as far as the trace goes".into(),
-        (None, _) => "nobody has received it, as far as the trace goes".into(),
+        (None, _) if !rpc.replies.is_empty() => "the handler replied, but the caller never received the reply".into(),
+        (None, _) if !rpc.recvs.is_empty() => "received, but the trace has no reply".into(),
+        (None, _) => "never received in the trace".into(),
     }
 }
 

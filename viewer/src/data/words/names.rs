@@ -36,7 +36,7 @@ pub(crate) fn peer(trace: &Trace, peer: PeerId) -> String {
 pub(crate) fn named_peer(event: Event<'_>, id: Option<Id<'_>>) -> String {
     match id {
         None => "an unknown peer".into(),
-        Some(Id::Negative(_)) => "nobody".into(),
+        Some(Id::Negative(_)) => "no peer".into(),
         Some(id) => match event.trace().peer_of(event, id) {
             Some(known) => peer(event.trace(), known),
             None => format!("peer {}", name(&id.to_string())),
@@ -184,7 +184,7 @@ pub(crate) fn author(trace: &Trace, event: EventId) -> String {
         (Some(id), Some(of)) => format!("{} of {}", task(trace, id), peer(trace, of)),
         (Some(id), None) => task(trace, id),
         (None, Some(of)) => peer(trace, of),
-        (None, None) => "somebody".into(),
+        (None, None) => "an unknown task".into(),
     }
 }
 

@@ -36,8 +36,8 @@ fn trouble(outcome: Option<&str>) -> Option<String> {
 fn condition(event: Event<'_>) -> Option<String> {
     let named = |id| thing(event, "condition", &event.trace().tables().conditions, id);
     Some(match event.body() {
-        Body::CondNew(body) => format!("makes {}", named(body.cond)),
-        Body::CondWait(body) => format!("waits for a notify of {}", named(body.cond)),
+        Body::CondNew(body) => format!("creates {}", named(body.cond)),
+        Body::CondWait(body) => format!("waits for a notification on {}", named(body.cond)),
         Body::CondWake(body) => match trouble(body.outcome) {
             None => format!("wakes from its wait for {}", named(body.cond)),
             Some(why) => format!("ends its wait for {}: {why}", named(body.cond)),
@@ -45,12 +45,12 @@ fn condition(event: Event<'_>) -> Option<String> {
         Body::CondNotify(body) => {
             let (cond, all) = (named(body.cond), body.all == Some(true));
             match body.waiters {
-                Some(0) => format!("notifies {cond}, for which nobody waits"),
-                Some(1) => format!("notifies the one who waits for {cond}"),
-                Some(waiters) if all => format!("notifies all {waiters} who wait for {cond}"),
-                Some(waiters) => format!("notifies one of {waiters} who wait for {cond}"),
-                None if all => format!("notifies all who wait for {cond}"),
-                None => format!("notifies one who waits for {cond}"),
+                Some(0) => format!("notifies {cond}, which has no waiters"),
+                Some(1) => format!("notifies the only waiter on {cond}"),
+                Some(waiters) if all => format!("notifies all {waiters} waiters on {cond}"),
+                Some(waiters) => format!("notifies one of {waiters} waiters on {cond}"),
+                None if all => format!("notifies all waiters on {cond}"),
+                None => format!("notifies one waiter on {cond}"),
             }
         }
         _ => return None,
@@ -63,19 +63,19 @@ fn channel(event: Event<'_>) -> Option<String> {
         Body::ChanNew(body) => {
             let room = match body.capacity {
                 None => String::new(),
-                Some(0) => " without room".into(),
-                Some(room) => format!(" with room for {room}"),
+                Some(0) => " (unbuffered)".into(),
+                Some(room) => format!(" with capacity {room}"),
             };
-            format!("makes {}{room}", named(body.chan))
+            format!("creates {}{room}", named(body.chan))
         }
         Body::ChanSend(body) => format!("begins to send on {}", named(body.chan)),
         Body::ChanSent(body) => match trouble(body.outcome) {
-            None => format!("has sent on {}", named(body.chan)),
-            Some(why) => format!("does not send on {}: {why}", named(body.chan)),
+            None => format!("sends on {}", named(body.chan)),
+            Some(why) => format!("fails to send on {}: {why}", named(body.chan)),
         },
         Body::ChanRecv(body) => format!("begins to receive from {}", named(body.chan)),
         Body::ChanReceived(body) => match trouble(body.outcome) {
-            None => format!("has received from {}", named(body.chan)),
+            None => format!("receives from {}", named(body.chan)),
             Some(why) => format!("receives nothing from {}: {why}", named(body.chan)),
         },
         Body::ChanClose(body) => format!("closes {}", named(body.chan)),
@@ -87,12 +87,14 @@ fn group(event: Event<'_>) -> Option<String> {
     let named = |id| thing(event, "group", &event.trace().tables().groups, id);
     let now = |now: Option<i64>| now.map_or_else(String::new, |now| format!(", now {now}"));
     Some(match event.body() {
-        Body::GroupNew(body) => format!("makes {}", named(body.group)),
+        Body::GroupNew(body) => format!("creates {}", named(body.group)),
         Body::GroupAdd(body) => format!("adds {} to {}{}", body.n.unwrap_or(1), named(body.group), now(body.now)),
-        Body::GroupDone(body) => format!("takes {} from {}{}", body.n.unwrap_or(1), named(body.group), now(body.now)),
+        Body::GroupDone(body) => {
+            format!("subtracts {} from {}{}", body.n.unwrap_or(1), named(body.group), now(body.now))
+        }
         Body::GroupWait(body) => format!("waits for {}{}", named(body.group), now(body.now)),
         Body::GroupPass(body) => match trouble(body.outcome) {
-            None => format!("has nothing more to wait for in {}", named(body.group)),
+            None => format!("finishes waiting for {}", named(body.group)),
             Some(why) => format!("ends its wait for {}: {why}", named(body.group)),
         },
         _ => return None,
@@ -103,13 +105,13 @@ fn semaphore(event: Event<'_>) -> Option<String> {
     let named = |id| thing(event, "semaphore", &event.trace().tables().semaphores, id);
     let permits = |n: Option<i64>| count(usize::try_from(n.unwrap_or(1)).unwrap_or(0), "permit");
     Some(match event.body() {
-        Body::SemNew(body) => format!("makes {}", named(body.sem)),
+        Body::SemNew(body) => format!("creates {}", named(body.sem)),
         Body::SemWait(body) => format!("waits for {} of {}", permits(body.n), named(body.sem)),
         Body::SemAcquire(body) => match trouble(body.outcome) {
-            None => format!("takes {} of {}", permits(body.n), named(body.sem)),
-            Some(why) => format!("does not get {} of {}: {why}", permits(body.n), named(body.sem)),
+            None => format!("acquires {} of {}", permits(body.n), named(body.sem)),
+            Some(why) => format!("fails to acquire {} of {}: {why}", permits(body.n), named(body.sem)),
         },
-        Body::SemRelease(body) => format!("gives {} to {}", permits(body.n), named(body.sem)),
+        Body::SemRelease(body) => format!("releases {} to {}", permits(body.n), named(body.sem)),
         _ => return None,
     })
 }
@@ -117,14 +119,14 @@ fn semaphore(event: Event<'_>) -> Option<String> {
 fn variable(event: Event<'_>) -> Option<String> {
     let named = |id| thing(event, "variable", &event.trace().tables().variables, id);
     let value = |value: Option<ValueRef<'_>>| value.map_or_else(String::new, |value| format!(": {value}"));
-    let once = |id| thing(event, "initialisation", &event.trace().tables().onces, id);
+    let once = |id| thing(event, "initialization", &event.trace().tables().onces, id);
     Some(match event.body() {
         Body::VarRead(body) => format!("reads {}{}", named(body.var), value(body.value)),
         Body::VarWrite(body) => format!("writes {}{}", named(body.var), value(body.value)),
         Body::OnceBegin(body) => format!("begins {}", once(body.once)),
         Body::OnceEnd(body) => match trouble(body.outcome) {
             None => format!("ends {}", once(body.once)),
-            Some(why) => format!("breaks off {}: {why}", once(body.once)),
+            Some(why) => format!("aborts {}: {why}", once(body.once)),
         },
         Body::OncePass(body) => format!("finds {} done", once(body.once)),
         _ => return None,
@@ -134,7 +136,7 @@ fn variable(event: Event<'_>) -> Option<String> {
 fn scheduling(event: Event<'_>) -> Option<String> {
     Some(match event.body() {
         Body::TaskPoll(_) => "is polled".into(),
-        Body::TaskPend(_) => "pends until it is woken".into(),
+        Body::TaskPend(_) => "returns Pending".into(),
         Body::TaskWake(body) => match body.by {
             Some(_) => format!("is woken by {}", named_task(event, body.by)),
             None => "is woken".into(),

@@ -35,7 +35,7 @@ pub fn related(facts: &Facts<'_>, event: EventId) -> Vec<(String, EventId)> {
         }
     }
     let whose = if trace.event(event).task().is_some() { "task" } else { "peer" };
-    found.extend(trace.previous_in_line(event).map(|before| (format!("before, same {whose}"), before)));
+    found.extend(trace.previous_in_line(event).map(|before| (format!("previous, same {whose}"), before)));
     found.extend(trace.next_in_line(event).map(|next| (format!("next, same {whose}"), next)));
     let mut seen = vec![event];
     found.retain(|(_, other)| {
@@ -50,7 +50,7 @@ pub fn related(facts: &Facts<'_>, event: EventId) -> Vec<(String, EventId)> {
 pub fn tie_story(facts: &Facts<'_>, times: Times<'_>, tie: Tie) -> Vec<String> {
     let told = |event: EventId| format!("{} {}", author(facts.trace(), event), event_text(facts, event));
     let after = duration(times.at(tie.to).saturating_sub(times.at(tie.from)).max(0));
-    vec![told(tie.from), format!("so {after} later {}", told(tie.to))]
+    vec![told(tie.from), format!("{after} later, {}", told(tie.to))]
 }
 
 fn locks(facts: &Facts<'_>, event: EventId, found: &mut Vec<(String, EventId)>) {
@@ -59,16 +59,16 @@ fn locks(facts: &Facts<'_>, event: EventId, found: &mut Vec<(String, EventId)>) 
         put("its wait", hold.wait);
         if let Some(wait) = hold.wait {
             let before = facts.holds().holders_at(hold.lock, wait).next();
-            put("who held it before", before.map(|hold| hold.acquire));
-            put("that one's release", before.and_then(|hold| hold.release));
+            put("the previous holder", before.map(|hold| hold.acquire));
+            put("the previous release", before.and_then(|hold| hold.release));
         }
         let is_grant = |end: EventId| facts.trace().event(end).kind() == Some(Kind::LockAcquire);
         let overtaken = hold.release.is_some_and(is_grant);
-        put(if overtaken { "the grant that shows it was over" } else { "its release" }, hold.release);
+        put(if overtaken { "the next acquire, which implies its release" } else { "its release" }, hold.release);
     }
     if let Some(hold) = hold_ended_by(facts, event) {
         put("its acquire", Some(hold.acquire));
-        put("who takes it next", next_hold(facts, &hold, event));
+        put("the next holder", next_hold(facts, &hold, event));
     }
 }
 
@@ -106,13 +106,13 @@ fn tasks(event: Event<'_>, found: &mut Vec<(String, EventId)>) {
     if let Some(child) = child.and_then(|child| trace.task_of(event, child)) {
         let child = trace.task(child);
         put("the task's spawn", child.spawn);
-        put("the task's begin", child.begin);
+        put("the task's start", child.begin);
         put("the task's end", child.end);
     }
     if let (Some(Kind::TaskBegin | Kind::TaskEnd), Some(task)) = (event.kind(), event.task()) {
         let task = trace.task(task);
         put("its spawn", task.spawn);
-        put("its begin", task.begin);
+        put("its start", task.begin);
         put("its end", task.end);
     }
 }

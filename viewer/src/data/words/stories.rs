@@ -112,13 +112,13 @@ pub(super) fn role_begun_by(facts: &Facts<'_>, event: EventId) -> Option<(String
 pub(super) fn lasted(facts: &Facts<'_>, times: Times<'_>, begin: EventId, end: Option<EventId>) -> String {
     let length = duration(times.end(end).saturating_sub(times.at(begin)).max(0));
     match end {
-        Some(end) if end == begin => "at one moment".into(),
+        Some(end) if end == begin => "instantaneous".into(),
         Some(_) => format!("lasted {length}"),
         None if stops_early(facts.problems()) => {
-            format!("not ended when the trace stops, {length} later; the trace is not whole")
+            format!("unfinished when the trace stops, {length} later; the trace is incomplete")
         }
         None if may_last(facts.trace().event(begin).kind()) => format!("until the trace ends, {length} later"),
-        None => format!("never ended: it goes on where the trace ends, {length} later"),
+        None => format!("never ended: still in progress when the trace ends, {length} later"),
     }
 }
 
@@ -133,7 +133,7 @@ fn may_last(kind: Option<Kind>) -> bool {
 /// As far as it is known that something went on: "known for 1.2 ms; then events are missing".
 fn known_for(times: Times<'_>, begin: EventId, last: EventId) -> String {
     match times.at(last).saturating_sub(times.at(begin)) {
-        ..=0 => "not known how long: events are missing after its begin".into(),
+        ..=0 => "duration unknown: events are missing after its start".into(),
         known => format!("known for {}; then events are missing", duration(known)),
     }
 }
@@ -175,7 +175,7 @@ fn role_story(
         lines.push(format!("began: {}", event_text(facts, begin)));
         lines.extend(end.map(|end| format!("ended: {}", event_text(facts, end))));
     }
-    lines.extend(at_source(trace, "written", begin));
+    lines.extend(at_source(trace, "recorded", begin));
     lines
 }
 
@@ -192,11 +192,11 @@ fn task_story(facts: &Facts<'_>, times: Times<'_>, id: TaskId) -> Vec<String> {
     }
     lines.extend(task.spawn.map(|spawn| {
         let src = trace.event(spawn).src().map_or_else(String::new, |src| format!(" at {}", names::name(src)));
-        format!("started by {}{src}", author(trace, spawn))
+        format!("spawned by {}{src}", author(trace, spawn))
     }));
     lines.extend(task.end.map(|end| event_text(facts, end)));
     if task.daemon {
-        lines.push("a daemon: it may outlive the rest".into());
+        lines.push("a daemon: it may outlive other tasks".into());
     }
     lines
 }
@@ -217,8 +217,8 @@ fn hold_story(facts: &Facts<'_>, times: Times<'_>, hold: &Hold) -> Vec<String> {
     let holder = author(trace, hold.acquire);
     let how = match hold.mode {
         Mode::Exclusive => "",
-        Mode::Shared => " to read",
-        Mode::Upgradable => " to read, and perhaps to write",
+        Mode::Shared => " for reading",
+        Mode::Upgradable => " for upgradable reading",
     };
     let mut lines = vec![format!("{} held{how} by {holder}", names::lock(facts, hold.lock))];
     lines.push(match hold.lost {
@@ -229,7 +229,7 @@ fn hold_story(facts: &Facts<'_>, times: Times<'_>, hold: &Hold) -> Vec<String> {
     if let (None, Some(task)) = (hold.release, hold.task) {
         lines.extend(chain_of(facts, task).map(|chain| format!("its holder {chain}")));
     }
-    lines.extend(at_source(trace, "taken", hold.acquire));
+    lines.extend(at_source(trace, "acquired", hold.acquire));
     match hold.release {
         Some(end) if trace.event(end).kind() == Some(Kind::LockAcquire) => lines.extend(overtaken(facts, hold, end)),
         Some(release) => lines.extend(released(trace, hold, release)),
@@ -251,7 +251,7 @@ fn clash_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -
     holds.reverse();
     let names: Vec<String> = holds.iter().map(|hold| author(trace, hold.acquire)).collect();
     let mut lines = vec![
-        format!("{} is had by {} at once", names::lock(facts, lock), enumerate(&names, MAX_NAMED)),
+        format!("{} is held by {} at once", names::lock(facts, lock), enumerate(&names, MAX_NAMED)),
         lasted(facts, times, block.begin, block.end),
     ];
     for hold in holds.iter().take(MOST_TOLD) {
@@ -269,10 +269,10 @@ fn released(trace: &Trace, hold: &Hold, release: EventId) -> Option<String> {
 /// What there is to say of a hold of which no release is known but the grant to another, which excludes it.
 fn overtaken(facts: &Facts<'_>, hold: &Hold, grant: EventId) -> Vec<String> {
     let trace = facts.trace();
-    let mut lines = vec![format!("over at the latest when {} took the lock", author(trace, grant))];
+    let mut lines = vec![format!("released no later than when {} acquired the lock", author(trace, grant))];
     if let Some(release) = release_behind(trace, hold) {
         let src = trace.event(release).src().map_or_else(String::new, |src| format!(" at {}", names::name(src)));
-        lines.push(format!("its own release is written later (#{}{src}): two had the lock at once", release.0));
+        lines.push(format!("its release is recorded later (#{}{src}): two tasks held the lock at once", release.0));
     }
     lines
 }
@@ -300,8 +300,8 @@ fn waiters(facts: &Facts<'_>, hold: &Hold) -> Option<String> {
     // Names are looked up only for those that are told.
     let mut names: Vec<_> = waiting.iter().take(MAX_NAMED).map(|task| names::task(trace, *task)).collect();
     names.resize(waiting.len(), String::new());
-    let more = if last.is_some() { ", and perhaps by others long after" } else { "" };
-    (!names.is_empty()).then(|| format!("meanwhile it is waited for by {}{more}", enumerate(&names, MAX_NAMED)))
+    let more = if last.is_some() { ", and possibly others later" } else { "" };
+    (!names.is_empty()).then(|| format!("contended by {}{more}", enumerate(&names, MAX_NAMED)))
 }
 
 fn queue_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
@@ -318,7 +318,7 @@ fn queue_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -
     let ever: Vec<_> = stuck.take(64).map(|stuck| names::task(trace, stuck.wait.task)).collect();
     lines.extend(held_by(facts, times, lock, block.begin, None));
     if block.end.is_none() && !ever.is_empty() {
-        lines.push(format!("to the trace's end: {}", enumerate(&ever, MAX_NAMED)));
+        lines.push(format!("until the trace ends: {}", enumerate(&ever, MAX_NAMED)));
     }
     lines
 }
@@ -332,7 +332,7 @@ fn held_by(facts: &Facts<'_>, times: Times<'_>, lock: LockId, event: EventId, wa
     let own = |hold: &Hold| waits.is_some() && hold.task == waits;
     let names: Vec<_> = holds
         .iter()
-        .map(|hold| if own(hold) { "this very task".to_owned() } else { author(trace, hold.acquire) })
+        .map(|hold| if own(hold) { "the same task".to_owned() } else { author(trace, hold.acquire) })
         .collect();
     Some(format!("held then by {}, for {since} already", enumerate(&names, MAX_NAMED)))
 }
@@ -357,16 +357,16 @@ fn wait_story(facts: &Facts<'_>, times: Times<'_>, wait: &Wait) -> Vec<String> {
         lines.extend(chain_of(facts, wait.task));
         match facts.certainty(wait) {
             Certainty::Certain => {}
-            Certainty::Likely => lines.push("likely a wait: the task does nothing else after its call".into()),
+            Certainty::Likely => lines.push("probably a wait: the task records nothing after the call".into()),
             Certainty::Doubtful => {
-                lines.push("perhaps no wait: other calls from this place were not waited for".into());
+                lines.push("possibly not a wait: other calls from this line did not block".into());
             }
         }
     } else {
-        let ended = if wait.lost.is_some() { "over at the latest" } else { "ended" };
+        let ended = if wait.lost.is_some() { "ended at the latest" } else { "ended" };
         lines.extend(wait.end.map(|end| format!("{ended}: {}", event_text(facts, end))));
     }
-    lines.extend(at_source(trace, "begun", wait.begin));
+    lines.extend(at_source(trace, "started", wait.begin));
     lines
 }
 
@@ -414,19 +414,19 @@ fn root(facts: &Facts<'_>, root: Root, is_hung: bool) -> String {
         Root::Cycle(number) => match facts.wait_graph().cycles().get(number).map_or(0, |cycle| cycle.steps.len()) {
             0 | 1 => String::new(),
             several if !is_hung => format!(": a cycle of {several} tasks"),
-            several => format!(": a circle of {several} tasks, none of which can ever go on"),
+            several => format!(": a deadlock cycle of {several} tasks"),
         },
         Root::HolderEnded { task, .. } => {
-            format!(", which has ended without releasing it ({})", names::task(trace, task))
+            format!(", which ended without releasing it ({})", names::task(trace, task))
         }
         Root::Standstill => "; no recorded task can end the wait".into(),
-        Root::Forsaken(task) => format!("; nobody has a way to wake {}", names::task(trace, task)),
+        Root::Forsaken(task) => format!("; no waker is left for {}", names::task(trace, task)),
         Root::Running(task) if is_hung => format!("; {} is blocked in untracked code", names::task(trace, task)),
         Root::Running(task) => {
-            format!("; {} runs on, or hangs in what the trace does not show", names::task(trace, task))
+            format!("; {} is running, or blocked in untracked code", names::task(trace, task))
         }
-        Root::Sleeping(task) => format!("; {} only waits for time to pass", names::task(trace, task)),
-        Root::NotHandled(_) => "; nobody has received the request".into(),
-        Root::Unknown => "; the trace does not say who could end it".into(),
+        Root::Sleeping(task) => format!("; {} is waiting for a timer", names::task(trace, task)),
+        Root::NotHandled(_) => "; the request was never received".into(),
+        Root::Unknown => "; the trace does not record which task could end the wait".into(),
     }
 }

@@ -90,10 +90,10 @@ fn a_wait_says_for_what_and_who_holds_it_and_why_it_never_ends() {
     assert_eq!(
         story(&trace, own, block(9, None, Look::WaitsForLock)),
         "task 2 of peer 0 waits for Mutex<State>\n\
-         never ended: it goes on where the trace ends, 1.02 ms later\n\
+         never ended: still in progress when the trace ends, 1.02 ms later\n\
          held then by ticker (1) of peer 0, for 7 µs already\n\
          waits for Mutex<State>, held by ticker (1) of peer 0, which waits for the reply of peer 1 to RequestVote, \
-         handled by task 5 of peer 1, which sleeps 5 ms; task 5 only waits for time to pass\n\
+         handled by task 5 of peer 1, which sleeps 5 ms; task 5 is waiting for a timer\n\
          begun at raft.rs:90"
     );
     assert_eq!(
@@ -112,13 +112,13 @@ fn a_hold_is_called_after_its_holder_on_the_locks_lane_and_after_the_lock_on_the
     // A part of a hold, from where somebody began to wait, is still that hold.
     let part = block(5, Some(6), Look::HeldContended);
     assert_eq!(labels(&trace, Subject::Lock(LockId(1)), part), "ticker (1)\nticker");
-    let whole = "log held by ticker (1) of peer 0\nlasted 5 µs\nmeanwhile it is waited for by task 3\n\
-                 taken at raft.rs:41\nreleased at raft.rs:44";
+    let whole = "log held by ticker (1) of peer 0\nlasted 5 µs\ncontended by task 3\n\
+                 acquired at raft.rs:41\nreleased at raft.rs:44";
     assert_eq!(story(&trace, Subject::Lock(LockId(1)), held), whole);
     assert_eq!(story(&trace, Subject::Lock(LockId(1)), part), whole);
     let queue = Block { depth: 2, ..block(9, None, Look::Queue) };
     assert_eq!(labels(&trace, Subject::Lock(LockId(0)), queue), "2 wait\n2");
-    assert!(story(&trace, Subject::Lock(LockId(0)), queue).contains("to the trace's end: task 2"));
+    assert!(story(&trace, Subject::Lock(LockId(0)), queue).contains("until the trace ends: task 2"));
     let open = story(&trace, Subject::Lock(LockId(0)), block(3, None, Look::HeldContended));
     assert!(open.contains("never ended") && open.contains("its holder waits for the reply of peer 1"), "{open}");
 }
@@ -153,14 +153,14 @@ fn a_stale_reply_says_so_wherever_it_is_told() {
     };
     assert_eq!(
         leg_story(&facts, times(&trace), leg).join("\n"),
-        "RequestVote · peer 1 → peer 0 (reply)\nsent by task 2 of peer 1\narrived after 4 µs, taken by task 1 of peer 0\n\
+        "RequestVote · peer 1 → peer 0 (reply)\nsent by task 2 of peer 1\narrived after 4 µs, received by task 1 of peer 0\n\
          arrived after its caller had moved on to term 2: a stale reply\noutcome at the caller: ok\nrpc 7"
     );
     assert_eq!(leg_exit(&facts, times(&trace), leg, EventId(6)), "→ task 1 of peer 0, 4 µs later");
     assert_eq!(leg_exit(&facts, times(&trace), leg, EventId(4)), "← task 2 of peer 1, 4 µs earlier");
     assert_eq!(
         rpc_fate(&facts, RpcId(0)),
-        "asked in term 1, but the caller had moved on to term 2 when the reply came: stale, and was acted on"
+        "sent in term 1, but the caller was in term 2 when the reply arrived: stale, and was acted on"
     );
     let steps: Vec<_> = rpc_steps(&facts, RpcId(0)).into_iter().map(|(what, event)| (what, event.0)).collect();
     assert_eq!(steps, [("request", 1), ("handler", 2), ("reply", 4), ("return", 6), ("acted on", 7)]);
@@ -178,8 +178,8 @@ fn two_holders_of_one_lock_are_no_hand_over() {
     );
     assert_eq!(
         story(&trace, Subject::Lock(LockId(0)), block(0, Some(1), Look::Held)),
-        "mu held by task 1 of peer 0\nlasted 10 µs\nover at the latest when task 2 of peer 0 took the lock\n\
-         its own release is written later (#2 at a.rs:9): two had the lock at once"
+        "mu held by task 1 of peer 0\nlasted 10 µs\nreleased no later than when task 2 of peer 0 acquired the lock\n\
+         its release is recorded later (#2 at a.rs:9): two tasks held the lock at once"
     );
     let second = story(&trace, Subject::Lock(LockId(0)), block(1, Some(3), Look::Held));
     assert_eq!(second, "mu held by task 2 of peer 0\nlasted 50 µs\nreleased at a.rs:7");
@@ -187,7 +187,7 @@ fn two_holders_of_one_lock_are_no_hand_over() {
     assert_eq!(labels(&trace, Subject::Lock(LockId(0)), both), "2 have it\n2");
     assert_eq!(
         story(&trace, Subject::Lock(LockId(0)), both).lines().take(2).collect::<Vec<_>>(),
-        ["mu is had by task 1 of peer 0 and task 2 of peer 0 at once", "lasted 30 µs"]
+        ["mu is held by task 1 of peer 0 and task 2 of peer 0 at once", "lasted 30 µs"]
     );
 }
 
@@ -208,9 +208,9 @@ fn what_became_of_an_answer_is_told_by_what_was_known_then() {
     let reply =
         Leg { from: EventId(2), to: None, message: Message::Rpc(RpcId(0)), is_reply: true, fate: Fate::NotTaken };
     let cases = [
-        ("timeout", "the caller had no answer (timeout); the handler had answered by then, but that was not taken"),
-        ("error", "answered with an error"),
-        ("ok", "answered in time"),
+        ("timeout", "the caller got no reply (timeout); the handler had replied, but the reply was not received"),
+        ("error", "returned an error"),
+        ("ok", "reply received in time"),
     ];
     for (outcome, expected) in cases {
         let end = format!(r#"{{"ts":9000,"peer":0,"task":1,"kind":"rpc.return","rpc":"7","outcome":"{outcome}"}}"#);
@@ -219,7 +219,7 @@ fn what_became_of_an_answer_is_told_by_what_was_known_then() {
         assert_eq!(rpc_fate(&facts, RpcId(0)), expected);
         let (to, was) = fate::of_reply(&trace, &facts.rpcs().get(RpcId(0)), EventId(2));
         let told = leg_story(&facts, times(&trace), Leg { to, fate: was, ..reply }).join("\n");
-        let taken = if outcome == "timeout" { "sent in time, but not taken" } else { "arrived in time" };
+        let taken = if outcome == "timeout" { "sent in time, but not received" } else { "arrived in time" };
         assert!(told.contains(taken), "{told}");
     }
     let trace = trace_from_jsonl(
@@ -232,7 +232,7 @@ fn what_became_of_an_answer_is_told_by_what_was_known_then() {
     let was = fate::of_request(&facts.rpcs().get(RpcId(0)), None);
     let request = Leg { from: EventId(0), is_reply: false, fate: was, ..reply };
     let told = leg_story(&facts, times(&trace), request).join("\n");
-    assert!(told.contains("its receipt is not in the trace, but it was answered"), "{told}");
+    assert!(told.contains("its receipt was not recorded, but its reply was"), "{told}");
 }
 
 #[test]
@@ -242,7 +242,7 @@ fn what_goes_on_where_a_trace_was_cut_off_is_not_said_to_never_end() {
     let facts = Facts::new(&trace, std::slice::from_ref(&cut));
     let open = block(9, None, Look::WaitsForLock);
     let told = block_story(&facts, times(&trace), &lane(Subject::Tasks(TaskId(2))), open);
-    assert_eq!(told[1], "not ended when the trace stops, 1.02 ms later; the trace is not whole");
+    assert_eq!(told[1], "unfinished when the trace stops, 1.02 ms later; the trace is incomplete");
 }
 
 #[test]
@@ -271,7 +271,7 @@ fn events_are_told_in_plain_words() {
         texts,
         [
             "becomes candidate in term 1",
-            "asks peer 1: RequestVote, term 1",
+            "sends a request to peer 1: RequestVote, term 1",
             "takes RequestVote of peer 0",
             "votes for peer 0 in term 1",
             "answers RequestVote of peer 0: granted",
@@ -288,15 +288,15 @@ fn events_are_told_in_plain_words() {
 fn what_tasks_share_is_told_in_plain_words() {
     let told = [
         (r#""kind":"cond.new","cond":1,"name":"ended""#, "makes ended"),
-        (r#""kind":"cond.notify","cond":1,"all":true,"waiters":0"#, "notifies ended, for which nobody waits"),
-        (r#""kind":"cond.notify","cond":1,"all":true,"waiters":3"#, "notifies all 3 who wait for ended"),
-        (r#""kind":"cond.notify","cond":1,"waiters":3"#, "notifies one of 3 who wait for ended"),
-        (r#""kind":"cond.wait","cond":1,"lock":1"#, "waits for a notify of ended"),
+        (r#""kind":"cond.notify","cond":1,"all":true,"waiters":0"#, "notifies ended, which has no waiters"),
+        (r#""kind":"cond.notify","cond":1,"all":true,"waiters":3"#, "notifies all 3 waiters on ended"),
+        (r#""kind":"cond.notify","cond":1,"waiters":3"#, "notifies one of 3 waiters on ended"),
+        (r#""kind":"cond.wait","cond":1,"lock":1"#, "waits for a notification on ended"),
         (r#""kind":"cond.wake","cond":1,"lock":1,"outcome":"timeout""#, "ends its wait for ended: timeout"),
-        (r#""kind":"chan.new","chan":1,"name":"votes","capacity":2"#, "makes votes with room for 2"),
+        (r#""kind":"chan.new","chan":1,"name":"votes","capacity":2"#, "makes votes with capacity 2"),
         (r#""kind":"chan.send","chan":1"#, "begins to send on votes"),
-        (r#""kind":"chan.sent","chan":1,"outcome":"closed""#, "does not send on votes: closed"),
-        (r#""kind":"chan.received","chan":2,"seq":1"#, "has received from channel 2"),
+        (r#""kind":"chan.sent","chan":1,"outcome":"closed""#, "fails to send on votes: closed"),
+        (r#""kind":"chan.received","chan":2,"seq":1"#, "receives from channel 2"),
         (r#""kind":"group.add","group":1,"n":2,"now":3"#, "adds 2 to group 1, now 3"),
         (r#""kind":"group.done","group":1,"now":2"#, "takes 1 from group 1, now 2"),
         (r#""kind":"sem.acquire","sem":"slots","n":2"#, "takes 2 permits of slots"),
@@ -324,7 +324,7 @@ fn what_has_no_name_is_not_called_by_a_bare_number() {
         "#,
     );
     let facts = Facts::new(&trace, &[]);
-    assert_eq!(event_text(&facts, EventId(0)), "takes lock 3");
+    assert_eq!(event_text(&facts, EventId(0)), "acquires lock 3");
     assert_eq!(event_text(&facts, EventId(3)), "takes raft");
     let task = Subject::Tasks(TaskId(0));
     assert_eq!(labels(&trace, task, block(2, None, Look::WaitsForOther)), "waits to receive from channel 4\nwaits");
@@ -367,10 +367,10 @@ fn related_events_are_found_from_either_end() {
     // The release that let somebody in.
     assert_eq!(
         related(6),
-        ["its acquire #4", "who takes it next #7", "Mutex<State>, held here #3", "next, same task #10",]
+        ["its acquire #4", "the next holder #7", "Mutex<State>, held here #3", "next, same task #10",]
     );
     // The grant after a wait.
-    assert_eq!(related(7), ["its wait #5", "who held it before #4", "that one's release #6", "its release #8"]);
+    assert_eq!(related(7), ["its wait #5", "the previous holder #4", "the previous release #6", "its release #8"]);
     // The wait that never ends.
     assert_eq!(related(9), ["the hold that it waits for #3"]);
     assert_eq!(related(10)[0], "its RPC: handler #11");

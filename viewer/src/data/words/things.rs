@@ -86,7 +86,7 @@ pub(super) fn operation(facts: &Facts<'_>, block: Block) -> Vec<String> {
     let asks = call.is_some_and(|call| matches!(call.op, Some("get" | "read" | "dequeue")));
     let answered = match answer {
         Some(answer) => answered(&answer, asks),
-        None if block.end.is_some() => " · no answer".into(),
+        None if block.end.is_some() => " · no response".into(),
         None => String::new(),
     };
     let Some(call) = call else { return vec![format!("?{answered}"), "?".into()] };
@@ -95,7 +95,7 @@ pub(super) fn operation(facts: &Facts<'_>, block: Block) -> Vec<String> {
 
 /// "put x=1", "append text+=word", "get x", "enqueue 4".
 fn asked(call: &OpCall<'_>) -> String {
-    let op = call.op.map_or_else(|| "asks".into(), name);
+    let op = call.op.map_or_else(|| "operation".into(), name);
     let known = |value: Option<ValueRef<'_>>| match value {
         None | Some(ValueRef::Null) => None,
         Some(value) => Some(name(&value.to_string())),
@@ -113,7 +113,7 @@ fn answered(answer: &OpReturn<'_>, asks: bool) -> String {
     match (answer.outcome, answer.result) {
         (None | Some("ok"), None | Some(ValueRef::Null)) => if asks { " → nothing" } else { "" }.into(),
         (None | Some("ok"), Some(result)) => format!(" → {}", name(&result.to_string())),
-        (Some("unknown"), _) => " · nobody knows whether it was done".into(),
+        (Some("unknown"), _) => " · outcome unknown".into(),
         (Some(other), _) => format!(" · {}", name(other)),
     }
 }
@@ -126,7 +126,7 @@ pub(super) fn operation_story(facts: &Facts<'_>, times: Times<'_>, block: Block)
     lines.push(lasted(facts, times, block.begin, block.end));
     let end = block.end.map(|end| trace.event(end));
     let server = end.and_then(|end| Some((end, end.typed::<OpReturn<'_>>()?.server?)));
-    lines.extend(server.map(|(end, server)| format!("answered by {}", named_peer(end, Some(server)))));
+    lines.extend(server.map(|(end, server)| format!("served by {}", named_peer(end, Some(server)))));
     lines.push(format!("called by {}", author(trace, block.begin)));
     lines.extend(trace.event(block.begin).src().map(names::name));
     lines
@@ -140,13 +140,13 @@ fn client(event: Event<'_>) -> String {
 /// "client 1 asks: get x"; `None` for events of other sorts.
 pub(super) fn operation_text(event: Event<'_>) -> Option<String> {
     Some(match event.body() {
-        Body::OpCall(call) => format!("{} asks: {}", client(event), asked(&call)),
+        Body::OpCall(call) => format!("{} invokes {}", client(event), asked(&call)),
         Body::OpReturn(answer) => {
             let told = match (answer.outcome, answer.result) {
-                (None | Some("ok"), None | Some(ValueRef::Null)) => "is told that it is done".into(),
-                (None | Some("ok"), Some(result)) => format!("is told {}", name(&result.to_string())),
-                (Some("unknown"), _) => "has no answer".into(),
-                (Some(other), _) => format!("is told: {}", name(other)),
+                (None | Some("ok"), None | Some(ValueRef::Null)) => "gets a successful response".into(),
+                (None | Some("ok"), Some(result)) => format!("gets the result {}", name(&result.to_string())),
+                (Some("unknown"), _) => "gets no response".into(),
+                (Some(other), _) => format!("gets the outcome: {}", name(other)),
             };
             format!("{} {told}", client(event))
         }

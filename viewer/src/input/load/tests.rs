@@ -22,7 +22,7 @@ fn steps(paths: Vec<PathBuf>) -> (Vec<Step>, usize) {
     while let Some(step) = loading.wait() {
         steps.push(step);
     }
-    assert_eq!(loading.progress(), Progress { doing: "is done", share: Some(1.0) });
+    assert_eq!(loading.progress(), Progress { doing: "done", share: Some(1.0) });
     (steps, woken.load(Ordering::SeqCst))
 }
 

@@ -20,7 +20,7 @@ impl App {
     pub(super) fn next_axis(&mut self, context: &Context) {
         let Some(loaded) = &self.loaded else { return };
         if loaded.is_outline() {
-            self.message = Some(Message::note("there are other axes when all events have been read"));
+            self.message = Some(Message::note("other time axes are available once the trace has loaded"));
             return;
         }
         let mut round =

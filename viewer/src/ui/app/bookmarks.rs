@@ -125,7 +125,7 @@ fn carry_out(job: Job) -> Done {
 }
 
 fn not_kept(file: &Path, why: &io::Error) -> String {
-    format!("{}: {why}; bookmarks last as long as this window", escape(&file.to_string_lossy()))
+    format!("{}: {why}; bookmarks will not be saved", escape(&file.to_string_lossy()))
 }
 
 impl App {
@@ -210,7 +210,7 @@ impl App {
             Err(why) if is_of_files && is_news => self.message = Some(Message::refused(why)),
             _ if lost > 0 && self.message.is_none() && !self.attempt.is_live => {
                 let lost = names::count(lost, "bookmark");
-                let why = "the trace has changed: what was marked there is not in it any more";
+                let why = "the trace has changed and no longer contains the bookmarked event";
                 self.message = Some(Message::note(&format!("{lost} without an event: {why}")));
             }
             _ => {}

@@ -44,7 +44,7 @@ pub(super) fn open(editor: &str, file: &Path, line: usize) -> Result<Child, Refu
     let (program, args) = order(editor, file, line)?;
     let mut command = Command::new(&program);
     command.args(args).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    command.spawn().map_err(|error| Refusal::Unfit(format!("`{program}` did not start: {error}")))
+    command.spawn().map_err(|error| Refusal::Unfit(format!("cannot start `{program}`: {error}")))
 }
 
 /// The program and its arguments.
@@ -55,11 +55,11 @@ fn order(editor: &str, file: &Path, line: usize) -> Result<(String, Vec<OsString
     let known = EDITORS.iter().find(|(names, ..)| names.contains(&name.as_str()));
     let own: Vec<&str> = words.collect();
     let Some((_, form, needs_terminal)) = known else {
-        return Err(Refusal::Unfit(format!("nobody told the viewer how `{name}` opens a line")));
+        return Err(Refusal::Unfit(format!("unsupported editor `{name}`")));
     };
     // These make a window's editor one of a terminal.
     if *needs_terminal || own.iter().any(|word| ["-nw", "--no-window-system", "-t", "--tty"].contains(word)) {
-        return Err(Refusal::Unfit(format!("`{name}` needs a terminal, and the viewer has none for it")));
+        return Err(Refusal::Unfit(format!("`{name}` needs a terminal, which the viewer cannot provide")));
     }
     let mut args: Vec<OsString> = own.into_iter().map(OsString::from).collect();
     let placed = || {

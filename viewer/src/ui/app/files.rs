@@ -96,7 +96,7 @@ impl Asking {
             }
             let enter = field.lost_focus() && ui.input(|input| input.key_pressed(eframe::egui::Key::Enter));
             if self.no_dialog {
-                ui.label("No file was chosen. If no dialog came up, this system has none: type the path instead.");
+                ui.label("No file selected. If no file dialog appeared, type the path instead.");
             }
             let mut answer = Answer::None;
             ui.horizontal(|ui| {

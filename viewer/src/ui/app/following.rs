@@ -52,7 +52,7 @@ impl App {
             self.open(context, paths, at);
         } else {
             self.at = at;
-            self.message = Some(Message::note(&format!("waits for {}", names(&paths))));
+            self.message = Some(Message::note(&format!("waiting for {}", names(&paths))));
         }
         self.state.set_live(true);
         self.following = Some(following);
@@ -64,7 +64,7 @@ impl App {
         if self.following.is_none() {
             let following = Following::new(context, loaded.paths.clone());
             if !following.watch.now().goes_on {
-                self.message = Some(Message::note("the program has ended: there is nothing to follow"));
+                self.message = Some(Message::note("the program has exited: nothing to follow"));
                 return;
             }
             // What came since it was opened is not shown yet.

@@ -62,12 +62,12 @@ impl App {
     /// not possible, the line is copied, and it is said why.
     pub(super) fn open_source(&mut self, context: &Context) {
         let Some(src) = self.loaded.as_ref().and_then(|loaded| self.source(loaded)) else {
-            self.message = Some(Message::note("select an event that says where in the program it was written"));
+            self.message = Some(Message::note("select an event that has a source location"));
             return;
         };
         let editor = self.editing.editor();
         let opened = match place(&src) {
-            None => Err(Refusal::Unfit("there is no such file below the folder where the viewer was started".into())),
+            None => Err(Refusal::Unfit("source file not found under the working directory".into())),
             Some((file, line)) => editor::open(&editor, &file, line),
         };
         let why = match opened {
@@ -77,7 +77,7 @@ impl App {
                 let end = move || {
                     let failed = match child.wait() {
                         Ok(status) if status.success() => return,
-                        Ok(status) => format!("the editor `{editor}` ended with {status}"),
+                        Ok(status) => format!("the editor `{editor}` failed with {status}"),
                         Err(error) => format!("the editor `{editor}`: {error}"),
                     };
                     drop(tell.send(failed));
@@ -87,11 +87,11 @@ impl App {
                 self.editing.failure = Some(failure);
                 return;
             }
-            Err(Refusal::None) => "neither $VISUAL nor $EDITOR names an editor".to_owned(),
+            Err(Refusal::None) => "neither $VISUAL nor $EDITOR is set".to_owned(),
             Err(Refusal::Unfit(why)) => why,
         };
         let src = names::safe(&src, 300);
-        self.message = Some(Message::note(&format!("{why}; {src} is copied")));
+        self.message = Some(Message::note(&format!("{why}; copied {src} to the clipboard")));
         context.copy_text(src);
     }
 

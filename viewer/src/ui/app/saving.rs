@@ -60,7 +60,7 @@ impl App {
     pub(super) fn save_picture(&mut self) {
         if self.is_saving() {
             // Two that are written at once would spoil each other.
-            self.message = Some(Message::note("the picture before is still being written"));
+            self.message = Some(Message::note("the previous screenshot is still being saved"));
             return;
         }
         // `.` and `..` have no name that a picture could have.
@@ -93,7 +93,7 @@ impl App {
                 Err(TryRecvError::Empty) => Saving::Writing(written),
                 told => {
                     // A thread that never began, or broke off, tells nothing.
-                    let said = told.unwrap_or_else(|_| Err("the picture could not be drawn".to_owned()));
+                    let said = told.unwrap_or_else(|_| Err("cannot render the screenshot".to_owned()));
                     self.message = Some(said.map_or_else(|why| Message::refused(&why), |said| Message::note(&said)));
                     Saving::No
                 }
@@ -115,8 +115,8 @@ fn unused(path: &Path) -> PathBuf {
 fn ask(context: &Context, mut path: String, had_focus: bool) -> Saving {
     let modal = Modal::new(Id::unique("save a picture")).show(context, |ui| {
         ui.set_width(480.0);
-        ui.heading("Save a picture of the window");
-        let label = ui.label("FILE.png for pixels, FILE.svg for a drawing that stays sharp at any size");
+        ui.heading("Save a screenshot of the window");
+        let label = ui.label("FILE.png for a bitmap, FILE.svg for vector graphics");
         let field = ui.add(TextEdit::singleline(&mut path).desired_width(f32::INFINITY)).labelled_by(label.id);
         if !had_focus {
             field.request_focus();

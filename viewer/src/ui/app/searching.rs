@@ -44,7 +44,7 @@ impl Searching {
         match Query::parse(&line.text) {
             Err(why) => line.result = why,
             Ok(query) if query.is_empty() => {}
-            Ok(_) if loaded.is_outline() => line.result = "when all events have been read".into(),
+            Ok(_) if loaded.is_outline() => line.result = "available once the trace has loaded".into(),
             Ok(query) => {
                 let wake = context.clone();
                 self.search = Some(Search::start(Arc::clone(&loaded.run), query, move || wake.request_repaint()));

@@ -60,20 +60,20 @@ fn an_outline_says_what_it_is_and_nothing_of_what_it_lacks() {
     let mut harness = window([outline()]);
     let events = names::grouped(12_345_678);
     harness.get_by_label(&format!(
-        "Outline of {events} events: the tests, and what each peer was; tasks, locks and messages are still being read"
+        "Outline of {events} events: tests and peer roles; tasks, locks and messages are still loading"
     ));
-    for label in ["not checked yet", &events, "The check begins when all events have been read."] {
+    for label in ["not checked yet", &events, "The check starts once the trace has loaded."] {
         assert!(harness.query_all_by_label(label).next().is_some(), "{label}");
     }
-    for label in ["tasks", "locks", "checking…", "clean", "Nothing was found."] {
+    for label in ["tasks", "locks", "checking…", "clean", "No findings."] {
         assert!(harness.query_by_label(label).is_none(), "{label}");
     }
     press(&mut harness, &[Key::Num5]);
-    harness.get_by_label("calls and locks are counted when all events have been read");
+    harness.get_by_label("statistics are available once the trace has loaded");
     // A role can be selected; of the events around it nobody knows yet.
     press(&mut harness, &[Key::U, Key::ArrowDown, Key::ArrowRight]);
     let event = selected(harness.state()).expect("there is a role");
-    harness.get_by_label("They are shown when all events have been read.");
+    harness.get_by_label("Available once the trace has loaded.");
     press(&mut harness, &[Key::J, Key::J, Key::N]);
     assert_eq!(selected(harness.state()), Some(event));
 }
@@ -119,7 +119,7 @@ fn a_place_that_was_asked_for_waits_for_the_whole() {
 #[test]
 fn a_load_that_fails_after_its_outline_leaves_that_and_says_so() {
     let mut harness = window([outline(), Step::Failed("no more memory".into())]);
-    harness.get_by_label_contains("tasks, locks and messages were not read");
+    harness.get_by_label_contains("tasks, locks and messages were not loaded");
     assert_eq!(harness.state().failure(), Some("no more memory"));
     // Reading again brings the whole into its place.
     harness.state_mut().attempt.again = true;
@@ -205,7 +205,7 @@ fn round_all_axes_one_comes_back_to_where_one_was() {
     let place = |harness: &Harness<'_, App>| (axis(harness), harness.state().state.view, harness.state().state.event);
     let there = place(&harness);
     go_round(&mut harness, 1);
-    harness.get_by_label("time axis: idle time left out");
+    harness.get_by_label("time axis: idle time compressed");
     let time = |harness: &Harness<'_, App>| harness.state().loaded.as_ref().map(|it| (it.scene.time, it.scene.span));
     let (real, shown) = time(&harness).expect("it is open");
     assert!(shown.length() < real.length() / 2, "{shown:?} of {real:?}");

@@ -28,15 +28,15 @@ pub(super) fn show(ui: &mut Ui, state: &State, progress: Option<Progress>, comma
         }
         ui.add_space(8.0);
         if !recent.is_empty() {
-            ui.label("or what you had open:");
+            ui.label("or a recent trace:");
             recent.iter().for_each(|recent| bar::recent(ui, recent, commands));
             ui.add_space(8.0);
         }
         ui.label("or drop .pscope or .jsonl files here");
-        ui.label("or name them on the command line:");
+        ui.label("or pass them on the command line:");
         ui.monospace("peerscope-viewer run.pscope");
         ui.add_space(16.0);
-        ui.weak("To record one, let your tests use the tracked locks and threads (README), and run them like this:");
+        ui.weak("To record a trace, use Peerscope's locks and threads in your tests (see the README) and run:");
         ui.monospace("PEERSCOPE_TRACE=run.%p.pscope cargo test");
     });
 }

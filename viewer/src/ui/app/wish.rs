@@ -21,7 +21,7 @@ pub(super) fn commands(loaded: &Loaded, at: &At) -> Result<Vec<Command>, String>
         At::Event(event) => {
             let len = loaded.run.trace().len();
             if *event as usize >= len {
-                return Err(format!("there is no event {event}; the trace has {len}, from 0 on"));
+                return Err(format!("there is no event {event}; the trace has {len}, numbered from 0"));
             }
             Ok(vec![Command::Show(around(loaded, EventId(*event))), Command::Select(EventId(*event))])
         }
@@ -29,7 +29,7 @@ pub(super) fn commands(loaded: &Loaded, at: &At) -> Result<Vec<Command>, String>
             let end = loaded.scene.time.end;
             if *at > end {
                 let words = |ns: i64| words::moment(ns, 1_000.0);
-                return Err(format!("there is no time {}; the trace ends at {}", words(*at), words(end)));
+                return Err(format!("time {} is out of range; the trace ends at {}", words(*at), words(end)));
             }
             let trace = loaded.run.trace();
             let place = loaded.scene.place(trace, *at);
@@ -62,7 +62,7 @@ fn finding(loaded: &Loaded, id: &str) -> Result<Command, String> {
         ids.push("…");
     }
     match ids.is_empty() {
-        true => Err(format!("there is no finding `{shown}`; nothing was found")),
-        false => Err(format!("there is no finding `{shown}`; there are: {}", ids.join(", "))),
+        true => Err(format!("unknown finding `{shown}`: the trace has no findings")),
+        false => Err(format!("unknown finding `{shown}`: expected one of {}", ids.join(", "))),
     }
 }

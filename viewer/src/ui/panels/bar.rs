@@ -14,6 +14,7 @@ use peerscope_analyzer::vocabulary::Body;
 use crate::control::command::{Command, NAMED, Named, sign};
 use crate::control::recent::Recent;
 use crate::control::state::{Loaded, State, Theme, Told, told};
+use crate::data::words::names;
 use crate::input::load::Progress;
 use crate::render::colors::Palette;
 
@@ -136,9 +137,9 @@ pub fn show(
 
 /// That the run grows, and whether the view goes along.
 fn live(ui: &mut Ui, state: &State, commands: &mut Vec<Command>) {
-    let text = if state.at_end { "live, at the end" } else { "live" };
+    let text = if state.at_end { "live, following" } else { "live" };
     let chip = Button::new(text).selected(state.at_end);
-    let about = "What comes is shown as it comes. A click goes along with the end, or stays here.";
+    let about = "The trace is still being written. Click to start or stop following new events.";
     if ui.add(chip).on_hover_text(about).clicked() {
         commands.push(Command::ToggleFollow);
     }
@@ -157,7 +158,7 @@ fn menu(ui: &mut Ui, names: &[&str], state: &State, commands: &mut Vec<Command>)
             ui.close();
         }
         if named.command == Command::AskForFiles && !state.settings.recent.is_empty() {
-            ui.menu_button("Open again", |ui| {
+            ui.menu_button("Open recent", |ui| {
                 state.settings.recent.iter().for_each(|one| recent(ui, one, commands));
             });
         }
@@ -181,7 +182,7 @@ fn title(named: &Named, state: &State) -> String {
         return format!("{}: now {}", named.title, state.settings.grouping.name());
     }
     let now = match (&named.command, state.settings.theme) {
-        (Command::NextTheme, Theme::System) => "as the system",
+        (Command::NextTheme, Theme::System) => "system",
         (Command::NextTheme, Theme::Light) => "light",
         (Command::NextTheme, Theme::Dark) => "dark",
         _ => return named.title.to_owned(),
@@ -239,7 +240,7 @@ fn chips(ui: &mut Ui, loaded: &Loaded, commands: &mut Vec<Command>) {
                 Some(severity) => text.color(palette.severity(severity)).strong(),
                 None => text.color(palette.text()),
             };
-            let chip = ui.button(text).on_hover_text("Show the findings and what was not checked");
+            let chip = ui.button(text).on_hover_text("Show findings and coverage gaps");
             if chip.clicked() {
                 match loaded.told().first() {
                     Some(first) => commands.push(Command::SelectFinding(first.finding)),
@@ -263,7 +264,7 @@ fn chips(ui: &mut Ui, loaded: &Loaded, commands: &mut Vec<Command>) {
         if problems.len() > MAX_PROBLEMS {
             all.push(format!("and {} more", problems.len() - MAX_PROBLEMS));
         }
-        ui.label(chip).on_hover_text(format!("The trace is not whole.\n{}", all.join("\n")));
+        ui.label(chip).on_hover_text(format!("The trace is incomplete.\n{}", all.join("\n")));
     }
 }
 
@@ -291,27 +292,23 @@ pub fn verdict(report: &Report) -> String {
 }
 
 fn summary(report: &Report, bugs: &[Told]) -> String {
-    let count = |number: usize, what: &str| match number {
-        0 => None,
-        1 => Some(format!("1 {what}")),
-        _ => Some(format!("{number} {what}s")),
-    };
+    let count = |number: usize, what: &str| (number > 0).then(|| names::count(number, what));
     let of = |severity: Severity| bugs.iter().filter(|bug| report.findings[bug.finding].severity == severity).count();
-    let reasons = report.not_checked().len();
-    let gaps = (reasons > 0).then(|| format!("{reasons} not checked"));
+    let gaps = count(report.not_checked().len(), "coverage gap");
+    let info = of(Severity::Info);
     let found = [
         count(of(Severity::Error), "error"),
         count(of(Severity::Warning), "warning"),
-        count(of(Severity::Info), "hint"),
+        (info > 0).then(|| format!("{info} info")),
     ];
     let found: Vec<String> = found.into_iter().flatten().collect();
     if !found.is_empty() {
         return found.into_iter().chain(gaps).collect::<Vec<_>>().join(", ");
     }
     match gaps {
-        Some(gaps) => format!("nothing found, {gaps}"),
+        Some(gaps) => format!("no findings, {gaps}"),
         None if report.is_complete() => "clean".into(),
-        None => "nothing found, but the trace is not whole".into(),
+        None => "no findings, but the trace is incomplete".into(),
     }
 }
 
@@ -337,9 +334,9 @@ mod tests {
         assert_eq!(verdict(&report), "clean");
         let torn = ProblemNote { what: "truncated", detail: String::new() };
         report.traces.push(TraceNote { problems: vec![torn], ..TraceNote::default() });
-        assert_eq!(verdict(&report), "nothing found, but the trace is not whole");
+        assert_eq!(verdict(&report), "no findings, but the trace is incomplete");
         let gap = GapNote { detector: "test", why: String::new(), advice: "", peers: Vec::new(), traces: Vec::new() };
         report.gaps = ["a", "b", "b"].map(|why| GapNote { why: why.into(), ..gap.clone() }).into();
-        assert_eq!(verdict(&report), "nothing found, 2 not checked");
+        assert_eq!(verdict(&report), "no findings, 2 coverage gaps");
     }
 }

@@ -54,14 +54,14 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     let Some(report) = &loaded.report else {
         ui.label(loaded.unjudged());
         if loaded.is_outline() && !loaded.is_given_up() {
-            ui.weak("Findings come when all events have been read.");
+            ui.weak("Findings appear once the trace has loaded.");
         }
         return;
     };
     let area = ScrollArea::vertical().id_salt("findings").auto_shrink([false, false]).animated(false);
     area.show(ui, |ui| {
         if report.findings.is_empty() {
-            ui.label("Nothing was found.");
+            ui.label("No findings.");
         }
         list(ui, state, loaded, commands);
         gaps(ui, report);
@@ -82,7 +82,7 @@ fn chooser(ui: &mut Ui, state: &State, commands: &mut Vec<Command>) {
             }
         }
     });
-    chooser.response.on_hover_text("How the findings are grouped; B goes round");
+    chooser.response.on_hover_text("Change how findings are grouped (B)");
 }
 
 fn list(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
@@ -142,7 +142,7 @@ fn heading(ui: &mut Ui, state: &State, group: &FindingGroup, commands: &mut Vec<
 
 fn rest(ui: &mut Ui, all: usize, what: &str) {
     if all > MAX_ROWS {
-        ui.weak(format!("and {} more {what}: `peerscope check` tells all", all - MAX_ROWS));
+        ui.weak(format!("and {} more {what}: run `peerscope check` for the full list", all - MAX_ROWS));
     }
 }
 
@@ -203,7 +203,7 @@ fn text(ui: &Ui, finding: &FindingNote, summary: &str, role: Chain, width: f32) 
         job.append(text, 0.0, TextFormat { font_id: FontId::proportional(size), color, ..TextFormat::default() });
     };
     match role {
-        Chain::Cause => put("first cause: ", 11.0, palette.text_strong()),
+        Chain::Cause => put("root cause: ", 11.0, palette.text_strong()),
         Chain::Consequence => put("which led to ", 11.0, palette.text_weak()),
         Chain::None => {}
     }
@@ -238,7 +238,7 @@ fn gaps(ui: &mut Ui, report: &Report) {
     }
     ui.add_space(8.0);
     let reasons = report.not_checked();
-    ui.strong(format!("Not checked ({})", reasons.len()));
+    ui.strong(format!("Coverage gaps ({})", reasons.len()));
     for (gap, blind) in reasons.iter().take(MAX_ROWS) {
         let whole = gap_text(gap, blind);
         let mut job = LayoutJob::single_section(
@@ -268,7 +268,7 @@ fn others(ui: &mut Ui, report: &Report) {
         });
     }
     if !report.idle.is_empty() {
-        let title = format!("Nothing to look at ({})", report.idle.len());
+        let title = format!("Not applicable ({})", report.idle.len());
         CollapsingHeader::new(title).id_salt("idle").show(ui, |ui| {
             for (detector, missing) in &report.idle {
                 ui.label(RichText::new(format!("{detector}: {missing}")).size(12.0));

@@ -8,14 +8,14 @@ use crate::control::command::{Command, NAMED, sign};
 const MOUSE: &[(&str, &str)] = &[
     ("wheel", "scroll the lanes; zoom if all of them are visible"),
     ("Ctrl + wheel, pinch", "zoom at the cursor"),
-    ("Shift + wheel", "earlier, later"),
-    ("drag", "move the view"),
-    ("Shift + drag", "mark a time, to measure it"),
-    ("click", "select what is there; fold or unfold a peer at its name"),
-    ("double click", "frame what is there"),
-    ("right click", "at a name: hide, move"),
+    ("Shift + wheel", "pan left or right"),
+    ("drag", "pan the view"),
+    ("Shift + drag", "measure a time range"),
+    ("click", "select; on a peer's name, collapse or expand it"),
+    ("double click", "zoom to a block or message"),
+    ("right click", "on a name: hide or move"),
     ("drag a peer's name", "move the peer"),
-    ("hover", "what a block, an arrow or a lane is"),
+    ("hover", "describe a block, arrow or lane"),
     ("drop files", "open them as one run"),
 ];
 
@@ -29,7 +29,7 @@ pub fn show(context: &Context, commands: &mut Vec<Command>) {
         let screen = ui.ctx().content_rect();
         let columns = if screen.width() >= WIDE { 2 } else { 1 };
         ui.set_width(WIDTHS[columns - 1].min(screen.width() - 40.0));
-        ui.heading("Keys and mouse");
+        ui.heading("Keyboard and mouse");
         ui.add_space(6.0);
         let lines = lines(ui.ctx().os().is_mac());
         let rows = lines.len().div_ceil(columns);

@@ -51,60 +51,60 @@ use Sample::{Blamed, Block, Break, Bundle, Cut, Endless, Folded, Message, Missin
 
 /// Roles, tasks, locks.
 const BLOCKS: &[(Sample, &str)] = &[
-    (Block(Look::Leader, "leader · term 2"), "leads; a term has one colour on every peer"),
-    (Block(Look::Candidate, "candidate"), "stands for election"),
-    (Block(Look::PreCandidate, "pre-candidate"), "asks whether it could win an election"),
-    (Block(Look::Follower, "follower"), "follows, or has a role of the program's own (framed)"),
+    (Block(Look::Leader, "leader · term 2"), "leader; a term has the same color on every peer"),
+    (Block(Look::Candidate, "candidate"), "candidate in an election"),
+    (Block(Look::PreCandidate, "pre-candidate"), "in the pre-vote phase"),
+    (Block(Look::Follower, "follower"), "follower, or a custom role (outlined)"),
     (Block(Look::Down, "stopped"), "the peer is down"),
-    (Block(Look::Alive, ""), "a task is alive, and waits for nothing"),
-    (Block(Look::Polled, "runs"), "an async task is polled; between that it is pending"),
+    (Block(Look::Alive, ""), "a task is alive and not waiting"),
+    (Block(Look::Polled, "runs"), "an async task is polled; between polls it is pending"),
     (Block(Look::WaitsForLock, "waits"), "a task waits for a lock"),
     (Block(Look::WaitsForReply, "waits"), "a task waits for the reply to an RPC"),
-    (Block(Look::WaitsForTask, "waits"), "a task waits for another to end (dotted), or for anything else"),
+    (Block(Look::WaitsForTask, "waits"), "a task joins another (dotted), or waits for something else"),
     (Block(Look::Sleeps, "sleeps"), "a task sleeps"),
-    (Endless(Look::WaitsForLock, "waits"), "torn edge: open when the trace ends"),
-    (Block(Look::Held, "held"), "a lock is held; below a task: that it holds one"),
-    (Block(Look::HeldContended, "held"), "a lock is held while others wait for it"),
+    (Endless(Look::WaitsForLock, "waits"), "torn edge: unfinished when the trace ends"),
+    (Block(Look::Held, "held"), "a lock is held; below a task: the task holds it"),
+    (Block(Look::HeldContended, "held"), "a lock is contended"),
     (Block(Look::HeldShared, "2 readers"), "a lock is held for reading"),
-    (Block(Look::HeldByTwo, "2 have it"), "two have a lock at once that only one can have"),
-    (Block(Look::Queue, "2 wait"), "how many wait for the lock; deeper red: more"),
-    (Block(Look::Stored, "2 values"), "how many values are in a channel; higher: more"),
+    (Block(Look::HeldByTwo, "2 holders"), "two tasks hold an exclusive lock at once"),
+    (Block(Look::Queue, "2 wait"), "tasks waiting for the lock; darker red means more"),
+    (Block(Look::Stored, "2 values"), "a channel's queue length; taller means more"),
     (Block(Look::WaitToSend, ""), "below a channel: tasks wait to send (dotted: to receive)"),
-    (Block(Look::Value, "7"), "what a shared variable holds"),
-    (Block(Look::Operation, "get x"), "what a client asks; striped: without success"),
+    (Block(Look::Value, "7"), "the value of a shared variable"),
+    (Block(Look::Operation, "get x"), "a client operation; striped: unsuccessful"),
     (Block(Look::Phase, "phase"), "a test, or a phase of it"),
-    (Block(Look::Fault, "partition"), "a fault that the test makes"),
-    (Folded(Look::Held), "comb: many blocks, too small to be told apart"),
+    (Block(Look::Fault, "partition"), "a fault injected by the test"),
+    (Folded(Look::Held), "comb: many blocks, too small to draw separately"),
 ];
 
 /// Messages, events, findings.
 const REST: &[(Sample, &str)] = &[
-    (Message(Fate::Arrived, 1, false), "a request, or a message, that arrived"),
+    (Message(Fate::Arrived, 1, false), "a delivered request or message"),
     (Message(Fate::Arrived, 1, true), "dashed: a reply"),
-    (Message(Fate::Arrived, 20, false), "thick: many messages as one, coloured as the worst"),
-    (Bundle(3_100, 12), "many more: how many a second; dashed and crossed: some failed"),
-    (Message(Fate::StaleTerm, 1, true), "a reply that came when its caller was in a later term"),
+    (Message(Fate::Arrived, 20, false), "thick: merged messages, colored by the worst outcome"),
+    (Bundle(3_100, 12), "message rate; dashed and crossed: some failed"),
+    (Message(Fate::StaleTerm, 1, true), "a stale reply: the caller is in a later term"),
     (Message(Fate::Late, 1, true), "a reply sent after its caller had given up"),
-    (Message(Fate::NotTaken, 1, true), "a reply sent in time that nobody took"),
-    (Message(Fate::Dropped, 3, false), "lost on the way; with a number: so many"),
-    (Message(Fate::Unanswered, 1, false), "never answered, as far as the trace goes"),
-    (Message(Fate::Unknown, 1, false), "the trace cannot tell what became of it"),
-    (Cut, "ring: it leads to a hidden lane, and so does a click"),
-    (Tied, "one task starts or wakes another, or hands something over"),
+    (Message(Fate::NotTaken, 1, true), "a reply sent in time but never received"),
+    (Message(Fate::Dropped, 3, false), "lost in transit, with a count if several"),
+    (Message(Fate::Unanswered, 1, false), "no reply in the trace"),
+    (Message(Fate::Unknown, 1, false), "outcome unknown"),
+    (Cut, "ring: leads to a hidden lane; click to go there"),
+    (Tied, "a spawn, wakeup or handoff between tasks"),
     (Point(Look::Vote), "a vote"),
     (Point(Look::Log), "the replicated log: append, commit, apply, …"),
     (Point(Look::Term), "a new term"),
-    (Block(Look::LogLength, ""), "below a role: how far its log reaches"),
-    (Block(Look::Committed, ""), "how much of that is committed; dots: applied"),
+    (Block(Look::LogLength, ""), "below a role: the last log index"),
+    (Block(Look::Committed, ""), "commitIndex; dots: lastApplied"),
     (Point(Look::ReplyUsed), "a reply is acted on"),
-    (Point(Look::Line), "a line that the program wrote"),
+    (Point(Look::Line), "a log message"),
     (Point(Look::Write), "a shared variable is written"),
     (Point(Look::Read), "hollow: it is read, or a value received"),
-    (Missing, "events are missing: what lies below may have changed"),
-    (Break, "idle time that the axis leaves out, if C chose that"),
-    (Witness(Some(1)), "a witness of the selected finding, as numbered in its proof"),
+    (Missing, "events are missing: the state shown may be stale"),
+    (Break, "idle time omitted from the compressed axis (C)"),
+    (Witness(Some(1)), "a numbered witness of the selected finding"),
     (Witness(None), "a witness of another finding: red error, amber warning"),
-    (Blamed(Look::Held), "corner and line: a finding points to it"),
+    (Blamed(Look::Held), "corner and line: involved in a finding"),
 ];
 
 /// Shows it above everything else.
@@ -112,7 +112,7 @@ pub fn show(context: &Context, commands: &mut Vec<Command>) {
     let modal = Modal::new(Id::unique("legend")).show(context, |ui| {
         let screen = ui.ctx().content_rect();
         ui.set_width(WIDTH.min(screen.width() - 40.0));
-        ui.heading("What the picture shows");
+        ui.heading("Legend");
         ui.add_space(4.0);
         let height = (screen.height() - 110.0).max(120.0);
         ScrollArea::both().min_scrolled_height(height).max_height(height).auto_shrink([false, true]).show(ui, |ui| {

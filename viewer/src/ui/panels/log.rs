@@ -141,7 +141,7 @@ impl Page<'_> {
         let event = trace.event(row.event);
         let text = names::safe(&describe(event), names::MAX_TEXT);
         let author = event.peer().map(|peer| names::peer(trace, peer));
-        let label = format!("{}: {text}", author.as_deref().unwrap_or("nobody"));
+        let label = format!("{}: {text}", author.as_deref().unwrap_or("no peer"));
         let response = row.ground(ui, id, area, &label, commands);
         let middle = area.center().y;
         let time = events::time(facts, row.loaded.scene.clock_times(trace), row.event);

@@ -80,7 +80,7 @@ pub fn show(context: &Context, state: &State, loaded: Option<&Loaded>, commands:
         let mut taken = offers.get(typed.chosen).filter(|_| enter > 0).cloned();
         ui.add_space(4.0);
         if offers.is_empty() {
-            ui.weak("there is nothing of that name");
+            ui.weak("no matches");
         }
         ScrollArea::vertical().max_height(12.0 * ROW).auto_shrink([false, true]).show(ui, |ui| {
             for (place, offer) in offers.iter().enumerate() {
@@ -200,11 +200,7 @@ fn moment(text: &str, loaded: &Loaded) -> Option<Offer> {
     let Moment::Time(time) = format!("time:{text}{unit}").parse().ok()? else { return None };
     let at = i64::try_from(time).ok().filter(|at| loaded.scene.time.contains(*at))?;
     let place = loaded.scene.place(loaded.run.trace(), at);
-    Some(Offer {
-        title: crate::data::words::moment(at, 1_000.0),
-        about: "moment".into(),
-        command: Command::Mark(place),
-    })
+    Some(Offer { title: crate::data::words::moment(at, 1_000.0), about: "time".into(), command: Command::Mark(place) })
 }
 
 /// Peers that are called so, or have that number: whoever types a whole name means no finding that speaks of it.
@@ -228,9 +224,9 @@ fn first_of(loaded: &Loaded, lane: usize) -> Option<EventId> {
 
 /// What was opened before, by its name.
 fn recent(state: &State, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
-    let recent = state.settings.recent.iter().filter(|recent| is_meant(&format!("open again {}", recent.name())));
+    let recent = state.settings.recent.iter().filter(|recent| is_meant(&format!("open recent {}", recent.name())));
     let offer = |recent: &Recent| Offer {
-        title: format!("Open again: {}", recent.name()),
+        title: format!("Open recent: {}", recent.name()),
         about: recent.place(),
         command: Command::Open(recent.files()),
     };
@@ -247,7 +243,7 @@ fn bookmarks(state: &State, loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) ->
         None => scene.moment(trace, bookmark.on_axis(trace, scene)),
     };
     let offer = |(place, bookmark): (usize, &Bookmark)| {
-        let what = bookmark.what.as_deref().unwrap_or("a moment");
+        let what = bookmark.what.as_deref().unwrap_or("a point in time");
         let title = if bookmark.note.is_empty() { what } else { &bookmark.note };
         is_meant(&format!("bookmark {title}")).then(|| Offer {
             title: title.to_owned(),

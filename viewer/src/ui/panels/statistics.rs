@@ -46,7 +46,7 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     let Some((_, statistics)) = counted else {
         let words = match (loaded.is_outline(), loaded.is_given_up()) {
             (true, true) => "the events could not be read",
-            (true, false) => "calls and locks are counted when all events have been read",
+            (true, false) => "statistics are available once the trace has loaded",
             (false, _) => "counting…",
         };
         ui.weak(words);
@@ -55,8 +55,8 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     ScrollArea::vertical().id_salt("statistics").auto_shrink(false).show(ui, |ui| {
         let histograms = [
             ("Calls", "call", &statistics.calls),
-            ("Waits for locks", "wait", &statistics.waits),
-            ("Holds of locks", "hold", &statistics.holds),
+            ("Lock waits", "wait", &statistics.waits),
+            ("Lock holds", "hold", &statistics.holds),
         ];
         let columns = ((ui.available_width() / WIDTH) as usize).clamp(1, histograms.len());
         ui.columns(columns, |columns| {
@@ -99,7 +99,7 @@ fn counted(ui: &Ui, state: &State, loaded: &Loaded) -> Option<(Wish, Arc<Statist
 fn choices(ui: &mut Ui, state: &State, loaded: &Loaded, statistics: &Statistics, commands: &mut Vec<Command>) {
     let now = state.counted;
     let mut put = |chosen: Counted| commands.push(Command::Count(chosen));
-    let then = if state.range.is_some() { "that begin in the marked time" } else { "that begin in the visible time" };
+    let then = if state.range.is_some() { "starting in the selected range" } else { "starting in the visible range" };
     let when = ["of the whole trace", then];
     if let Some(chosen) = choice(ui, when[usize::from(now.is_visible)], when.len(), |number| when[number].to_owned()) {
         put(Counted { is_visible: chosen == 1, ..now });
@@ -151,20 +151,16 @@ fn choice(ui: &mut Ui, now: &str, count: usize, name: impl Fn(usize) -> String) 
     ui.menu_button(RichText::new(format!("{now} ▾")).size(12.0), list).inner.flatten()
 }
 
-/// "34 calls, half of them within 2 ms; 3 more without an end in the trace".
+/// "34 calls, median below 2 ms; 3 more unfinished".
 fn summary(histogram: &Histogram, thing: &str) -> String {
     let Histogram { count, endless, .. } = *histogram;
-    let half = histogram.half_within().filter(|_| count > 1).map(|ns| format!(", half of them within {}", length(ns)));
+    let half = histogram.half_within().filter(|_| count > 1).map(|ns| format!(", median below {}", length(ns)));
     let half = half.unwrap_or_default();
     match (count, endless) {
         (0, 0) => "none".to_owned(),
-        (0, _) => format!("{} without an end in the trace", names::count(endless, thing)),
+        (0, _) => format!("{} unfinished", names::count(endless, thing)),
         (_, 0) => format!("{}{half}", names::count(count, thing)),
-        _ => format!(
-            "{}{half}; {} more without an end in the trace",
-            names::count(count, thing),
-            names::grouped(endless)
-        ),
+        _ => format!("{}{half}; {} more unfinished", names::count(count, thing), names::grouped(endless)),
     }
 }
 
@@ -208,10 +204,7 @@ fn bars(ui: &mut Ui, state: &State, histogram: &Histogram, thing: &str, commands
         if is_chosen {
             painter.rect_stroke(rect, CornerRadius::ZERO, Stroke::new(1.5, palette.selection()), StrokeKind::Inside);
         }
-        if response
-            .on_hover_text(format!("{label}\na click goes to the longest, the next to the one after it"))
-            .clicked()
-        {
+        if response.on_hover_text(format!("{label}\nClick to go to the longest, and again for the next")).clicked() {
             walk(state, bar, commands);
         }
     }
@@ -232,11 +225,11 @@ fn locks(ui: &mut Ui, loaded: &Loaded, statistics: &Statistics, commands: &mut V
     if statistics.locks.is_empty() {
         return;
     }
-    ui.label(RichText::new("Locks by how long tasks waited for them").size(12.0).strong());
+    ui.label(RichText::new("Lock contention, by total wait time").size(12.0).strong());
     ui.with_layout(Layout::top_down_justified(Align::LEFT), |ui| {
         for lock in &statistics.locks {
             let response = ui.add(Button::new(text(ui, lock)).wrap().frame_when_inactive(false));
-            if response.on_hover_text("a click goes to the longest wait, on the lane of the lock").clicked()
+            if response.on_hover_text("Click to go to the longest wait").clicked()
                 && let Some(lane) = loaded.scene.lane_of_lock(lock.lock)
             {
                 commands.push(Command::SelectOnLane { event: lock.event, lane });
@@ -260,10 +253,10 @@ fn text(ui: &Ui, lock: &Contended) -> LayoutJob {
     put(&format!("  {} in {waits}", length(lock.waited)), 12.0, palette.text());
     let endless = match lock.endless {
         0 => String::new(),
-        count if count == lock.waits => " without an end".to_owned(),
-        count => format!(", {} without an end", names::grouped(count)),
+        count if count == lock.waits => " unfinished".to_owned(),
+        count => format!(", {} unfinished", names::grouped(count)),
     };
-    let holder = lock.holder.as_ref().map(|holder| format!(", while {holder} had it")).unwrap_or_default();
+    let holder = lock.holder.as_ref().map(|holder| format!(", while {holder} held it")).unwrap_or_default();
     put(&format!("{endless}; the longest {}{holder}", length(lock.longest)), 12.0, palette.text_weak());
     job
 }

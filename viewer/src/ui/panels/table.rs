@@ -45,7 +45,7 @@ impl Rows {
         let rect = ui.available_rect_before_wrap();
         ui.allocate_rect(rect, Sense::hover());
         let instead = match (loaded.is_outline(), loaded.is_given_up()) {
-            (true, false) => Some("events are listed when all have been read"),
+            (true, false) => Some("events are listed once the trace has loaded"),
             (true, true) => Some("the events could not be read"),
             (false, _) => trace.is_empty().then_some("the trace has no events"),
         };

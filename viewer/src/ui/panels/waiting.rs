@@ -35,16 +35,16 @@ type Kept = Arc<Mutex<Latest<EventId, Waiting>>>;
 /// Shows it in `ui`.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let Some(event) = last_before(state, loaded) else {
-        ui.weak("who waits for whom is known when all events have been read");
+        ui.weak("the wait-for graph is available once the trace has loaded");
         return;
     };
     let Some((event, waiting)) = kept(ui, loaded, event) else {
-        ui.weak("who waits for whom is being worked out…");
+        ui.weak("computing the wait-for graph…");
         return;
     };
     let at = loaded.scene.clock_times(loaded.run.trace()).at(event);
     ui.horizontal_wrapped(|ui| {
-        ui.label(RichText::new(format!("Who waits for whom at {}", moment(at, 1_000.0))).size(12.0).strong());
+        ui.label(RichText::new(format!("Wait-for graph at {}", moment(at, 1_000.0))).size(12.0).strong());
         ui.label(RichText::new(summary(&waiting)).size(12.0).weak());
     });
     ScrollArea::both().id_salt("waiting").auto_shrink(false).show(ui, |ui| {
@@ -77,7 +77,7 @@ fn kept(ui: &Ui, loaded: &Loaded, event: EventId) -> Option<(EventId, Arc<Waitin
 
 fn summary(waiting: &Waiting) -> String {
     let tasks = match waiting.tasks {
-        0 => return "nobody waits for anybody".into(),
+        0 => return "no task is waiting".into(),
         1 => "1 task waits".into(),
         several => format!("{} wait", names::count(several, "task")),
     };
@@ -88,8 +88,8 @@ fn summary(waiting: &Waiting) -> String {
     };
     let circles = match &certain[..] {
         [] => String::new(),
-        [circle] => format!(", {} of them in a circle: those can never go on", circle.len()),
-        several => format!(", {} circles of them can never go on", several.len()),
+        [circle] => format!(", {} of them in a deadlock cycle", circle.len()),
+        several => format!(", {} deadlock cycles", several.len()),
     };
     let more = if waiting.left_out == 0 { String::new() } else { format!("; {} are not drawn", waiting.left_out) };
     format!("{tasks}{circles}{possible}{more}")

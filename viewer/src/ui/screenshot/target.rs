@@ -17,26 +17,26 @@ pub(super) fn of(file: &Path, traces: &[PathBuf]) -> io::Result<PathBuf> {
     let Ok(link) = fs::symlink_metadata(file) else { return named(file) };
     let Ok(target) = fs::canonicalize(file) else {
         return Err(io::Error::other(if link.is_symlink() {
-            "it is a link to nothing"
+            "dangling symbolic link"
         } else {
-            "it cannot be looked at"
+            "cannot read the file's metadata"
         }));
     };
     let there = fs::metadata(&target)?;
     if !there.is_file() {
-        return Err(io::Error::other("there is something that is no regular file; it stays as it is"));
+        return Err(io::Error::other("not a regular file; refusing to replace it"));
     }
     match traces.iter().find(|trace| is_read(trace, &target, &there)) {
         Some(trace) => {
             let trace = trace.to_string_lossy();
-            Err(io::Error::other(format!("the picture would replace a trace that it shows ({})", escape(&trace))))
+            Err(io::Error::other(format!("the screenshot would overwrite an open trace ({})", escape(&trace))))
         }
         None => Ok(target),
     }
 }
 
 fn named(file: &Path) -> io::Result<PathBuf> {
-    file.file_name().map(|_| file.to_owned()).ok_or_else(|| io::Error::other("not the name of a file"))
+    file.file_name().map(|_| file.to_owned()).ok_or_else(|| io::Error::other("not a file name"))
 }
 
 /// Whether `trace` is that file, or a folder with it as one of its traces.

@@ -36,6 +36,6 @@ fn tell(timeline: &Timeline<'_>, bundle: &Bundle) -> Vec<String> {
     let trace = timeline.loaded.run.trace();
     let mut lines = words::bundle_story(trace, bundle.between, &fates, bundle.lasts);
     lines.extend(words::disorder(overtaken, copies));
-    lines.push("A click shows each of them, or less at once.".to_owned());
+    lines.push("Click to zoom in.".to_owned());
     lines
 }

@@ -1,4 +1,4 @@
-//! The corner above the names of the lanes: what lanes must say to be seen, and how many are not.
+//! The corner above the names of the lanes: lane filter to be seen, and how many are not.
 
 use eframe::egui::{
     Align, Button, Context, EventFilter, FontId, Id, Key, Layout, Modifiers, Rect, RichText, TextEdit, Ui, UiBuilder,
@@ -14,13 +14,13 @@ const LETTERS: f32 = 11.0;
 /// Nobody types more letters than this.
 const MOST_LETTERS: usize = 200;
 
-/// Lets the user type what lanes must say.
+/// Lets the user type lane filter.
 pub(crate) fn ask_for_lanes(context: &Context) {
     context.memory_mut(|memory| memory.request_focus(field()));
 }
 
 fn field() -> Id {
-    Id::unique("what lanes must say")
+    Id::unique("lane filter")
 }
 
 /// Shows it beside the overview.
@@ -35,7 +35,7 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Comm
     let hidden = timeline.state.layout.hidden();
     if hidden > 0 {
         let chip = RichText::new(format!("{} hidden", names::count(hidden, "lane"))).size(LETTERS);
-        let chip = ui.add(Button::new(chip).truncate()).on_hover_text("a click shows them again, as Shift+X does");
+        let chip = ui.add(Button::new(chip).truncate()).on_hover_text("Show all lanes (Shift+X)");
         if chip.clicked() {
             commands.push(Command::ShowAllLanes);
         }
@@ -48,8 +48,8 @@ fn find(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Command>) {
     let mut text = timeline.state.arranged.text.to_string();
     let has_focus = ui.memory(|memory| memory.has_focus(id));
     if !has_focus && text.is_empty() {
-        let button = Button::new(RichText::new("Find lanes…").size(LETTERS).color(timeline.palette.text_weak()));
-        let button = ui.add(button.frame(false)).on_hover_text("V: type what they must say");
+        let button = Button::new(RichText::new("Filter lanes…").size(LETTERS).color(timeline.palette.text_weak()));
+        let button = ui.add(button.frame(false)).on_hover_text("Filter lanes by name (V)");
         if button.clicked() {
             commands.push(Command::AskForLanes);
         }
@@ -58,7 +58,7 @@ fn find(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Command>) {
     let is_over = has_focus && ui.input_mut(|input| input.consume_key(Modifiers::NONE, Key::Escape));
     let edit = TextEdit::singleline(&mut text).id(id).char_limit(MOST_LETTERS).desired_width(f32::INFINITY);
     let edit = ui.add(edit.font(FontId::proportional(LETTERS)).hint_text("raft  -ticker"));
-    edit.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "what lanes must say"));
+    edit.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "lane filter"));
     if edit.has_focus() {
         // Escape shows all lanes; without this it would merely leave the field.
         let keeps = EventFilter { horizontal_arrows: true, vertical_arrows: true, escape: true, tab: false };
@@ -72,6 +72,6 @@ fn find(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Command>) {
         commands.push(Command::FilterLanes(text));
     }
     edit.on_hover_text(
-        "Each word must be said by the lane or its peer, and none behind a minus. Enter: done. Esc: forget them.",
+        "Every word must match the lane or its peer; -word excludes. Enter applies the filter, Esc clears it.",
     );
 }

@@ -106,7 +106,7 @@ fn one(timeline: &Timeline<'_>, ui: &Ui, cloth: Rect, own: &[usize], commands: &
         if own.len() > MOST_NOTES {
             ui.label(format!("and {} more", own.len() - MOST_NOTES));
         }
-        ui.weak("click: go there; double click: change the note, or delete it");
+        ui.weak("Click to go there; double-click to edit or delete");
     });
 }
 
@@ -123,7 +123,7 @@ fn place(timeline: &Timeline<'_>, bookmark: &Bookmark) -> String {
     let at = moment::at(timeline, timeline.scale, on_axis(timeline, bookmark));
     match &bookmark.what {
         Some(what) if bookmark.is_lost() => {
-            clipped(format!("{at}, but the trace has changed, and has this no more: {what}"))
+            clipped(format!("{at}, but the trace has changed and no longer contains: {what}"))
         }
         Some(what) => clipped(format!("{at}, {what}")),
         None => at,
@@ -145,7 +145,7 @@ fn write(ui: &Ui, noting: Noting, bookmark: &Bookmark, at: Pos2, commands: &mut 
                 let (is_left, is_done) = (pressed(Key::Escape), has_focus && pressed(Key::Enter));
                 let field = TextEdit::singleline(&mut text).id(id.with("field")).char_limit(MAX_NOTE);
                 let field = ui.add(field.desired_width(260.0).hint_text("a note"));
-                field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "note of the bookmark"));
+                field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "bookmark note"));
                 if !is_open {
                     field.request_focus();
                 }

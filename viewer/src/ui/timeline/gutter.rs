@@ -22,7 +22,7 @@ const LEAST: f32 = 80.0;
 /// How strong the names of lanes remain with which the selected finding has nothing to do.
 const BACK: f32 = 0.6;
 /// What a click on the name of the axis does.
-const NEXT: &str = "a click shows the next: real time, simulated time, idle time left out, causal order";
+const NEXT: &str = "Click to switch the axis: real, simulated, compressed or causal";
 /// How wide the edge is that can be dragged.
 const EDGE: f32 = 6.0;
 

@@ -19,7 +19,7 @@ const MOST_LINES: usize = 14;
 const MOST_LETTERS: usize = 600;
 
 /// How what is left out comes back.
-const LEFT_OUT: &str = "The axis leaves that out; C shows the next one.";
+const LEFT_OUT: &str = "This period is omitted from the axis. Press C to switch axes.";
 
 /// Shows the story of what the pointer is on.
 pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) {
@@ -44,7 +44,7 @@ pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) 
             let missing = timeline.loaded.scene.missing.get(hatch.missing as usize);
             let title = match hatch.count {
                 0 | 1 => "Events are missing".to_owned(),
-                count => format!("Events are missing in {count} places, too close to be told apart; the first:"),
+                count => format!("Events are missing in {count} places here; the first:"),
             };
             missing.into_iter().flat_map(|missing| [title.clone(), missing.why.to_string()]).collect()
         })
@@ -58,7 +58,7 @@ pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) 
 /// What a break in the axis leaves out.
 fn idle(picture: &Picture, x: f32) -> Vec<String> {
     let found = picture.breaks.iter().find(|one| one.left <= x && x <= one.right);
-    let words = |one: &Break| vec![format!("Nothing happens for {}", words::duration(one.length)), LEFT_OUT.to_owned()];
+    let words = |one: &Break| vec![format!("Idle for {}", words::duration(one.length)), LEFT_OUT.to_owned()];
     found.map_or_else(Vec::new, words)
 }
 
@@ -92,7 +92,7 @@ fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
     let Some((route, leg)) = route.and_then(|route| Some((route, worst(route, arrow)?))) else { return Vec::new() };
     let times = timeline.loaded.scene.clock_times(timeline.loaded.run.trace());
     let mut story = timeline.loaded.run.facts(|facts| words::leg_story(facts, times, leg));
-    story.extend(arrow.cut.map(|_| "its other end is on a hidden lane: a click goes there".to_owned()));
+    story.extend(arrow.cut.map(|_| "its other end is on a hidden lane: click to go there".to_owned()));
     if arrow.piece.count <= 1 && arrow.others == 0 {
         let index = arrow.piece.first as usize;
         let overtook = match route.legs.overtook(index) {
@@ -100,7 +100,7 @@ fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
             1 => Some("overtaken by a message that was sent later".to_owned()),
             count => Some(format!("overtaken by {count} messages that were sent later")),
         };
-        let copy = route.legs.is_copy(index).then(|| "a copy: it had come before".to_owned());
+        let copy = route.legs.is_copy(index).then(|| "a duplicate of an earlier delivery".to_owned());
         return story.into_iter().chain(overtook).chain(copy).collect();
     }
     let count = arrow.piece.count.saturating_add(arrow.others);
@@ -109,7 +109,7 @@ fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
         0 => fates(route, arrow),
         _ => format!("The worst are {}. One of them:", words::fared(arrow.fate)),
     };
-    let title = format!("{count} messages, too close to be told apart; zoom in. {fates}");
+    let title = format!("{count} messages; zoom in to separate them. {fates}");
     iter::once(title).chain(story).collect()
 }
 
@@ -132,7 +132,7 @@ fn fates(route: &Route, arrow: &Arrow) -> String {
     let of = if arrow.piece.count as usize > MOST_TOLD { format!(" of the first {MOST_TOLD}") } else { String::new() };
     let told = counts.iter().rev().map(|(fate, count)| format!("{count} {}", words::fared(*fate)));
     let told = told.collect::<Vec<String>>().join(", ");
-    let which = if counts.len() > 1 { "A worst one" } else { "The longest" };
+    let which = if counts.len() > 1 { "One of the worst" } else { "The longest" };
     format!("{told}{of}. {which}:")
 }
 
@@ -152,5 +152,5 @@ fn several(count: u32, what: &str, story: Vec<String>) -> Vec<String> {
     if count <= 1 {
         return story;
     }
-    iter::once(format!("{count} {what}, too close to be told apart; zoom in. The longest:")).chain(story).collect()
+    iter::once(format!("{count} {what}; zoom in to separate them. The longest:")).chain(story).collect()
 }

@@ -11,11 +11,10 @@ const ABOVE: f32 = 12.0;
 /// Says so in the strip.
 pub(super) fn say(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter) {
     let (strip, palette) = (timeline.parts.strip, timeline.palette);
-    let title =
-        format!("Outline of {} events: the tests, and what each peer was", names::grouped(timeline.loaded.events()));
+    let title = format!("Outline of {} events: tests and peer roles", names::grouped(timeline.loaded.events()));
     let rest = match timeline.loaded.is_given_up() {
-        false => "tasks, locks and messages are still being read",
-        true => "tasks, locks and messages were not read",
+        false => "tasks, locks and messages are still loading",
+        true => "tasks, locks and messages were not loaded",
     };
     let said = format!("{title}; {rest}");
     let title = painter.layout_no_wrap(title, FontId::proportional(13.0), palette.text_strong());

@@ -160,7 +160,7 @@ fn paint(timeline: &Timeline<'_>, ui: &Ui, overview: &Overview) {
 /// Says in the middle of a stretch that nothing happens there, and for how long, if there is room.
 pub(super) fn quiet(painter: &Painter, (left, right): (f32, f32), bottom: f32, length: i64, palette: Palette) {
     let whole = format!("{} without events", words::duration(length));
-    for words in [whole, format!("{} quiet", words::duration(length)), words::duration(length)] {
+    for words in [whole, format!("{} idle", words::duration(length)), words::duration(length)] {
         let galley = painter.layout_no_wrap(words, FontId::proportional(11.0), palette.text_weak());
         if galley.size().x + 12.0 <= right - left {
             let at = pos2((left + right - galley.size().x) / 2.0, bottom - galley.size().y).round();

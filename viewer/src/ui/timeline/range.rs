@@ -40,10 +40,10 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui) {
     let middle = middle.min(strip.right() - size.x / 2.0).max(strip.left() + size.x / 2.0);
     let words = Align2::CENTER_CENTER.anchor_size(pos2(middle, strip.top() + BELOW), size);
     let label = ui.interact(words, ui.scope_id().with("marked time"), Sense::hover());
-    label.widget_info(|| WidgetInfo::labeled(Role::Label, true, format!("marked: {text}")));
+    label.widget_info(|| WidgetInfo::labeled(Role::Label, true, format!("selected range: {text}")));
     painter.rect_filled(words, 3.0, palette.raised());
     painter.galley((words.min + vec2(6.0, 1.0)).round(), galley, palette.text_strong());
-    label.on_hover_text("F frames it, Esc forgets it");
+    label.on_hover_text("F zooms to the range, Esc clears it");
 }
 
 /// How many events there are then; of an outline nobody knows.
@@ -63,7 +63,7 @@ fn said(range: Span, events: Option<usize>) -> String {
         0 => format!("{length}, no events"),
         // One alone has no rate.
         1 => format!("{length}, 1 event"),
-        _ => format!("{length}, {}, {rate} a second", names::count(events, "event")),
+        _ => format!("{length}, {}, {rate} per second", names::count(events, "event")),
     }
 }
 
@@ -74,8 +74,8 @@ mod tests {
     #[test]
     fn a_time_is_told_with_what_it_holds_and_how_often() {
         let told = |length: i64, events| said(Span::new(500, 500 + length), events);
-        assert_eq!(told(1_204_000, Some(60)), "1.204 ms, 60 events, 49 834 a second");
-        assert_eq!(told(2_000_000_000, Some(5)), "2 s, 5 events, 2.5 a second");
+        assert_eq!(told(1_204_000, Some(60)), "1.204 ms, 60 events, 49 834 per second");
+        assert_eq!(told(2_000_000_000, Some(5)), "2 s, 5 events, 2.5 per second");
         assert_eq!(told(2_000, Some(1)), "2 µs, 1 event");
         assert_eq!(told(2_000, Some(0)), "2 µs, no events");
         assert_eq!(told(2_000, None), "2 µs");

@@ -72,9 +72,9 @@ pub(super) fn words(material: &Material<'_, '_>, tasks: &[TaskId]) -> (String, S
         Some(name) => {
             let same = tasks.iter().all(|task| self::name(material, *task).as_deref() == Some(&name));
             let name = if same { shown(&name) } else { stem(&name) };
-            (format!("{name} ×{count}"), format!("{count} tasks “{name}” that follow each other{spawned}."))
+            (format!("{name} ×{count}"), format!("{count} successive tasks “{name}”{spawned}."))
         }
-        None => (format!("tasks ×{count}"), format!("{count} tasks that follow each other{spawned}.")),
+        None => (format!("tasks ×{count}"), format!("{count} successive tasks{spawned}.")),
     }
 }
 
@@ -83,7 +83,7 @@ fn how_it_ended(material: &Material<'_, '_>, tasks: &[TaskId]) -> String {
     let end = tasks.first().and_then(|task| material.trace.task(*task).end);
     match end.map(|end| material.trace.event(end).body()) {
         Some(Body::TaskEnd(body)) => match body.how {
-            Some(how) if how != "ok" => format!("; it ended so: {}", shown(how)),
+            Some(how) if how != "ok" => format!("; outcome: {}", shown(how)),
             _ => String::new(),
         },
         _ => String::new(),

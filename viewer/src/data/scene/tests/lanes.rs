@@ -30,7 +30,7 @@ fn a_task_whose_hold_or_wait_goes_on_leaves_its_lane_to_no_other() {
     let holds = r#"{"ts":2,"peer":0,"task":1,"kind":"lock.acquire","lock":"mu"}"#;
     assert_eq!(first(holds), ["peer 0", "w (1)", "w (2)", "mu"]);
     let wait = |ts: u32| format!("{{\"ts\":{ts},\"peer\":0,\"task\":{ts},\"kind\":\"lock.wait\",\"lock\":\"mu\"}}\n");
-    assert_eq!(labels(&(wait(1) + &wait(2))), ["peer 0", "task 1", "task 2", "outside the peers", "mu"]);
+    assert_eq!(labels(&(wait(1) + &wait(2))), ["peer 0", "task 1", "task 2", "no peer", "mu"]);
 }
 
 #[test]
@@ -45,8 +45,8 @@ fn a_task_belongs_to_the_one_peer_for_which_it_mostly_works() {
     };
     assert_eq!(owner(&["0"]), ["peer 0", "t"], "that it begins outside of the peer says nothing");
     assert_eq!(owner(&["0", ""]), ["peer 0", "t"]);
-    assert_eq!(owner(&["0", "", ""]), ["outside the peers", "t"]);
-    assert_eq!(owner(&["0", "1"]), ["outside the peers", "t"]);
+    assert_eq!(owner(&["0", "", ""]), ["no peer", "t"]);
+    assert_eq!(owner(&["0", "1"]), ["no peer", "t"]);
 }
 
 #[test]
@@ -64,9 +64,9 @@ fn the_label_of_a_lock_says_who_made_it_and_how_often_it_was_taken() {
         {"ts":3,"peer":0,"task":"b","kind":"lock.wait","lock":"mu"}
         "#,
     );
-    assert_eq!(taken, "Lock mu, made at a.rs:2: taken once, first by a of peer 0 at a.rs:3; waited for once.");
+    assert_eq!(taken, "Lock mu, created at a.rs:2: acquired once, first by a of peer 0 at a.rs:3; waited for once.");
     let wait = |ts: u32| format!("{{\"ts\":{ts},\"peer\":0,\"task\":{ts},\"kind\":\"lock.wait\",\"lock\":\"mu\"}}\n");
-    assert_eq!(about(&(wait(1) + &wait(2))), "Lock mu: never taken; waited for 2 times.");
+    assert_eq!(about(&(wait(1) + &wait(2))), "Lock mu: never acquired; waited for 2 times.");
 }
 
 #[test]

@@ -74,10 +74,10 @@ fn it_is_said_how_much_is_missing_and_why_each_thing_once() {
         ["", "1 event is missing", "2 events are missing"]
     );
     let story = r#"{"ts":1,"kind":"log","msg":""}"#;
-    let damaged = "a part of the file is damaged: events of any time may be missing";
+    let damaged = "the file is damaged: events may be missing anywhere";
     assert_eq!(why(story, &[ProblemKind::Corrupt; 3]), [damaged]);
-    let cut = "the file ends too early, so that events of any time may be missing";
-    assert_eq!(why(story, &[ProblemKind::Truncated]), [cut, "the file ends too early"]);
+    let cut = "the file is truncated: events may be missing anywhere";
+    assert_eq!(why(story, &[ProblemKind::Truncated]), [cut, "the file is truncated"]);
 }
 
 #[test]
@@ -173,8 +173,8 @@ fn of_a_damaged_file_holds_and_waits_are_known_if_they_were_seen_to_end() {
     );
     assert_eq!(
         told,
-        "unseen held by b of peer 0; known for 4 µs; then events are missing; meanwhile it is waited for by a; \
-         over at the latest when a of peer 0 took the lock"
+        "unseen held by b of peer 0; known for 4 µs; then events are missing; contended by a; \
+         released no later than when a of peer 0 acquired the lock"
     );
 }
 

@@ -22,9 +22,9 @@ fn an_outline_shows_tests_and_roles_and_says_what_else_there_may_be() {
         role
         main: Leader t1 1-4 | OtherRole t2 4..
         points: Term t2 4
-        tasks, locks: being read…
+        tasks, locks: loading…
         == peer 1
-        tasks, locks: being read…";
+        tasks, locks: loading…";
     let lines = |text: &str| -> Vec<String> { text.lines().map(|line| line.trim().to_owned()).collect() };
     assert_eq!(lines(&render(&facts, &scene)), lines(expected));
     assert_eq!((scene.span, scene.activity), (Span::new(1, 9), vec![3, 0, 3]));

@@ -39,7 +39,7 @@ fn a_channel_is_as_full_as_sends_and_receives_say() {
     assert_eq!(shown(&producer(",\"capacity\":2"), "channel work"), full);
     assert_eq!(
         about(&producer(",\"capacity\":2"), "channel work"),
-        "Channel work with room for 2: 3 values sent, 3 received."
+        "Channel work with capacity 2: 3 values sent, 3 received."
     );
 }
 
@@ -49,7 +49,7 @@ fn where_values_go_from_hand_to_hand_each_receive_is_marked() {
     assert_eq!(shown(&producer(",\"capacity\":0"), "channel work"), marks);
     assert_eq!(shown(&producer(",\"flavor\":\"broadcast\""), "channel work"), marks);
     let told = about(&producer(",\"flavor\":\"broadcast\""), "channel work");
-    assert!(told.ends_with("How many are in it is not known: each value is for all who receive."), "{told}");
+    assert!(told.ends_with("How many are in it is not known: every receiver gets every value."), "{told}");
 }
 
 #[test]
@@ -163,7 +163,7 @@ fn a_client_has_its_operations_from_call_to_answer() {
     assert_eq!(shown(CLIENTS, "client 1"), "main: Operation 0-2 | Operation 3-4");
     assert_eq!(shown(CLIENTS, "client 2"), "main: OperationUnclear 1-5 | OperationUnclear 5-6 | Operation 7..");
     assert_eq!(about(CLIENTS, "client 1"), "Client 1: 2 operations.");
-    assert_eq!(about(CLIENTS, "client 2"), "Client 2: 3 operations, 3 of them without success.");
+    assert_eq!(about(CLIENTS, "client 2"), "Client 2: 3 operations, 3 of them unsuccessful.");
     let trace = trace_from_jsonl(CLIENTS);
     let scene = Scene::new(&Facts::new(&trace, &[]));
     assert_eq!(scene.lane_of(&trace, EventId(2)), Some(lane(&scene, "client 1").0), "and not on that of its task");
@@ -180,15 +180,20 @@ fn operations_say_what_was_asked_and_what_came_of_it() {
     };
     assert_eq!(words("client 1", 0), ["put x=1", "put"]);
     assert_eq!(words("client 1", 1), ["get x → 1", "get x", "get"]);
-    assert_eq!(words("client 2", 0), ["get x · no answer", "get x", "get"]);
+    assert_eq!(words("client 2", 0), ["get x · no response", "get x", "get"]);
     assert_eq!(words("client 2", 1), ["append x+=2 · fail", "append x+=2", "append"]);
     assert_eq!(words("client 2", 2), ["lock"]);
     let put = lane(&scene, "client 1").1;
     let story = crate::data::words::block_story(&facts, scene.times(&trace), put, put.tracks[0].block(0));
-    assert_eq!(story, ["client 1: put x=1", "lasted 2 ns", "answered by peer 0", "called by task 1", "kv.rs:7"]);
+    assert_eq!(story, ["client 1: put x=1", "lasted 2 ns", "served by peer 0", "called by task 1", "kv.rs:7"]);
     let text = |event: u32| crate::data::words::event_text(&facts, EventId(event));
     assert_eq!(
         [0, 2, 4, 6].map(text),
-        ["client 1 asks: put x=1", "client 1 is told that it is done", "client 1 is told 1", "client 2 is told: fail"]
+        [
+            "client 1 invokes put x=1",
+            "client 1 gets a successful response",
+            "client 1 is told 1",
+            "client 2 is told: fail"
+        ]
     );
 }

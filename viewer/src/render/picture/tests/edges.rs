@@ -56,7 +56,7 @@ fn a_bundle_arrives_if_one_of_it_did_and_is_as_bad_as_its_worst() {
         assert_eq!(from_0.len(), 1, "{from_0:?}");
         (from_0[0].is_reply, from_0[0].fate, from_0[0].arrived)
     };
-    let lost = call(0, "never answered", 0, 1).0;
+    let lost = call(0, "no reply", 0, 1).0;
     let answered = call(100, "answered", 0, 1).1;
     assert_eq!(bundle(lost + &answered), (false, Fate::Unanswered, true), "the first never came");
     // The reply of 0 to 1 takes longest, and what never came stands between it and the first.

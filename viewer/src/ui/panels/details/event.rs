@@ -41,7 +41,7 @@ pub(super) fn show(
     // Of an outline nobody can tell what belongs to the event.
     if loaded.is_outline() {
         heading(ui, "Related events");
-        weak(ui, "They are shown when all events have been read.");
+        weak(ui, "Available once the trace has loaded.");
         return;
     }
     let stories = words::event_stories(facts, loaded.scene.clock_times(trace), event);
@@ -87,10 +87,10 @@ fn source(ui: &mut Ui, src: Option<&str>, commands: &mut Vec<Command>) {
     let Some(src) = src.map(|src| names::safe(src, 300)) else { return };
     heading(ui, "Source");
     ui.with_layout(Layout::right_to_left(Align::Min), |ui| {
-        if ui.small_button("Copy").on_hover_text("copies file:line, as editors take it").clicked() {
+        if ui.small_button("Copy").on_hover_text("Copy file:line to the clipboard").clicked() {
             ui.ctx().copy_text(src.clone());
         }
-        if ui.small_button("Open").on_hover_text("opens the line in your editor").clicked() {
+        if ui.small_button("Open").on_hover_text("Open this line in your editor").clicked() {
             commands.push(Command::OpenSource);
         }
         ui.with_layout(Layout::left_to_right(Align::Min), |ui| {
@@ -143,7 +143,7 @@ fn past(ui: &mut Ui, facts: &Facts<'_>, loaded: &Loaded, event: EventId, command
     if steps.is_empty() {
         return;
     }
-    heading(ui, "How it came to this");
+    heading(ui, "Causal chain");
     for (taker, giver) in steps {
         // What the task did in between belongs to it.
         if taker != event {
@@ -171,7 +171,7 @@ fn one_way(event: EventId, facts: &Facts<'_>, loaded: &Loaded) -> Vec<(String, E
             found.extend(legs.filter_map(|leg| Some(("its arrival".to_owned(), leg.to?))));
         } else if route.to == peer {
             let leg = route.legs.within(0..sent.start).rev().take(MAX_LOOK).find(|leg| leg.to == Some(event));
-            found.extend(leg.map(|leg| ("its sending".to_owned(), leg.from)));
+            found.extend(leg.map(|leg| ("its send".to_owned(), leg.from)));
         }
     }
     found

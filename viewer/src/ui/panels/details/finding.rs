@@ -39,15 +39,15 @@ impl Proof<'_> {
             ui.label(RichText::new(&note.id).size(12.0).weak());
             if note.count > 1 {
                 let times = RichText::new(format!("{} times", note.count)).size(12.0).weak();
-                ui.label(times).on_hover_text("It came true so often; the proof is that of the first time.");
+                ui.label(times).on_hover_text("Number of occurrences. The witnesses are those of the first.");
             }
             if note.caused_by.is_empty() && !loaded.chains().effects(place).is_empty() {
-                ui.label(RichText::new("first cause").size(12.0).strong());
+                ui.label(RichText::new("root cause").size(12.0).strong());
             }
         });
         title(ui, &names::safe(&note.title, 600));
         weak(ui, &circumstances(note, loaded.scene.clock()));
-        heading(ui, "Proof");
+        heading(ui, "Witnesses");
         for number in 0..note.witnesses.len().min(MAX_WITNESSES) {
             self.witness(ui, number, state, loaded, commands);
         }
@@ -56,7 +56,7 @@ impl Proof<'_> {
         }
         links(ui, "Caused by", report, loaded.chains().causes(place), commands);
         links(ui, "Led to", report, loaded.chains().effects(place), commands);
-        heading(ui, "What to change");
+        heading(ui, "Suggested fix");
         text(ui, &names::safe(&note.fix, 1000));
         // Those after the selected one come first, so that a long list can be walked through.
         let all = loaded.chains().group(place).map_or(&[][..], |group| &group.occurrences);
@@ -95,9 +95,9 @@ impl Proof<'_> {
 /// How sure it is, when, in which test and phase.
 fn circumstances(note: &FindingNote, clock: Clock) -> String {
     let sure = match note.class {
-        Class::Happened => "happened: the trace shows it",
-        Class::Predicted => "predicted: another order of these events shows it",
-        Class::Suspected => "suspected: likely, not proven",
+        Class::Happened => "happened: observed in the trace",
+        Class::Predicted => "predicted: possible in another interleaving",
+        Class::Suspected => "suspected: likely, but unconfirmed",
     };
     let first = if note.count > 1 { "first " } else { "" };
     let mut parts = vec![format!("{sure}; {first}at {}", words::on_clock(clock, note.ts, note.sim))];

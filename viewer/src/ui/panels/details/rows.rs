@@ -66,7 +66,7 @@ pub(super) fn field(ui: &mut Ui, name: &str, value: &str) {
         let response = ui.add(label).on_hover_ui(|ui| {
             ui.set_max_width(480.0);
             ui.add(Label::new(RichText::new(value).monospace()).wrap());
-            ui.weak("a click copies it");
+            ui.weak("Click to copy");
         });
         if response.clicked() {
             ui.ctx().copy_text(value.to_owned());

@@ -19,7 +19,7 @@ pub(super) fn show(ui: &mut Ui, loaded: &Loaded) {
         several => names::count(several.len(), "file"),
     };
     ui.add(Label::new(RichText::new(title).size(14.0).strong()).wrap());
-    weak(ui, "Select an event or a finding to read about it.");
+    weak(ui, "Select an event or a finding to see its details.");
     ui.add_space(4.0);
     field(ui, "events", &names::grouped(loaded.events()));
     // An outline names but some of them.
@@ -43,17 +43,17 @@ pub(super) fn show(ui: &mut Ui, loaded: &Loaded) {
     more(ui, trace.sources().len());
     let problems = loaded.run.problems();
     if !problems.is_empty() {
-        heading(ui, "What is missing from the trace");
+        heading(ui, "Trace problems");
         for problem in problems.iter().take(MAX_LISTED) {
             text(ui, &format!("{}: {}", problem.kind.name(), names::safe(&problem.detail, 400)));
         }
         more(ui, problems.len());
     }
-    heading(ui, "What the check covered");
+    heading(ui, "Coverage");
     match &loaded.report {
-        None if loaded.is_given_up() => weak(ui, "The check came to no end: nothing is known."),
-        None if loaded.is_outline() => weak(ui, "The check begins when all events have been read."),
-        None => weak(ui, "The check goes on; findings come when it is done."),
+        None if loaded.is_given_up() => weak(ui, "The check did not finish, so there are no results."),
+        None if loaded.is_outline() => weak(ui, "The check starts once the trace has loaded."),
+        None => weak(ui, "The check is running."),
         Some(report) => coverage(ui, report, loaded.told().len()),
     }
 }
@@ -69,7 +69,7 @@ fn coverage(ui: &mut Ui, report: &Report, bugs: usize) {
     // The same reason often keeps several detectors from judging; it is told once.
     let reasons = report.not_checked();
     if !reasons.is_empty() {
-        heading(ui, &format!("Not checked ({})", reasons.len()));
+        heading(ui, &format!("Coverage gaps ({})", reasons.len()));
     }
     for (gap, blind) in reasons.iter().take(MAX_LISTED) {
         text(ui, &format!("• {}", names::safe(&gap.why, MAX_WHY)));
@@ -84,13 +84,13 @@ fn coverage(ui: &mut Ui, report: &Report, bugs: usize) {
         text(ui, &report.clean.join(", "));
     }
     if !report.idle.is_empty() {
-        heading(ui, &format!("Nothing to look at ({})", report.idle.len()));
+        heading(ui, &format!("Not applicable ({})", report.idle.len()));
         for (name, why) in &report.idle {
             weak(ui, &format!("{name}: {why}"));
         }
     }
     if !report.told_elsewhere.is_empty() {
-        heading(ui, "Nothing to add to what was found");
+        heading(ui, "No additional findings");
         weak(ui, &report.told_elsewhere.join(", "));
     }
 }
@@ -98,13 +98,13 @@ fn coverage(ui: &mut Ui, report: &Report, bugs: usize) {
 /// What the check came to, in one sentence; where something could not be looked at, it does not say that all is well.
 fn verdict(report: &Report, bugs: usize) -> String {
     let found = match bugs {
-        0 => "Nothing was found".to_owned(),
+        0 => "No findings".to_owned(),
         some => format!("{} found", names::count(some, "finding")),
     };
     if !report.gaps.is_empty() {
         format!("{found}, but not everything was checked.")
     } else if !report.is_complete() {
-        format!("{found} in what there is of the trace; see what is missing from it.")
+        format!("{found} in an incomplete trace; see the trace problems.")
     } else {
         format!("{found}; {} checked everything.", names::count(report.clean.len(), "clean detector"))
     }

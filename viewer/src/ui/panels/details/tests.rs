@@ -87,7 +87,7 @@ fn a_one_way_message_leads_from_either_end_to_the_other() {
         {"ts":1000,"peer":0,"task":1,"kind":"msg.send","msg":4,"method":"Ping","to":1}
         {"ts":2000,"peer":1,"task":2,"kind":"msg.recv","msg":4,"method":"Ping","from":0}
     "#;
-    for (event, label, other) in [(0, "its arrival #1", 1), (1, "its sending #0", 0)] {
+    for (event, label, other) in [(0, "its arrival #1", 1), (1, "its send #0", 0)] {
         let mut bench = Bench::new(loaded(trace, false));
         bench.state.event = Some(EventId(event));
         let mut harness = bench.harness(320.0);
@@ -113,8 +113,8 @@ fn an_event_says_of_which_findings_it_is_a_witness() {
 fn a_finding_shows_its_proof_and_what_it_led_to() {
     let mut harness = bench(None, Some(0)).harness(320.0);
     harness.get_by_label("task 1 of peer 0 waits for lock raft, which it holds itself");
-    harness.get_by_label("1 task 1 of peer 0 takes lock raft #1");
-    harness.get_by_label("What to change");
+    harness.get_by_label("1 task 1 of peer 0 acquires lock raft #1");
+    harness.get_by_label("Suggested fix");
     harness.get_by_label("2 task 1 of peer 0 asks for lock raft again, and waits for ever #3").click();
     harness.run();
     harness.get_by_label("stuck-task/1").click();
@@ -149,14 +149,14 @@ fn whoever_goes_to_another_event_begins_to_read_at_its_top() {
 #[test]
 fn a_run_that_is_not_judged_yet_says_so_and_gaps_are_no_success() {
     let harness = Bench::new(loaded(RELOCK, false)).harness(300.0);
-    harness.get_by_label("The check goes on; findings come when it is done.");
+    harness.get_by_label("The check is running.");
     let quiet = r#"
         {"ts":1000,"peer":0,"task":1,"kind":"log","msg":"hello"}
         {"ts":2000,"peer":0,"task":1,"kind":"lost","events":7}
         {"ts":3000,"kind":"process.end","how":"exit 0"}
     "#;
     let harness = Bench::new(loaded(quiet, true)).harness(300.0);
-    harness.get_by_label("Nothing was found, but not everything was checked.");
+    harness.get_by_label("No findings, but not everything was checked.");
 }
 
 #[test]

@@ -26,7 +26,7 @@ pub(super) struct Column {
 /// A sort of column: title, width, how soon it gives way, what it says.
 struct Sort {
     title: &'static str,
-    /// In points; that of "what" is what the others leave.
+    /// In points; that of "event" is what the others leave.
     width: f32,
     /// The columns with the highest rank are the first to go where there is no room.
     rank: u8,
@@ -41,7 +41,7 @@ const SORTS: &[Sort] = &[
     Sort { title: "peer", width: 52.0, rank: 2, text: peer, is_weak: false, is_monospace: false },
     Sort { title: "task", width: 132.0, rank: 3, text: task, is_weak: false, is_monospace: false },
     Sort { title: "term", width: 32.0, rank: 6, text: term, is_weak: false, is_monospace: true },
-    Sort { title: "what", width: 0.0, rank: 0, text: what, is_weak: false, is_monospace: false },
+    Sort { title: "event", width: 0.0, rank: 0, text: what, is_weak: false, is_monospace: false },
     Sort { title: "kind", width: 96.0, rank: 5, text: kind, is_weak: true, is_monospace: true },
     Sort { title: "source", width: 132.0, rank: 4, text: source, is_weak: true, is_monospace: true },
 ];
@@ -87,7 +87,7 @@ pub(super) fn columns(trace: &Trace, end: i64, left: f32, width: f32) -> Vec<Col
     let mut x = left + MARKS;
     let place = |sort: &Sort| {
         let width = match sort.title {
-            "what" => rest - more,
+            "event" => rest - more,
             "task" => own(sort) + more,
             _ => own(sort),
         };
