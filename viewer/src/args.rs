@@ -1,9 +1,11 @@
-//! What the command line says.
+//! Parses the command line.
 
+use std::error::Error as _;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use lexopt::{Arg, Parser};
+use clap::error::{ContextKind, ErrorKind};
+use clap::{ArgGroup, CommandFactory, Parser};
 use peerscope_analyzer::report::escape::{clip, escape};
 use peerscope_analyzer::report::moment::Moment;
 
@@ -75,40 +77,61 @@ pub struct Wish {
     pub past: bool,
 }
 
-/// What `--help` says before the keys.
-const USAGE: &str = "\
-Shows Peerscope traces: peers, terms, RPCs, locks and findings on one timeline.
+/// Show the peers, terms, RPCs, locks and findings of a Peerscope trace on one timeline
+#[derive(Parser)]
+#[command(name = "peerscope-viewer", version, no_binary_name = true, args_override_self = true, max_term_width = 100)]
+#[command(group(ArgGroup::new("image").multiple(true).requires("traces")))]
+struct Options {
+    /// Open these .pscope files, .jsonl files or folders as one run
+    #[arg(value_name = "TRACE")]
+    traces: Vec<PathBuf>,
+    /// Start at finding:ID, event:N or time:T (12.5us, 3ms, 1.5s; ns without a unit)
+    #[arg(long, value_name = "POSITION", value_parser = position, requires = "traces")]
+    at: Option<At>,
+    /// Follow a trace that is still being written; the file need not exist yet
+    #[arg(long, requires = "traces", conflicts_with_all = ["image", "size", "light"])]
+    follow: bool,
+    /// Set the time axis: real, simulated, compressed (without idle time) or causal
+    #[arg(long, value_parser = axis, default_value = "real")]
+    axis: Axis,
+    /// Use simulated time, like --axis simulated
+    #[arg(long, overrides_with = "axis")]
+    sim: bool,
+    /// Show the wait-for graph (key: 4)
+    #[arg(long)]
+    waiting: bool,
+    /// Dim everything outside the selected event's causal past (key: H)
+    #[arg(long)]
+    past: bool,
+    /// Save a PNG screenshot instead of opening a window; needs no display
+    #[arg(long, value_name = "FILE.png", group = "image", allow_hyphen_values = true)]
+    screenshot: Vec<PathBuf>,
+    /// Save an SVG screenshot, with searchable text
+    #[arg(long, value_name = "FILE.svg", group = "image", allow_hyphen_values = true)]
+    svg: Vec<PathBuf>,
+    /// Set the screenshot size in pixels
+    #[arg(long, value_name = "WIDTHxHEIGHT", value_parser = dimensions, default_value = "1600x900", requires = "image")]
+    size: (u32, u32),
+    /// Use the light theme for the screenshot
+    #[arg(long, requires = "image")]
+    light: bool,
+}
 
-Usage: peerscope-viewer [TRACE...] [options]
+const AFTER_HELP: &str = "\
+Example:
+  peerscope-viewer run.pscope --at finding:two-leaders-in-term/1 --screenshot bug.png
 
-  TRACE                   .pscope and .jsonl files and folders of them, together one run; without one, an empty window
-  --at finding:ID         open at this finding: two-leaders-in-term/1
-  --at event:N            open at event N, as numbered in reports
-  --at time:T             open at time T since the trace's start: 12500ns (default unit), 12.5us, 3ms, 1.5s
-  --follow                goes on while the program writes, and stays at its end; no file need be there yet
-  --axis AXIS             what the time axis shows: real (time), simulated (time, of a program that ran under a
-                          simulator), compressed (idle time left out), causal (order, not to scale)
-  --sim                   the same as --axis simulated
-  --waiting               with who waits for whom at the bottom, as the key 4 shows it
-  --past                  what the selected event cannot know of steps back, as by the key H; with --at event:N
-  --screenshot FILE.png   draw a picture into a file instead of a window; needs no display
-  --svg FILE.svg          the same as a drawing that stays sharp at any size, with words that can be searched
-  --size WIDTHxHEIGHT     the picture's size in pixels (default: 1600x900)
-  --light                 draw the picture light instead of dark
-  -h, --help              this text
-  -V, --version           the version
-Exit status: 0 if all went well, 2 if it did not; then one line on stderr says why.
+Exit status: 0 on success, 2 on error.
+
+Keyboard shortcuts:
 ";
-
-/// The size of a picture unless another is asked for, in pixels.
-const SIZE: (u32, u32) = (1600, 900);
 
 /// Longer arguments are cut where a message quotes them.
 const MAX_QUOTE: usize = 80;
 
 /// What `--help` says: the options, and all keys.
 pub fn help() -> String {
-    let mut text = format!("{USAGE}\nKeys in the window:\n");
+    let mut text = format!("{}\n{AFTER_HELP}", Options::command().render_help());
     for named in NAMED.iter().filter(|named| !named.keys.is_empty()) {
         let keys: Vec<String> = named.keys.iter().map(|key| sign(key, cfg!(target_os = "macos"))).collect();
         text.push_str(&format!("  {:<28} {}\n", keys.join(", "), named.title));
@@ -121,86 +144,63 @@ pub fn help() -> String {
 /// # Errors
 /// If they make no sense: one line that says why.
 pub fn parse(args: impl IntoIterator<Item = OsString>) -> Result<Args, String> {
-    let mut parser = Parser::from_args(args);
-    let (mut traces, mut at, mut files, mut size, mut light) = (Vec::new(), None, Vec::new(), None, false);
-    let (mut axis, mut waiting, mut past, mut follow) = (Axis::Real, false, false, false);
-    while let Some(arg) = parser.next().map_err(line)? {
-        match arg {
-            Arg::Long("help") | Arg::Short('h') => return Ok(Args::Help),
-            Arg::Long("version") | Arg::Short('V') => return Ok(Args::Version),
-            Arg::Long("at") => at = Some(place(&text(&mut parser)?)?),
-            Arg::Long("screenshot") => files.push(picture(&mut parser, "screenshot", "png", Format::Png)?),
-            Arg::Long("svg") => files.push(picture(&mut parser, "svg", "svg", Format::Svg)?),
-            Arg::Long("size") => size = Some(dimensions(&text(&mut parser)?)?),
-            Arg::Long("light") => light = true,
-            Arg::Long("waiting") => waiting = true,
-            Arg::Long("follow") => follow = true,
-            Arg::Long("past") => past = true,
-            Arg::Long("sim") => axis = Axis::Simulated,
-            Arg::Long("axis") => axis = axis_of(&text(&mut parser)?)?,
-            Arg::Value(path) => traces.push(PathBuf::from(path)),
-            unknown => return Err(line(unknown.unexpected())),
-        }
-    }
-    if at.is_some() && traces.is_empty() {
-        return Err("`--at` needs a trace".into());
-    }
-    if follow && (traces.is_empty() || !files.is_empty()) {
-        return Err("`--follow` needs a trace, and a window".into());
-    }
-    let screenshot = match files.is_empty() {
-        false if traces.is_empty() => return Err("`--screenshot` and `--svg` need a trace".into()),
-        false => Some(Screenshot { files, size: size.unwrap_or(SIZE), light }),
-        true if size.is_some() || light => {
-            return Err("`--size` and `--light` belong to `--screenshot` and `--svg`".into());
-        }
-        true => None,
+    let options = match Options::try_parse_from(args) {
+        Ok(options) => options,
+        Err(error) if error.kind() == ErrorKind::DisplayHelp => return Ok(Args::Help),
+        Err(error) if error.kind() == ErrorKind::DisplayVersion => return Ok(Args::Version),
+        Err(error) => return Err(one_line(error)),
     };
+    let Options { traces, at, follow, axis, sim, waiting, past, screenshot, svg, size, light } = options;
+    let svg = svg.into_iter().map(|file| image(file, "svg", Format::Svg));
+    let png = screenshot.into_iter().map(|file| image(file, "png", Format::Png));
+    let files = svg.chain(png).collect::<Result<Vec<_>, _>>()?;
+    let screenshot = (!files.is_empty()).then_some(Screenshot { files, size, light });
+    let axis = if sim { Axis::Simulated } else { axis };
     Ok(Args::View { wish: Wish { traces, at, axis, waiting, past, follow }, screenshot })
 }
 
-/// The file into which `option` draws: another ending than its own is a slip of the pen.
-fn picture(parser: &mut Parser, option: &str, ending: &str, format: Format) -> Result<(PathBuf, Format), String> {
-    let file = PathBuf::from(parser.value().map_err(line)?);
-    if file.extension().is_some_and(|found| !found.eq_ignore_ascii_case(ending)) {
-        return Err(format!("`--{option}` draws {} files: call it FILE.{ending}", ending.to_uppercase()));
+/// Rejects any other extension, so that a typo cannot overwrite a trace.
+fn image(file: PathBuf, extension: &str, format: Format) -> Result<(PathBuf, Format), String> {
+    if file.extension().is_some_and(|found| !found.eq_ignore_ascii_case(extension)) {
+        return Err(format!("invalid screenshot name `{}`: expected FILE.{extension}", quote(&file.to_string_lossy())));
     }
     Ok((file, format))
 }
 
-/// An error in one line, however odd the argument is that it quotes.
-fn line(error: lexopt::Error) -> String {
-    escape(&error.to_string()).into_owned()
+/// Clap's message and suggestions on one line, without the usage.
+fn one_line(mut error: clap::Error) -> String {
+    if let Some(invalid_value) = error.source() {
+        return invalid_value.to_string();
+    }
+    error.remove(ContextKind::Usage);
+    let text = error.to_string();
+    let message = text.rsplit_once("\n\n").map_or(&*text, |(message, _see_help)| message).replace("\n\n", "; ");
+    escape(&message.trim_start_matches("error: ").split_whitespace().collect::<Vec<_>>().join(" ")).into_owned()
 }
 
-fn text(parser: &mut Parser) -> Result<String, String> {
-    parser.value().map_err(line)?.into_string().map_err(|_| "an option's value is not UTF-8".into())
+fn quote(text: &str) -> String {
+    clip(&escape(text), MAX_QUOTE).into_owned()
 }
 
-fn place(text: &str) -> Result<At, String> {
+fn position(text: &str) -> Result<At, String> {
     if let Some(id) = text.strip_prefix("finding:").filter(|id| !id.is_empty()) {
         return Ok(At::Finding(id.to_owned()));
     }
-    // A sign would be read as a part of the number; and the window itself writes µs, with one of two letters.
-    let plain = text.replace(['\u{b5}', '\u{3bc}'], "u");
-    match plain.parse() {
-        Ok(_) if plain.contains('+') => Err(no_place(text)),
-        Ok(Moment::Event(event)) => Ok(At::Event(event)),
-        Ok(Moment::Time(time)) => Ok(At::Time(i64::try_from(time).unwrap_or(i64::MAX))),
-        Err(_) => Err(no_place(text)),
+    // Integer parsing would accept a sign.
+    match text.parse().ok().filter(|_| !text.contains('+')) {
+        Some(Moment::Event(event)) => Ok(At::Event(event)),
+        Some(Moment::Time(time)) => Ok(At::Time(i64::try_from(time).unwrap_or(i64::MAX))),
+        None => {
+            Err(format!("invalid position `{}`: expected finding:ID, event:N or time:T (time:12.5ms)", quote(text)))
+        }
     }
 }
 
-fn axis_of(name: &str) -> Result<Axis, String> {
-    Axis::ALL.into_iter().find(|axis| axis.name() == name).ok_or_else(|| {
-        let names = Axis::ALL.map(Axis::name).join(", ");
-        format!("`{}` is no axis; there are: {names}", clip(&escape(name), MAX_QUOTE))
+fn axis(name: &str) -> Result<Axis, String> {
+    let axis = Axis::ALL.into_iter().find(|axis| axis.name() == name);
+    axis.ok_or_else(|| {
+        format!("invalid axis `{}`: expected one of {}", quote(name), Axis::ALL.map(Axis::name).join(", "))
     })
-}
-
-fn no_place(text: &str) -> String {
-    let shown = clip(&escape(text), MAX_QUOTE).into_owned();
-    format!("`{shown}` is no place; give finding:ID, event:N or time:T (time:12.5ms)")
 }
 
 /// Reads `WIDTHxHEIGHT`: digits only, no signs, no spaces.
@@ -212,7 +212,7 @@ fn dimensions(text: &str) -> Result<(u32, u32), String> {
     let sides = text.split_once('x').and_then(|(width, height)| Some((side(width)?, side(height)?)));
     sides
         .filter(|size| raster::is_possible(*size))
-        .ok_or_else(|| format!("`{}` is no size; give WIDTHxHEIGHT (1600x900): {}", escape(text), raster::possible()))
+        .ok_or_else(|| format!("invalid size `{}`: expected WIDTHxHEIGHT, {}", quote(text), raster::possible()))
 }
 
 #[cfg(test)]
@@ -258,6 +258,14 @@ mod tests {
     }
 
     #[test]
+    fn the_last_of_repeated_options_wins() {
+        let parsed = |line| read(line).expect(line);
+        assert_eq!(parsed("a --sim --axis causal"), parsed("a --axis causal"));
+        assert_eq!(parsed("a --axis causal --sim --sim"), parsed("a --axis simulated"));
+        assert_eq!(parsed("a --at event:1 b --at event:2"), parsed("a b --at event:2"));
+    }
+
+    #[test]
     fn what_makes_no_sense_is_said_in_one_line() {
         let wrong = [
             "--nonsense",
@@ -266,7 +274,7 @@ mod tests {
             "a --at finding:",
             "a --at event:-1",
             "a --at event:+1",
-            "a --at time:1h",
+            "a --at time:1day",
             "--at event:1",
             "--screenshot p.png",
             "a --screenshot p.jpg",
@@ -276,6 +284,7 @@ mod tests {
             "a --screenshot",
             "a --size 800x600",
             "a --light",
+            "a --follow --light",
             "--follow",
             "a --follow --screenshot p.png",
             "a --axis sideways",
@@ -302,7 +311,7 @@ mod tests {
         ];
         for size in sizes {
             let why = parse(["a", "--screenshot", "p.png", "--size", size].map(OsString::from)).expect_err(size);
-            assert!(why.contains("is no size"), "{size}: {why}");
+            assert!(why.contains("invalid size"), "{size}: {why}");
         }
     }
 
@@ -310,9 +319,9 @@ mod tests {
     fn help_names_every_option_and_every_key() {
         let help = help();
         for option in [
-            "--at finding:ID",
-            "--at event:N",
-            "--at time:T",
+            "finding:ID",
+            "event:N",
+            "time:T",
             "--sim",
             "--follow",
             "--screenshot",

@@ -29,7 +29,7 @@ fn help_and_version_are_data() {
         let output = viewer(&[help]);
         assert_eq!(output.status.code(), Some(0));
         let text = String::from_utf8(output.stdout).expect("the help is UTF-8");
-        for part in ["Usage: peerscope-viewer", "--at finding:ID", "--screenshot", "Next finding"] {
+        for part in ["Usage: peerscope-viewer", "finding:ID", "--screenshot", "Next finding"] {
             assert!(text.contains(part), "{part}: {text}");
         }
         assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
@@ -43,10 +43,11 @@ fn bad_arguments_are_told_in_one_line() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS).display().to_string();
     let nowhere = folder.path("nowhere.pscope").display().to_string();
+    assert_refused(&viewer(&["--folow"]), &["--follow"]);
     assert_refused(&viewer(&["--frobnicate"]), &["--frobnicate", "see --help"]);
     assert_refused(&viewer(&["--\u{1b}[2J\nmore"]), &["see --help"]);
-    assert_refused(&viewer(&[&trace, "--at", "noon"]), &["`noon` is no place", "see --help"]);
-    assert_refused(&viewer(&[&trace, "--screenshot", "x.png", "--size", "0x0"]), &["`0x0` is no size"]);
+    assert_refused(&viewer(&[&trace, "--at", "noon"]), &["invalid position `noon`", "see --help"]);
+    assert_refused(&viewer(&[&trace, "--screenshot", "x.png", "--size", "0x0"]), &["invalid size `0x0`"]);
     assert_refused(&viewer(&[nowhere.as_str()]), &["nowhere.pscope"]);
     assert_refused(&viewer(&[&nowhere, "--screenshot", "x.png"]), &["nowhere.pscope"]);
 }
