@@ -4,6 +4,7 @@
 mod bookmarks;
 mod command_line;
 mod common;
+mod findings;
 mod following;
 mod guides;
 mod hostile;

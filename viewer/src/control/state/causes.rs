@@ -54,6 +54,11 @@ impl Chains {
         self.group_of.get(&place).map(|number| &self.groups[*number])
     }
 
+    /// The occurrence that represents the finding at `place` in the findings list.
+    pub(crate) fn listed(&self, place: usize) -> usize {
+        self.group(place).map_or(place, |group| group.shown)
+    }
+
     /// What led to the finding at `place`.
     pub fn causes(&self, place: usize) -> &[usize] {
         self.causes.get(place).map_or(&[], Vec::as_slice)

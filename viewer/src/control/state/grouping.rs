@@ -150,6 +150,7 @@ impl State {
             return;
         }
         let groups = loaded.finding_groups(self.settings.grouping);
+        let finding = loaded.chains().listed(finding);
         let is_in = |group: &FindingGroup| group.members.iter().any(|member| member.finding == finding);
         if let Some(group) = groups.iter().find(|group| is_in(group)) {
             Arc::make_mut(&mut self.folded_findings).remove(&group.title);
@@ -170,7 +171,8 @@ impl State {
         if !forward {
             order.reverse();
         }
-        let here = self.finding.and_then(|finding| order.iter().position(|(other, _)| *other == finding));
+        let listed = self.finding.map(|finding| loaded.chains().listed(finding));
+        let here = listed.and_then(|finding| order.iter().position(|(other, _)| *other == finding));
         let (before, after) = order.split_at(here.map_or(0, |here| here + 1));
         after.iter().chain(before).find(|(_, is_shown)| *is_shown).map(|(finding, _)| *finding)
     }

@@ -62,7 +62,7 @@ pub(super) enum Step {
     Drift,
     /// From an event to one beside it.
     Walk,
-    /// A letter more, or less, of what lanes must say.
+    /// A letter more, or less, of lane filter.
     Typed,
     /// A time that is being marked.
     Marked,

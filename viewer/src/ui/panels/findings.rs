@@ -98,7 +98,8 @@ fn list(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>
         *kept = Kept { from, lines, heights, selected: kept.selected };
     }
     let Kept { lines, heights, selected, .. } = &mut *kept;
-    let is_selected = |line: &Line| matches!(line, Line::Finding(told) if Some(told.finding) == state.finding);
+    let listed = state.finding.map(|finding| loaded.chains().listed(finding));
+    let is_selected = |line: &Line| matches!(line, Line::Finding(told) if Some(told.finding) == listed);
     let is_new = std::mem::replace(selected, state.finding) != state.finding;
     let wanted = is_new.then(|| lines.iter().position(is_selected)).flatten();
     let guess = |number: usize, width: f32| guess(loaded, lines[number], width);

@@ -7,7 +7,7 @@ use eframe::egui::{
     accesskit::Role, vec2,
 };
 use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::report::moment::Moment;
+use peerscope_analyzer::report::duration;
 
 use crate::control::bookmarks::Bookmark;
 use crate::control::command::{Command, NAMED, sign};
@@ -195,9 +195,8 @@ fn go_to(loaded: &Loaded, event: EventId, title: String) -> Offer {
 
 /// A moment with its unit, as the axis says it; without one it is in ms, as there.
 fn moment(text: &str, loaded: &Loaded) -> Option<Offer> {
-    let text = text.replace(' ', "").replace(['µ', 'μ'], "u");
-    let unit = if text.ends_with('s') { "" } else { "ms" };
-    let Moment::Time(time) = format!("time:{text}{unit}").parse().ok()? else { return None };
+    let text = text.replace(' ', "");
+    let time = duration::parse(&text).or_else(|| duration::parse(&format!("{text}ms")))?;
     let at = i64::try_from(time).ok().filter(|at| loaded.scene.time.contains(*at))?;
     let place = loaded.scene.place(loaded.run.trace(), at);
     Some(Offer { title: crate::data::words::moment(at, 1_000.0), about: "time".into(), command: Command::Mark(place) })
@@ -256,17 +255,18 @@ fn bookmarks(state: &State, loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) ->
 
 fn findings(loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
     let Some(report) = &loaded.report else { return Vec::new() };
-    let offer = |told: &crate::control::state::Told| {
-        let finding = report.findings.get(told.finding)?;
-        let all = format!("{} {}", finding.id, finding.title);
-        let title = names::safe(&finding.title, names::MAX_TEXT);
-        is_meant(&all).then(|| Offer {
-            title,
+    let offer = |&place: &usize| {
+        let finding = report.findings.get(place)?;
+        is_meant(&format!("{} {}", finding.id, finding.title)).then(|| Offer {
+            title: names::safe(&finding.title, names::MAX_TEXT),
             about: finding.id.clone(),
-            command: Command::SelectFinding(told.finding),
+            command: Command::SelectFinding(place),
         })
     };
-    loaded.told().iter().filter_map(offer).collect()
+    // One entry per bug first, so that a frequent bug cannot crowd out the others.
+    let bugs = || loaded.told().iter().filter_map(|bug| loaded.chains().group(bug.finding));
+    let others = bugs().flat_map(|bug| bug.occurrences.iter().filter(|place| **place != bug.shown));
+    bugs().map(|bug| &bug.shown).chain(others).filter_map(offer).take(MOST).collect()
 }
 
 /// Groups and lanes by their names; one goes to the first thing that stands there.
