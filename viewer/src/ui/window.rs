@@ -142,3 +142,31 @@ impl eframe::App for Window {
         eframe::set_value(storage, SETTINGS, &settings);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::control::recent::Recent;
+    use crate::control::state::{Grouping, Theme};
+
+    /// Read-only storage with what version 0.1.0 saved.
+    struct Stored;
+
+    impl Storage for Stored {
+        fn get_string(&self, key: &str) -> Option<String> {
+            (key == "settings").then(|| include_str!("../../tests/stored/0.1.0.settings.ron").into())
+        }
+        fn set_string(&mut self, _: &str, _: String) {}
+        fn remove_string(&mut self, _: &str) {}
+        fn flush(&mut self) {}
+    }
+
+    #[test]
+    fn settings_stored_by_the_first_release_load() {
+        let stored: Settings = eframe::get_value(&Stored, SETTINGS).expect("the settings parse");
+        assert_eq!((stored.theme, stored.grouping), (Theme::Light, Grouping::Detector));
+        assert_eq!([stored.findings, stored.details, stored.events, stored.edges], [false; 4]);
+        assert_eq!([stored.waiting, stored.statistics, stored.log, stored.arrows, stored.past], [true; 5]);
+        assert_eq!(stored.recent, [Recent { paths: vec!["/tmp/traces/lab.jsonl".into()], is_gone: false }]);
+    }
+}

@@ -96,7 +96,7 @@ fn a_broken_file_is_named_and_stays_as_it_is() {
     fs::write(marks(&folder), "[[bookmark]]\nat = \"soon\"\n").expect("written");
     let mut viewer = open(&folder);
     let why = viewer.app().failure().expect("it is said").to_owned();
-    assert!(why.contains("lab.jsonl.marks.toml: line 1: ") && why.contains("as long as this window"), "{why}");
+    assert!(why.contains("lab.jsonl.marks.toml: line 1: ") && why.contains("will not be saved"), "{why}");
     bookmark(&mut viewer, "for now");
     assert!(says(&viewer, "bookmark: for now"));
     assert_eq!(fs::read_to_string(marks(&folder)).expect("it is there"), "[[bookmark]]\nat = \"soon\"\n");
@@ -115,9 +115,19 @@ fn where_nothing_can_be_written_bookmarks_last_as_long_as_the_window() {
     // A folder of that name is in the way, whoever runs the test.
     fs::create_dir(marks(&folder)).expect("a folder");
     bookmark(&mut viewer, "for now");
-    assert!(viewer.app().failure().is_some_and(|why| why.contains("as long as this window")));
+    assert!(viewer.app().failure().is_some_and(|why| why.contains("will not be saved")));
     assert!(says(&viewer, "bookmark: for now"));
     viewer.press(Key::F5);
     viewer.settle();
     assert!(says(&viewer, "bookmark: for now"), "also when the trace is read again");
+}
+
+#[test]
+fn bookmarks_stored_by_the_first_release_find_their_events() {
+    let folder = Folder::new();
+    folder.file("lab.jsonl.marks.toml", include_str!("../stored/0.1.0.marks.toml"));
+    let viewer = open(&folder);
+    let bookmarks = viewer.app().state.bookmarks.as_ref().expect("the bookmarks are loaded");
+    let loaded: Vec<_> = bookmarks.iter().map(|bookmark| (bookmark.event, &*bookmark.note)).collect();
+    assert_eq!(loaded, [(Some(EventId(5)), "the \"old\" vote")]);
 }
