@@ -2,7 +2,7 @@
 
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::{Event, EventId};
-use peerscope_analyzer::report::moment::Moment;
+use peerscope_analyzer::report::duration;
 
 use crate::data::words;
 use crate::data::words::names;
@@ -60,9 +60,9 @@ impl Query {
 }
 
 fn part(word: &str) -> Result<Part, String> {
-    let time = |text: &str| match format!("time:{text}").parse() {
-        Ok(Moment::Time(ns)) => Ok(ns),
-        _ => Err(format!("invalid time filter `{word}`: expected a time, as in >5ms or <300us")),
+    let time = |text: &str| {
+        let ns = text.parse().ok().or_else(|| duration::parse(text));
+        ns.ok_or_else(|| format!("invalid time filter `{word}`: expected a time, as in >5ms or <300us"))
     };
     if let Some(text) = word.strip_prefix('>') {
         return time(text).map(Part::Longer);
@@ -149,8 +149,11 @@ mod tests {
 
     #[test]
     fn what_makes_no_sense_is_said() {
-        assert_eq!(Query::parse(">soon"), Err("`>soon` wants a time: >5ms, <300us".into()));
-        assert_eq!(Query::parse("term:x"), Err("`term:x` is no term: term:3".into()));
+        assert_eq!(
+            Query::parse(">soon"),
+            Err("invalid time filter `>soon`: expected a time, as in >5ms or <300us".into())
+        );
+        assert_eq!(Query::parse("term:x"), Err("invalid term filter `term:x`: expected a number, as in term:3".into()));
         assert!(Query::parse("  ").expect("nothing").is_empty());
     }
 }

@@ -144,7 +144,7 @@ pub enum Command {
     HideRest,
     /// Show all lanes again, whatever hid them.
     ShowAllLanes,
-    /// Let the user type what lanes must say.
+    /// Let the user type lane filter.
     AskForLanes,
     /// Show only the lanes that say these words, and none of those behind a minus.
     FilterLanes(String),

@@ -93,7 +93,7 @@ mod tests {
             |paths: &[&str], is_gone| Recent { paths: paths.iter().map(|path| (*path).into()).collect(), is_gone };
         let several = recent(&["/runs/a\u{202e}b.pscope", "/runs/c.pscope"], false);
         assert_eq!((several.name().as_str(), several.place().as_str()), ("a\\u{202e}b.pscope and 1 more", "/runs"));
-        assert_eq!(recent(&["/runs/a.pscope"], true).place(), "gone: /runs");
+        assert_eq!(recent(&["/runs/a.pscope"], true).place(), "missing: /runs");
         assert_eq!((recent(&["/"], false).name().as_str(), recent(&[], false).name().as_str()), ("/", ""));
         assert!(recent(&[&"x".repeat(9_000)], false).name().chars().count() <= MAX_NAME);
     }

@@ -190,7 +190,7 @@ pub enum Effect {
     },
     /// Go along with the end of the run, or no longer.
     Follow,
-    /// Let the user type what lanes must say.
+    /// Let the user type lane filter.
     AskForLanes,
     /// Put a bookmark on the time that is pointed at.
     BookmarkTime,

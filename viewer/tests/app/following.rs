@@ -55,7 +55,7 @@ fn a_run_is_followed_from_before_it_begins_and_stays_where_one_looks() {
     viewer.0.state_mut().follow(&context, vec![path.clone()], None);
     viewer.0.step();
     assert!(
-        viewer.app().message().is_some_and(|message| message.contains("waits for") && message.contains("run.jsonl"))
+        viewer.app().message().is_some_and(|message| message.contains("waiting for") && message.contains("run.jsonl"))
     );
     write(&path, 0, 20);
     viewer.wait_for(20);

@@ -49,7 +49,7 @@ fn lanes_are_found_by_what_is_typed() {
     viewer.0.run_ok();
     assert!(!says(&viewer, "lane raft, peer 0") && says(&viewer, "hidden"));
     viewer.press(Key::Enter);
-    assert!(says(&viewer, "what lanes must say"), "as long as it holds it is seen");
+    assert!(says(&viewer, "lane filter"), "as long as it holds it is seen");
     viewer.press(Key::V);
     viewer.press(Key::Escape);
     assert!(says(&viewer, "lane raft, peer 0") && !says(&viewer, "hidden"));

@@ -105,7 +105,7 @@ fn a_file_that_is_none_is_refused_with_a_reason() {
     assert_eq!(why("bookmark = 3"), "line 1: expected [[bookmark]]");
     assert_eq!(why("[[bookmark]]\nat = 5\n[[bookmark]]\nnote = \"x\"\n"), "line 3: expected `at`, a time in ns");
     assert_eq!(why(&format!("#{}", "x".repeat(1 << 20))), "the file is larger than 1 MiB");
-    assert!(why(&"[[bookmark]]\nat = 1\n".repeat(1_001)).contains("1000 are the most"));
+    assert!(why(&"[[bookmark]]\nat = 1\n".repeat(1_001)).contains("the limit is 1000"));
     assert!(!why(&format!("bookmark = {}", "[".repeat(500_000))).is_empty());
     assert_eq!(file::read(folder.path()).expect_err("a folder").to_string(), "not a regular file");
 }

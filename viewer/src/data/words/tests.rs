@@ -74,7 +74,7 @@ fn a_role_says_its_name_at_every_length() {
     assert_eq!(
         story(&trace, PEER, block(0, Some(5), Look::Candidate)),
         "peer 0 is candidate in term 1\nlasted 5 µs\nbegan: becomes candidate in term 1\n\
-         ended: becomes follower in term 2\nwritten at raft.rs:7"
+         ended: becomes follower in term 2\nrecorded at raft.rs:7"
     );
     assert!(story(&trace, PEER, block(5, None, Look::Follower)).contains("until the trace ends"));
 }
@@ -94,7 +94,7 @@ fn a_wait_says_for_what_and_who_holds_it_and_why_it_never_ends() {
          held then by ticker (1) of peer 0, for 7 µs already\n\
          waits for Mutex<State>, held by ticker (1) of peer 0, which waits for the reply of peer 1 to RequestVote, \
          handled by task 5 of peer 1, which sleeps 5 ms; task 5 is waiting for a timer\n\
-         begun at raft.rs:90"
+         started at raft.rs:90"
     );
     assert_eq!(
         labels(&trace, own, block(10, None, Look::WaitsForReply)),
@@ -184,7 +184,7 @@ fn two_holders_of_one_lock_are_no_hand_over() {
     let second = story(&trace, Subject::Lock(LockId(0)), block(1, Some(3), Look::Held));
     assert_eq!(second, "mu held by task 2 of peer 0\nlasted 50 µs\nreleased at a.rs:7");
     let both = Block { depth: 2, ..block(1, Some(2), Look::HeldByTwo) };
-    assert_eq!(labels(&trace, Subject::Lock(LockId(0)), both), "2 have it\n2");
+    assert_eq!(labels(&trace, Subject::Lock(LockId(0)), both), "2 holders\n2");
     assert_eq!(
         story(&trace, Subject::Lock(LockId(0)), both).lines().take(2).collect::<Vec<_>>(),
         ["mu is held by task 1 of peer 0 and task 2 of peer 0 at once", "lasted 30 µs"]
@@ -272,9 +272,9 @@ fn events_are_told_in_plain_words() {
         [
             "becomes candidate in term 1",
             "sends a request to peer 1: RequestVote, term 1",
-            "takes RequestVote of peer 0",
+            "receives RequestVote from peer 0",
             "votes for peer 0 in term 1",
-            "answers RequestVote of peer 0: granted",
+            "replies to RequestVote from peer 0: granted",
             "becomes follower in term 2",
             "RequestVote to peer 1 returns: ok, granted",
             "acts on the reply of peer 1: count the vote",
@@ -287,23 +287,24 @@ fn events_are_told_in_plain_words() {
 #[test]
 fn what_tasks_share_is_told_in_plain_words() {
     let told = [
-        (r#""kind":"cond.new","cond":1,"name":"ended""#, "makes ended"),
+        (r#""kind":"cond.new","cond":1,"name":"ended""#, "creates ended"),
         (r#""kind":"cond.notify","cond":1,"all":true,"waiters":0"#, "notifies ended, which has no waiters"),
         (r#""kind":"cond.notify","cond":1,"all":true,"waiters":3"#, "notifies all 3 waiters on ended"),
         (r#""kind":"cond.notify","cond":1,"waiters":3"#, "notifies one of 3 waiters on ended"),
         (r#""kind":"cond.wait","cond":1,"lock":1"#, "waits for a notification on ended"),
         (r#""kind":"cond.wake","cond":1,"lock":1,"outcome":"timeout""#, "ends its wait for ended: timeout"),
-        (r#""kind":"chan.new","chan":1,"name":"votes","capacity":2"#, "makes votes with capacity 2"),
+        (r#""kind":"chan.new","chan":1,"name":"votes","capacity":2"#, "creates votes with capacity 2"),
         (r#""kind":"chan.send","chan":1"#, "begins to send on votes"),
         (r#""kind":"chan.sent","chan":1,"outcome":"closed""#, "fails to send on votes: closed"),
         (r#""kind":"chan.received","chan":2,"seq":1"#, "receives from channel 2"),
         (r#""kind":"group.add","group":1,"n":2,"now":3"#, "adds 2 to group 1, now 3"),
-        (r#""kind":"group.done","group":1,"now":2"#, "takes 1 from group 1, now 2"),
-        (r#""kind":"sem.acquire","sem":"slots","n":2"#, "takes 2 permits of slots"),
+        (r#""kind":"group.done","group":1,"now":2"#, "subtracts 1 from group 1, now 2"),
+        (r#""kind":"sem.acquire","sem":"slots","n":2"#, "acquires 2 permits of slots"),
         (r#""kind":"var.read","var":1,"name":"is_over","value":false,"version":0"#, "reads is_over: false"),
         (r#""kind":"var.write","var":1,"value":true,"version":1"#, "writes is_over: true"),
-        (r#""kind":"once.pass","once":1"#, "finds initialisation 1 done"),
+        (r#""kind":"once.pass","once":1"#, "finds initialization 1 done"),
         (r#""kind":"task.wake","by":7"#, "is woken by task 7"),
+        (r#""kind":"persist","durable_term":34,"vote":-1"#, "persists term 34, votedFor none"),
     ];
     let lines = told.iter().enumerate().map(|(ts, (event, _))| format!("{{\"ts\":{ts},\"task\":1,{event}}}\n"));
     let trace = trace_from_jsonl(&lines.collect::<String>());
@@ -325,7 +326,7 @@ fn what_has_no_name_is_not_called_by_a_bare_number() {
     );
     let facts = Facts::new(&trace, &[]);
     assert_eq!(event_text(&facts, EventId(0)), "acquires lock 3");
-    assert_eq!(event_text(&facts, EventId(3)), "takes raft");
+    assert_eq!(event_text(&facts, EventId(3)), "acquires raft");
     let task = Subject::Tasks(TaskId(0));
     assert_eq!(labels(&trace, task, block(2, None, Look::WaitsForOther)), "waits to receive from channel 4\nwaits");
 }

@@ -110,7 +110,7 @@ mod tests {
         assert!(refused("ed").contains("`ed`"));
         assert_eq!([told(""), told("  ")], [Err(Refusal::None), Err(Refusal::None)]);
         let error = open("/nowhere/code", Path::new("/src/a.rs"), 1).expect_err("there is no such program");
-        assert!(matches!(error, Refusal::Unfit(why) if why.contains("did not start")));
+        assert!(matches!(error, Refusal::Unfit(why) if why.contains("cannot start")));
     }
 
     #[cfg(unix)]

@@ -212,7 +212,7 @@ mod tests {
         let show = |ui: &mut Ui, bench: &mut Bench| show(ui, &bench.state, &bench.loaded, &mut bench.commands);
         let mut harness = Harness::builder().with_size(vec2(800.0, 200.0)).build_ui_state(show, bench);
         harness.get_by_label("peer 0: asks 2 peers");
-        harness.get_by_label("nobody: fault what=partition");
+        harness.get_by_label("no peer: fault what=partition");
         harness.get_by_label("peer 1: vote for=0").click();
         harness.run();
         assert_eq!(harness.state().commands, [Command::Select(EventId(1))]);

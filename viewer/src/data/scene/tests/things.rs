@@ -49,7 +49,7 @@ fn where_values_go_from_hand_to_hand_each_receive_is_marked() {
     assert_eq!(shown(&producer(",\"capacity\":0"), "channel work"), marks);
     assert_eq!(shown(&producer(",\"flavor\":\"broadcast\""), "channel work"), marks);
     let told = about(&producer(",\"flavor\":\"broadcast\""), "channel work");
-    assert!(told.ends_with("How many are in it is not known: every receiver gets every value."), "{told}");
+    assert!(told.ends_with("Queue length unknown: every receiver gets every value."), "{told}");
 }
 
 #[test]
@@ -192,8 +192,8 @@ fn operations_say_what_was_asked_and_what_came_of_it() {
         [
             "client 1 invokes put x=1",
             "client 1 gets a successful response",
-            "client 1 is told 1",
-            "client 2 is told: fail"
+            "client 1 gets the result 1",
+            "client 2 gets the outcome: fail"
         ]
     );
 }

@@ -110,12 +110,12 @@ fn what_happened_has_the_room_and_kind_and_term_give_way_first() {
         let columns = columns(&trace_from_jsonl(trace), 3_000, 0.0, width);
         columns.iter().map(|column| column.title).collect::<Vec<_>>().join(" ")
     };
-    assert_eq!(titles(ELECTION, 1000.0), "# ms peer task term what kind source");
-    assert_eq!(titles(ELECTION, 660.0), "# ms peer task what source");
-    assert_eq!(titles(ELECTION, 520.0), "# ms peer task what");
-    assert_eq!(titles(ELECTION, 200.0), "ms what", "the time and what happened stay");
+    assert_eq!(titles(ELECTION, 1000.0), "# ms peer task term event kind source");
+    assert_eq!(titles(ELECTION, 660.0), "# ms peer task event source");
+    assert_eq!(titles(ELECTION, 520.0), "# ms peer task event");
+    assert_eq!(titles(ELECTION, 200.0), "ms event", "the time and what happened stay");
     let alone = r#"{"ts":1000,"task":1,"kind":"log","msg":""}"#;
-    assert_eq!(titles(alone, 1000.0), "# ms task what kind source");
+    assert_eq!(titles(alone, 1000.0), "# ms task event kind source");
     for width in [200.0, 520.0, 660.0, 1000.0, 3000.0] {
         let columns = columns(&trace_from_jsonl(ELECTION), 3_000, 7.0, width);
         let end = columns.last().map(|last| last.left + last.width).expect("there are columns");

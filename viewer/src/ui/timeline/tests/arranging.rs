@@ -45,7 +45,7 @@ fn dragging_with_shift_measures_a_time_in_either_direction() {
     assert_eq!(still, [Command::Click { event, lane }], "a hand that shakes marks nothing");
     desk.state.apply(&Command::Measure(Some(Span::new(10_000, 40_000))), Some(&desk.loaded));
     let words = desk.words_at(Pos2::ZERO);
-    assert!(words.iter().any(|words| words == "30 µs, 7 events, 233 333 a second"), "{words:?}");
+    assert!(words.iter().any(|words| words == "30 µs, 7 events, 233 333 per second"), "{words:?}");
 }
 
 #[test]

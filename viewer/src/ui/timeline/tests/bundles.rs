@@ -23,7 +23,7 @@ fn a_bundle_tells_how_its_messages_fared_and_a_click_shows_less_of_them() {
     let bundle = &bundles[bundles.len() / 2];
     let at = pos2(bundle.x, (bundle.y.0 + bundle.y.1) / 2.0);
     let told = desk.words_at(at).join("\n");
-    for words in ["messages between peer 0 and peer 1", "unanswered", "arrived"] {
+    for words in ["messages between peer 0 and peer 1", "without a reply", "arrived"] {
         assert!(told.contains(words), "{words} is missing in {told}");
     }
     assert_eq!(desk.click(at), [Command::Show(bundle.span)]);
