@@ -117,7 +117,7 @@ pub fn show(context: &Context, commands: &mut Vec<Command>) {
         let height = (screen.height() - 110.0).max(120.0);
         ScrollArea::both().min_scrolled_height(height).max_height(height).auto_shrink([false, true]).show(ui, |ui| {
             let palette = Palette::of(ui.visuals());
-            Grid::new("legend").num_columns(4).min_row_height(SAMPLE.1).spacing([10.0, 1.5]).show(ui, |ui| {
+            Grid::new("legend").num_columns(4).min_row_height(SAMPLE.1).spacing([10.0, 0.5]).show(ui, |ui| {
                 for line in 0..BLOCKS.len().max(REST.len()) {
                     for column in [BLOCKS, REST] {
                         match column.get(line) {
