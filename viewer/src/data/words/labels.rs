@@ -150,7 +150,7 @@ fn wait_labels(facts: &Facts<'_>, wait: &Wait) -> Vec<String> {
             let holder = facts.holds().holders_at(lock, wait.begin).next().and_then(|hold| hold.task);
             labels.extend(holder.map(|holder| {
                 if holder == wait.task {
-                    format!("{what}, which it holds itself")
+                    format!("{what}, which it already holds")
                 } else {
                     format!("{what}, held by {}", names::task(trace, holder))
                 }

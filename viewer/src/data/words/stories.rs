@@ -399,7 +399,7 @@ pub(super) fn chain_of(facts: &Facts<'_>, task: TaskId) -> Option<String> {
 fn via(facts: &Facts<'_>, stuck: &Stuck) -> String {
     let trace = facts.trace();
     match stuck.via.or(stuck.blockers.first().copied()) {
-        Some(Blocker::Holder { task: Some(task), .. }) if task == stuck.wait.task => ", which it holds itself".into(),
+        Some(Blocker::Holder { task: Some(task), .. }) if task == stuck.wait.task => ", which it already holds".into(),
         Some(Blocker::Holder { acquire, .. }) => format!(", held by {}", author(trace, acquire)),
         Some(Blocker::Handler { recv, .. }) => format!(", handled by {}", author(trace, recv)),
         Some(Blocker::Poller { wait, .. }) => format!(", on the thread that is blocked by {}", author(trace, wait)),

@@ -136,7 +136,7 @@ fn locks_of_one_name_are_told_apart_by_their_ids() {
     );
     assert_eq!(
         labels(&trace, Subject::Tasks(TaskId(0)), block(4, None, Look::WaitsForLock)),
-        "waits for Mutex<State> (1), which it holds itself\nwaits for Mutex<State> (1)\nwaits: Mutex<State> (1)\nwaits"
+        "waits for Mutex<State> (1), which it already holds\nwaits for Mutex<State> (1)\nwaits: Mutex<State> (1)\nwaits"
     );
 }
 

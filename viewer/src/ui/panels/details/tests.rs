@@ -112,10 +112,10 @@ fn an_event_says_of_which_findings_it_is_a_witness() {
 #[test]
 fn a_finding_shows_its_proof_and_what_it_led_to() {
     let mut harness = bench(None, Some(0)).harness(320.0);
-    harness.get_by_label("task 1 of peer 0 waits for lock raft, which it holds itself");
+    harness.get_by_label("task 1 of peer 0 waits for lock raft, which it already holds");
     harness.get_by_label("1 task 1 of peer 0 acquires lock raft #1");
     harness.get_by_label("Suggested fix");
-    harness.get_by_label("2 task 1 of peer 0 asks for lock raft again, and waits for ever #3").click();
+    harness.get_by_label("2 task 1 of peer 0 tries to acquire lock raft again and is blocked forever #3").click();
     harness.run();
     harness.get_by_label("stuck-task/1").click();
     harness.run();
