@@ -57,7 +57,7 @@ impl Words<'_> {
             (Some(task), Some(peer)) => format!("{} of {}", self.task(task), self.peer(peer)),
             (Some(task), None) => self.task(task),
             (None, Some(peer)) => self.peer(peer),
-            (None, None) => "somebody".into(),
+            (None, None) => "an unknown task".into(),
         }
     }
 
@@ -76,24 +76,35 @@ impl Words<'_> {
         format!("{} waits {}", self.waiter(wait), self.wait(facts, wait.on, peer))
     }
 
-    /// `task 3 of peer 0 takes lock x`, for the hold that began with `acquire`.
+    /// `task 3 of peer 0 acquires lock x`, for the hold that began with `acquire`.
     pub(crate) fn taking(self, facts: &Facts<'_>, acquire: EventId) -> String {
         let who = self.author(acquire);
         match facts.holds().began_at(acquire) {
-            Some(hold) => format!("{who} takes {}", self.lock(facts, hold.lock, self.0.event(acquire).peer())),
-            None => format!("{who} takes the lock"),
+            Some(hold) => format!("{who} acquires {}", self.lock(facts, hold.lock, self.0.event(acquire).peer())),
+            None => format!("{who} acquires the lock"),
         }
     }
 
-    /// ``task 3 of peer 0 changes `votes` ``, at a `var.write`.
+    /// ``task 3 of peer 0 writes `votes` = 2``, at a `var.write`.
     pub(crate) fn changing(self, write: EventId) -> String {
-        let (who, event) = (self.author(write), self.0.event(write));
-        let variable = match event.body() {
-            Body::VarWrite(body) => body.var.and_then(|id| self.0.tables().variables.get(event.source(), id)),
-            _ => None,
+        format!("{} writes {}", self.author(write), self.accessed(write))
+    }
+
+    /// `` `votes` = 2``: the variable of a `var.read` or `var.write`, with its value if that was recorded.
+    pub(crate) fn accessed(self, access: EventId) -> String {
+        const MAX_CHARS: usize = 40;
+        let (event, variables) = (self.0.event(access), &self.0.tables().variables);
+        let (id, value) = match event.body() {
+            Body::VarRead(body) => (body.var, body.value),
+            Body::VarWrite(body) => (body.var, body.value),
+            _ => (None, None),
         };
-        let name = variable.map(|variable| format!("`{}`", self.0.tables().variables.name(variable)));
-        format!("{who} changes {}", name.as_deref().unwrap_or("something"))
+        let Some(variable) = id.and_then(|id| variables.get(event.source(), id)) else { return "a variable".into() };
+        let mut value = value.map_or_else(String::new, |value| format!(" = {value}"));
+        if let Some((end, _)) = value.char_indices().nth(MAX_CHARS) {
+            value.replace_range(end.., "...");
+        }
+        format!("`{}`{value}", variables.name(variable))
     }
 
     /// `tasks 4, 6 and 8`, by their ids alone; of many only the first.
@@ -145,11 +156,11 @@ impl Words<'_> {
         let tables = self.0.tables();
         match on {
             WaitOn::Lock(lock) => format!("for {}", self.lock(facts, lock, named)),
-            WaitOn::Join(task) => format!("for the end of {}", self.task(task)),
+            WaitOn::Join(task) => format!("to join {}", self.task(task)),
             WaitOn::Rpc(rpc) => format!("for {}", self.reply(facts, rpc)),
-            WaitOn::Sleep { .. } => "for time to pass".into(),
+            WaitOn::Sleep { .. } => "for a sleep to end".into(),
             WaitOn::Condition(condition) => {
-                format!("for a notify of condition `{}`", tables.conditions.name(condition))
+                format!("on condition `{}`", tables.conditions.name(condition))
             }
             WaitOn::Channel { channel, sends: true } => {
                 format!("to send on channel `{}`", tables.channels.name(channel))
@@ -164,13 +175,13 @@ impl Words<'_> {
         }
     }
 
-    /// `the reply of RequestVote to peer 1`.
+    /// `the RequestVote reply from peer 1`.
     pub(crate) fn reply(self, facts: &Facts<'_>, rpc: RpcId) -> String {
         let rpc = facts.rpcs().get(rpc);
-        let method = rpc.method.unwrap_or("a call");
+        let method = rpc.method.unwrap_or("RPC");
         match rpc.callee {
-            Some(callee) => format!("the reply of {method} to {}", self.peer(callee)),
-            None => format!("the reply of {method}"),
+            Some(callee) => format!("the {method} reply from {}", self.peer(callee)),
+            None => format!("the {method} reply"),
         }
     }
 }

@@ -1,15 +1,15 @@
-//! Fixtures for tests of traces and detectors: a few JSON lines that read like a story. And, with the feature `testing`, the guard that has
-//! any test judged by what it did: `let _checked = checked();` at its top.
+//! JSON Lines fixtures for testing detectors and, with the `testing` feature, a guard that runs the detectors on a test.
+//! Put `let _checked = checked();` on the test's first line.
 //!
-//! Of a test with a guard:
-//! - **Tests at once** in one process are judged each by what its own threads, tasks and peers did. What a thread did of which nobody knows whose
-//!   it is (one that was not started through `peerscope`) counts only together with the test's own deeds.
-//! - **Who still runs** when the test is over has an unfinished story: that he waits, or holds a lock, is no mistake yet. A circle is one.
-//! - **A test that panics** keeps its own message, and the story stands below it. With `#[should_panic]` it passes by its panic, whatever else it
-//!   did; name what you `expect`, since the guard fails a test by a panic as well.
-//! - **A test that hangs** is told as soon as it is certain that it can never end, else when it has stood still for a minute, or has run for ten.
-//! - **Traces** are written where `PEERSCOPE_TRACE` says, or the program itself has said before; else into a file that goes with the process. Of a
-//!   test that fails, its own part is kept below the build folder, until it fails again.
+//! - **Parallel tests** are checked separately, each on its own threads, tasks and peers. Events from threads that were
+//!   not spawned through `peerscope` count only in findings that also involve the test's own events.
+//! - **Tasks still running** when the test ends are not reported for waiting or holding a lock. Deadlock cycles are.
+//! - **A test that panics** keeps its message, followed by the report. The guard also fails a test by panicking, so use
+//!   `#[should_panic(expected = "...")]` instead of a bare `#[should_panic]`.
+//! - **A test that hangs** is reported as soon as it provably cannot finish, or else after one minute without progress
+//!   or ten minutes in total.
+//! - **Traces** go to `PEERSCOPE_TRACE` or the path that the program configured, or else to a temporary file. The trace
+//!   of a failed test is kept under the build directory until that test fails again.
 
 #[cfg(feature = "testing")]
 mod checked;
@@ -30,12 +30,10 @@ use crate::read::{self, Problem};
 /// The header of a fixture that has none.
 const HEADER: &str = "{\"peerscope\":1,\"unit\":\"ns\"}\n";
 
-/// The trace that these JSON lines tell. The header line may be left out; blank lines and lines that begin with `//`
-/// are passed over.
+/// Parses a JSONL fixture. The header is optional; blank lines and lines starting with `//` are skipped.
 ///
 /// # Panics
-/// If they are no trace, or one with other problems than a missing end and what its own `lost` events say: a fixture is
-/// wrong then.
+/// If the trace is invalid. A missing end and `lost` events are allowed.
 pub fn trace_from_jsonl(jsonl: &str) -> Trace {
     let (trace, problems) = trace_and_problems(&[jsonl]);
     use read::ProblemKind::{CutOff, Lost, Unexpected};
@@ -46,21 +44,21 @@ pub fn trace_from_jsonl(jsonl: &str) -> Trace {
         _ => false,
     };
     let wrong: Vec<_> = problems.iter().filter(|problem| !told(problem)).collect();
-    assert!(wrong.is_empty(), "a fixture must be whole: {wrong:?}");
+    assert!(wrong.is_empty(), "invalid fixture: {wrong:?}");
     trace
 }
 
-/// The one run that several files tell, and what reading them said.
+/// Merges the contents of several files into one trace, and returns it with any read problems.
 ///
 /// # Panics
-/// If one is no trace.
+/// If a file is not a trace.
 pub fn trace_and_problems(files: &[&str]) -> (Trace, Vec<Problem>) {
     let mut problems = Vec::new();
     let images = files.iter().enumerate().map(|(number, file)| {
         let lines = file.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("//"));
         let body: String = lines.flat_map(|line| [line, "\n"]).collect();
         let text = if body.contains("\"peerscope\"") { body } else { format!("{HEADER}{body}") };
-        let (image, said) = json::read(&mut text.as_bytes()).expect("a fixture is a trace");
+        let (image, said) = json::read(&mut text.as_bytes()).expect("the fixture should be a valid trace");
         problems.extend(said.into_iter().map(|problem| Problem {
             source: None,
             kind: problem.kind.into(),

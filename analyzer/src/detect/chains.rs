@@ -35,7 +35,7 @@ pub(crate) fn class(doubt: Option<&str>) -> Class {
 
 /// The doubt at the end of a title.
 pub(crate) fn but(doubt: Option<&str>) -> String {
-    doubt.map_or_else(String::new, |doubt| format!(" (perhaps not for ever: {doubt})"))
+    doubt.map_or_else(String::new, |doubt| format!(" (unconfirmed: {doubt})"))
 }
 
 /// Whether a step of the circle is a remote call to another peer.
@@ -93,7 +93,7 @@ pub(crate) fn chain(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> Strin
     let skipped = waits.saturating_sub(MAX_HOPS);
     if skipped > 0 {
         let s = if skipped == 1 { "" } else { "s" };
-        text.push_str(&format!(", which waits, over {skipped} more task{s}, for {}", words.waiter(&last.wait)));
+        text.push_str(&format!(", which waits, through {skipped} more task{s}, for {}", words.waiter(&last.wait)));
     }
     tell(&mut text, last);
     match last.root {
@@ -119,10 +119,10 @@ fn circle(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle, last: &Stuck, fir
     match &cycle.steps[..] {
         [one] if one.wait.task == last.wait.task => String::new(),
         [_] => ", which waits for itself".into(),
-        _ if graph.is_in_circle(first) => ", in the same circle".into(),
+        _ if graph.is_in_circle(first) => ", in the same cycle".into(),
         _ => {
             let tasks = cycle.steps.iter().map(|step| step.wait.task);
-            format!(", which is part of the circle of {}", Words(facts.trace()).many_tasks(tasks, cycle.steps.len()))
+            format!(", which is part of the cycle of {}", Words(facts.trace()).many_tasks(tasks, cycle.steps.len()))
         }
     }
 }
@@ -130,7 +130,7 @@ fn circle(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle, last: &Stuck, fir
 /// Who could end the wait: `, held by task 3 of peer 1`, whom `name` names by an event of that task.
 pub(crate) fn by_whom(stuck: &Stuck, name: impl Fn(EventId) -> String) -> String {
     match stuck.via {
-        Some(Blocker::Holder { task, .. }) if task == Some(stuck.wait.task) => ", which it holds itself".into(),
+        Some(Blocker::Holder { task, .. }) if task == Some(stuck.wait.task) => ", which it already holds".into(),
         Some(Blocker::Holder { acquire, .. }) => format!(", held by {}", name(acquire)),
         Some(Blocker::Handler { recv, .. }) => format!(", handled by {}", name(recv)),
         Some(Blocker::Poller { wait, .. }) => format!(", on the thread that is blocked by {}", name(wait)),
@@ -182,19 +182,19 @@ pub(crate) fn untracked(graph: &WaitGraph, wait: &Wait) -> Option<&'static str> 
 /// What becomes of a chain that ends in no circle.
 fn root(facts: &Facts<'_>, last: &Stuck) -> &'static str {
     match last.root {
-        Root::Cycle(_) => ", which waits in a circle in turn",
+        Root::Cycle(_) => ", which is blocked by a cycle",
         Root::HolderEnded { .. } => ", which has ended without releasing it",
-        Root::Forsaken(_) => ", and nobody has a way to wake it",
-        Root::Standstill if shows_all(facts, last) => ", and nobody is left who could end that",
-        Root::Standstill => ", and nobody whom the trace shows could end that",
+        Root::Forsaken(_) => ", but has no waker",
+        Root::Standstill if shows_all(facts, last) => ", and no task can end the wait",
+        Root::Standstill => ", and no recorded task can end the wait",
         Root::Running(task) if task == last.wait.task => "",
-        Root::Running(_) => ", which waits for nothing itself",
+        Root::Running(_) => ", which is not blocked",
         Root::Sleeping(task) if task == last.wait.task => match last.wait.on {
             WaitOn::Sleep { .. } | WaitOn::Timer(_) => "",
-            _ => ", with a time-out",
+            _ => ", with a timeout",
         },
         Root::Sleeping(_) => ", which sleeps",
-        Root::NotHandled(_) => ", a request that nobody has received",
+        Root::NotHandled(_) => ", but the request was not received",
         Root::Unknown => "",
     }
 }
@@ -208,7 +208,7 @@ pub(crate) fn tell(facts: &Facts<'_>, wait: &Wait, blocker: Option<Blocker>, fin
     match blocker {
         Some(Blocker::Holder { acquire, .. }) => finding.witness(acquire, words.taking(facts, acquire)),
         Some(Blocker::Handler { recv, .. }) => {
-            finding.witness(recv, format!("{} begins to handle the request", words.author(recv)));
+            finding.witness(recv, format!("{} starts handling the request", words.author(recv)));
         }
         Some(Blocker::Poller { wait, .. }) => {
             finding.witness(wait, format!("{} blocks the thread that polls it", words.author(wait)));

@@ -12,7 +12,7 @@ use crate::facts::Facts;
 use crate::model::{EventId, PeerId, RpcId};
 
 /// What of the words for a cut-off trace all detectors share.
-pub(crate) const CUT_OFF: &str = "the trace is cut off; what came after its end is unknown";
+pub(crate) const CUT_OFF: &str = "the trace is truncated; later events are unknown";
 
 /// The gaps that the trace itself has, for whoever judges what could stand in the missing parts.
 pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
@@ -24,19 +24,17 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     };
     let mut gaps = Vec::new();
     if coverage.damaged {
-        gaps.push(Gap::everywhere("a part of the trace could not be read; what stood there is unknown"));
+        gaps.push(Gap::everywhere("part of the trace could not be read"));
     }
     if coverage.lost_for_all {
-        gaps.push(Gap::everywhere(
-            "events were lost while recording, and nothing says whose; what they said is unknown",
-        ));
+        gaps.push(Gap::everywhere("events of unknown peers were lost while recording"));
     }
     if let Some(peers) = of(&|peer| coverage.peer(peer).lost) {
-        let why = format!("events of {} were lost while recording; what they said is unknown", words.peers(&peers));
+        let why = format!("events of {} were lost while recording", words.peers(&peers));
         gaps.push(Gap::of(peers, why));
     }
     if let Some(peers) = of(&|peer| coverage.peer(peer).attached) {
-        let why = format!("the trace joined {} in mid-life; what came before is unknown", words.peers(&peers));
+        let why = format!("recording began after {} started; earlier events are unknown", words.peers(&peers));
         gaps.push(Gap::of(peers, why));
     }
     if coverage.ends_early {
@@ -60,7 +58,7 @@ pub(crate) fn of_peers(facts: &Facts<'_>, mut peers: Vec<PeerId>, say: impl Fn(b
 /// That the trace has no such event of one or several peers: what a clause says of them.
 pub(crate) fn never(facts: &Facts<'_>, one: bool, what: &str) -> String {
     if has_holes(facts) {
-        format!("{} no {what} in what is left of the trace", verb(one))
+        format!("{} no {what} in the available part of the trace", verb(one))
     } else {
         format!("never {} {what}", verb(one))
     }
@@ -93,8 +91,8 @@ pub(crate) fn silent_but_for(facts: &Facts<'_>, kinds: &[Kind]) -> Option<Gap> {
     let peers = facts.trace().peers().ids().filter(|peer| is_silent(facts, *peer) && !speaks(*peer)).collect();
     let gap = of_peers(facts, peers, |one| never(facts, one, "`term`, `role` or `vote`"))?;
     let advice = match gap.peers.len() {
-        1 => "if it takes part, add term! and role!",
-        _ => "if they take part, add term! and role!",
+        1 => "if it is a Raft peer, add term! and role!",
+        _ => "if they are Raft peers, add term! and role!",
     };
     Some(advise_to_write(facts, gap, advice))
 }
@@ -136,7 +134,7 @@ pub(crate) fn termless(facts: &Facts<'_>, counts: impl Fn(Body<'_>) -> bool) -> 
         peers.extend(stated.filter(|event| counts(event.body())).filter_map(|event| event.peer()));
     }
     of_peers(facts, peers, |one| {
-        format!("{} `term`, `role` or `vote` without a readable term", if one { "writes" } else { "write" })
+        format!("{} `term`, `role` or `vote` without a readable term", if one { "records" } else { "record" })
     })
 }
 
@@ -150,9 +148,9 @@ pub(crate) fn unpaired_rpcs(facts: &Facts<'_>) -> Vec<Gap> {
     let mut gaps: Vec<_> = doubled(facts).into_iter().collect();
     gaps.extend(
         of_peers(facts, nameless.keys().copied().flatten().collect(), |one| {
-            format!("{} `rpc.*` without an id, so that requests and answers do not find each other", verb(one))
+            format!("{} `rpc.*` without an id, so requests cannot be matched to replies", verb(one))
         })
-        .map(|gap| gap.advise("`peerscope log` guesses which belong together")),
+        .map(|gap| gap.advise("`peerscope log` matches them heuristically")),
     );
     if let Some(&of_nobody) = nameless.get(&None) {
         gaps.push(Gap::everywhere(format!("{} without peer and id", events(of_nobody, "`rpc.*`"))));
@@ -161,7 +159,7 @@ pub(crate) fn unpaired_rpcs(facts: &Facts<'_>) -> Vec<Gap> {
 }
 
 fn verb(one: bool) -> &'static str {
-    if one { "writes" } else { "write" }
+    if one { "records" } else { "record" }
 }
 
 /// How many doubled ids are named.
@@ -198,7 +196,7 @@ fn doubled(facts: &Facts<'_>) -> Option<Gap> {
         all.extend(peers);
     }
     if doubled.len() > named.len() {
-        named.push(format!("{} more likewise", doubled.len() - named.len()));
+        named.push(format!("{} more duplicates", doubled.len() - named.len()));
     }
     all.sort_unstable();
     all.dedup();
@@ -216,10 +214,10 @@ pub(crate) fn taskless(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
         let peers: Vec<_> = facts.trace().peers().ids().filter(blind).collect();
         let somebody = kinds.iter().any(|kind| coverage.writes_without_task(**kind));
         if peers.is_empty() && somebody {
-            gaps.push(Gap::everywhere(format!("`{name}` without peer and task: whose they are is unknown")));
+            gaps.push(Gap::everywhere(format!("`{name}` without a peer or task: the events cannot be attributed")));
         }
         gaps.extend(of_peers(facts, peers, |one| {
-            format!("{} `{name}` without a task: what its threads wait for is unknown", verb(one))
+            format!("{} `{name}` without a task: waits cannot be attributed to threads", verb(one))
         }));
     }
     gaps
@@ -229,7 +227,7 @@ pub(crate) fn taskless(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
 pub(crate) fn no_conditions(facts: &Facts<'_>) -> Option<&'static str> {
     match [Kind::CondWait, Kind::VarRead].map(|kind| written(facts, &[kind])) {
         [false, _] => Some("no task waits for a condition variable"),
-        [true, false] => Some("no variable is tracked that a task could wait for"),
+        [true, false] => Some("no variable of a wait condition is tracked"),
         [true, true] => None,
     }
 }
@@ -241,11 +239,11 @@ pub(crate) fn no_wait_groups(facts: &Facts<'_>) -> Option<&'static str> {
 
 /// What is missing, for a detector's `idle`.
 pub(crate) fn no_invariants(facts: &Facts<'_>) -> Option<&'static str> {
-    (!written(facts, &[Kind::Invariant])).then_some("the program evaluates no invariant of its own")
+    (!written(facts, &[Kind::Invariant])).then_some("no `invariant!` is evaluated")
 }
 
 /// That a task writes what it has read before, and neither the trace's order nor a count says that nobody wrote in between.
 pub(crate) fn unknown_versions(facts: &Facts<'_>) -> Option<Gap> {
-    let gap = || Gap::everywhere("nothing says which write a read has seen");
-    facts.has_uncounted_updates().then(|| gap().advise("say the `version` in `var.read` and `var.write`"))
+    let gap = || Gap::everywhere("the trace does not record which write each read observed");
+    facts.has_uncounted_updates().then(|| gap().advise("record `version` in `var.read` and `var.write`"))
 }

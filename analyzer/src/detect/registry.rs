@@ -142,9 +142,9 @@ pub fn unknown(name: &str) -> String {
     let alike = |detector: &Detector| (strsim::normalized_damerau_levenshtein(name, detector.name), detector.name);
     match DETECTORS.iter().map(alike).max_by(|one, other| one.0.total_cmp(&other.0)) {
         Some((likeness, meant)) if likeness >= 0.6 => {
-            format!("there is no detector `{name}`; did you mean `{meant}`?")
+            format!("unknown detector `{name}`; did you mean `{meant}`?")
         }
-        _ => format!("there is no detector `{name}`; all: peerscope explain"),
+        _ => format!("unknown detector `{name}`; run `peerscope explain` for a list"),
     }
 }
 

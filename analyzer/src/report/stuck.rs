@@ -27,7 +27,7 @@ use crate::detect::gaps::filtered;
 use crate::facts::{Facts, Hold, Outlook, Root, Stuck, WAITING_KINDS, WaitGraph};
 use crate::model::{Dense, Event, EventId, PeerId, Source, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
-use crate::text::duration::{lasting, ms};
+use crate::text::duration::{self, ms};
 use crate::text::{count, enumerate};
 
 /// Where lines of text are broken, unless somebody knows better.
@@ -243,11 +243,11 @@ impl StuckReport {
         let ink = if self.any_waits() { Ink::Strong } else { Ink::Good };
         let event = self.at.map_or_else(String::new, |at| format!(" (event {})", at.0));
         let when = if self.live.is_some() {
-            format!("{} after the start", lasting(self.ts))
+            format!("{} after the start", duration::format(self.ts))
         } else {
             format!("at {}{event}", ms(self.ts))
         };
-        pen.line(ink, format_args!("{waiting}, {} not, {when}", self.running.len()))?;
+        pen.line(ink, format_args!("{waiting}, {} not waiting, {when}", self.running.len()))?;
         let places = |tasks: &[usize]| tasks.iter().map(|task| self.waiting[*task].place()).collect::<BTreeSet<_>>();
         let blocks = fold(&self.blocks, |block| (places(&block.circle), places(&block.behind)));
         for &(block, others) in blocks.iter().take(MAX_BLOCKS) {
@@ -258,7 +258,7 @@ impl StuckReport {
             let cycle = fold(&block.circle, |task| (self.waiting[*task].place(), is_short.then_some(*task)));
             self.tell(&mut pen, &cycle, width)?;
             if !block.circle.is_empty() && !block.behind.is_empty() {
-                pen.line(block.ink, "behind the circle")?;
+                pen.line(block.ink, "blocked by the cycle")?;
             }
             self.tell(&mut pen, &fold(&block.behind, |task| self.waiting[*task].place()), width)?;
             if others > 0 {
@@ -278,7 +278,7 @@ impl StuckReport {
             let held: Vec<_> = note.holds.iter().map(|hold| &hold.title[..]).map(str::to_owned).collect();
             let held = if held.is_empty() { String::new() } else { format!(", holds {}", enumerate(&held)) };
             let seen = if self.live.is_some() {
-                format!("{} ago", lasting(note.for_ns))
+                format!("{} ago", duration::format(note.for_ns))
             } else {
                 format!("at {}", ms(note.since_ts))
             };
@@ -292,7 +292,7 @@ impl StuckReport {
         more(&mut pen, self.running.len(), MAX_RUNNING)?;
         if !self.panics.is_empty() {
             pen.end()?;
-            pen.line(Ink::Strong, "panics before that")?;
+            pen.line(Ink::Strong, "earlier panics")?;
             panics::write(&mut pen, &self.panics, width)?;
         }
         if !self.problems.is_empty() {
@@ -330,7 +330,7 @@ impl StuckReport {
                 pen.hanging(Ink::Faint, 6, width, &format!("holds {} more", note.holds.len() - MAX_HOLDS))?;
             }
             if others > 0 {
-                let place = if note.src.is_some() { at_line(&note.src) } else { " for the same".into() };
+                let place = if note.src.is_some() { at_line(&note.src) } else { " for the same object".into() };
                 pen.hanging(Ink::Plain, 2, width, &format!("and {others} more tasks wait{place}"))?;
             }
         }
@@ -339,7 +339,11 @@ impl StuckReport {
 
     /// Since when: the moment in a trace that is over, the time that has passed where people wait with the program.
     fn since(&self, since_ts: u64, for_ns: u64) -> String {
-        if self.live.is_some() { format!("for {}", lasting(for_ns)) } else { format!("since {}", ms(since_ts)) }
+        if self.live.is_some() {
+            format!("for {}", duration::format(for_ns))
+        } else {
+            format!("since {}", ms(since_ts))
+        }
     }
 
     /// Writes it for programs, in one line.

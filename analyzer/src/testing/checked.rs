@@ -1,11 +1,6 @@
-//! The guard that has a test judged by what it did: one line at its top.
+//! The guard that records a test and checks its trace when dropped. A watchdog reports hangs and aborts the process.
 //!
-//! ```text
-//! checked() ──> the recorder runs, the test has a scope ──> the test ──> drop: what it did is read and judged ──> pass, or the story
-//!                                                             └── never ends? the watch tells the story and ends the process
-//! ```
-//!
-//! One recorder writes what all tests of the process do; each guard reads what its own test did (`read/of_test.rs`).
+//! All tests in a process share one recorder; each guard reads only its own test's events (`read/of_test.rs`).
 
 mod ending;
 mod places;
@@ -27,11 +22,11 @@ use self::run::{Judged, Run};
 use crate::detect::registry;
 use crate::report::{Options, WARNING};
 
-/// Has the test judged in which this is called: by what it, its threads, tasks and peers do from here on.
+/// Records the calling test, including its threads, tasks and peers, and checks the trace when the guard is dropped.
 ///
-/// Keep what it returns: `let _checked = checked();`, not `let _ = ...`, which is over at once. When it is dropped, at the end of
-/// the test, everything has been recorded, and a finding of severity error fails the test with its story. So does what never ends: a
-/// deadlock is told, and the process aborted. See [`Checks`] for what else can be asked for, and the [module](super) for the rest.
+/// Bind the guard with `let _checked = checked();`, since `let _ = ...` drops it immediately. A finding of severity error
+/// fails the test with a report. A deadlock prints a report and aborts the process. See [`Checks`] for options and the
+/// [module documentation](super) for details.
 ///
 /// ```
 /// use peerscope::sync::Mutex;
@@ -55,14 +50,14 @@ use crate::report::{Options, WARNING};
 /// ```
 ///
 /// # Panics
-/// If nothing can be recorded, since the test would pass unseen, or if the project's `peerscope.toml` makes no sense.
+/// If recording cannot start, or the project's `peerscope.toml` is invalid.
 #[track_caller]
 #[expect(clippy::test_attr_in_doctest, reason = "it shows where the line stands, and the example is run without it")]
 pub fn checked() -> Checked {
     Checks::new().begin()
 }
 
-/// What a test is judged by.
+/// Options for checking a test.
 ///
 /// ```
 /// use peerscope_analyzer::testing::Checks;
@@ -70,7 +65,7 @@ pub fn checked() -> Checked {
 /// let _checked = Checks::new().deny("warning").skip("polling-sleep").begin();
 /// ```
 ///
-/// What the project's `peerscope.toml` says holds as well ([`settings`](crate::settings)); what is asked for here goes before it.
+/// These options override the project's `peerscope.toml` (see [`settings`](crate::settings)).
 #[derive(Clone, Debug)]
 #[must_use = "nothing is checked before `begin`"]
 pub struct Checks {
@@ -86,7 +81,7 @@ impl Default for Checks {
 }
 
 impl Checks {
-    /// What [`checked`] asks for: all detectors; findings of severity error fail the test.
+    /// The defaults used by [`checked`]: all detectors run, and errors fail the test.
     pub fn new() -> Checks {
         // As long as `go test` lets the tests of a package run.
         const TIME_LIMIT: Duration = Duration::from_secs(10 * 60);
@@ -95,72 +90,70 @@ impl Checks {
         Checks { options: Options::default(), time_limit: TIME_LIMIT, patience: PATIENCE }
     }
 
-    /// Fails the test by more than errors: by `"warning"`, all habits that are proved and have not hurt here; by the name of a detector, all
-    /// that it finds.
+    /// Also fails the test on every warning (`"warning"`), or on every finding of the named detector.
     ///
     /// # Panics
-    /// If there is no detector of this name.
+    /// If the detector is unknown.
     #[track_caller]
     pub fn deny(mut self, what: &str) -> Checks {
         self.options.deny.push(if what == WARNING { what.to_owned() } else { known(what) });
         self
     }
 
-    /// Sets a number that a detector compares with (`peerscope explain thresholds` lists them).
+    /// Sets a detector threshold (`peerscope explain thresholds` lists them).
     ///
     /// # Panics
-    /// If there is none of this name.
+    /// If the threshold is unknown.
     #[track_caller]
     pub fn threshold(mut self, name: &str, number: u64) -> Checks {
         let threshold = registry::threshold(name);
         let Some(threshold) = threshold else {
-            panic!("there is no threshold `{name}`; all: peerscope explain thresholds")
+            panic!("unknown threshold `{name}`; run `peerscope explain thresholds` for a list")
         };
         self.options.thresholds.set(threshold, number);
         self
     }
 
-    /// Leaves out one detector, by its name (`peerscope explain` lists them).
+    /// Skips a detector (`peerscope explain` lists them).
     ///
     /// # Panics
-    /// If there is none of this name.
+    /// If the detector is unknown.
     #[track_caller]
     pub fn skip(mut self, detector: &str) -> Checks {
         self.options.skip.push(known(detector));
         self
     }
 
-    /// Runs this detector only, and those that were named so before.
+    /// Runs only this detector. Call it repeatedly to select several.
     ///
     /// # Panics
-    /// If there is none of this name.
+    /// If the detector is unknown.
     #[track_caller]
     pub fn only(mut self, detector: &str) -> Checks {
         self.options.only.push(known(detector));
         self
     }
 
-    /// Looks further for deadlocks and races that did not happen and could have. They are warnings; see [`Checks::deny`].
+    /// Searches more interleavings for possible deadlocks and races. These are warnings; see [`Checks::deny`].
     pub fn predict(mut self) -> Checks {
         self.options.predict = true;
         self
     }
 
-    /// A test that runs for longer than this is ended with its story, even if it moves: 10 minutes, if nothing else is said.
+    /// Aborts the test with a report after this long, even if it is making progress. The default is 10 minutes.
     pub fn time_limit(mut self, limit: Duration) -> Checks {
         self.time_limit = limit;
         self
     }
 
-    /// A test that has stood still for so long is ended with its story: one minute, if nothing else is said. It stands still if
-    /// each of its tasks waits, none of them for time to pass, and none has moved since. A deadlock is not waited for: it is told as
-    /// soon as it is certain.
+    /// Aborts the test with a report once all its tasks have been blocked this long, with none sleeping or on a timer.
+    /// The default is one minute. A confirmed deadlock is reported immediately.
     pub fn patience(mut self, patience: Duration) -> Checks {
         self.patience = patience;
         self
     }
 
-    /// Begins: see [`checked`].
+    /// Starts recording; see [`checked`].
     ///
     /// # Panics
     /// As [`checked`].
@@ -190,9 +183,9 @@ fn known(detector: &str) -> String {
     detector.to_owned()
 }
 
-/// A test that is judged when this is dropped; see [`checked`].
+/// A guard that checks the test when dropped; see [`checked`].
 #[derive(Debug)]
-#[must_use = "the test is judged when this is dropped: keep it until the end, as `let _checked = ...`"]
+#[must_use = "the test is checked when this guard is dropped; bind it with `let _checked = ...`"]
 pub struct Checked {
     run: Arc<Run>,
     /// Until it is over.
@@ -200,24 +193,24 @@ pub struct Checked {
 }
 
 impl Checked {
-    /// Ends the test with its own result, for tests that return one: if that is an error, the story is told beside it, and the trace
-    /// kept. A guard that is merely dropped sees panics, and cannot see what a test returns.
+    /// Ends a test that returns a `Result`. On `Err`, prints the report and saves the trace. Dropping the guard detects
+    /// only panics, not returned errors.
     ///
     /// ```
     /// # fn elect() -> Result<u64, String> { Ok(1) }
-    /// fn somebody_is_elected() -> Result<(), String> {
+    /// fn elects_a_leader() -> Result<(), String> {
     ///     let checked = peerscope_analyzer::testing::checked();
     ///     let leader = elect();
     ///     checked.finish(leader.map(drop))
     /// }
-    /// # somebody_is_elected().unwrap();
+    /// # elects_a_leader().unwrap();
     /// ```
     ///
     /// # Errors
-    /// That of `result`.
+    /// Returns the error in `result`.
     ///
     /// # Panics
-    /// With the story, if `result` is none and the test did something wrong all the same.
+    /// With the report, if `result` is `Ok` but a finding fails the test.
     pub fn finish<T, E: Debug>(mut self, result: Result<T, E>) -> Result<T, E> {
         self.end(result.as_ref().err().map(|error| format!("{error:?}")));
         result

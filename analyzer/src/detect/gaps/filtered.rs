@@ -45,8 +45,8 @@ fn gap(trace: &Trace, kinds: &[Kind], peers: &[PeerId], filter: &str) -> Option<
     let mut topics: Vec<String> = kinds.iter().map(|kind| kind.topic().to_owned()).collect();
     topics.dedup();
     let of = if peers.is_empty() { String::new() } else { format!(" of {}", Words(trace).peers(peers)) };
-    let why = format!("{} events{of} were switched off by PEERSCOPE={filter}", enumerate(&topics));
-    (!topics.is_empty()).then(|| Gap::of(peers.to_vec(), why).advise("record without it to have them judged"))
+    let why = format!("{} events{of} were disabled by PEERSCOPE={filter}", enumerate(&topics));
+    (!topics.is_empty()).then(|| Gap::of(peers.to_vec(), why).advise("record without the filter to check them"))
 }
 
 /// The peers that write in a file, in the order of the trace's table.
@@ -84,13 +84,13 @@ mod tests {
     fn what_was_switched_off_is_a_gap_and_never_clean() {
         recorded_with(
             "lock=off",
-            "gap self-deadlock: lock events were switched off by PEERSCOPE=lock=off
+            "gap self-deadlock: lock events were disabled by PEERSCOPE=lock=off
              clean two-leaders-in-term",
         );
         recorded_with(
             "role,term,rpc",
-            "gap self-deadlock: lock events were switched off by PEERSCOPE=role,term,rpc
-             gap two-leaders-in-term: vote events were switched off by PEERSCOPE=role,term,rpc",
+            "gap self-deadlock: lock events were disabled by PEERSCOPE=role,term,rpc
+             gap two-leaders-in-term: vote events were disabled by PEERSCOPE=role,term,rpc",
         );
     }
 
@@ -109,7 +109,7 @@ mod tests {
                 "#
             ));
         };
-        trace("lock=off", "gap stuck-task: lock events were switched off by PEERSCOPE=lock=off");
+        trace("lock=off", "gap stuck-task: lock events were disabled by PEERSCOPE=lock=off");
         trace("trace", "clean stuck-task");
     }
 
@@ -117,7 +117,7 @@ mod tests {
     fn a_peer_that_was_switched_off_is_named() {
         recorded_with(
             "peer.1=off",
-            "gap two-leaders-in-term: role, term and vote events of peer 1 were switched off by PEERSCOPE=peer.1=off (1)",
+            "gap two-leaders-in-term: role, term and vote events of peer 1 were disabled by PEERSCOPE=peer.1=off (1)",
         );
     }
 
@@ -125,7 +125,7 @@ mod tests {
     fn a_filter_that_leaves_in_what_is_needed_makes_no_gap() {
         recorded_with(
             "info",
-            "gap self-deadlock: lock events were switched off by PEERSCOPE=info
+            "gap self-deadlock: lock events were disabled by PEERSCOPE=info
              clean two-leaders-in-term",
         );
     }

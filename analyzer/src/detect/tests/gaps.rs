@@ -13,7 +13,7 @@ fn a_member_without_a_trace_may_have_led() {
         {{"ts":4,"peer":0,"task":1,"term":1,"kind":"role","role":"follower"}}
         {END}
 
-        gap two-leaders-in-term: peer 2 is a member and writes nothing in this trace (2)
+        gap two-leaders-in-term: peer 2 is a member and records nothing in this trace (2)
         "#
     ));
 }
@@ -27,7 +27,7 @@ fn who_states_terms_and_no_role_may_have_led() {
         {{"ts":5,"peer":2,"task":3,"term":1,"kind":"vote","for":1}}
         {END}
 
-        gap two-leaders-in-term: peer 0 never writes `role` (0)
+        gap two-leaders-in-term: peer 0 never records `role` (0)
         "#
     ));
 }
@@ -41,8 +41,8 @@ fn what_is_missing_may_have_said_it() {
         {{"ts":5,"peer":0,"kind":"lost","events":20}}
         {END}
 
-        gap two-leaders-in-term: events of peer 0 were lost while recording; what they said is unknown (0)
-        gap two-leaders-in-term: peer 0 writes no `role` in what is left of the trace (0)
+        gap two-leaders-in-term: events of peer 0 were lost while recording (0)
+        gap two-leaders-in-term: peer 0 records no `role` in the available part of the trace (0)
         "#
     ));
 }
@@ -56,8 +56,8 @@ fn before_the_trace_joined_nothing_is_known() {
         {{"ts":4,"peer":0,"term":5,"kind":"role","role":"follower"}}
         {END}
 
-        gap term-regression: the trace joined peer 0 in mid-life; what came before is unknown (0)
-        gap two-leaders-in-term: the trace joined peer 0 in mid-life; what came before is unknown (0)
+        gap term-regression: recording began after peer 0 started; earlier events are unknown (0)
+        gap two-leaders-in-term: recording began after peer 0 started; earlier events are unknown (0)
         "#
     ));
 }
@@ -70,7 +70,7 @@ fn a_strange_word_for_a_role_may_mean_leader() {
         {{"ts":4,"peer":1,"term":1,"kind":"role","role":"Follower"}}
         {END}
 
-        gap two-leaders-in-term: peer 0 calls its role `Chief` (0)
+        gap two-leaders-in-term: peer 0 records the unknown role `Chief` (0)
         "#
     ));
 }
@@ -100,11 +100,11 @@ fn who_has_nothing_to_look_at_is_idle() {
 
         idle distributed-deadlock: no request is sent
         idle lock-held-across-rpc: no request is sent
-        idle self-deadlock: no lock is taken
+        idle self-deadlock: no lock is acquired
         idle stale-reply-acted-on: no request is sent
         idle stuck-task: no task waits for anything
-        idle term-regression: no peer states a term
-        idle two-leaders-in-term: no peer claims a role
+        idle term-regression: no peer records a term
+        idle two-leaders-in-term: no peer records a role
         "#
     ));
 }
@@ -117,7 +117,7 @@ fn locks_of_a_peer_without_tasks_say_not_who_waits() {
         {{"ts":2,"peer":0,"kind":"lock.wait","lock":"L"}}
         {END}
 
-        gap self-deadlock: peer 0 writes `lock.*` without a task: what its threads wait for is unknown (0)
+        gap self-deadlock: peer 0 records `lock.*` without a task: waits cannot be attributed to threads (0)
         "#
     ));
 }

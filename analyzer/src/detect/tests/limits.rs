@@ -23,15 +23,15 @@ fn a_ticker_that_waits_with_a_limit_goes_on_by_itself() {
     };
     ticker(
         r#""outcome":"timeout","#,
-        "gap stuck-task: the trace is cut off; what came after its end is unknown
-        gap stuck-task: a task waits where the trace is cut off, perhaps not for ever: task 1 waits for a notify of condition `changed`, with a time-out",
+        "gap stuck-task: the trace is truncated; later events are unknown
+        gap stuck-task: a task waits where the trace is truncated and may yet continue: task 1 waits on condition `changed`, with a timeout",
     );
     // Without a limit it waits for ever.
     ticker(
         "",
-        "error stuck-task: task 1 waits for a notify of condition `changed`, and nobody is left who could end that
-          raft.rs:9 task 1 waits for a notify of condition `changed`
-        gap stuck-task: the trace is cut off; what came after its end is unknown",
+        "error stuck-task: task 1 waits on condition `changed`, and no task can end the wait
+          raft.rs:9 task 1 waits on condition `changed`
+        gap stuck-task: the trace is truncated; later events are unknown",
     );
 }
 
@@ -44,7 +44,7 @@ fn who_tries_to_take_his_own_lock_for_a_while_gives_up() {
         {"ts":3,"task":1,"kind":"lock.acquire","lock":"raft","outcome":"timeout","src":"raft.rs:9"}
         {"ts":4,"task":1,"kind":"lock.wait","lock":"raft","src":"raft.rs:9"}
 
-        gap self-deadlock: the trace is cut off; what came after its end is unknown
+        gap self-deadlock: the trace is truncated; later events are unknown
         "#,
     );
 }
@@ -62,10 +62,10 @@ fn who_has_waited_in_vain_wants_his_lock_back_without_a_limit() {
         {"ts":7,"task":2,"kind":"task.join","child":1,"src":"main.rs:2"}
         {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
-        error deadlock-cycle: task 1 and task 2 wait for each other: task 1 waits for lock `raft` and task 2 waits for the end of task 1
-          main.rs:1 task 2 takes lock `raft`
+        error deadlock-cycle: task 1 and task 2 wait for each other: task 1 waits for lock `raft` and task 2 waits to join task 1
+          main.rs:1 task 2 acquires lock `raft`
           raft.rs:9 task 1 waits for lock `raft`
-          main.rs:2 task 2 waits for the end of task 1
+          main.rs:2 task 2 waits to join task 1
         "#,
     );
 }

@@ -14,9 +14,9 @@ fn a_lock_that_another_task_released_is_no_longer_ones_own() {
         {{"ts":4,"peer":0,"task":3,"kind":"lock.acquire","lock":"A","seq":2,"src":"a:1"}}
         {END}
 
-        info stuck-task: task 1 of peer 0 still waited when the program ended: it waits for lock `A`, held by task 3 of peer 0, which waits for nothing itself
+        info stuck-task: task 1 of peer 0 was still blocked when the program ended: it waits for lock `A`, held by task 3 of peer 0, which is not blocked
           a:2 task 1 of peer 0 waits for lock `A`
-          a:1 task 3 of peer 0 takes lock `A`
+          a:1 task 3 of peer 0 acquires lock `A`
         clean self-deadlock
         "#
     ));
@@ -32,9 +32,9 @@ fn where_others_release_such_locks_it_is_a_suspicion() {
         {{"ts":4,"task":1,"kind":"lock.wait","lock":"L","src":"a:2"}}
         {END}
 
-        info self-deadlock: task 1 waits for lock `L`, which it holds itself (perhaps not for ever: other tasks release such locks in this trace)
-          a:1 task 1 takes lock `L`
-          a:2 task 1 asks for lock `L` again, and waits
+        info self-deadlock: task 1 waits for lock `L`, which it already holds (unconfirmed: other tasks release such locks in this trace)
+          a:1 task 1 acquires lock `L`
+          a:2 task 1 tries to acquire lock `L` again and waits
         told elsewhere stuck-task
         "#
     ));
@@ -57,17 +57,17 @@ fn reading_again_behind_a_waiting_writer_waits_for_oneself() {
     };
     story(
         "writer-first",
-        "error self-deadlock: task 1 waits for lock `L`, which it holds itself, behind task 2, which waits to write
-          a:1 task 1 takes lock `L` for reading
+        "error self-deadlock: task 1 waits for lock `L`, which it already holds, queued after task 2, which waits to write
+          a:1 task 1 acquires lock `L` for reading
           a:2 task 2 waits for lock `L`
-          a:3 task 1 asks for lock `L` again, and waits for ever",
+          a:3 task 1 tries to acquire lock `L` again and is blocked forever",
     );
     story(
         "unknown",
-        "info self-deadlock: task 1 waits for lock `L`, which it holds itself, behind task 2, which waits to write (perhaps not for ever: whether readers wait behind a waiting writer is up to the lock's policy, which is unknown)
-          a:1 task 1 takes lock `L` for reading
+        "info self-deadlock: task 1 waits for lock `L`, which it already holds, queued after task 2, which waits to write (unconfirmed: it is unknown whether this lock queues readers after a waiting writer)
+          a:1 task 1 acquires lock `L` for reading
           a:2 task 2 waits for lock `L`
-          a:3 task 1 asks for lock `L` again, and waits",
+          a:3 task 1 tries to acquire lock `L` again and waits",
     );
 }
 
@@ -111,7 +111,7 @@ fn a_circle_of_calls_that_time_out_may_dissolve_after_the_cut() {
         {"ts":0,"peer":0,"cluster":"x","task":"a0","kind":"rpc.send","rpc":"r0","method":"RV","to":0,"src":"a:2"}
         {"ts":1,"peer":0,"cluster":"x","task":"a0","kind":"rpc.return","rpc":"r0","outcome":"timeout"}"#;
     let (sentence, severity) = title(&format!("{timed_out}{CIRCLE}"));
-    assert!(sentence.ends_with("(perhaps not for ever: such calls have timed out before, and the trace is cut off)"));
+    assert!(sentence.ends_with("(unconfirmed: such calls have timed out before, and the trace is truncated)"));
     assert_eq!(severity, "info");
     assert_eq!(title(&format!("{timed_out}{CIRCLE}\n{END}")).1, "error", "the program ended by itself in it");
 }
@@ -129,7 +129,7 @@ fn readers_keep_nobody_from_reading() {
         r#"{ON_THE_WAY}
         {{"ts":5,"task":1,"kind":"task.join","child":3,"src":"a:2"}}
 
-        gap deadlock-cycle: the trace is cut off; what came after its end is unknown
+        gap deadlock-cycle: the trace is truncated; later events are unknown
         "#
     ));
     check(&format!(
@@ -137,11 +137,11 @@ fn readers_keep_nobody_from_reading() {
         {{"ts":5,"task":1,"kind":"task.end","how":"ok"}}
         {END}
 
-        info stuck-task: task 3 still waited when the program ended: it waits for lock `L`
+        info stuck-task: task 3 was still blocked when the program ended: it waits for lock `L`
           a:3 task 3 waits for lock `L`
-        info lock-never-released: task 1 ended without releasing lock `L`; others have used it before
-          a:1 task 1 takes lock `L` for reading
-          task.end task 1 ends, and still holds it
+        info lock-never-released: task 1 ended without releasing lock `L`; other tasks have used it
+          a:1 task 1 acquires lock `L` for reading
+          task.end task 1 ends while holding lock `L`
         "#
     ));
 }
@@ -164,19 +164,16 @@ fn a_writer_who_waits_closes_the_circle_of_two_readers() {
     };
     let circle = |severity: &str, but: &str| {
         format!(
-            "{severity} deadlock-cycle: task 3 and task 1 wait for each other: task 3 waits for lock `L` and task 1 waits for the end of task 3{but}
-               a:1 task 1 takes lock `L`
+            "{severity} deadlock-cycle: task 3 and task 1 wait for each other: task 3 waits for lock `L` and task 1 waits to join task 3{but}
+               a:1 task 1 acquires lock `L`
                a:3 task 3 waits for lock `L`
-               a:2 task 1 waits for the end of task 3"
+               a:2 task 1 waits to join task 3"
         )
     };
     story("writer-first", &circle("error", ""));
     story(
         "unknown",
-        &circle(
-            "info",
-            " (perhaps not for ever: whether readers wait behind a waiting writer is up to the lock's policy, which is unknown)",
-        ),
+        &circle("info", " (unconfirmed: it is unknown whether this lock queues readers after a waiting writer)"),
     );
     story("reader-first", "clean deadlock-cycle");
 }
@@ -199,16 +196,16 @@ fn a_guard_that_an_async_task_may_have_handed_on() {
     };
     story(
         "",
-        "error self-deadlock: task 1 waits for lock `L`, which it holds itself
-           a:1 task 1 takes lock `L`
-           a:2 task 1 asks for lock `L` again, and waits for ever",
+        "error self-deadlock: task 1 waits for lock `L`, which it already holds
+           a:1 task 1 acquires lock `L`
+           a:2 task 1 tries to acquire lock `L` again and is blocked forever",
     );
     // `lock_owned`, and the guard goes with the new task, which releases it.
     story(
         r#"{"ts":3,"task":1,"kind":"task.spawn","child":2}"#,
-        "info self-deadlock: task 1 waits for lock `L`, which it holds itself (perhaps not for ever: async tasks can hand a guard on, and this one has started or told others since it took the lock)
-           a:1 task 1 takes lock `L`
-           a:2 task 1 asks for lock `L` again, and waits",
+        "info self-deadlock: task 1 waits for lock `L`, which it already holds (unconfirmed: the async task spawned or signaled other tasks after acquiring the lock, and may have passed the guard on)
+           a:1 task 1 acquires lock `L`
+           a:2 task 1 tries to acquire lock `L` again and waits",
     );
 }
 
@@ -232,9 +229,6 @@ fn a_circle_of_calls_that_have_set_a_timer_may_dissolve_after_the_cut() {
     let (before, after) = CIRCLE.split_at(CIRCLE.find(r#"{"ts":3"#).expect("the first handler"));
     let timer = r#"{"ts":2,"peer":0,"cluster":"x","task":"a1","kind":"timer.set","timer":1,"after":50000000}"#;
     let (sentence, severity) = title(&format!("{before}{timer}\n{after}"));
-    assert!(
-        sentence.ends_with("(perhaps not for ever: a call has set a timer, and the trace is cut off)"),
-        "{sentence}"
-    );
+    assert!(sentence.ends_with("(unconfirmed: a call has set a timer, and the trace is truncated)"), "{sentence}");
     assert_eq!(severity, "info");
 }

@@ -5,7 +5,7 @@ use crate::testing::verdict::check;
 const END: &str = r#"{"ts":9999,"kind":"process.end","how":"exit 0"}"#;
 /// Nobody's, so that it may have been anybody's.
 const LOST: &str = r#"{"ts":50,"kind":"lost","events":9}"#;
-const WHY: &str = "events were lost while recording, and nothing says whose; what they said is unknown";
+const WHY: &str = "events of unknown peers were lost while recording";
 
 /// Without a loss the story has this finding; with one between its halves, none.
 fn only_if_whole(begin: &str, end: &str, name: &str, finding: &str) {
@@ -25,10 +25,10 @@ fn an_answer() {
         {"ts":6,"peer":1,"task":3,"kind":"rpc.recv","rpc":2,"src":"raft.rs:80"}"#,
         r#"{"ts":60,"peer":1,"task":3,"kind":"task.end","how":"ok","src":"raft.rs:99"}"#,
         "unanswered-rpc",
-        "error unanswered-rpc: peer 1 never answers the Append of peer 0, which never has an outcome: its handler has ended
-           raft.rs:10 task 1 of peer 0 sends the request
-           raft.rs:80 task 3 of peer 1 begins to handle it
-           raft.rs:99 task 3 of peer 1 ends without an answer",
+        "error unanswered-rpc: peer 1 never replies to Append from peer 0, whose call never returns: the handler has exited
+           raft.rs:10 task 1 of peer 0 sends Append
+           raft.rs:80 task 3 of peer 1 starts handling Append
+           raft.rs:99 task 3 of peer 1 exits without replying",
     );
 }
 
@@ -52,8 +52,8 @@ fn an_answer_of_who_panicked() {
     };
     panics(
         "",
-        "error task-panicked: task 3 of peer 1 panicked: no entry 7; it never answers the Vote of peer 0
-           raft.rs:80 task 3 of peer 1 begins to handle the Vote of peer 0
+        "error task-panicked: task 3 of peer 1 panicked: no entry 7; it never replies to the Vote from peer 0
+           raft.rs:80 task 3 of peer 1 starts handling the Vote from peer 0
            raft.rs:99 task 3 of peer 1 panics: no entry 7",
     );
     panics(
@@ -74,9 +74,9 @@ fn a_way_to_be_woken() {
         {"ts":2,"task":2,"kind":"task.pend","wakers":0}"#,
         r#"{"ts":60,"task":1,"kind":"task.join","child":2,"src":"main.rs:2"}"#,
         "lost-waker",
-        "error lost-waker: task 2 pends, and nobody has a way to wake it, for which task 1 waits
-           task.pend task 2 pends, and has left nobody a waker
-           main.rs:2 task 1 waits for the end of task 2",
+        "error lost-waker: task 2 is pending with no waker; task 1 waits for it
+           task.pend task 2 returns `Pending` without storing a waker
+           main.rs:2 task 1 waits to join task 2",
     );
 }
 
@@ -92,9 +92,9 @@ fn a_poll() {
         {"ts":3,"task":2,"kind":"task.wake","by":3}"#,
         &format!("{others}{{\"ts\":9000,\"task\":4,\"kind\":\"task.join\",\"child\":2}}"),
         "task-never-polled-again",
-        "error task-never-polled-again: task 2 was woken and never polled again, though task 3 was polled 1000 times since by the same thread
+        "error task-never-polled-again: task 2 was woken and never polled again, although its thread has since polled task 3 1000 times
            task.wake task 2 is woken
-           task.join task 4 waits for the end of task 2",
+           task.join task 4 waits to join task 2",
     );
     let blocks = r#"
         {"ts":60,"task":1,"kind":"task.poll","by":1,"seq":9}
@@ -107,9 +107,9 @@ fn a_poll() {
         {"ts":3,"task":1,"kind":"task.pend"}"#,
         blocks,
         "blocking-poll",
-        "warning blocking-poll: task 1 waits for time to pass in the midst of a poll, though task 2 was ready, which only this thread polls
-           main.rs:1 task 2 is ready
-           main.rs:9 task 1 waits for time to pass",
+        "warning blocking-poll: task 1 waits for a sleep to end during a poll, while task 2 is runnable and pinned to the same thread
+           main.rs:1 task 2 is runnable
+           main.rs:9 task 1 waits for a sleep to end",
     );
 }
 
@@ -119,8 +119,8 @@ fn what_orders_two_tasks() {
         r#"{"ts":1,"task":1,"kind":"group.pass","group":"g","seq":0,"src":"main.rs:9"}"#,
         r#"{"ts":60,"task":2,"kind":"group.add","group":"g","n":1,"now":1,"seq":1,"src":"main.rs:4"}"#,
         "wait-group-add-after-wait",
-        "error wait-group-add-after-wait: task 1 does not wait for task 2, which adds itself to group `g` only afterwards
-           main.rs:9 task 1 passes group `g`, with nobody left to wait for
+        "error wait-group-add-after-wait: task 1 does not wait for task 2, which adds itself to group `g` too late
+           main.rs:9 task 1 finishes waiting for group `g`, whose counter is 0
            main.rs:4 task 2 adds 1 to group `g`, which is empty",
     );
     only_if_whole(
@@ -128,9 +128,9 @@ fn what_orders_two_tasks() {
            {"ts":2,"task":1,"kind":"chan.sent","chan":"c","seq":1,"src":"main.go:5"}"#,
         r#"{"ts":60,"task":2,"kind":"chan.close","chan":"c","src":"main.go:8"}"#,
         "channel-misuse",
-        "info channel-misuse: task 2 closes channel `c`, and nothing keeps task 1 from sending after that, as far as the trace shows
+        "info channel-misuse: task 2 closes channel `c`, and nothing prevents task 1 from sending afterwards, as far as the trace shows
            main.go:5 task 1 sends on channel `c`
-           main.go:8 task 2 closes it",
+           main.go:8 task 2 closes channel `c`",
     );
 }
 
@@ -151,11 +151,11 @@ fn a_change() {
         {"ts":72,"task":1,"kind":"var.read","var":"votes","value":0,"version":0}
         {"ts":73,"task":1,"kind":"lock.release","lock":"mu","seq":3,"src":"raft.rs:6"}"#,
         "wait-without-recheck",
-        "warning wait-without-recheck: task 1 wakes from condition `c` and goes on, though `votes` is as it was when it decided to wait
-           raft.rs:2 task 1 reads `votes`, and decides to wait
-           raft.rs:3 task 1 waits for a notify of condition `c`
-           raft.rs:3 task 1 wakes; nobody has written `votes` since
-           raft.rs:6 task 1 lets go of the lock without having waited again",
+        "warning wait-without-recheck: task 1 wakes from condition `c` and continues, although `votes` is unchanged since it decided to wait
+           raft.rs:2 task 1 reads `votes` = 0 and decides to wait
+           raft.rs:3 task 1 waits on condition `c`
+           raft.rs:3 task 1 wakes; no task has written `votes` since
+           raft.rs:6 task 1 releases the lock without waiting again",
     );
 }
 
@@ -176,7 +176,7 @@ fn a_leader() {
         &(followers + &votes(1..4)),
         &votes(51..54),
         "election-livelock",
-        "error election-livelock: terms 1 to 53 pass without a leader: 6 times in a row the votes are split among peers 0 and 1
+        "error election-livelock: terms 1 to 53 have no leader: 6 consecutive split votes among peers 0 and 1
            raft.rs:0 peer 0 votes for itself in term 1
            raft.rs:1 peer 1 votes for itself in term 1
            raft.rs:0 peer 0 votes for itself in term 53
@@ -193,16 +193,16 @@ fn a_task_that_could_help() {
             {lost}
             {{"ts":60,"task":1,"kind":"chan.recv","chan":"votes","src":"main.rs:2"}}
 
-            {severity} stuck-task: task 1 waits to receive from channel `votes`, and {left} could end that
+            {severity} stuck-task: task 1 waits to receive from channel `votes`, and {left} can end the wait
                main.rs:2 task 1 waits to receive from channel `votes`
                because of channel-without-partner
             {gap}
-            gap stuck-task: the trace is cut off; what came after its end is unknown
+            gap stuck-task: the trace is truncated; later events are unknown
             "#
         ));
     };
-    waits("", "error", "nobody is left who", "");
-    waits(LOST, "info", "nobody whom the trace shows", &format!("gap stuck-task: {WHY}"));
+    waits("", "error", "no task", "");
+    waits(LOST, "info", "no recorded task", &format!("gap stuck-task: {WHY}"));
 }
 
 #[test]
@@ -219,8 +219,8 @@ fn the_end_of_a_wait() {
            {"ts":2,"task":1,"kind":"lock.wait","lock":"table","src":"a.rs:9"}"#,
         &(100..200).map(read).collect::<String>(),
         "writer-starvation",
-        "warning writer-starvation: task 1 waits in vain to write lock `table`, while 100 readers who came later are let in
-           a.rs:9 task 1 waits to write lock `table`
-           a.rs:5 task 2 reads it, the last who is let in",
+        "warning writer-starvation: task 1 never acquires lock `table` for writing, while 100 later readers overtake it
+           a.rs:9 task 1 tries to acquire lock `table` for writing
+           a.rs:5 task 2 is the last of 100 readers to overtake it",
     );
 }

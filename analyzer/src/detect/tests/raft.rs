@@ -288,7 +288,7 @@ fn the_old_majority_alone_elects_nobody_once_members_have_joined() {
         r#"
         {}{END}
 
-        error leader-without-majority: peer 1 leads term 2, for which 2 of 4 voters gave it their vote
+        error leader-without-majority: peer 1 leads term 2 with votes from 2 of 4 voters
           role peer 1 becomes candidate in term 2
           vote peer 1 votes for itself in term 2
           vote peer 2 votes for peer 1 in term 2
@@ -371,19 +371,19 @@ fn figure_8_is_told_from_its_first_mistake_on() {
         {}{END}
 
         error commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 1 of term 2 and none of its own term
-          log.append peer 0 writes entry 1 of term 2
+          log.append peer 0 appends entry 1 of term 2
           role peer 0 becomes leader in term 4
           commit peer 0 commits up to index 1 in term 4
         error leader-misses-committed-entry: peer 4 leads term 5 without entry 1 of term 2, which peer 0 committed in term 4: it has entry 1 of term 3
-          log.append peer 0 writes entry 1 of term 2
-          log.append peer 4 writes entry 1 of term 3
+          log.append peer 0 appends entry 1 of term 2
+          log.append peer 4 appends entry 1 of term 3
           commit peer 0 commits up to index 1 in term 4
           role peer 4 becomes leader in term 5
           because of commit-of-older-term-by-counting
         error committed-entry-lost: peer 0 overwrites entry 1 of term 2, which it had committed, with entry 1 of term 3
-          log.append peer 0 writes entry 1 of term 2
+          log.append peer 0 appends entry 1 of term 2
           commit peer 0 commits up to index 1 in term 4
-          log.append peer 0 writes entry 1 of term 3 over it
+          log.append peer 0 overwrites it with entry 1 of term 3
           because of commit-of-older-term-by-counting
           because of leader-misses-committed-entry
         clean commit-without-quorum

@@ -67,8 +67,8 @@ fn a_term_that_was_reached_before_the_answer_is_no_news_to_its_leader() {
         {{"ts":6,"peer":0,"task":2,"term":3,"kind":"reply.used","rpc":1,"purpose":"decrement nextIndex"}}
         {END}
 
-        warning stale-reply-acted-on: peer 0 acts in term 3 on the reply of AppendEntries to peer 1, which it asked for in term 1
-          rpc.send peer 0 asks in term 1, and waits for the reply of AppendEntries to peer 1
+        warning stale-reply-acted-on: peer 0 acts in term 3 on the AppendEntries reply from peer 1, requested in term 1
+          rpc.send peer 0 sends a request in term 1 and waits for the AppendEntries reply from peer 1
           role peer 0 becomes leader in term 3
           reply.used peer 0 acts on the reply in term 3 (decrement nextIndex)
         "#
@@ -86,8 +86,8 @@ fn an_answer_to_an_earlier_life_is_the_stalest_there_is() {
         {{"ts":6,"peer":0,"inc":1,"task":1,"term":2,"kind":"reply.used","rpc":1}}
         {END}
 
-        error stale-reply-acted-on: peer 0 acts on the reply of RequestVote to peer 1, which it asked for before it was restarted
-          rpc.send peer 0 asks in term 1, and waits for the reply of RequestVote to peer 1
+        error stale-reply-acted-on: peer 0 acts on the RequestVote reply from peer 1, requested before its restart
+          rpc.send peer 0 sends a request in term 1 and waits for the RequestVote reply from peer 1
           role peer 0 becomes candidate in term 2
           reply.used peer 0 acts on the reply in term 2
         "#
@@ -105,8 +105,8 @@ fn a_role_that_is_lost_without_order_to_the_use_is_a_suspicion() {
         {{"ts":5,"peer":0,"task":1,"term":2,"kind":"reply.used","rpc":1}}
         {END}
 
-        info stale-reply-acted-on: peer 0 perhaps acts as follower on the reply of RequestVote to peer 1, which it asked for as candidate
-          rpc.send peer 0 asks in term 2, and waits for the reply of RequestVote to peer 1
+        info stale-reply-acted-on: peer 0 possibly acts as follower on the RequestVote reply from peer 1, requested as candidate
+          rpc.send peer 0 sends a request in term 2 and waits for the RequestVote reply from peer 1
           role peer 0 becomes follower in term 2
           reply.used peer 0 acts on the reply in term 2
         "#
@@ -130,7 +130,7 @@ fn what_cannot_be_paired_cannot_be_judged() {
         gap stale-reply-acted-on: peer 0 acts on replies whose requests are not in the trace (0)
         gap stale-reply-acted-on: 1 `reply.used` of peer 0 names no RPC: the reply returned on another thread (0)
         gap stale-reply-acted-on: RPC 1 is sent twice (peers 0 and 1) (0, 1)
-        gap stale-reply-acted-on: peer 0 writes `rpc.*` without an id, so that requests and answers do not find each other (0)
+        gap stale-reply-acted-on: peer 0 records `rpc.*` without an id, so requests cannot be matched to replies (0)
         gap stale-reply-acted-on: 1 event (`rpc.send`, `reply.used`) names no peer
         "#
     ));
@@ -151,7 +151,7 @@ fn who_says_what_it_uses_is_asked_of_the_program() {
         {{"ts":9,"peer":2,"task":4,"term":6,"kind":"role","role":"leader"}}
         {END}
 
-        gap stale-reply-acted-on: peer 2 gets messages and never writes `reply.used` (2)
+        gap stale-reply-acted-on: peer 2 receives messages and never records `reply.used` (2)
         "#
     ));
 }
@@ -176,17 +176,17 @@ fn an_answer_by_message_bears_the_term_in_which_it_was_given() {
     counts(
         "candidate",
         2,
-        "error stale-reply-acted-on: peer 0 acts in term 2 on MsgVoteResp of peer 1, which was given in term 1
+        "error stale-reply-acted-on: peer 0 acts in term 2 on MsgVoteResp from peer 1, sent in term 1
            role peer 0 becomes candidate in term 2
-           msg.recv peer 0 gets MsgVoteResp of peer 1, given in term 1
-           reply.used peer 0 acts on it in term 2 (count the vote)",
+           msg.recv peer 0 receives MsgVoteResp from peer 1, sent in term 1
+           reply.used peer 0 acts on the reply in term 2 (count the vote)",
     );
     counts(
         "follower",
         1,
-        "error stale-reply-acted-on: peer 0 acts as follower on MsgVoteResp of peer 1, which it asked for in another role
+        "error stale-reply-acted-on: peer 0 acts as follower on MsgVoteResp from peer 1, requested in another role
            role peer 0 becomes follower in term 1
-           msg.recv peer 0 gets MsgVoteResp of peer 1, given in term 1
-           reply.used peer 0 acts on it in term 1 (count the vote)",
+           msg.recv peer 0 receives MsgVoteResp from peer 1, sent in term 1
+           reply.used peer 0 acts on the reply in term 1 (count the vote)",
     );
 }

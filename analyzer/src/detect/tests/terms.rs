@@ -13,7 +13,7 @@ fn every_event_states_its_peers_term() {
         {{"ts":3,"peer":"n1","task":1,"term":3,"kind":"log.append","first":1,"entries":[{{"term":3}}]}}
         {END}
 
-        error term-regression: the term of peer n1 falls from 5 to 3
+        error term-regression: currentTerm of peer n1 decreases from 5 to 3
           persist peer n1: persist in term 5
           log.append peer n1: log.append in term 3
         "#
@@ -32,7 +32,7 @@ fn a_later_statement_hides_no_earlier_one() {
         {{"ts":6,"peer":"n1","task":2,"term":4,"kind":"term"}}
         {END}
 
-        error term-regression: the term of peer n1 falls from 5 to 4
+        error term-regression: currentTerm of peer n1 decreases from 5 to 4
           term peer n1 moves to term 5
           term peer n1 moves to term 4
         "#
@@ -61,7 +61,7 @@ fn a_restart_in_a_smaller_term_may_have_forgotten_it() {
         {{"ts":4,"peer":"n1","inc":1,"term":0,"kind":"role","role":"follower"}}
         {END}
 
-        gap term-regression: peer n1 restarts in a smaller term than before, and nothing says whether it was read back (n1)
+        gap term-regression: peer n1 restarts in a lower term that is not marked as restored (n1)
         "#
     ));
 }
@@ -75,9 +75,9 @@ fn a_term_that_cannot_be_read_is_a_gap() {
         {{"ts":3,"task":4,"term":3,"kind":"role","role":"leader"}}
         {END}
 
-        gap term-regression: peers 0 and 1 write `term`, `role` or `vote` without a readable term (0, 1)
+        gap term-regression: peers 0 and 1 record `term`, `role` or `vote` without a readable term (0, 1)
         gap term-regression: 1 event (`role`, `term`, `vote`) names no peer
-        gap two-leaders-in-term: peer 0 writes `term`, `role` or `vote` without a readable term (0)
+        gap two-leaders-in-term: peer 0 records `term`, `role` or `vote` without a readable term (0)
         gap two-leaders-in-term: 1 event (`role`) names no peer
         "#
     ));

@@ -33,7 +33,7 @@ pub(crate) struct Broken<'t> {
 impl Broken<'_> {
     /// `finds alice = 99, bob = 100`.
     pub(crate) fn sees(&self) -> String {
-        format!("finds {}", if self.values.is_empty() { "it so" } else { &self.values })
+        format!("observes {}", if self.values.is_empty() { "the violation" } else { &self.values })
     }
 }
 

@@ -82,8 +82,8 @@ pub(super) fn blocks(
         peers.dedup();
         let of = if peers.is_empty() { String::new() } else { format!(" of {}", words.peers(&peers)) };
         let title = match cycle.steps.len() {
-            1 => format!("circle: 1 task{of} waits for itself"),
-            tasks => format!("circle: {tasks} tasks{of} wait for each other, each for the next"),
+            1 => format!("cycle: 1 task{of} waits for itself"),
+            tasks => format!("cycle: {tasks} tasks{of} wait for each other"),
         };
         let circle: Vec<usize> = cycle.steps.iter().filter_map(|step| places.get(&step.wait.task).copied()).collect();
         circle.iter().for_each(|place| in_circle[*place] = true);
@@ -120,18 +120,18 @@ fn heading(trace: &Trace, root: Root, from_slots: bool) -> String {
     match root {
         Root::Cycle(_) => "blocked by a cycle".into(),
         Root::HolderEnded { acquire, .. } => {
-            format!("behind {}, which has ended without releasing its lock", words.author(acquire))
+            format!("blocked by {}, which ended without releasing its lock", words.author(acquire))
         }
-        Root::Forsaken(task) => format!("behind {}, which nobody has a way to wake", words.task(task)),
+        Root::Forsaken(task) => format!("blocked by {}, which has no waker", words.task(task)),
         Root::Standstill => "no recorded task can end these waits".into(),
         // They may have been received, and been answered in vain.
-        Root::NotHandled(_) if from_slots => "waiting for answers to requests that nobody handles now".into(),
-        Root::NotHandled(_) => "waiting for answers to requests that nobody has received".into(),
-        Root::Unknown => "waiting for anybody who comes; who that could be, the trace does not say".into(),
+        Root::NotHandled(_) if from_slots => "waiting for replies to requests that no task is handling".into(),
+        Root::NotHandled(_) => "waiting for replies to requests that were not received".into(),
+        Root::Unknown => "waiting for a task that the trace does not identify".into(),
         Root::Running(task) => {
             let of = trace.task(task).peer.map_or_else(String::new, |peer| format!(" of {}", words.peer(peer)));
-            format!("behind {}{of}, which waits for nothing itself", words.task(task))
+            format!("blocked by {}{of}, which is not waiting", words.task(task))
         }
-        Root::Sleeping(_) => "until time is over: asleep, with a time-out, or behind somebody who is".into(),
+        Root::Sleeping(_) => "sleeping, waiting with a timeout, or blocked by such a task".into(),
     }
 }

@@ -33,11 +33,11 @@ impl LastDeeds {
     /// What is known of those who could end the wait for `on` that began with `begin`.
     pub(super) fn in_words(&self, trace: &Trace, on: WaitOn, begin: EventId) -> Option<String> {
         let (did, never) = match on {
-            WaitOn::Channel { sends: false, .. } => ("sent on it", "nobody has ever sent on it"),
-            WaitOn::Channel { sends: true, .. } => ("received from it", "nobody has ever received from it"),
-            WaitOn::Condition(_) => ("notified it", "nobody has ever notified it"),
-            WaitOn::Group(_) => ("was done", "nobody was ever done"),
-            WaitOn::Semaphore(_) => ("gave permits", "nobody has ever given permits"),
+            WaitOn::Channel { sends: false, .. } => ("sent on it", "no task has sent on it"),
+            WaitOn::Channel { sends: true, .. } => ("received from it", "no task has received from it"),
+            WaitOn::Condition(_) => ("notified it", "no task has notified it"),
+            WaitOn::Group(_) => ("called `done`", "no task has called `done`"),
+            WaitOn::Semaphore(_) => ("released permits", "no task has released permits"),
             _ => return None,
         };
         let Some(last) = *self.0.get(&on)? else { return Some(never.into()) };
@@ -45,9 +45,9 @@ impl LastDeeds {
         let has_ended = event.task().is_some_and(|task| trace.task(task).end.is_some());
         let ended = if has_ended { ", which has ended," } else { "" };
         // A condition variable remembers nothing.
-        let early = if matches!(on, WaitOn::Condition(_)) && last < begin { ", before it waited" } else { "" };
+        let early = if matches!(on, WaitOn::Condition(_)) && last < begin { ", before the wait began" } else { "" };
         let place = event.src().map_or_else(String::new, |src| format!(" at {src}"));
-        Some(format!("{}{ended} {did} last, at {}{place}{early}", Words(trace).author(last), ms(event.ts())))
+        Some(format!("{}{ended} last {did} at {}{place}{early}", Words(trace).author(last), ms(event.ts())))
     }
 }
 

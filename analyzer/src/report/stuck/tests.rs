@@ -22,12 +22,12 @@ fn text(at: Option<EventId>) -> String {
 #[test]
 fn every_waiting_task_says_where_since_when_and_for_whom() {
     let expected = "\
-2 tasks wait, 0 not, at 5.000 ms (event 5)
+2 tasks wait, 0 not waiting, at 5.000 ms (event 5)
 
-circle: 1 task of peer 0 waits for itself
-  task 1 of peer 0 waits for lock `raft`, which it holds itself, since 5.000 ms at raft.rs:77
+cycle: 1 task of peer 0 waits for itself
+  task 1 of peer 0 waits for lock `raft`, which it already holds, since 5.000 ms at raft.rs:77
       holds lock `raft` since 1.000 ms at raft.rs:40
-behind the circle
+blocked by the cycle
   task 2 of peer 0 waits for lock `raft`, held by task 1 of peer 0, since 2.000 ms at raft.rs:90
 ";
     assert_eq!(text(None), expected);
@@ -50,21 +50,21 @@ fn a_circle_is_told_once_and_each_hop_has_its_line() {
     let mut out = Vec::new();
     StuckReport::new(&trace, &[], None).write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
     let expected = "\
-5 tasks wait, 0 not, at 7.000 ms (event 7)
+5 tasks wait, 0 not waiting, at 7.000 ms (event 7)
 
-circle: 2 tasks of peers 0 and 1 wait for each other, each for the next
+cycle: 2 tasks of peers 0 and 1 wait for each other
   task 1 of peer 0 waits for lock `b` of peer 1, held by task 2, since 3.000 ms at bank.rs:2
       holds lock `a` since 1.000 ms at bank.rs:1
   task 2 of peer 1 waits for lock `a` of peer 0, held by task 1, since 4.000 ms at bank.rs:6
       holds lock `b` since 2.000 ms at bank.rs:5
-behind the circle
+blocked by the cycle
   task 3 of peer 1 waits for lock `a` of peer 0, held by task 1 of peer 0, since 5.000 ms at bank.rs:9
 
-waiting for answers to requests that nobody has received
-  task 4 of peer 1 waits for the reply of Audit to peer 0, since 6.000 ms at bank.rs:20
+waiting for replies to requests that were not received
+  task 4 of peer 1 waits for the Audit reply from peer 0, since 6.000 ms at bank.rs:20
 
-until time is over: asleep, with a time-out, or behind somebody who is
-  task 5 of peer 1 waits for time to pass, since 7.000 ms at bank.rs:30
+sleeping, waiting with a timeout, or blocked by such a task
+  task 5 of peer 1 waits for a sleep to end, since 7.000 ms at bank.rs:30
 ";
     assert_eq!(String::from_utf8(out).expect("UTF-8"), expected);
 }
@@ -72,8 +72,8 @@ until time is over: asleep, with a time-out, or behind somebody who is
 #[test]
 fn at_an_earlier_moment_less_had_happened() {
     let text = text(Some(EventId(2)));
-    assert!(text.starts_with("1 task waits, 1 not, at 2.000 ms (event 2)\n"), "{text}");
-    assert!(text.contains("behind task 1 of peer 0, which waits for nothing itself"), "{text}");
+    assert!(text.starts_with("1 task waits, 1 not waiting, at 2.000 ms (event 2)\n"), "{text}");
+    assert!(text.contains("blocked by task 1 of peer 0, which is not waiting"), "{text}");
     assert!(text.contains("task 1 of peer 0, holds lock `raft`, last seen at 1.000 ms at raft.rs:40"), "{text}");
 }
 
@@ -113,12 +113,12 @@ fn panics_are_told_with_what_was_held() {
     let mut out = Vec::new();
     StuckReport::new(&trace, &[], None).write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
     let expected = "\
-1 task waits, 0 not, at 4.000 ms (event 4)
+1 task waits, 0 not waiting, at 4.000 ms (event 4)
 
-behind task 1 of peer 0, which has ended without releasing its lock
+blocked by task 1 of peer 0, which ended without releasing its lock
   task 2 of peer 0 waits for lock `raft`, held by task 1 of peer 0, since 4.000 ms at raft.rs:90
 
-panics before that
+earlier panics
   task 1 of peer 0 panicked at 2.000 ms (raft.rs:44), holding lock `raft`: no entry 7
 ";
     assert_eq!(String::from_utf8(out).expect("UTF-8"), expected);
@@ -138,13 +138,13 @@ fn who_waits_for_anybody_learns_who_came_last() {
     let mut out = Vec::new();
     StuckReport::new(&trace, &[], None).write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
     let expected = "\
-2 tasks wait, 1 not, at 5.000 ms (event 4)
+2 tasks wait, 1 not waiting, at 5.000 ms (event 4)
 
-waiting for anybody who comes; who that could be, the trace does not say
+waiting for a task that the trace does not identify
   task 1 waits to send on channel `c`, since 1.000 ms at main.rs:2
-      nobody has ever received from it
-  task 3 waits for a notify of condition `done`, since 3.000 ms at main.rs:8
-      task 2, which has ended, notified it last, at 2.000 ms at main.rs:5, before it waited
+      no task has received from it
+  task 3 waits on condition `done`, since 3.000 ms at main.rs:8
+      task 2, which has ended, last notified it at 2.000 ms at main.rs:5, before the wait began
 
 not waiting, as far as the trace shows
   task 4, last seen at 5.000 ms at main.rs:9

@@ -37,7 +37,7 @@ pub(super) fn start(test: &str) -> Result<PathBuf, String> {
         beside::at_end(has_ended);
     }
     if peerscope::is_recording() {
-        return peerscope::trace_path().ok_or_else(|| "nobody knows where it is recorded".into());
+        return peerscope::trace_path().ok_or_else(|| "the trace location is unknown".into());
     }
     let place = Place::find();
     fs::create_dir_all(&place.folder).map_err(|error| format!("{}: {error}", place.folder.display()))?;

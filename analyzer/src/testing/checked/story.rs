@@ -20,10 +20,10 @@ pub(super) fn of_end(run: &Run, judged: &Judged, has_failed: bool, unkept: Optio
     };
     let matters = !has_failed || judged.report.findings.iter().any(explains);
     let heading = match (has_failed, matters) {
-        (false, _) => format!("peerscope: test `{name}` came to its end, but this went wrong on the way"),
-        (true, true) => format!("peerscope: test `{name}` has failed, and this went wrong before"),
+        (false, _) => format!("peerscope: test `{name}` ran to completion, but its trace has findings"),
+        (true, true) => format!("peerscope: test `{name}` failed; these findings precede the failure"),
         (true, false) => {
-            format!("peerscope: test `{name}` has failed; nothing that explains it was found in its trace")
+            format!("peerscope: test `{name}` failed; no finding explains the failure")
         }
     };
     text(|out| {
@@ -39,7 +39,7 @@ pub(super) fn of_end(run: &Run, judged: &Judged, has_failed: bool, unkept: Optio
 /// Of a test that has none, for the reason `why`; `beside` is what became of others in its process.
 pub(super) fn of_hang(run: &Run, why: &str, judged: &Judged, unkept: Option<io::Error>, beside: &Beside) -> String {
     text(|out| {
-        writeln!(out, "\n\npeerscope: test `{}` {why}; this process is aborted\n", run.name)?;
+        writeln!(out, "\n\npeerscope: test `{}` {why}; aborting the process\n", run.name)?;
         let now: Vec<_> = judged.trace.sources().iter().map(Source::stopped_ns).collect();
         let stuck = StuckReport::live(&judged.trace, &judged.problems, &now, Evidence::Events);
         judged.report.write_story(out, style())?;
@@ -48,14 +48,14 @@ pub(super) fn of_hang(run: &Run, why: &str, judged: &Judged, unkept: Option<io::
         tell_unkept(out, run.kept_at(), unkept)?;
         // The harness would have told of them in the end.
         if !beside.failed.is_empty() {
-            writeln!(out, "\nfailed before:")?;
+            writeln!(out, "\nearlier failures:")?;
         }
         for trace in &beside.failed {
             writeln!(out, "  peerscope check {}", shown(trace).display())?;
         }
         match &beside.cut_short[..] {
             [] => Ok(()),
-            tests => writeln!(out, "\ncut short with it: {}", tests.join(", ")),
+            tests => writeln!(out, "\nalso aborted: {}", tests.join(", ")),
         }
     })
 }
@@ -71,7 +71,7 @@ pub(super) struct Beside {
 fn tell_unkept(out: &mut dyn Write, path: &Path, unkept: Option<io::Error>) -> io::Result<()> {
     match unkept {
         None => Ok(()),
-        Some(error) => writeln!(out, "{}: the trace could not be kept: {error}", path.display()),
+        Some(error) => writeln!(out, "{}: the trace could not be saved: {error}", path.display()),
     }
 }
 

@@ -124,17 +124,17 @@ impl Test {
             let is_hung = beside::now().is_some_and(|now| run.is_hung(now));
             self.due = now + 20 * start.elapsed();
             if std::mem::replace(&mut self.was_hung, is_hung) && is_hung {
-                return Some((StopReason::Hang, "can never end".into()));
+                return Some((StopReason::Hang, "is blocked forever".into()));
             }
         }
         let still = slots.and_then(|slots| still(slots, run.task, others)).unwrap_or_default();
         if still.is_empty() || still != self.still {
             (self.still, self.still_since) = (still, now);
         } else if now - self.still_since >= run.patience {
-            return Some((StopReason::Stall, format!("has stood still for {:.0?}", now - self.still_since)));
+            return Some((StopReason::Stall, format!("made no progress for {:.0?}", now - self.still_since)));
         }
         let is_late = now - self.begun >= run.time_limit;
-        is_late.then(|| (StopReason::TimeLimit, format!("has not ended within {:?}", run.time_limit)))
+        is_late.then(|| (StopReason::TimeLimit, format!("did not finish within {:?}", run.time_limit)))
     }
 }
 
@@ -183,7 +183,7 @@ fn abort(run: &Run, stop: StopReason, why: &str, others: &Beside) -> ! {
         }
         Ok(story::of_hang(run, why, &judged, unkept, others))
     }));
-    let told = told.unwrap_or_else(|_| Err("its trace could not be judged".into()));
+    let told = told.unwrap_or_else(|_| Err("its trace could not be checked".into()));
     let told = told.unwrap_or_else(|error: String| format!("\npeerscope: test `{}` {why}; {error}\n", run.name));
     tell(&told);
     recording::clean_up();

@@ -14,23 +14,22 @@ use crate::text::enumerate;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "deadlock-cycle",
-    summary: "tasks of one process wait for each other in a circle",
+    summary: "tasks in one process wait for each other in a cycle",
     explain: Explain {
         what_it_is: "\
-Two or more tasks of which each waits for something that only the next can bring about, and the last for the first: for \
-a lock that the next holds, for its end, or on a channel that only the next serves. None of them can ever go on. (A circle that runs over several peers is a \
-`distributed-deadlock`, a task that waits for its own lock a `self-deadlock`, and where one keeps another from being polled, that is \
-a `blocking-poll`.)",
+The wait-for graph has a cycle: each task waits for a lock that the next one holds, joins it, or waits on a channel \
+that only it serves. A cycle across peers is reported as `distributed-deadlock`, a task waiting for its own lock as \
+`self-deadlock`, and a blocked executor as `blocking-poll`.",
         why_it_matters: "\
-All tasks of the circle hang for good, with whatever else they hold, and sooner or later everybody who needs that. It \
-takes an unlucky moment for the circle to close, so that it may show once in a thousand runs.",
+Every task in the cycle is blocked forever, as is any task that needs their locks. The deadlock depends on the \
+interleaving, so it may be rare in tests.",
         example: "\
-Two transfers lock the same two accounts, each its own first:
+Two transfers lock the same two accounts in opposite orders:
   task 1: lock a, then lock b
   task 2: lock b, then lock a",
         how_to_fix: "\
-Give the locks one order in which everybody takes them (by address, by account number), or let go of the first before \
-waiting for the second. Join no task while holding a lock that it may need.",
+Acquire locks in a consistent order (by address or account number), or release the first before acquiring the second. \
+Do not join a task while holding a lock that it may need.",
         trace: include_str!("examples/deadlock_cycle.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds],
@@ -71,7 +70,7 @@ fn is_ours(facts: &Facts<'_>, cycle: &Cycle) -> bool {
 fn judge(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
     let deed = chains::closed_at(cycle);
     let title = title(facts, &cycle.steps.iter().map(|step| step.wait).collect::<Vec<_>>());
-    let fix = "let all tasks take these locks in one order, or release the one before waiting for the other";
+    let fix = "acquire these locks in the same order in all tasks, or release one before acquiring the next";
     let doubt = chains::doubt(facts, cycle);
     let title = format!("{title}{}", chains::but(doubt));
     let mut finding = Finding::new(chains::class(doubt), Nature::Violation, deed, title, fix);
@@ -90,14 +89,14 @@ fn title(facts: &Facts<'_>, waits: &[Wait]) -> String {
     let tasks: Vec<_> = waits.iter().map(|wait| words.waiter(wait)).collect();
     let mut parts: Vec<_> = waits.iter().map(|wait| words.waiting(facts, wait)).collect();
     match parts.len() {
-        1 => format!("{}: it can never go on, as it waits for itself", parts[0]),
+        1 => format!("{}: it waits for itself and is blocked forever", parts[0]),
         2 => format!("{} wait for each other: {}", enumerate(&tasks), enumerate(&parts)),
         all => {
             if all > LONGEST_STORY {
                 parts.truncate(LONGEST_STORY);
                 parts.push(format!("{} more", all - LONGEST_STORY));
             }
-            format!("{all} tasks wait for each other in a circle: {}", enumerate(&parts))
+            format!("{all} tasks wait for each other in a cycle: {}", enumerate(&parts))
         }
     }
 }
@@ -133,10 +132,10 @@ mod tests {
             {"ts":12,"task":1,"kind":"task.join","child":2,"src":"main.rs:2"}
             {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
-            error deadlock-cycle: task 2 and task 1 wait for each other: task 2 waits for lock `state` and task 1 waits for the end of task 2
-              main.rs:1 task 1 takes lock `state`
+            error deadlock-cycle: task 2 and task 1 wait for each other: task 2 waits for lock `state` and task 1 waits to join task 2
+              main.rs:1 task 1 acquires lock `state`
               worker.rs:1 task 2 waits for lock `state`
-              main.rs:2 task 1 waits for the end of task 2
+              main.rs:2 task 1 waits to join task 2
             "#,
         );
     }
@@ -165,7 +164,7 @@ mod tests {
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"a","seq":1}
             {"ts":11,"task":2,"kind":"lock.wait","lock":"a"}
 
-            gap deadlock-cycle: the trace is cut off; what came after its end is unknown
+            gap deadlock-cycle: the trace is truncated; later events are unknown
             "#,
         );
     }

@@ -64,6 +64,6 @@ impl<'f, 't> Encounters<'f, 't> {
 
     /// That there was more to be asked than there was time for.
     pub(crate) fn gap(&self) -> Option<Gap> {
-        self.gave_up.then(|| Gap::everywhere("there are more ways for tasks to meet than could be looked at"))
+        self.gave_up.then(|| Gap::everywhere("the search limit was reached before all interleavings were checked"))
     }
 }

@@ -8,7 +8,7 @@ use crate::describe::Words;
 use crate::detect::finding::{Finding, Object};
 use crate::facts::{Facts, Hold, Mode, Wait, WaitOn};
 use crate::model::{EventId, LockId, TaskId};
-use crate::text::duration::span;
+use crate::text::duration;
 
 /// Something that a task did with a lock in its hands, from its begin to its end.
 #[derive(Clone, Copy, Debug)]
@@ -121,10 +121,12 @@ impl Queue {
     /// What the hold costs others, at the end of a title.
     pub(crate) fn cost(&self, words: Words<'_>) -> String {
         match (self.tasks, self.longest) {
-            (1, Some((wait, ns))) => format!("; meanwhile {} waits {} for it", words.author(wait.begin), span(ns)),
+            (1, Some((wait, ns))) => {
+                format!("; meanwhile {} waits {} for it", words.author(wait.begin), duration::format(ns))
+            }
             (tasks, Some((wait, ns))) => {
                 let longest = words.author(wait.begin);
-                format!("; meanwhile {tasks} tasks wait for it, the longest ({longest}) {}", span(ns))
+                format!("; meanwhile {tasks} tasks wait for it (longest: {longest}, {})", duration::format(ns))
             }
             _ => String::new(),
         }

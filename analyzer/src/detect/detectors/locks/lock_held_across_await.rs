@@ -19,23 +19,23 @@ use crate::model::{EventId, LockId, TaskId, Trace};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "lock-held-across-await",
-    summary: "an async task awaits with a lock in hand that blocks the threads of those who want it",
+    summary: "an async task holds a blocking mutex across an `.await`",
     explain: Explain {
         what_it_is: "\
-An async task takes an exclusive lock of `std` or `parking_lot` and awaits something while it has it. Another async task wants the same \
-lock. It cannot give its thread back while it waits for such a lock: the thread is blocked, and polls nobody. A lock that is itself \
-awaited (`tokio::sync::Mutex`) is made for this and not meant, nor is a lock that no other async task takes.",
+An async task holds an exclusive `std` or `parking_lot` lock across an `.await`, and another async task uses the same \
+lock. Waiting for such a lock blocks the executor thread. Async mutexes such as `tokio::sync::Mutex`, and locks that \
+no other async task uses, are not reported.",
         why_it_matters: "\
-The task that has the lock must be polled again to release it, and the thread that would do so may be the very one that is blocked. Then \
-all tasks of that thread stand still for ever. With more threads it takes more such tasks, and comes later.",
+The holder must be polled again to release the lock. If the blocked thread is the one that would poll it, every task \
+on that thread hangs. More worker threads only make the deadlock rarer.",
         example: "  async fn add(room: &Room, line: String) {
       let mut history = room.history.lock().unwrap();       // std::sync::Mutex
       history.push(line);
-      room.tell_all().await;                                // the guard lives
+      room.broadcast().await;                               // lock still held
   }",
         how_to_fix: "\
-Let the guard go before the `await`: a block around what needs the lock, or a function that is not async. Where the lock must be held \
-across it, take one that is awaited. clippy's `await_holding_lock` finds many of them as they are written.",
+Drop the guard before the `.await`, using an inner block or a non-async function. If the lock must be held across it, \
+use an async mutex. Clippy's `await_holding_lock` catches many cases at compile time.",
         trace: include_str!("examples/lock_held_across_await.txt"),
     },
     needs: &[Need::Holds, Need::Waits],
@@ -43,7 +43,7 @@ across it, take one that is awaited. clippy's `await_holding_lock` finds many of
     thresholds: &[],
     idle: |facts| match (gaps::written(facts, &[Kind::TaskPend]), gaps::written(facts, &[Kind::LockAcquire])) {
         (false, _) => Some("no async task awaits anything"),
-        (true, false) => Some("no lock is taken"),
+        (true, false) => Some("no lock is acquired"),
         (true, true) => None,
     },
     run,
@@ -57,8 +57,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let blocking = blocking(facts.trace());
     if pends.values().any(|(hold, _)| !blocking.contains_key(&hold.lock)) {
-        let why = "nothing says of some locks whether async tasks await them";
-        gaps.push(Gap::everywhere(why).advise("say `awaited` in `lock.new`"));
+        let why = "the trace does not record whether some locks are async or blocking";
+        gaps.push(Gap::everywhere(why).advise("record `awaited` in `lock.new`"));
     }
     let blocks = pends.into_values().filter(|(hold, _)| blocking.get(&hold.lock) == Some(&true));
     let cases = blocks.flat_map(|(hold, pend)| {
@@ -136,14 +136,14 @@ fn tell(facts: &Facts<'_>, cases: &[Kept<()>], shown: &Kept<()>, other: Option<E
     let who = words.author(shown.begin);
     let cost = match other {
         None => shown.queue.cost(words),
-        Some(other) => format!("; {} takes it as well, and would block its thread", words.author(other)),
+        Some(other) => format!("; {} also acquires it and would block its thread", words.author(other)),
     };
-    let title = format!("{who} keeps {lock}, which is not awaited, across an `await`{cost}");
-    let fix = format!("release {lock} before the `await`, or take a lock that is awaited");
+    let title = format!("{who} holds {lock}, a blocking lock, across an `.await`{cost}");
+    let fix = format!("release {lock} before the `.await`, or use an async mutex such as `tokio::sync::Mutex`");
     let deed = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
     let mut finding = Finding::new(Class::Happened, Nature::Habit, deed, title, fix);
     finding.witness(shown.hold.acquire, words.taking(facts, shown.hold.acquire));
-    finding.witness(shown.begin, format!("{who} pends, and still holds {lock}"));
+    finding.witness(shown.begin, format!("{who} yields while holding {lock}"));
     if let Some(other) = other {
         finding.witness(other, words.taking(facts, other));
     }
@@ -187,14 +187,14 @@ mod tests {
 
     #[test]
     fn another_task_blocks_its_thread_meanwhile() {
-        let verdict = "warning lock-held-across-await: task 1 keeps lock `state`, which is not awaited, across an `await`; meanwhile task 2 waits 5 ns for it
-              main.rs:5 task 1 takes lock `state`
-              task.pend task 1 pends, and still holds lock `state`
+        let verdict = "warning lock-held-across-await: task 1 holds lock `state`, a blocking lock, across an `.await`; meanwhile task 2 waits 5 ns for it
+              main.rs:5 task 1 acquires lock `state`
+              task.pend task 1 yields while holding lock `state`
               main.rs:9 task 2 waits for lock `state`";
         awaits(BLOCKS, "", WAITS, END, verdict);
         // The wait itself shows what sort of lock it is.
         awaits("", "", WAITS, END, verdict);
-        let cut = "gap lock-held-across-await: the trace is cut off; what came after its end is unknown";
+        let cut = "gap lock-held-across-await: the trace is truncated; later events are unknown";
         awaits(BLOCKS, "", WAITS, "", &format!("{verdict}\n{cut}"));
     }
 
@@ -205,10 +205,10 @@ mod tests {
             "",
             "",
             END,
-            "warning lock-held-across-await: task 1 keeps lock `state`, which is not awaited, across an `await`; task 2 takes it as well, and would block its thread
-              main.rs:5 task 1 takes lock `state`
-              task.pend task 1 pends, and still holds lock `state`
-              main.rs:9 task 2 takes lock `state`",
+            "warning lock-held-across-await: task 1 holds lock `state`, a blocking lock, across an `.await`; task 2 also acquires it and would block its thread
+              main.rs:5 task 1 acquires lock `state`
+              task.pend task 1 yields while holding lock `state`
+              main.rs:9 task 2 acquires lock `state`",
         );
     }
 
@@ -261,7 +261,7 @@ mod tests {
 
     #[test]
     fn where_nothing_says_what_sort_of_lock_it_is_nobody_knows() {
-        let why = "nothing says of some locks whether async tasks await them";
+        let why = "the trace does not record whether some locks are async or blocking";
         awaits("", "", "", END, &format!("gap lock-held-across-await: {why}"));
         check(&format!("{END}\n\nidle lock-held-across-await: no async task awaits anything"));
     }

@@ -23,22 +23,19 @@ use crate::text::enumerate;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "lock-held-across-channel",
-    summary: "a task waits on a channel while it keeps a lock that its partner there takes as well",
+    summary: "a task waits on a channel while holding a lock that the other end also needs",
     explain: Explain {
         what_it_is: "\
-A task takes a lock, and has to wait until somebody receives what it sends, or sends what it wants to receive. Whoever does so takes the \
-same lock now and then. In this run he did not want it at that moment. But the trace proves that he could have: there is an order of the \
-same deeds in which he asks for the lock while the other one waits for him. (What tasks read within this lock is taken not to decide \
-whether they go to the channel.)",
+A task blocks in a send or receive while holding a lock that the task at the other end also acquires. This run did not \
+deadlock, but another interleaving of the same events does. The analysis assumes that values read under the lock do \
+not determine whether the channel is used.",
         why_it_matters: "\
-Then the one waits for the lock and the other for the channel, for ever. No tool for locks sees it coming, as there is only one lock; and \
-it works as long as the receiver is quick or the channel has room.",
-        example:
-            "  task 1: let state = state.lock();  events.send(1);                    // waits until somebody receives
-  task 2: for event in events { state.lock().apply(event) }             // has received one, and wants the lock",
+One task waits for the lock and the other for the channel, forever. Lock-order checkers miss this, and it stays hidden \
+while the receiver keeps up or the channel has spare capacity.",
+        example: "  task 1: let state = state.lock();  events.send(1);                    // waits for a receiver
+  task 2: for event in events { state.lock().apply(event) }             // needs the lock before it receives again",
         how_to_fix: "\
-Let go of the lock before sending or receiving: copy what is to be sent, release the lock, then send. A channel with more room makes it \
-rarer, and no less possible.",
+Release the lock before sending or receiving. More channel capacity only makes the deadlock rarer.",
         trace: include_str!("examples/lock_held_across_channel.txt"),
     },
     needs: &[Need::Holds, Need::Waits],
@@ -53,7 +50,7 @@ rarer, and no less possible.",
     thresholds: &[],
     idle: |facts| match gaps::written(facts, &[Kind::ChanSend, Kind::ChanRecv]) {
         false => Some("no task waits on a channel"),
-        true => (!gaps::written(facts, &[Kind::LockAcquire])).then_some("no lock is taken"),
+        true => (!gaps::written(facts, &[Kind::LockAcquire])).then_some("no lock is acquired"),
     },
     run,
 };
@@ -79,7 +76,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let (places, are_async) = places(facts);
     if are_async {
         let why =
-            "async tasks wait on channels with a lock in hand; which of those tasks can run side by side is unknown";
+            "async tasks wait on channels while holding locks, and it is unknown which of them can run in parallel";
         gaps.push(Gap::everywhere(why));
     }
     let ends = Ends::new(facts, places.values().flatten().map(|case| case.channel).collect());
@@ -228,20 +225,18 @@ fn tell(facts: &Facts<'_>, met: Met<'_>, times: usize) -> Finding {
     let lock = words.lock(facts, case.hold.lock, trace.event(case.wait.begin).peer());
     let partners: Vec<String> = encounter.requests.iter().map(|request| words.author(*request)).collect();
     let (waits, partners) = (words.waiting(facts, &case.wait), enumerate(&partners));
-    let does = if case.sends { "receives there" } else { "sends there" };
-    let (he_takes, asked) = match encounter.requests.len() {
-        1 => (format!("{partners}, who {does}, takes as well"), "had he asked for it then, both would wait"),
-        _ => {
-            (format!("all who could end that ({partners}) take as well"), "had they asked for it then, all would wait")
-        }
+    let does = if case.sends { "the receiver" } else { "the sender" };
+    let also_acquires = match encounter.requests.len() {
+        1 => format!("{partners}, {does}, also acquires"),
+        _ => format!("all tasks at the other end ({partners}) also acquire"),
     };
-    let title = format!("{waits} while it holds {lock}, which {he_takes}: {asked} for ever");
+    let title = format!("{waits} while holding {lock}, which {also_acquires}: another interleaving would deadlock");
     let fix = format!("release {lock} before waiting on the channel");
     let mut finding = Finding::new(Class::Predicted, Nature::Violation, case.wait.begin, title, fix);
     finding.witness(case.hold.acquire, words.taking(facts, case.hold.acquire));
     finding.witness(case.wait.begin, waits);
     for request in &encounter.requests {
-        finding.witness(*request, format!("{} asks for {lock}", words.author(*request)));
+        finding.witness(*request, format!("{} tries to acquire {lock}", words.author(*request)));
     }
     chains::finish(facts, &mut finding);
     finding.count = times;
@@ -290,12 +285,12 @@ mod tests {
 
     #[test]
     fn the_receiver_wants_the_lock_before_it_comes_back() {
-        let verdict = "warning lock-held-across-channel x2: task 1 waits to send on channel `events` while it holds lock `state`, which task 2, who receives there, takes as well: had he asked for it then, both would wait for ever
-              main.rs:8 task 2 asks for lock `state`
-              main.rs:2 task 1 takes lock `state`
+        let verdict = "warning lock-held-across-channel x2: task 1 waits to send on channel `events` while holding lock `state`, which task 2, the receiver, also acquires: another interleaving would deadlock
+              main.rs:8 task 2 tries to acquire lock `state`
+              main.rs:2 task 1 acquires lock `state`
               main.rs:3 task 1 waits to send on channel `events`";
         sends_twice(0, APPLIES, END, verdict);
-        let cut = "gap lock-held-across-channel: the trace is cut off; what came after its end is unknown";
+        let cut = "gap lock-held-across-channel: the trace is truncated; later events are unknown";
         sends_twice(0, APPLIES, "", &format!("{verdict}\n{cut}"));
         sends_twice(0, ["", ""], "", cut);
     }
@@ -351,9 +346,9 @@ mod tests {
             {{"ts":14,"task":1,"kind":"lock.release","lock":"state","seq":2}}
             {END}
 
-            warning lock-held-across-channel: task 1 waits to receive from channel `answers` while it holds lock `state`, which task 2, who sends there, takes as well: had he asked for it then, both would wait for ever
-              main.rs:8 task 2 asks for lock `state`
-              main.rs:2 task 1 takes lock `state`
+            warning lock-held-across-channel: task 1 waits to receive from channel `answers` while holding lock `state`, which task 2, the sender, also acquires: another interleaving would deadlock
+              main.rs:8 task 2 tries to acquire lock `state`
+              main.rs:2 task 1 acquires lock `state`
               main.rs:3 task 1 waits to receive from channel `answers`
             "#
         ));

@@ -27,16 +27,15 @@ use crate::model::{Event, PeerId, RpcId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "lock-held-across-rpc",
-    summary: "a task keeps an exclusive lock while it waits for a remote call's answer",
+    summary: "a task holds an exclusive lock while waiting for an RPC reply",
     explain: Explain {
         what_it_is: "\
-A task takes an exclusive lock, sends a request to another peer, and still holds the lock when the answer comes (or has \
-not come when the trace ends). A message that is sent under a lock without waiting for its answer is not meant. A task \
-that keeps its lock while another one, which it waits for, makes the call does the same harm, but is not looked for.",
+A task acquires an exclusive lock, sends a request to another peer, and still holds the lock when the reply arrives or \
+the trace ends. Sending without waiting for the reply is not reported. Holding a lock while waiting for another task \
+that makes the call is equally harmful, but is not detected.",
         why_it_matters: "\
-How long the lock is held is now up to the network and to the other peer. Whatever else needs the lock waits as well: \
-handlers of other requests, heartbeats, timers. If the other peer's handler needs a lock whose holder waits for us in \
-turn, nobody ever goes on.",
+The network and the other peer now determine how long the lock is held, which delays RPC handlers, heartbeats and \
+timers. Two peers that call each other this way deadlock.",
         example: "\
 One guard lives through the whole loop:
   let raft = self.raft.lock();
@@ -44,10 +43,10 @@ One guard lives through the whole loop:
       let reply = peer.request_vote(raft.term, raft.me);    // 50 ms on a slow network, lock held
       ...
   }
-A heartbeat that arrives meanwhile waits for `raft`; with a delay of 50 ms a call, the peer handles nothing else.",
+A heartbeat that arrives meanwhile waits for `raft` until all calls have returned.",
         how_to_fix: "\
-Copy what the request needs into local values, release the lock, call, then take the lock again. Between the two the \
-world has moved: check that term and role are still those of the request before acting on the answer.",
+Copy the request's arguments, release the lock, make the call, then reacquire the lock. Check that the term and role \
+are unchanged before acting on the reply.",
         trace: include_str!("examples/lock_held_across_rpc.txt"),
     },
     needs: &[Need::Holds, Need::Waits, Need::Rpcs],
@@ -123,20 +122,19 @@ fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     let (holder, cost) = (words.actor(worst.begin), worst.queue.cost(words));
     let class = if proved { Class::Happened } else { Class::Suspected };
     let title = if proved {
-        format!("{holder} keeps {lock} while it waits for {reply}{cost}")
+        format!("{holder} holds {lock} while waiting for {reply}{cost}")
     } else {
-        format!("{holder} keeps {lock}, and perhaps waits for {reply}, where the trace ends{cost}")
+        format!("{holder} holds {lock} and may be waiting for {reply} when the trace ends{cost}")
     };
-    let fix = format!(
-        "copy what the request needs, release {lock} before the call, take it again afterwards, and check that term \
-         and role are still those of the request"
-    );
+    let fix =
+        format!("release {lock} before the call; after reacquiring it, check that the term and role are unchanged");
     let mut finding = Finding::new(class, Nature::Habit, deed, title, fix);
     finding.witness(worst.hold.acquire, words.taking(facts, worst.hold.acquire));
-    let asks = if proved { "asks, and waits" } else { "asks, and does nothing more: perhaps it waits" };
+    let asks =
+        if proved { "sends a request and waits" } else { "sends a request as its last event and may be waiting" };
     finding.witness(worst.begin, format!("{} {asks} for {reply}", words.author(worst.begin)));
     if let Some(back) = worst.end {
-        finding.witness(back, format!("{} has {reply}, and still holds {lock}", words.author(back)));
+        finding.witness(back, format!("{} receives {reply} while holding {lock}", words.author(back)));
     }
     finish(facts, &mut finding, &cases, worst);
     Some(finding)
@@ -158,8 +156,8 @@ fn locks_unseen(facts: &Facts<'_>) -> Option<Gap> {
         peers.retain(|peer| !seen.contains(peer));
     }
     let gap = gaps::of_peers(facts, peers, |one| {
-        let (sends, shows) = if one { ("sends", "shows") } else { ("send", "show") };
-        format!("{sends} requests and {shows} no lock")
+        let (sends, shows) = if one { ("sends", "records") } else { ("send", "record") };
+        format!("{sends} requests but {shows} no lock events")
     })?;
     Some(gap.advise("use the tracked locks"))
 }
@@ -180,10 +178,10 @@ mod tests {
             {"ts":60,"peer":0,"task":1,"kind":"lock.release","lock":1,"seq":1}
             {"ts":99,"kind":"process.end","how":"exit 0"}
 
-            warning lock-held-across-rpc x2: peer 0 keeps lock `1` while it waits for the reply of Append to peer 1
-              raft.rs:40 task 1 of peer 0 takes lock `1`
-              raft.rs:52 task 1 of peer 0 asks, and waits for the reply of Append to peer 1
-              rpc.return task 1 of peer 0 has the reply of Append to peer 1, and still holds lock `1`
+            warning lock-held-across-rpc x2: peer 0 holds lock `1` while waiting for the Append reply from peer 1
+              raft.rs:40 task 1 of peer 0 acquires lock `1`
+              raft.rs:52 task 1 of peer 0 sends a request and waits for the Append reply from peer 1
+              rpc.return task 1 of peer 0 receives the Append reply from peer 1 while holding lock `1`
             "#,
         );
     }
@@ -213,9 +211,9 @@ mod tests {
             {"ts":35,"peer":0,"task":3,"kind":"lock.wait","lock":1,"src":"raft.rs:91"}
             {"ts":3000040,"task":9,"kind":"process.end","how":"exit 1"}
 
-            warning lock-held-across-rpc: peer 0 keeps lock `1` while it waits for the reply of Append to peer 1; meanwhile 2 tasks wait for it, the longest (task 2 of peer 0) 3.000 ms
-              raft.rs:40 task 1 of peer 0 takes lock `1`
-              raft.rs:52 task 1 of peer 0 asks, and waits for the reply of Append to peer 1
+            warning lock-held-across-rpc: peer 0 holds lock `1` while waiting for the Append reply from peer 1; meanwhile 2 tasks wait for it (longest: task 2 of peer 0, 3 ms)
+              raft.rs:40 task 1 of peer 0 acquires lock `1`
+              raft.rs:52 task 1 of peer 0 sends a request and waits for the Append reply from peer 1
               raft.rs:90 task 2 of peer 0 waits for lock `1`
             "#,
         );
@@ -237,14 +235,14 @@ mod tests {
         ));
     }
 
-    const CUT: &str = "gap lock-held-across-rpc: the trace is cut off; what came after its end is unknown";
+    const CUT: &str = "gap lock-held-across-rpc: the trace is truncated; later events are unknown";
 
     #[test]
     fn behind_a_cut_an_unanswered_request_is_a_suspicion() {
         let verdict = "\
-info lock-held-across-rpc: peer 0 keeps lock `1`, and perhaps waits for the reply of Append to peer 1, where the trace ends; meanwhile task 2 of peer 0 waits 0 ns for it
-raft.rs:40 task 1 of peer 0 takes lock `1`
-raft.rs:52 task 1 of peer 0 asks, and does nothing more: perhaps it waits for the reply of Append to peer 1
+info lock-held-across-rpc: peer 0 holds lock `1` and may be waiting for the Append reply from peer 1 when the trace ends; meanwhile task 2 of peer 0 waits 0 ns for it
+raft.rs:40 task 1 of peer 0 acquires lock `1`
+raft.rs:52 task 1 of peer 0 sends a request as its last event and may be waiting for the Append reply from peer 1
 raft.rs:90 task 2 of peer 0 waits for lock `1`";
         unanswered("", "", &format!("{verdict}\n{CUT}"));
     }
@@ -256,9 +254,9 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
             {"ts":2,"peer":0,"task":5,"kind":"log","msg":"sent","args":{}}
             {"ts":3,"peer":0,"task":5,"kind":"rpc.return","rpc":7,"from":1,"src":"raft.rs:52"}"#;
         let verdict = "\
-warning lock-held-across-rpc: peer 0 keeps lock `1` while it waits for the reply of Append to peer 1; meanwhile task 2 of peer 0 waits 0 ns for it
-raft.rs:40 task 1 of peer 0 takes lock `1`
-raft.rs:52 task 1 of peer 0 asks, and waits for the reply of Append to peer 1
+warning lock-held-across-rpc: peer 0 holds lock `1` while waiting for the Append reply from peer 1; meanwhile task 2 of peer 0 waits 0 ns for it
+raft.rs:40 task 1 of peer 0 acquires lock `1`
+raft.rs:52 task 1 of peer 0 sends a request and waits for the Append reply from peer 1
 raft.rs:90 task 2 of peer 0 waits for lock `1`";
         unanswered(before, "", &format!("{verdict}\n{CUT}"));
     }
@@ -282,9 +280,9 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
             {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}
             {"ts":99,"kind":"process.end","how":"exit 0"}
 
-            info lock-held-across-rpc: peer 0 keeps lock `1`, and perhaps waits for the reply of Append to peer 1, where the trace ends
-              lock.acquire task 1 of peer 0 takes lock `1`
-              rpc.send task 1 of peer 0 asks, and does nothing more: perhaps it waits for the reply of Append to peer 1
+            info lock-held-across-rpc: peer 0 holds lock `1` and may be waiting for the Append reply from peer 1 when the trace ends
+              lock.acquire task 1 of peer 0 acquires lock `1`
+              rpc.send task 1 of peer 0 sends a request as its last event and may be waiting for the Append reply from peer 1
             "#,
         );
     }
@@ -295,10 +293,10 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
             (r#""lock.downgrade","mode":"shared""#, "clean lock-held-across-rpc"),
             (
                 r#""lock.upgrade","mode":"exclusive""#,
-                "warning lock-held-across-rpc: peer 0 keeps lock `1` while it waits for the reply of Append to peer 1\n\
-                 lock.acquire task 1 of peer 0 takes lock `1`\n\
-                 rpc.send task 1 of peer 0 asks, and waits for the reply of Append to peer 1\n\
-                 rpc.return task 1 of peer 0 has the reply of Append to peer 1, and still holds lock `1`",
+                "warning lock-held-across-rpc: peer 0 holds lock `1` while waiting for the Append reply from peer 1\n\
+                 lock.acquire task 1 of peer 0 acquires lock `1`\n\
+                 rpc.send task 1 of peer 0 sends a request and waits for the Append reply from peer 1\n\
+                 rpc.return task 1 of peer 0 receives the Append reply from peer 1 while holding lock `1`",
             ),
         ] {
             let mode = if verdict.starts_with("clean") { "exclusive" } else { "upgradable" };
@@ -354,8 +352,8 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
             {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}
             {"ts":30,"peer":0,"task":1,"kind":"rpc.return","rpc":1,"from":1}
 
-            gap lock-held-across-rpc: the trace is cut off; what came after its end is unknown
-            gap lock-held-across-rpc: peer 0 sends requests and shows no lock (0)
+            gap lock-held-across-rpc: the trace is truncated; later events are unknown
+            gap lock-held-across-rpc: peer 0 sends requests but records no lock events (0)
             "#,
         );
     }

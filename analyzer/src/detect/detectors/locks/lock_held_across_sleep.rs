@@ -13,30 +13,29 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::model::{Event, EventId};
-use crate::text::duration::lasting;
+use crate::text::duration;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "lock-held-across-sleep",
-    summary: "a task sleeps while it keeps a lock that others need",
+    summary: "a task sleeps while holding a lock that other tasks need",
     explain: Explain {
         what_it_is: "\
-A task takes an exclusive lock and sleeps with it in its hands, while others wait for the lock. If nobody happened to wait in this run, \
-but the trace proves that somebody could have, it is told as a suspicion. A sleep under a lock that nobody else ever takes is not meant, \
-nor is a wait for a condition variable, which gives the lock up.",
+A task sleeps while holding an exclusive lock that other tasks wait for. If no task waited in this run but one could \
+have, the finding is `info`. Locks that no other task uses are not reported, nor are condition variable waits, which \
+release the lock.",
         why_it_matters: "\
-For as long as the task sleeps nobody gets anything done that needs the lock: no handler, no heartbeat, no timer. The sleep is nobody's \
-work, so all that time is lost.",
+Every handler, heartbeat and timer that needs the lock is delayed until the sleep ends.",
         example: "\
 The guard lives to the end of the loop's body:
   loop {
       let mut raft = raft.lock();
       raft.tick();
-      thread::sleep(HEARTBEAT);         // a vote that arrives now is not handled before this is over
+      thread::sleep(HEARTBEAT);         // blocks every RPC handler
   }",
         how_to_fix: "\
-Let the guard go before the sleep (`drop(raft)`, or a block around what needs the lock). If the task sleeps until something has changed, \
-wait with a condition variable and a time-out instead: that releases the lock, and wakes at the change.",
+Drop the guard before sleeping, with `drop(raft)` or an inner block. To wait for a change, use a condition variable \
+with a timeout, which releases the lock.",
         trace: include_str!("examples/lock_held_across_sleep.txt"),
     },
     needs: &[Need::Holds, Need::Waits],
@@ -44,7 +43,7 @@ wait with a condition variable and a time-out instead: that releases the lock, a
     thresholds: &[],
     idle: |facts| match (gaps::written(facts, &[Kind::Sleep]), gaps::written(facts, &[Kind::LockAcquire])) {
         (false, _) => Some("no task sleeps"),
-        (true, false) => Some("no lock is taken"),
+        (true, false) => Some("no lock is acquired"),
         (true, true) => None,
     },
     run,
@@ -97,22 +96,21 @@ fn tell(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<Event
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let lock = words.lock(facts, shown.hold.lock, trace.event(shown.begin).peer());
     let (who, holder) = (words.author(shown.begin), words.actor(shown.begin));
-    let time = shown.what.map_or_else(String::new, |ns| format!(" for {}", lasting(ns)));
+    let time = shown.what.map_or_else(String::new, |ns| format!(" for {}", duration::format(ns)));
     let (class, cost) = match request {
         None => (Class::Happened, shown.queue.cost(words)),
         Some(request) => {
-            (Class::Suspected, format!("; nobody waits for it in this run, but {} could have", words.author(request)))
+            (Class::Suspected, format!("; no task waits for it in this run, but {} could have", words.author(request)))
         }
     };
-    let title = format!("{holder} keeps {lock} while it sleeps{time}{cost}");
-    let fix =
-        format!("release {lock} before the sleep; to sleep until something changes, wait for a condition variable");
+    let title = format!("{holder} holds {lock} while sleeping{time}{cost}");
+    let fix = format!("release {lock} before sleeping; to wait for a change, use a condition variable");
     let deed = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
     let mut finding = Finding::new(class, Nature::Habit, deed, title, fix);
     finding.witness(shown.hold.acquire, words.taking(facts, shown.hold.acquire));
-    finding.witness(shown.begin, format!("{who} sleeps, and still holds {lock}"));
+    finding.witness(shown.begin, format!("{who} sleeps while holding {lock}"));
     if let Some(request) = request {
-        finding.witness(request, format!("{} asks for {lock} as well", words.author(request)));
+        finding.witness(request, format!("{} also tries to acquire {lock}", words.author(request)));
     }
     finish(facts, &mut finding, cases, shown);
     finding
@@ -121,7 +119,7 @@ fn tell(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<Event
 /// Who sleeps without a name may do so with any lock in his hands.
 fn taskless_sleeps(facts: &Facts<'_>) -> Option<Gap> {
     let is_blind = facts.coverage().writes_without_task(Kind::Sleep);
-    is_blind.then(|| Gap::everywhere("`sleep` without a task: what whoever sleeps holds is unknown"))
+    is_blind.then(|| Gap::everywhere("`sleep` without a task: the locks held during the sleep are unknown"))
 }
 
 #[cfg(test)]
@@ -147,13 +145,13 @@ mod tests {
         let sleeps = sleeps(r#"{"ts":3000000,"peer":0,"task":2,"kind":"lock.wait","lock":"raft","src":"raft.rs:90"}"#);
         let gets_it = r#"{"ts":52200000,"peer":0,"task":2,"kind":"lock.acquire","lock":"raft","seq":2}
             {"ts":52300000,"peer":0,"task":2,"kind":"lock.release","lock":"raft","seq":2}"#;
-        let verdict = "warning lock-held-across-sleep: peer 0 keeps lock `raft` while it sleeps for 50 ms; meanwhile task 2 of peer 0 waits 49.000 ms for it
-              raft.rs:40 task 1 of peer 0 takes lock `raft`
-              raft.rs:42 task 1 of peer 0 sleeps, and still holds lock `raft`
+        let verdict = "warning lock-held-across-sleep: peer 0 holds lock `raft` while sleeping for 50 ms; meanwhile task 2 of peer 0 waits 49 ms for it
+              raft.rs:40 task 1 of peer 0 acquires lock `raft`
+              raft.rs:42 task 1 of peer 0 sleeps while holding lock `raft`
               raft.rs:90 task 2 of peer 0 waits for lock `raft`";
         check(&format!("{sleeps}\n{gets_it}\n{END}\n\n{verdict}"));
         // It is proved, wherever the trace ends.
-        let cut = "gap lock-held-across-sleep: the trace is cut off; what came after its end is unknown";
+        let cut = "gap lock-held-across-sleep: the trace is truncated; later events are unknown";
         check(&format!("{sleeps}\n{gets_it}\n\n{verdict}\n{cut}"));
     }
 
@@ -177,10 +175,10 @@ mod tests {
         comes_later(
             "",
             "",
-            "info lock-held-across-sleep: peer 0 keeps lock `raft` while it sleeps for 50 ms; nobody waits for it in this run, but task 2 of peer 0 could have
-               raft.rs:40 task 1 of peer 0 takes lock `raft`
-               raft.rs:42 task 1 of peer 0 sleeps, and still holds lock `raft`
-               raft.rs:90 task 2 of peer 0 asks for lock `raft` as well",
+            "info lock-held-across-sleep: peer 0 holds lock `raft` while sleeping for 50 ms; no task waits for it in this run, but task 2 of peer 0 could have
+               raft.rs:40 task 1 of peer 0 acquires lock `raft`
+               raft.rs:42 task 1 of peer 0 sleeps while holding lock `raft`
+               raft.rs:90 task 2 of peer 0 also tries to acquire lock `raft`",
         );
     }
 
@@ -223,7 +221,7 @@ mod tests {
             {{"ts":13,"kind":"sleep","for":50000000}}
             {END}
 
-            gap lock-held-across-sleep: `sleep` without a task: what whoever sleeps holds is unknown
+            gap lock-held-across-sleep: `sleep` without a task: the locks held during the sleep are unknown
             "#
         ));
     }

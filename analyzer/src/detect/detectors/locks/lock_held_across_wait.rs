@@ -16,20 +16,19 @@ use crate::model::EventId;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "lock-held-across-wait",
-    summary: "a task waits for a value or a signal while it holds a lock that others need",
+    summary: "a task waits for a message or signal while holding a lock that other tasks need",
     explain: Explain {
         what_it_is: "\
-A task takes a lock, and then waits for something that another task has to do: to receive or send on a channel, to notify, \
-to be done. But others wait for the lock, and nobody else is left: whoever would do it cannot come there. (If the trace does \
-not say that it shows all tasks, somebody else may still do it, and it is a suspicion.)",
+A task holds a lock while it waits on a channel, condition variable or wait group. Every task that could end the wait \
+is blocked on that lock. The finding is unconfirmed if the trace may not include all tasks.",
         why_it_matters: "\
-It is a deadlock that no tool for locks sees, as one half of it is a channel. Where the channel has room or the other side is \
-quick, all goes well; it hangs when the two come in the other order.",
-        example: "  task 1: let state = state.lock();  events.send(1);      // waits until somebody receives
+Lock-order checkers miss this deadlock because only one lock is involved. It stays hidden while the channel has spare \
+capacity or the other task runs first.",
+        example: "  task 1: let state = state.lock();  events.send(1);      // waits for a receiver
   task 2: let state = state.lock();  events.recv();       // waits for the lock",
         how_to_fix: "\
-Release the lock before waiting: copy what is to be sent, let the guard go, then send. Where the wait belongs to the locked \
-state, wait with a condition variable, which gives up the lock meanwhile.",
+Copy the data, drop the guard, then send or wait. To wait for a change in the locked state, use a condition variable, \
+which releases the lock while waiting.",
         trace: include_str!("examples/lock_held_across_wait.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds],
@@ -38,8 +37,8 @@ state, wait with a condition variable, which gives up the lock meanwhile.",
     idle: |facts| {
         let waits = [Kind::ChanSend, Kind::ChanRecv, Kind::CondWait, Kind::GroupWait, Kind::SemWait];
         match (gaps::written(facts, &[Kind::LockAcquire]), gaps::written(facts, &waits)) {
-            (false, _) => Some("no lock is taken"),
-            (true, false) => Some("no task waits for a value or a signal"),
+            (false, _) => Some("no lock is acquired"),
+            (true, false) => Some("no task waits for a message or signal"),
             (true, true) => None,
         }
     },
@@ -64,10 +63,10 @@ fn judge(facts: &Facts<'_>, acquire: EventId, behind: &[&Stuck]) -> Option<Findi
         1 => format!("{first} waits"),
         all => format!("{first} and {} more wait", all - 1),
     };
-    let left = if shows_all(facts, sleeper) { "nobody else is left" } else { "the trace shows nobody else" };
+    let left = if shows_all(facts, sleeper) { "no other task" } else { "no other recorded task" };
     let waits = words.waiting(facts, &sleeper.wait);
-    let title = format!("{waits} while it holds {lock}, for which {who}; {left} who could end that");
-    let fix = format!("release {lock} before waiting: whoever would end the wait may need it");
+    let title = format!("{waits} while holding {lock}, for which {who}; {left} can end the wait");
+    let fix = format!("release {lock} before waiting: the task that ends the wait may need it");
     let deed = behind.iter().map(|stuck| stuck.wait.begin).min().unwrap_or(acquire).max(sleeper.wait.begin);
     let mut finding = Finding::new(class_if_hung(facts, sleeper), Nature::Violation, deed, title, fix);
     finding.witness(acquire, words.taking(facts, acquire));
@@ -97,27 +96,27 @@ mod tests {
             r#"{ALL}
             {STORY}
 
-            error lock-held-across-wait: task 1 waits to send on channel `events` while it holds lock `state`, for which task 2 waits; nobody else is left who could end that
-              main.rs:2 task 1 takes lock `state`
+            error lock-held-across-wait: task 1 waits to send on channel `events` while holding lock `state`, for which task 2 waits; no other task can end the wait
+              main.rs:2 task 1 acquires lock `state`
               main.rs:3 task 1 waits to send on channel `events`
               main.rs:7 task 2 waits for lock `state`
-            error channel-without-partner: task 1 waits to send on channel `events`, from which nobody else has ever received, and nobody is left who could
-              main.rs:1 task 1 makes channel `events`
+            error channel-without-partner: task 1 waits to send on channel `events`, from which no other task has received, and no task can end that wait
+              main.rs:1 task 1 creates channel `events`
               main.rs:3 task 1 waits to send on channel `events`
               because of lock-held-across-wait
-            gap channel-without-partner: the trace is cut off; what came after its end is unknown
-            gap lock-held-across-wait: the trace is cut off; what came after its end is unknown
+            gap channel-without-partner: the trace is truncated; later events are unknown
+            gap lock-held-across-wait: the trace is truncated; later events are unknown
             "#
         ));
         // Somebody whom the trace does not show may receive.
         check(&format!(
             r#"{STORY}
 
-            error lock-held-across-wait: task 1 waits to send on channel `events` while it holds lock `state`, for which task 2 waits; the trace shows nobody else who could end that
-              main.rs:2 task 1 takes lock `state`
+            error lock-held-across-wait: task 1 waits to send on channel `events` while holding lock `state`, for which task 2 waits; no other recorded task can end the wait
+              main.rs:2 task 1 acquires lock `state`
               main.rs:3 task 1 waits to send on channel `events`
               main.rs:7 task 2 waits for lock `state`
-            gap lock-held-across-wait: the trace is cut off; what came after its end is unknown
+            gap lock-held-across-wait: the trace is truncated; later events are unknown
             "#
         ));
     }
@@ -129,7 +128,7 @@ mod tests {
             {STORY}
             {{"ts":13,"task":3,"kind":"log","msg":"lives"}}
 
-            gap lock-held-across-wait: the trace is cut off; what came after its end is unknown
+            gap lock-held-across-wait: the trace is truncated; later events are unknown
             "#
         ));
         check(&format!(
@@ -158,15 +157,15 @@ mod tests {
                 {{"ts":14,"task":2,"kind":"lock.wait","lock":"state","src":"main.rs:7"}}
 
                 {verdict}
-                gap lock-held-across-wait: the trace is cut off; what came after its end is unknown
+                gap lock-held-across-wait: the trace is truncated; later events are unknown
                 "#
             ));
         };
         waits(
             r#"{"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:1"}"#,
-            "error lock-held-across-wait: task 1 waits for a notify of condition `filled` while it holds lock `state`, for which task 2 waits; nobody else is left who could end that
-              main.rs:1 task 1 takes lock `state`
-              main.rs:3 task 1 waits for a notify of condition `filled`
+            "error lock-held-across-wait: task 1 waits on condition `filled` while holding lock `state`, for which task 2 waits; no other task can end the wait
+              main.rs:1 task 1 acquires lock `state`
+              main.rs:3 task 1 waits on condition `filled`
               main.rs:7 task 2 waits for lock `state`",
         );
         waits("", "");

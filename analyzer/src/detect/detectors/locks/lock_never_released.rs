@@ -18,15 +18,14 @@ use crate::model::{EventId, LockId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "lock-never-released",
-    summary: "a task ended while it held a lock that others need",
+    summary: "a task ended while holding a lock that other tasks need",
     explain: Explain {
         what_it_is: "\
-A task took a lock and ended without giving it back. Nobody else can: a lock belongs to whoever took it, and he is \
-gone. (Where guards may be handed to other tasks, as with async locks, it is only suspected: another one may release \
-it yet.)",
+A task acquired a lock and ended without releasing it. If guards can move between tasks, as with async locks, another \
+task may still release it, and the finding is unconfirmed.",
         why_it_matters: "\
-Whoever asks for the lock from now on waits for ever, and so do all who wait for him. The task that is to blame does \
-not show in any list of what runs, so the hang seems to come from nowhere.",
+Every task that tries to acquire the lock blocks forever. The holder is no longer running, so a thread dump does not \
+show the cause.",
         example: "\
 An early return between lock and unlock:
   raw.lock();
@@ -34,10 +33,9 @@ An early return between lock and unlock:
       return;               // still locked
   }
   unsafe { raw.unlock() };
-With guards it takes more: `mem::forget(guard)`, a guard that was leaked, a thread that was cancelled.",
+Guards can leak too: `mem::forget(guard)`, `Box::leak`, a canceled thread.",
         how_to_fix: "\
-Let a guard hold the lock, and let it be dropped on every way out: at returns, at errors, at panics. Never forget or \
-leak one.",
+Hold the lock through a guard, which releases it on every return and panic. Never forget or leak a guard.",
         trace: include_str!("examples/lock_never_released.txt"),
     },
     needs: &[Need::Holds, Need::Waits, Need::WaitGraph],
@@ -45,7 +43,7 @@ leak one.",
     thresholds: &[],
     idle: |facts| {
         if !gaps::written(facts, &[Kind::LockAcquire]) {
-            return Some("no lock is taken");
+            return Some("no lock is acquired");
         }
         (!gaps::written(facts, &[Kind::TaskEnd])).then_some("no task ends")
     },
@@ -132,19 +130,21 @@ fn judge(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Findi
     let lock = words.lock(facts, hold.lock, trace.event(hold.acquire).peer());
     let cost = match &wanted {
         Some(Wanted::Waits(wait)) => format!("; {} waits for it", words.author(wait.begin)),
-        Some(Wanted::InVain(tried)) => format!("; {} tried to take it in vain", words.author(*tried)),
-        None => "; others have used it before".into(),
+        Some(Wanted::InVain(tried)) => format!("; {} failed to acquire it", words.author(*tried)),
+        None => "; other tasks have used it".into(),
     };
-    let doubt = if may_move { " (perhaps another task will release it: such guards can move)" } else { "" };
+    let doubt = if may_move { " (unconfirmed: the guard may have moved to another task)" } else { "" };
     let title = format!("{who} ended without releasing {lock}{cost}{doubt}");
-    let fix = format!("release {lock} on every way out of the task; in Rust, let a guard do it");
+    let fix = format!("release {lock} on every exit path; in Rust, use a guard");
     let mut finding = Finding::new(class, Nature::Violation, end, title, fix);
     let reads = if facts.holds().mode_at(hold, end) == Mode::Exclusive { "" } else { " for reading" };
     finding.witness(hold.acquire, format!("{}{reads}", words.taking(facts, hold.acquire)));
-    finding.witness(end, format!("{who} ends, and still holds it"));
+    finding.witness(end, format!("{who} ends while holding {lock}"));
     match wanted {
         Some(Wanted::Waits(wait)) => finding.witness(wait.begin, words.waiting(facts, &wait)),
-        Some(Wanted::InVain(tried)) => finding.witness(tried, format!("{} does not get it", words.author(tried))),
+        Some(Wanted::InVain(tried)) => {
+            finding.witness(tried, format!("{} fails to acquire {lock}", words.author(tried)))
+        }
         None => {}
     }
     finish(facts, &mut finding);
@@ -175,12 +175,12 @@ mod tests {
             {END}
 
             error lock-never-released: task 1 ended without releasing lock `queue`; task 2 waits for it
-              queue.rs:40 task 1 takes lock `queue`
-              main.rs:7 task 1 ends, and still holds it
+              queue.rs:40 task 1 acquires lock `queue`
+              main.rs:7 task 1 ends while holding lock `queue`
               queue.rs:90 task 2 waits for lock `queue`
-            error stuck-task: task 2 can never go on: it waits for lock `queue`, held by task 1, which has ended without releasing it
-              queue.rs:40 task 1 takes lock `queue`
-              main.rs:7 task 1 ends without having released it
+            error stuck-task: task 2 is blocked forever: it waits for lock `queue`, held by task 1, which has ended without releasing it
+              queue.rs:40 task 1 acquires lock `queue`
+              main.rs:7 task 1 ends without releasing it
               queue.rs:90 task 2 waits for lock `queue`
               because of lock-never-released
             "#
@@ -194,9 +194,9 @@ mod tests {
             {KEPT}
             {END}
 
-            info lock-never-released: task 1 ended without releasing lock `queue`; others have used it before
-              queue.rs:40 task 1 takes lock `queue`
-              main.rs:7 task 1 ends, and still holds it
+            info lock-never-released: task 1 ended without releasing lock `queue`; other tasks have used it
+              queue.rs:40 task 1 acquires lock `queue`
+              main.rs:7 task 1 ends while holding lock `queue`
             "#
         ));
     }
@@ -260,9 +260,9 @@ mod tests {
             {{"ts":15,"task":2,"kind":"lock.wait","lock":"queue","src":"queue.rs:90"}}
             {END}
 
-            info lock-never-released: task 1 ended without releasing lock `queue`; task 2 waits for it (perhaps another task will release it: such guards can move)
-              queue.rs:40 task 1 takes lock `queue`
-              main.rs:7 task 1 ends, and still holds it
+            info lock-never-released: task 1 ended without releasing lock `queue`; task 2 waits for it (unconfirmed: the guard may have moved to another task)
+              queue.rs:40 task 1 acquires lock `queue`
+              main.rs:7 task 1 ends while holding lock `queue`
               queue.rs:90 task 2 waits for lock `queue`
             "#
         ));
@@ -275,7 +275,7 @@ mod tests {
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"queue","seq":1}
             {"ts":12,"task":2,"kind":"task.end","how":"ok"}
 
-            gap lock-never-released: the trace is cut off; what came after its end is unknown
+            gap lock-never-released: the trace is truncated; later events are unknown
             "#,
         );
     }
@@ -291,12 +291,12 @@ mod tests {
             {END}
 
             error lock-never-released: task 1 of peer 0 ended without releasing lock `raft`; task 2 of peer 0 waits for it
-              raft.rs:40 task 1 of peer 0 takes lock `raft`
-              raft.rs:50 task 1 of peer 0 ends, and still holds it
+              raft.rs:40 task 1 of peer 0 acquires lock `raft`
+              raft.rs:50 task 1 of peer 0 ends while holding lock `raft`
               raft.rs:90 task 2 of peer 0 waits for lock `raft`
-            error stuck-task: task 2 of peer 0 can never go on: it waits for lock `raft`, held by task 1 of peer 0, which has ended without releasing it
-              raft.rs:40 task 1 of peer 0 takes lock `raft`
-              raft.rs:50 task 1 of peer 0 ends without having released it
+            error stuck-task: task 2 of peer 0 is blocked forever: it waits for lock `raft`, held by task 1 of peer 0, which has ended without releasing it
+              raft.rs:40 task 1 of peer 0 acquires lock `raft`
+              raft.rs:50 task 1 of peer 0 ends without releasing it
               raft.rs:90 task 2 of peer 0 waits for lock `raft`
               because of lock-never-released
             "#

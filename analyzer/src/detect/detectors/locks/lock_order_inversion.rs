@@ -20,44 +20,44 @@ use crate::text::enumerate;
 
 const WORK: Threshold = Threshold {
     name: "lock-order-inversion.work",
-    what: "how many steps it searches for each event of the trace",
+    what: "search steps per trace event",
     default: 4,
-    reason: "so many that a check takes no longer than its trace is long",
+    reason: "keeps analysis time linear in the size of the trace",
 };
 
 const PREDICT_WORK: Threshold = Threshold {
     name: "lock-order-inversion.predict-work",
-    what: "the same with --predict",
+    what: "search steps per trace event with --predict",
     default: 100,
-    reason: "whoever asks for predictions has the time; a million events take about a second",
+    reason: "a deeper search; a million events take about a second",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "lock-order-inversion",
-    summary: "tasks take the same locks in opposite orders: with bad luck each waits for the other",
+    summary: "tasks acquire the same locks in opposite orders and can deadlock",
     explain: Explain {
         what_it_is: "\
-One task takes lock a and then lock b, another takes b and then a (or three do so in a circle). In this run they did not meet. But the \
-trace proves that they could have: there is an order of the same deeds in which each has its first lock and waits for the other's. \
-Orders that something rules out are not told: a third lock around both, one task that starts the other, a message between them. (What a \
-task reads within these very locks is taken not to decide whether it asks for the next.)",
+One task acquires lock a and then b, and another acquires b and then a (or more tasks form a cycle). This run did not \
+deadlock, but another interleaving of the same events does. Inversions ruled out by a common outer lock, a spawn or a \
+message are not reported. The analysis assumes that values read under these locks do not determine whether the next \
+lock is acquired.",
         why_it_matters: "\
-It works in every test, and hangs one day: a deadlock that takes two tasks within the same microsecond. Then both wait for ever, and \
-so does everybody who needs one of the locks.",
+The deadlock needs precise timing, so tests rarely hit it. When it happens, both tasks block forever, as does every \
+task that needs either lock.",
         example: "\
 Two transfers between the same accounts:
   task 1: let from = a.lock();  let to = b.lock();
   task 2: let from = b.lock();  let to = a.lock();",
         how_to_fix: "\
-Give the locks one order in which everybody takes them (by account number, by address), or let go of the first before taking the \
-second. Where the order cannot be known, take the second by `try_lock` and let go of both if it is held.",
+Acquire locks in a consistent order (by account number or address), or release the first before acquiring the second. \
+If no order is possible, use `try_lock` for the second and release the first on failure.",
         trace: include_str!("examples/lock_order_inversion.txt"),
     },
     needs: &[Need::Holds],
     judges_by: &[Kind::LockAcquire, Kind::LockRelease],
     thresholds: &[WORK, PREDICT_WORK],
-    idle: |facts| (!gaps::written(facts, &[Kind::LockAcquire])).then_some("no lock is taken"),
+    idle: |facts| (!gaps::written(facts, &[Kind::LockAcquire])).then_some("no lock is acquired"),
     run,
 };
 
@@ -66,7 +66,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
     if orders.are_async {
-        let why = "async tasks take several locks at once; which of those tasks can run side by side is unknown";
+        let why = "async tasks hold several locks at once, and it is unknown which of them can run in parallel";
         gaps.push(Gap::everywhere(why));
     }
     // What little trace there is must not be the reason to give up.
@@ -99,8 +99,10 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         }
     }
     if !is_whole && !orders.patterns.iter().all(|pattern| search.is_reported(pattern)) {
-        let further = if most > WORK.default as usize { "" } else { "; `--predict` looks further" };
-        gaps.push(Gap::everywhere(format!("there are more orders of locks than could be looked at{further}")));
+        let further = if most > WORK.default as usize { "" } else { "; `--predict` raises the limit" };
+        gaps.push(Gap::everywhere(format!(
+            "the search limit was reached before all lock orders were checked{further}"
+        )));
     }
     Outcome { told_elsewhere, ..Outcome::new(search.findings(), gaps) }
 }
@@ -226,17 +228,17 @@ impl<'t> Search<'_, 't> {
             words.lock(facts, pattern.wants.0, facts.trace().event(*event).peer())
         };
         let locks: Vec<String> = patterns.iter().zip(next).map(lock).collect();
-        let orders = if next.len() == 2 { "in opposite orders" } else { "in orders that make a circle" };
+        let orders = if next.len() == 2 { "in opposite orders" } else { "in a cyclic order" };
         let doubt = match class {
-            Class::Suspected => ", unless what they read within other locks keeps them apart",
+            Class::Suspected => ", unless values read under other locks rule it out",
             _ => "",
         };
         let title = format!(
-            "{} take {} {orders}: had they met, each would wait for the next for ever{doubt}",
+            "{} acquire {} {orders}: another interleaving would deadlock{doubt}",
             enumerate(&tasks),
             enumerate(&locks)
         );
-        let fix = format!("let all tasks take {} in one order", enumerate(&locks));
+        let fix = format!("acquire {} in the same order in all tasks", enumerate(&locks));
         let deed = next.iter().copied().max().unwrap_or(EventId(0));
         let mut finding = Finding::new(class, Nature::Violation, deed, title, fix);
         for (place, request) in next.iter().enumerate() {
@@ -247,7 +249,7 @@ impl<'t> Search<'_, 't> {
             if let Some(hold) = held.find(|hold| hold.lock == wanted && hold.acquire < *request) {
                 finding.witness(hold.acquire, words.taking(facts, hold.acquire));
             }
-            finding.witness(*request, format!("{} asks for {} as well", tasks[place], locks[place]));
+            finding.witness(*request, format!("{} then tries to acquire {}", tasks[place], locks[place]));
         }
         finish(facts, &mut finding);
         finding.schedule = last;
@@ -286,15 +288,15 @@ mod tests {
             r#"
             {one}{other}{END}
 
-            warning lock-order-inversion: task 1 and task 2 take lock `b` and lock `a` in opposite orders: had they met, each would wait for the next for ever
-              1.rs:0 task 1 takes lock `a`
-              1.rs:1 task 1 asks for lock `b` as well
-              2.rs:0 task 2 takes lock `b`
-              2.rs:1 task 2 asks for lock `a` as well
+            warning lock-order-inversion: task 1 and task 2 acquire lock `b` and lock `a` in opposite orders: another interleaving would deadlock
+              1.rs:0 task 1 acquires lock `a`
+              1.rs:1 task 1 then tries to acquire lock `b`
+              2.rs:0 task 2 acquires lock `b`
+              2.rs:1 task 2 then tries to acquire lock `a`
             "#
         ));
         check(&format!(
-            "{one}{other}\n\nwarning lock-order-inversion: task 1 and task 2 take lock `b` and lock `a` in opposite orders: had they met, each would wait for the next for ever\n  1.rs:0 task 1 takes lock `a`\n  1.rs:1 task 1 asks for lock `b` as well\n  2.rs:0 task 2 takes lock `b`\n  2.rs:1 task 2 asks for lock `a` as well\ngap lock-order-inversion: the trace is cut off; what came after its end is unknown"
+            "{one}{other}\n\nwarning lock-order-inversion: task 1 and task 2 acquire lock `b` and lock `a` in opposite orders: another interleaving would deadlock\n  1.rs:0 task 1 acquires lock `a`\n  1.rs:1 task 1 then tries to acquire lock `b`\n  2.rs:0 task 2 acquires lock `b`\n  2.rs:1 task 2 then tries to acquire lock `a`\ngap lock-order-inversion: the trace is truncated; later events are unknown"
         ));
     }
 
@@ -305,13 +307,13 @@ mod tests {
             r#"
             {story}{END}
 
-            warning lock-order-inversion: task 1, task 2 and task 3 take lock `b`, lock `c` and lock `a` in orders that make a circle: had they met, each would wait for the next for ever
-              1.rs:0 task 1 takes lock `a`
-              1.rs:1 task 1 asks for lock `b` as well
-              2.rs:0 task 2 takes lock `b`
-              2.rs:1 task 2 asks for lock `c` as well
-              3.rs:0 task 3 takes lock `c`
-              3.rs:1 task 3 asks for lock `a` as well
+            warning lock-order-inversion: task 1, task 2 and task 3 acquire lock `b`, lock `c` and lock `a` in a cyclic order: another interleaving would deadlock
+              1.rs:0 task 1 acquires lock `a`
+              1.rs:1 task 1 then tries to acquire lock `b`
+              2.rs:0 task 2 acquires lock `b`
+              2.rs:1 task 2 then tries to acquire lock `c`
+              3.rs:0 task 3 acquires lock `c`
+              3.rs:1 task 3 then tries to acquire lock `a`
             "#
         ));
     }
@@ -410,11 +412,11 @@ mod tests {
             r#"
             {}{END}
 
-            info lock-order-inversion: task 1 and task 2 take lock `b` and lock `a` in opposite orders: had they met, each would wait for the next for ever, unless what they read within other locks keeps them apart
-              1.rs:0 task 1 takes lock `a`
-              1.rs:1 task 1 asks for lock `b` as well
-              2.rs:0 task 2 takes lock `b`
-              2.rs:1 task 2 asks for lock `a` as well
+            info lock-order-inversion: task 1 and task 2 acquire lock `b` and lock `a` in opposite orders: another interleaving would deadlock, unless values read under other locks rule it out
+              1.rs:0 task 1 acquires lock `a`
+              1.rs:1 task 1 then tries to acquire lock `b`
+              2.rs:0 task 2 acquires lock `b`
+              2.rs:1 task 2 then tries to acquire lock `a`
             "#,
             story.concat()
         ));
@@ -431,7 +433,10 @@ mod tests {
         let outcome = super::run(&facts, &super::Thresholds::default());
         assert!(!outcome.findings.is_empty());
         let whys: Vec<_> = outcome.gaps.iter().map(|gap| &*gap.why).collect();
-        assert_eq!(whys, ["there are more orders of locks than could be looked at; `--predict` looks further"]);
+        assert_eq!(
+            whys,
+            ["the search limit was reached before all lock orders were checked; `--predict` raises the limit"]
+        );
     }
 
     #[test]

@@ -19,48 +19,48 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Wait, WaitOn};
 use crate::model::{LockId, TaskId};
-use crate::text::duration::span;
+use crate::text::duration;
 
 const TASKS: Threshold = Threshold {
     name: "long-lock-hold.tasks",
-    what: "how many tasks make a queue",
+    what: "minimum number of contending tasks",
     default: 2,
-    reason: "one task that waits for another may be their way to work together; two that wait for a third stand in a queue",
+    reason: "one waiter may be an intended handoff; two indicate contention",
 };
 
 const WAITS: Threshold = Threshold {
     name: "long-lock-hold.waits",
-    what: "how often each of them has to wait",
+    what: "minimum number of waits per task",
     default: 5,
-    reason: "what is usual shows in several waits only: one or two may be long because the machine paused",
+    reason: "one or two long waits may be caused by a machine pause",
 };
 
 const SHARE: Threshold = Threshold {
     name: "long-lock-hold.share",
-    what: "which part of its time each of them waits, in percent",
+    what: "minimum share of each task's time spent waiting, in percent",
     default: 50,
-    reason: "who waits for one lock more than he does anything else would be faster without it",
+    reason: "a lock is the bottleneck when tasks spend more time waiting than working",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "long-lock-hold",
-    summary: "several tasks spend most of their time waiting for a lock that another one works under",
+    summary: "lock contention: several tasks spend most of their time waiting for one lock",
     explain: Explain {
         what_it_is: "\
-A task does much while it holds a lock. Others come for the lock again and again, and each time they have to wait until it is done, so long \
-that they spend more than half of their time on it. That is no mistake by itself, and told as a suspicion: perhaps all that work needs \
-the lock. A hold that lasts because its task sleeps, or waits for an answer, is another matter and not meant.",
+A task does lengthy work while holding a lock, and other tasks spend more than half of their time waiting for it. This \
+is reported as `info` because the work may need the lock. Holding a lock across a sleep or an RPC is covered by other \
+detectors.",
         why_it_matters: "\
-Tasks that stand in a queue are one task: more threads make nothing faster. What is urgent (a heartbeat, a vote) waits behind what is not.",
+Contention serializes the tasks, so more threads do not help. Urgent work such as heartbeats and votes is delayed.",
         example: "  loop {
       let mut state = state.lock();
-      let snapshot = encode(&state);        // takes long, and needs the lock only for a copy
+      let snapshot = encode(&state);        // slow; could work on a copy
       disk.write(snapshot);
   }",
         how_to_fix: "\
-Do under the lock what needs it: copy or take out the data, release the lock, then work on the copy. Where most only read, use a read-write \
-lock; where the parts are independent, give each a lock of its own.",
+Shorten the critical section: copy the data, release the lock, then work on the copy. Use a read-write lock for \
+read-heavy data, and separate locks for independent data.",
         trace: include_str!("examples/long_lock_hold.txt"),
     },
     needs: &[Need::Holds, Need::Waits],
@@ -185,21 +185,22 @@ fn tell(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
     let lock = words.lock(facts, usual.lock, trace.event(usual.acquire).peer());
     let tasks: Vec<TaskId> = waiters.iter().map(|waiter| waiter.task).collect();
     let title = format!(
-        "{} spend most of their time waiting for {lock}, under which {} works",
+        "{} spend most of their time waiting for {lock}, held by {}",
         words.tasks(&tasks),
         words.author(usual.acquire)
     );
-    let fix = format!("do under {lock} only what needs it: copy what you need, release it, then work on the copy");
+    let fix = format!("shorten the critical section: copy the data, release {lock}, then work on the copy");
     let mut finding = Finding::new(Class::Suspected, Nature::Habit, usual.acquire, title, fix);
-    let lasts = length(&usual).map_or_else(String::new, |ns| format!(" for {}", span(ns)));
+    let lasts = length(&usual).map_or_else(String::new, |ns| format!(" for {}", duration::format(ns)));
     finding.witness(usual.acquire, format!("{}{lasts}", words.taking(facts, usual.acquire)));
     /// Who else waits is named in the title.
     const MOST: usize = 4;
     for waiter in waiters.iter().take(MOST) {
         let (ns, wait) = waiter.usual();
-        let (times, all, life) = (waiter.waits.len(), span(waiter.all_ns()), span(waiter.life_ns));
-        let sum = format!("one of {times} times, {all} of its {life}");
-        finding.witness(wait.begin, format!("{} ({}; {sum})", words.waiting(facts, &wait), span(ns)));
+        let (times, all, life) =
+            (waiter.waits.len(), duration::format(waiter.all_ns()), duration::format(waiter.life_ns));
+        let sum = format!("{times} waits, totaling {all} of {life}");
+        finding.witness(wait.begin, format!("{} ({}; {sum})", words.waiting(facts, &wait), duration::format(ns)));
     }
     finish(facts, &mut finding);
     finding.acts = holds.iter().map(|hold| Object::Hold(hold.acquire)).collect();
@@ -250,15 +251,15 @@ mod tests {
     }
 
     const TOLD: &str =
-        "info long-lock-hold: tasks 2 and 3 spend most of their time waiting for lock `state`, under which task 1 works
-          main.rs:5 task 1 takes lock `state` for 1.000 us
-          main.rs:9 task 2 waits for lock `state` (999 ns; one of 6 times, 5.994 us of its 6.499 us)
-          main.rs:9 task 3 waits for lock `state` (998 ns; one of 6 times, 5.988 us of its 6.498 us)";
+        "info long-lock-hold: tasks 2 and 3 spend most of their time waiting for lock `state`, held by task 1
+          main.rs:5 task 1 acquires lock `state` for 1 µs
+          main.rs:9 task 2 waits for lock `state` (999 ns; 6 waits, totaling 5.994 µs of 6.499 µs)
+          main.rs:9 task 3 waits for lock `state` (998 ns; 6 waits, totaling 5.988 µs of 6.498 µs)";
 
     #[test]
     fn two_tasks_stand_in_a_queue_again_and_again() {
         queue(&[1000; 6], "", END, TOLD);
-        let cut = "gap long-lock-hold: the trace is cut off; what came after its end is unknown";
+        let cut = "gap long-lock-hold: the trace is truncated; later events are unknown";
         queue(&[1000; 6], "", "", &format!("{TOLD}\n{cut}"));
         queue(&[10; 6], "", "", cut);
     }

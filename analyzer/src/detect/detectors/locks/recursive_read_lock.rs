@@ -19,17 +19,15 @@ use crate::model::{EventId, LockId, granted};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "recursive-read-lock",
-    summary: "a task reads a lock twice at once; a writer between the two would stop both",
+    summary: "a task acquires a read lock recursively and can deadlock with a writer",
     explain: Explain {
         what_it_is: "\
-A task reads a read-write lock and, before it has released it, reads it again, mostly in a function that it calls. \
-Readers do not shut each other out, so that works. But most such locks let no reader pass a writer that waits: if \
-somebody asks to write between the two, he waits for the first read to end, and the second read waits for him. (An \
-attempt that does not wait, `try_read`, is safe, and so is parking_lot's `read_recursive`; the trace does not tell \
-them apart.)",
+A task acquires a read lock that it already holds, usually in a callee. Most read-write locks queue new readers after \
+a waiting writer. A writer that arrives between the two acquisitions waits for the first, and the second waits for the \
+writer. `try_read` and parking_lot's `read_recursive` are safe; the trace does not distinguish them.",
         why_it_matters: "\
-It works in every test, and hangs one day under load, when a write falls into the gap of a microsecond. Then the task, \
-the writer, and everybody who comes later wait for ever.",
+The window is short, so the deadlock typically appears only under load. The reader, the writer and all later users of \
+the lock then block forever.",
         example: "  fn total(&self) -> u64 {
       let accounts = self.accounts.read().unwrap();
       accounts.keys().map(|name| self.balance(name)).sum()
@@ -38,7 +36,8 @@ the writer, and everybody who comes later wait for ever.",
       self.accounts.read().unwrap()[name]       // a second read of the same lock
   }",
         how_to_fix: "\
-Take the lock in the outermost function only, and hand the data to those that it calls: `fn balance(accounts: &Accounts, name)`.",
+Acquire the lock only in the outermost function, and pass the data to its callees: `fn balance(accounts: &Accounts, \
+name)`.",
         trace: include_str!("examples/recursive_read_lock.txt"),
     },
     needs: &[Need::Holds],
@@ -46,7 +45,7 @@ Take the lock in the outermost function only, and hand the data to those that it
     thresholds: &[],
     idle: |facts| {
         let reads = facts.trace().events_saying(&[Kind::LockAcquire], "mode").next();
-        reads.is_none().then_some("no lock is read")
+        reads.is_none().then_some("no read lock is acquired")
     },
     run,
 };
@@ -92,14 +91,14 @@ fn judge(facts: &Facts<'_>, lock: LockId, nested: &Nested) -> Option<Finding> {
     let who = words.author(*again);
     let name = words.lock(facts, lock, trace.event(*again).peer());
     let title = format!(
-        "{who} reads {name} again while it reads it: if {} asked to write in between, both would wait for ever",
+        "{who} acquires {name} for reading recursively: a write by {} in between would deadlock",
         words.author(writer.acquire)
     );
-    let fix = format!("read {name} in the outermost function only, and hand the data to those that it calls");
+    let fix = format!("acquire {name} only in the outermost function, and pass the data to its callees");
     let mut finding = Finding::new(class, Nature::Habit, *again, title, fix);
-    finding.witness(around.acquire, format!("{who} reads {name}"));
-    finding.witness(*again, format!("{who} reads it again"));
-    finding.witness(writer.acquire, format!("{} writes it another time", words.author(writer.acquire)));
+    finding.witness(around.acquire, format!("{who} acquires {name} for reading"));
+    finding.witness(*again, format!("{who} acquires {name} for reading again"));
+    finding.witness(writer.acquire, format!("{} acquires {name} for writing", words.author(writer.acquire)));
     finish(facts, &mut finding);
     finding.count = nested.count;
     Some(finding)
@@ -146,10 +145,10 @@ mod tests {
             {first}{write}{second}
             {END}
 
-            warning recursive-read-lock x2: task 1 reads lock `accounts` again while it reads it: if task 2 asked to write in between, both would wait for ever
-              bank.rs:2 task 1 reads lock `accounts`
-              bank.rs:6 task 1 reads it again
-              bank.rs:20 task 2 writes it another time
+            warning recursive-read-lock x2: task 1 acquires lock `accounts` for reading recursively: a write by task 2 in between would deadlock
+              bank.rs:2 task 1 acquires lock `accounts` for reading
+              bank.rs:6 task 1 acquires lock `accounts` for reading again
+              bank.rs:20 task 2 acquires lock `accounts` for writing
             "#
         ));
         let unknown = NEW.replace("writer-first", "unknown");
@@ -159,10 +158,10 @@ mod tests {
             {first}{write}{second}
             {END}
 
-            info recursive-read-lock x2: task 1 reads lock `accounts` again while it reads it: if task 2 asked to write in between, both would wait for ever
-              bank.rs:2 task 1 reads lock `accounts`
-              bank.rs:6 task 1 reads it again
-              bank.rs:20 task 2 writes it another time
+            info recursive-read-lock x2: task 1 acquires lock `accounts` for reading recursively: a write by task 2 in between would deadlock
+              bank.rs:2 task 1 acquires lock `accounts` for reading
+              bank.rs:6 task 1 acquires lock `accounts` for reading again
+              bank.rs:20 task 2 acquires lock `accounts` for writing
             "#
         ));
         let readers_pass = NEW.replace("writer-first", "reader-first");
@@ -192,8 +191,6 @@ mod tests {
     #[test]
     fn a_cut_may_hide_the_writer() {
         let first = nested(10);
-        check(&format!(
-            "{NEW}\n{first}\n\ngap recursive-read-lock: the trace is cut off; what came after its end is unknown"
-        ));
+        check(&format!("{NEW}\n{first}\n\ngap recursive-read-lock: the trace is truncated; later events are unknown"));
     }
 }

@@ -12,27 +12,25 @@ use crate::facts::{Facts, Mode, Root, Stuck, Wait, WaitOn};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "self-deadlock",
-    summary: "a task waits for a lock that it holds itself",
+    summary: "a task waits for a lock that it already holds",
     explain: Explain {
         what_it_is: "\
-A task takes a lock, and before it has released it, asks for the same lock again. An exclusive lock is free only after \
-its holder has released it; here the holder is the one who waits, so the wait never ends. Taking a read-write lock for \
-writing while reading it is the same, and so is reading it twice if a writer waits in between and the lock lets no reader \
-pass a waiting writer.",
+A task tries to acquire a non-reentrant lock that it already holds. This includes requesting a write lock while \
+holding the read lock, and requesting a second read lock when a waiting writer has priority.",
         why_it_matters: "\
-The task hangs for good, and so does every task that needs this lock from then on. In a Raft peer whose state is \
-protected by one lock that is the whole peer: it answers no request, and nothing is printed.",
+The task is blocked forever, as is every task that needs the lock. A Raft peer with a single state lock silently stops \
+replying to requests.",
         example: "\
-A helper takes the lock that its caller holds already:
+A helper acquires a lock that its caller already holds:
   fn start_election(&self) {
       let mut raft = self.raft.lock();
       if raft.role != Role::Leader {
-          self.convert_to_candidate();    // takes self.raft again: waits for ever
+          self.convert_to_candidate();    // locks self.raft again: deadlock
       }
   }",
         how_to_fix: "\
-Decide for each function whether it takes the lock or expects it to be held, and let only the outermost one take it. \
-In Rust the type can say so: a helper that takes `&mut RaftState`, or the guard, cannot lock again.",
+Acquire the lock only in the outermost function. Pass `&mut RaftState` or the guard to helpers, so that they do not \
+need to lock.",
         trace: include_str!("examples/self_deadlock.txt"),
     },
     needs: &[Need::Holds, Need::WaitGraph],
@@ -40,7 +38,7 @@ In Rust the type can say so: a helper that takes `&mut RaftState`, or the guard,
     thresholds: &[],
     idle: |facts| {
         let kinds = [Kind::LockWait, Kind::LockAcquire];
-        (!gaps::written(facts, &kinds)).then_some("no lock is taken")
+        (!gaps::written(facts, &kinds)).then_some("no lock is acquired")
     },
     run,
 };
@@ -65,20 +63,18 @@ fn judge(facts: &Facts<'_>, wait: &Wait) -> Option<Finding> {
     let acquire = own.hold.acquire;
     let (who, name) = (words.author(wait.begin), words.lock(facts, lock, trace.event(wait.begin).peer()));
     let reads = facts.holds().mode_at(&own.hold, wait.begin) != Mode::Exclusive;
-    let behind = own
-        .writer
-        .map_or_else(String::new, |writer| format!(", behind {}, which waits to write", words.author(writer.begin)));
-    let title = format!("{who} waits for {name}, which it holds itself{behind}{}", but(doubt));
-    let fix = format!(
-        "let only the outermost function take {name}, and hand its guard or the data to the functions that it calls"
-    );
+    let behind = own.writer.map_or_else(String::new, |writer| {
+        format!(", queued after {}, which waits to write", words.author(writer.begin))
+    });
+    let title = format!("{who} waits for {name}, which it already holds{behind}{}", but(doubt));
+    let fix = format!("acquire {name} only in the outermost function, and pass the guard or the data to its callees");
     let mut finding = Finding::new(class(doubt), Nature::Violation, wait.begin, title, fix);
-    finding.witness(acquire, format!("{who} takes {name}{}", if reads { " for reading" } else { "" }));
+    finding.witness(acquire, format!("{who} acquires {name}{}", if reads { " for reading" } else { "" }));
     if let Some(writer) = own.writer {
         finding.witness(writer.begin, words.waiting(facts, &writer));
     }
-    let for_ever = if doubt.is_some() { "and waits" } else { "and waits for ever" };
-    finding.witness(wait.begin, format!("{who} asks for {name} again, {for_ever}"));
+    let for_ever = if doubt.is_some() { "and waits" } else { "and is blocked forever" };
+    finding.witness(wait.begin, format!("{who} tries to acquire {name} again {for_ever}"));
     finding.order_witnesses();
     finding.peers.extend(trace.event(wait.begin).peer());
     finding.term = trace.event(wait.begin).term();
@@ -101,9 +97,9 @@ mod tests {
             {"ts":30,"task":1,"kind":"lock.wait","lock":"map","mode":"exclusive","src":"a.rs:2"}
             {"ts":99,"task":9,"kind":"process.end","how":"exit 0"}
 
-            error self-deadlock: task 1 waits for lock `map`, which it holds itself
-              a.rs:1 task 1 takes lock `map` for reading
-              a.rs:2 task 1 asks for lock `map` again, and waits for ever
+            error self-deadlock: task 1 waits for lock `map`, which it already holds
+              a.rs:1 task 1 acquires lock `map` for reading
+              a.rs:2 task 1 tries to acquire lock `map` again and is blocked forever
             "#,
         );
     }
@@ -129,9 +125,9 @@ mod tests {
             {{"ts":30,"task":1,"kind":"lock.wait","lock":"map","mode":"exclusive","src":"a.rs:2"}}
             {end}
 
-            error self-deadlock: task 1 waits for lock `map`, which it holds itself
-              a.rs:1 task 1 takes lock `map` for reading
-              a.rs:2 task 1 asks for lock `map` again, and waits for ever
+            error self-deadlock: task 1 waits for lock `map`, which it already holds
+              a.rs:1 task 1 acquires lock `map` for reading
+              a.rs:2 task 1 tries to acquire lock `map` again and is blocked forever
             "#
         ));
     }
@@ -145,8 +141,8 @@ mod tests {
             {"ts":30,"task":1,"kind":"lock.wait","lock":"map","mode":"exclusive","src":"a.rs:2"}
             {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
-            info stuck-task: task 1 still waited when the program ended: it waits for lock `map`, held by task 2, which waits for nothing itself
-              a.rs:5 task 2 takes lock `map`
+            info stuck-task: task 1 was still blocked when the program ended: it waits for lock `map`, held by task 2, which is not blocked
+              a.rs:5 task 2 acquires lock `map`
               a.rs:2 task 1 waits for lock `map`
             clean self-deadlock
             "#,
@@ -190,7 +186,7 @@ mod tests {
             r#"
             {"ts":20,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
 
-            gap self-deadlock: the trace is cut off; what came after its end is unknown
+            gap self-deadlock: the trace is truncated; later events are unknown
             "#,
         );
     }

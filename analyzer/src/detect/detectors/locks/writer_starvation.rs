@@ -10,34 +10,32 @@ use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Mode, Wait, WaitOn, wanted};
 use crate::model::{EventId, LockId};
-use crate::text::duration::span;
+use crate::text::duration;
 
 const READERS: Threshold = Threshold {
     name: "writer-starvation.readers",
-    what: "how many readers show that the lock does not let the writer in",
+    what: "minimum number of readers that overtake a waiting writer",
     default: 100,
-    reason: "some readers are always on their way in when a writer asks; a hundred came after him",
+    reason: "a few readers may already be acquiring the lock; a hundred indicate starvation",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "writer-starvation",
-    summary: "a task waits to write a lock, while reader after reader is let in before it",
+    summary: "a writer starves while later readers keep acquiring the lock",
     explain: Explain {
         what_it_is: "\
-A read-write lock that is being read lets further readers in, and a writer only when no reader is left. If readers \
-come so often that there is always one, the writer waits as long as they like. Locks that let no reader pass a waiting \
-writer do not have this; this one let many pass.",
+A reader-preferring lock admits a writer only when no reader holds it. If reads keep overlapping, the writer waits \
+indefinitely. Here many later readers overtook a waiting writer.",
         why_it_matters: "\
-What the writer brings comes late or never: a new configuration, a new leader, the flag that shall stop the readers. \
-It depends on load, so that the program stands still just when there is most to do.",
+Updates such as a new configuration or a shutdown flag are applied late or never. The delay grows with load.",
         example: "\
 Eight threads that do nothing but read:
   loop { let table = self.table.read(); look_up(&table); }
-  self.table.write()            // waits for the moment in which none of them reads",
+  self.table.write()            // waits until no thread is reading",
         how_to_fix: "\
-Use a lock that is fair or prefers writers, or a mutex if reads are short. Or let readers take a copy of an `Arc` \
-under the lock and read without it.",
+Use a fair or writer-preferring lock, or a mutex if reads are short. Alternatively, have readers clone an `Arc` under \
+the lock and read after releasing it.",
         trace: include_str!("examples/writer_starvation.txt"),
     },
     needs: &[Need::Holds, Need::Waits],
@@ -45,7 +43,7 @@ under the lock and read without it.",
     thresholds: &[READERS],
     idle: |facts| {
         let reads = facts.trace().events_saying(&[Kind::LockAcquire], "mode").next();
-        reads.is_none().then_some("no lock is read")
+        reads.is_none().then_some("no read lock is acquired")
     },
     run,
 };
@@ -104,16 +102,19 @@ fn judge(facts: &Facts<'_>, wait: &Wait, lock: LockId, passed: usize, last: Even
     let waited = trace.event(wait.end.unwrap_or(last)).ts().saturating_sub(trace.event(wait.begin).ts());
     let title = match wait.end {
         Some(_) => {
-            format!("{who} waits {} to write {lock}, while {passed} readers who came later are let in", span(waited))
+            format!(
+                "{who} waits {} to acquire {lock} for writing, while {passed} later readers overtake it",
+                duration::format(waited)
+            )
         }
-        None => format!("{who} waits in vain to write {lock}, while {passed} readers who came later are let in"),
+        None => format!("{who} never acquires {lock} for writing, while {passed} later readers overtake it"),
     };
-    let fix = format!("let {lock} prefer writers or be fair, or hold it shorter for reading");
+    let fix = format!("make {lock} fair or writer-preferring, or shorten the reads");
     let mut finding = Finding::new(Class::Happened, Nature::Habit, wait.begin, title, fix);
-    finding.witness(wait.begin, format!("{who} waits to write {lock}"));
-    finding.witness(last, format!("{} reads it, the last who is let in", words.author(last)));
+    finding.witness(wait.begin, format!("{who} tries to acquire {lock} for writing"));
+    finding.witness(last, format!("{} is the last of {passed} readers to overtake it", words.author(last)));
     if let Some(end) = wait.end {
-        finding.witness(end, format!("{who} waits no more"));
+        finding.witness(end, format!("{who} stops waiting"));
     }
     finish(facts, &mut finding);
     finding.peers = trace.event(wait.begin).peer().into_iter().collect();
@@ -159,17 +160,17 @@ mod tests {
         readers(
             150,
             &format!("{gets_it}{END}"),
-            "warning writer-starvation: task 1 waits 5.000 us to write lock `table`, while 150 readers who came later are let in
-               a.rs:9 task 1 waits to write lock `table`
-               a.rs:5 task 3 reads it, the last who is let in
-               a.rs:9 task 1 waits no more",
+            "warning writer-starvation: task 1 waits 5 µs to acquire lock `table` for writing, while 150 later readers overtake it
+               a.rs:9 task 1 tries to acquire lock `table` for writing
+               a.rs:5 task 3 is the last of 150 readers to overtake it
+               a.rs:9 task 1 stops waiting",
         );
         readers(
             150,
             END,
-            "warning writer-starvation: task 1 waits in vain to write lock `table`, while 150 readers who came later are let in
-               a.rs:9 task 1 waits to write lock `table`
-               a.rs:5 task 3 reads it, the last who is let in",
+            "warning writer-starvation: task 1 never acquires lock `table` for writing, while 150 later readers overtake it
+               a.rs:9 task 1 tries to acquire lock `table` for writing
+               a.rs:5 task 3 is the last of 150 readers to overtake it",
         );
     }
 
@@ -180,7 +181,7 @@ mod tests {
 
     #[test]
     fn a_cut_may_hide_the_readers() {
-        readers(20, "", "gap writer-starvation: the trace is cut off; what came after its end is unknown");
+        readers(20, "", "gap writer-starvation: the trace is truncated; later events are unknown");
     }
 
     #[test]

@@ -19,20 +19,20 @@ use crate::model::{Event, EventId, LineId, LockId, VariableId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "atomicity-violation",
-    summary: "a task writes under a lock what it decided by a value from before it released it",
+    summary: "a task writes a variable based on a read from an earlier critical section",
     explain: Explain {
         what_it_is: "\
-A task takes the lock, reads a variable and releases the lock. It thinks, or asks somebody, and takes the lock again to write the variable: without \
-reading it once more. In between another task has changed it. No access was without the lock, and still the change is gone. That the write has \
-to do with the read is certain only if the program does the same sum there each time; else this is a suspicion.",
+A task reads a variable under a lock, releases the lock, then reacquires it and writes the variable without rereading \
+it. Another task's write in between is lost. The finding is confirmed only if the recorded values show that the write \
+is computed from the read.",
         why_it_matters: "\
-What was true under the lock is true only as long as one has the lock. A withdrawal is booked twice from one balance, a candidate makes itself \
-leader though it has become a follower.",
+A value can become stale as soon as the lock is released. Two withdrawals use the same balance, or a candidate becomes \
+leader after it has stepped down.",
         example: "  task 1: lock; seen = balance (100); unlock                                       lock; balance = seen - 10; unlock
   task 2:                                      lock; balance = 50; unlock",
         how_to_fix: "\
-Read, decide and write under one hold of the lock. Where the lock must be released in between, read the variable again when it is taken, and go on only \
-if it is still what the decision was made of.",
+Read, decide and write in one critical section. If the lock must be released in between, reread the variable after \
+reacquiring it and continue only if it is unchanged.",
         trace: include_str!("examples/atomicity_violation.txt"),
     },
     needs: &[Need::Order, Need::Holds],
@@ -164,21 +164,21 @@ fn tell(facts: &Facts<'_>, late: &Late, other: EventId, is_made: bool) -> Option
     let lock = words.lock(facts, late.lock, trace.event(late.write).peer());
     let (class, title) = if is_made {
         let title = format!(
-            "{who} writes `{name}` as it makes it of a value from before it released {lock}: the change by {whose} is lost"
+            "{who} writes `{name}` based on a value read before it released {lock}: the change by {whose} is lost"
         );
         (Class::Happened, title)
     } else {
         let title = format!(
-            "{who} writes `{name}`, and has not looked at it since it released {lock}: {whose} has changed it \
-             (unless the write has nothing to do with what it saw)"
+            "{who} writes `{name}` without rereading it after releasing {lock}, and {whose} changed it in between \
+             (unconfirmed: the write may not depend on the read)"
         );
         (Class::Suspected, title)
     };
-    let fix = format!("read `{name}` again when {lock} is taken again, or hold it from the read to the write");
+    let fix = format!("reread `{name}` after reacquiring {lock}, or hold the lock from the read to the write");
     let mut finding = Finding::new(class, Nature::Violation, late.write, title, fix);
-    finding.witness(late.read, format!("{who} reads `{name}` under {lock}"));
+    finding.witness(late.read, format!("{who} reads {} under {lock}", words.accessed(late.read)));
     finding.witness(other, words.changing(other));
-    finding.witness(late.write, format!("{who} has {lock} again, and writes `{name}`"));
+    finding.witness(late.write, format!("{who} reacquires {lock} and writes {}", words.accessed(late.write)));
     finish(facts, &mut finding);
     finding.acts = section(facts, late.write).into_iter().collect();
     Some(finding)
@@ -217,10 +217,10 @@ mod tests {
         withdrawal(
             "",
             "90",
-            "info atomicity-violation: task 1 writes `balance`, and has not looked at it since it released lock `bank`: task 2 has changed it (unless the write has nothing to do with what it saw)
-              bank.rs:2 task 1 reads `balance` under lock `bank`
-              bank.rs:9 task 2 changes `balance`
-              bank.rs:5 task 1 has lock `bank` again, and writes `balance`
+            "info atomicity-violation: task 1 writes `balance` without rereading it after releasing lock `bank`, and task 2 changed it in between (unconfirmed: the write may not depend on the read)
+              bank.rs:2 task 1 reads `balance` = 100 under lock `bank`
+              bank.rs:9 task 2 writes `balance` = 50
+              bank.rs:5 task 1 reacquires lock `bank` and writes `balance` = 90
              clean lost-update",
         );
     }
@@ -242,10 +242,10 @@ mod tests {
             {"ts":19,"task":1,"kind":"var.write","var":"balance","value":90,"version":5,"src":"bank.rs:5"}
             {"ts":20,"task":1,"kind":"lock.release","lock":"bank","seq":6}"#;
         let verdict = "
-            error atomicity-violation: task 1 writes `balance` as it makes it of a value from before it released lock `bank`: the change by task 2 is lost
-              bank.rs:2 task 1 reads `balance` under lock `bank`
-              bank.rs:9 task 2 changes `balance`
-              bank.rs:5 task 1 has lock `bank` again, and writes `balance`";
+            error atomicity-violation: task 1 writes `balance` based on a value read before it released lock `bank`: the change by task 2 is lost
+              bank.rs:2 task 1 reads `balance` = 100 under lock `bank`
+              bank.rs:9 task 2 writes `balance` = 90
+              bank.rs:5 task 1 reacquires lock `bank` and writes `balance` = 90";
         check(&format!("{before}{later}\n{END}\n{verdict}"));
         // Else what is already there is not lost.
         check(&format!("{later}\n{END}\n\nclean atomicity-violation"));
@@ -285,13 +285,13 @@ mod tests {
             {"ts":2,"task":1,"kind":"var.read","var":"balance","version":3}
             {"ts":3,"task":1,"kind":"var.write","var":"balance","version":4}
 
-            gap atomicity-violation: the trace is cut off; what came after its end is unknown
+            gap atomicity-violation: the trace is truncated; later events are unknown
             "#,
         );
         withdrawal(
             r#"{"ts":18,"task":1,"kind":"lost","events":1}"#,
             "90",
-            "gap atomicity-violation: events were lost while recording, and nothing says whose; what they said is unknown",
+            "gap atomicity-violation: events of unknown peers were lost while recording",
         );
         check(&format!("{END}\nidle atomicity-violation: no variable is read and written under a lock"));
     }

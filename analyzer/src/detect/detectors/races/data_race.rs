@@ -24,36 +24,35 @@ use crate::text::enumerate;
 
 const WORK: Threshold = Threshold {
     name: "data-race.work",
-    what: "how many steps it searches, for each event of the trace, for races that did not happen",
+    what: "search steps per trace event for predicted races",
     default: 0,
-    reason: "such a search takes longer than all other detectors together",
+    reason: "this search takes longer than all other detectors combined",
 };
 
 const PREDICT_WORK: Threshold = Threshold {
     name: "data-race.predict-work",
-    what: "the same with --predict",
+    what: "search steps per trace event with --predict",
     default: 200,
-    reason: "enough for nearly all pairs of accesses that are near each other; a million events take about a second",
+    reason: "covers nearly all pairs of nearby accesses; a million events take about a second",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "data-race",
-    summary: "two tasks access a variable, one of them writes, and nothing orders the two",
+    summary: "two tasks access a variable without synchronization, and at least one writes",
     explain: Explain {
         what_it_is: "\
-A task writes a plain variable, and another one reads or writes it, without a lock that both take, a message, a join or anything else \
-by which one would come after the other. It happened to go one way here; nothing keeps it from going the other way. A lock \
-that only one of them takes helps nothing. (In Rust such a variable is a `Shared`, which stands for the plain one of other languages. \
-Only what is tracked orders: a lock or channel that the trace does not show is as good as none.) With `--predict` it also tells of accesses that came one after the other by luck: where the trace proves that another order of the same deeds has both at once.",
+One task writes a variable and another reads or writes it, with no happens-before relation between them: no common \
+lock, message or join. In Rust, `Shared` models such a plain variable. Only tracked synchronization counts. With \
+`--predict`, accesses that were ordered in this run but race in another interleaving are also reported.",
         why_it_matters: "\
-A compiler may assume that nobody else touches the variable: it may read it once and never again, so that a loop which waits for a \
-flag never ends. What is read may be old, or half of a new value. It works in a hundred test runs, and not in the next.",
+Reads can return stale or torn values. The compiler may hoist a read out of a loop, so a loop that waits for a flag \
+never ends. Failures are intermittent.",
         example: "  task 1: while !done.get() { work(); }
-  task 2: done.set(true);                  // without the lock, or with it if task 1 takes none",
+  task 2: done.set(true);                  // no lock in common with task 1",
         how_to_fix: "\
-Take the same lock around all accesses, reads as well as writes. For a single flag or counter an atomic variable will do, with `Release` \
-where it is written and `Acquire` where it is read.",
+Protect all reads and writes with the same lock. For a single flag or counter, use an atomic with `Release` stores and \
+`Acquire` loads.",
         trace: include_str!("examples/data_race.txt"),
     },
     needs: &[Need::Order, Need::Holds],
@@ -127,7 +126,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         let (races, is_whole) = predicted_races::predict(facts, races.0.keys().copied(), are_one, work.max(LEAST));
         predicted = races.iter().map(|race| tell_predicted(facts, race)).collect();
         if !is_whole {
-            gaps.push(Gap::everywhere("there are more accesses that might race than could be looked at"));
+            gaps.push(Gap::everywhere("the search limit was reached before all possible races were checked"));
         }
     }
     Outcome::new(races.one_for_each_place().map(|race| race.tell(facts)).chain(predicted).collect(), gaps)
@@ -280,11 +279,12 @@ impl Race {
         let name = facts.trace().tables().variables.name(self.variable);
         let [first, second] = [self.first, self.second].map(|event| does(facts, event));
         let locks = [self.first, self.second].map(|event| under(facts, event));
-        let title = format!("{first} `{name}` {}, and {second} it {}: nothing orders the two", locks[0], locks[1]);
-        let fix = format!("take one and the same lock around all accesses of `{name}`; or make it an atomic variable");
+        let title =
+            format!("{first} `{name}` {}, and {second} it {}: the accesses are not synchronized", locks[0], locks[1]);
+        let fix = format!("protect all accesses to `{name}` with the same lock, or make it atomic");
         let mut finding = Finding::new(Class::Happened, Nature::Violation, self.second, title, fix);
-        finding.witness(self.first, format!("{first} `{name}` {}", locks[0]));
-        finding.witness(self.second, format!("{second} `{name}` {}", locks[1]));
+        finding.witness(self.first, format!("{first} {} {}", Words(facts.trace()).accessed(self.first), locks[0]));
+        finding.witness(self.second, format!("{second} {} {}", Words(facts.trace()).accessed(self.second), locks[1]));
         finish(facts, &mut finding);
         finding.acts = vec![Object::Variable(self.variable)];
         finding.count = self.times;
@@ -299,19 +299,25 @@ fn tell_predicted(facts: &Facts<'_>, race: &PredictedRace) -> Finding {
     let locks = race.accesses.map(|event| under(facts, event));
     let turns = race.turns(facts);
     let luck = match turns {
-        Some([before, _]) => format!("their turns at {}", words.lock(facts, before.lock, None)),
-        None => "the order in which tasks took their locks".into(),
+        Some([before, _]) => format!("the acquisition order of {}", words.lock(facts, before.lock, None)),
+        None => "the lock acquisition order".into(),
     };
-    let title =
-        format!("{first} `{name}` {}, and {second} it {}: nothing but {luck} kept the two apart", locks[0], locks[1]);
-    let fix = format!("take one and the same lock around all accesses of `{name}`; or make it an atomic variable");
+    let title = format!(
+        "{first} `{name}` {}, and {second} it {}: only {luck} prevented a race in this run",
+        locks[0], locks[1]
+    );
+    let fix = format!("protect all accesses to `{name}` with the same lock, or make it atomic");
     let mut finding = Finding::new(Class::Predicted, Nature::Violation, race.accesses[1], title, fix);
-    finding.witness(race.accesses[0], format!("{first} `{name}` {}", locks[0]));
+    finding
+        .witness(race.accesses[0], format!("{first} {} {}", Words(facts.trace()).accessed(race.accesses[0]), locks[0]));
     if let Some([before, after]) = turns {
         finding.witness(before.acquire, words.taking(facts, before.acquire));
         finding.witness(after.acquire, words.taking(facts, after.acquire));
     }
-    finding.witness(race.accesses[1], format!("{second} `{name}` {}", locks[1]));
+    finding.witness(
+        race.accesses[1],
+        format!("{second} {} {}", Words(facts.trace()).accessed(race.accesses[1]), locks[1]),
+    );
     finish(facts, &mut finding);
     finding.schedule.clone_from(&race.last);
     finding
@@ -360,17 +366,17 @@ mod tests {
         flag(
             "",
             "",
-            "error data-race: task 1 writes `done` under lock `mu`, and task 2 reads it without a lock: nothing orders the two
-              main.rs:3 task 1 writes `done` under lock `mu`
-              main.rs:7 task 2 reads `done` without a lock",
+            "error data-race: task 1 writes `done` under lock `mu`, and task 2 reads it without a lock: the accesses are not synchronized
+              main.rs:3 task 1 writes `done` = true under lock `mu`
+              main.rs:7 task 2 reads `done` = true without a lock",
         );
         // Nor does another lock help.
         flag(
             "",
             r#"{"ts":10,"task":2,"kind":"lock.acquire","lock":"other","seq":1}"#,
-            "error data-race: task 1 writes `done` under lock `mu`, and task 2 reads it under lock `other`: nothing orders the two
-              main.rs:3 task 1 writes `done` under lock `mu`
-              main.rs:7 task 2 reads `done` under lock `other`",
+            "error data-race: task 1 writes `done` under lock `mu`, and task 2 reads it under lock `other`: the accesses are not synchronized
+              main.rs:3 task 1 writes `done` = true under lock `mu`
+              main.rs:7 task 2 reads `done` = true under lock `other`",
         );
     }
 
@@ -410,16 +416,16 @@ mod tests {
         };
         written(
             3,
-            "error data-race: task 1 reads `x` without a lock, and task 3 writes it without a lock: nothing orders the two
+            "error data-race: task 1 reads `x` without a lock, and task 3 writes it without a lock: the accesses are not synchronized
               main.rs:1 task 1 reads `x` without a lock
               main.rs:3 task 3 writes `x` without a lock
-             error data-race: task 2 reads `x` without a lock, and task 3 writes it without a lock: nothing orders the two
+             error data-race: task 2 reads `x` without a lock, and task 3 writes it without a lock: the accesses are not synchronized
               main.rs:2 task 2 reads `x` without a lock
               main.rs:3 task 3 writes `x` without a lock",
         );
         written(
             2,
-            "error data-race: task 1 reads `x` without a lock, and task 2 writes it without a lock: nothing orders the two
+            "error data-race: task 1 reads `x` without a lock, and task 2 writes it without a lock: the accesses are not synchronized
               main.rs:1 task 1 reads `x` without a lock
               main.rs:3 task 2 writes `x` without a lock",
         );
@@ -447,10 +453,10 @@ mod tests {
         tasks(r#","thread":9"#, "clean data-race");
         tasks(
             "",
-            "error data-race: task 1 writes `x` without a lock, and task 2 writes it without a lock: nothing orders the two
+            "error data-race: task 1 writes `x` without a lock, and task 2 writes it without a lock: the accesses are not synchronized
               main.rs:1 task 1 writes `x` without a lock
               main.rs:2 task 2 writes `x` without a lock
-             error data-race: task 1 writes `x` without a lock, and task 9 writes it without a lock: nothing orders the two
+             error data-race: task 1 writes `x` without a lock, and task 9 writes it without a lock: the accesses are not synchronized
               main.rs:1 task 1 writes `x` without a lock
               main.rs:3 task 9 writes `x` without a lock",
         );
@@ -468,7 +474,7 @@ mod tests {
         check(&format!(
             "{rounds}{END}
 
-            error data-race x5: task 1 writes `x` without a lock, and task 2 writes it without a lock: nothing orders the two
+            error data-race x5: task 1 writes `x` without a lock, and task 2 writes it without a lock: the accesses are not synchronized
               main.rs:1 task 1 writes `x` without a lock
               main.rs:2 task 2 writes `x` without a lock"
         ));
@@ -476,21 +482,17 @@ mod tests {
 
     #[test]
     fn what_is_missing_may_have_ordered_them() {
-        flag(
-            r#","meta":{"filter":"lock=off"}"#,
-            "",
-            "gap data-race: lock events were switched off by PEERSCOPE=lock=off",
-        );
+        flag(r#","meta":{"filter":"lock=off"}"#, "", "gap data-race: lock events were disabled by PEERSCOPE=lock=off");
         flag(
             "",
             r#"{"ts":5,"kind":"lost","events":3}"#,
-            "gap data-race: events were lost while recording, and nothing says whose; what they said is unknown",
+            "gap data-race: events of unknown peers were lost while recording",
         );
         check(
             r#"
             {"ts":1,"task":1,"kind":"var.write","var":"x"}
 
-            gap data-race: the trace is cut off; what came after its end is unknown
+            gap data-race: the trace is truncated; later events are unknown
             "#,
         );
         check(&format!("{END}\nidle data-race: no shared variable is tracked"));

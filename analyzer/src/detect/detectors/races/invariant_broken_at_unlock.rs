@@ -22,17 +22,16 @@ pub const DETECTOR: Detector = Detector {
     summary: "a lock is released while an invariant that it protects does not hold",
     explain: Explain {
         what_it_is: "\
-A change has several steps, and between them an invariant does not hold: the money has left one account and has not come to the other. \
-A task takes the lock for each step, and releases it in between. No variable is ever touched without the lock, and still another task that \
-takes the lock at this moment sees half of a change. The program says itself what must hold, with `invariant!`.",
+A task releases the lock between the steps of an update, for example after debiting one account and before crediting \
+the other. Every access is locked, but other tasks can still see the partial update. The invariant is declared with \
+`invariant!`.",
         why_it_matters: "\
-Locks protect invariants, not variables. Whoever takes the lock relies on what holds while nobody changes anything, and decides on the ground \
-of a state that there should never be: an audit misses money, a peer counts a log that is half written.",
+The next task to acquire the lock acts on inconsistent state: an audit misses money, or a peer reads a half-written \
+log.",
         example: "  task 1: lock; alice -= 1; unlock                                    lock; bob += 1; unlock
   task 2:                            lock; alice + bob == 199; unlock",
         how_to_fix: "\
-Hold the lock from the first step of the change to the last, so that the invariant holds again whenever the lock is released. That is one large \
-critical section instead of several small ones.",
+Make the whole update one critical section, so that the invariant holds whenever the lock is released.",
         trace: include_str!("examples/invariant_broken_at_unlock.txt"),
     },
     needs: &[Need::Order, Need::Holds],
@@ -67,12 +66,14 @@ fn tell(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, wr
     let before = write.is_none().then(|| last_change(facts, &hold)).flatten();
     let title = match (write, before) {
         (Some(_), _) if hold.covers(broken.look) => {
-            format!("{who} releases {lock} while `{name}` does not hold: it {sees} itself")
+            format!("{who} releases {lock} while `{name}` does not hold: it {sees}")
         }
         (Some(_), _) => format!("{who} releases {lock} while `{name}` does not hold: {looker} {sees}"),
         (None, Some(before)) => {
             let before = words.author(before);
-            format!("{lock} is released while `{name}` does not hold: {looker}, who has it after {before}, {sees}")
+            format!(
+                "{lock} is released while `{name}` does not hold: {looker}, which acquires it after {before}, {sees}"
+            )
         }
         (None, None) => format!("{lock} is released while `{name}` does not hold: {looker} {sees}"),
     };
@@ -137,10 +138,10 @@ mod tests {
 
     #[test]
     fn an_audit_between_the_halves_of_a_transfer() {
-        let verdict = "error invariant-broken-at-unlock: task 1 releases lock `bank` while `total` does not hold: task 2 finds alice = 99, bob = 100
-              bank.rs:2 task 1 changes `alice`
+        let verdict = "error invariant-broken-at-unlock: task 1 releases lock `bank` while `total` does not hold: task 2 observes alice = 99, bob = 100
+              bank.rs:2 task 1 writes `alice` = 99
               bank.rs:3 task 1 releases lock `bank`
-              audit.rs:7 task 2 finds alice = 99, bob = 100
+              audit.rs:7 task 2 observes alice = 99, bob = 100
             told elsewhere invariant-violated";
         transfer(SPLIT, verdict);
         // However many see it, it is one release.
@@ -161,9 +162,9 @@ mod tests {
             {"ts":9,"task":1,"kind":"lock.acquire","lock":"bank","seq":2}"#;
         transfer(
             &(own(false, 3) + ends),
-            "error invariant-broken-at-unlock: task 1 releases lock `bank` while `total` does not hold: it finds it so itself
-              bank.rs:2 task 1 changes `alice`
-              bank.rs:3 task 1 finds it so
+            "error invariant-broken-at-unlock: task 1 releases lock `bank` while `total` does not hold: it observes the violation
+              bank.rs:2 task 1 writes `alice` = 99
+              bank.rs:3 task 1 observes the violation
               bank.rs:4 task 1 releases lock `bank`",
         );
     }
@@ -189,9 +190,9 @@ mod tests {
     fn where_the_lock_has_the_state_who_had_it_before_is_named() {
         within_lock(
             "",
-            "error invariant-broken-at-unlock: lock `bank` is released while `total` does not hold: task 2, who has it after task 1, finds sum = 199
+            "error invariant-broken-at-unlock: lock `bank` is released while `total` does not hold: task 2, which acquires it after task 1, observes sum = 199
               bank.rs:2 task 1 releases lock `bank`
-              audit.rs:4 task 2 finds sum = 199
+              audit.rs:4 task 2 observes sum = 199
               audit.rs:6 task 2 releases lock `bank`",
         );
         let mends = r#"{"ts":5,"task":2,"kind":"invariant","name":"total","holds":true}"#;
@@ -204,17 +205,17 @@ mod tests {
             r#"
             {"ts":1,"task":1,"kind":"invariant","name":"total","holds":true}
 
-            gap invariant-broken-at-unlock: the trace is cut off; what came after its end is unknown
+            gap invariant-broken-at-unlock: the trace is truncated; later events are unknown
             "#,
         );
         within_lock(
             r#"{"ts":5,"task":2,"kind":"lost","events":2}"#,
-            "info invariant-broken-at-unlock: lock `bank` is released while `total` does not hold: task 2, who has it after task 1, finds sum = 199
+            "info invariant-broken-at-unlock: lock `bank` is released while `total` does not hold: task 2, which acquires it after task 1, observes sum = 199
               bank.rs:2 task 1 releases lock `bank`
-              audit.rs:4 task 2 finds sum = 199
+              audit.rs:4 task 2 observes sum = 199
               audit.rs:6 task 2 releases lock `bank`
-            gap invariant-broken-at-unlock: events were lost while recording, and nothing says whose; what they said is unknown",
+            gap invariant-broken-at-unlock: events of unknown peers were lost while recording",
         );
-        check(&format!("{END}\nidle invariant-broken-at-unlock: the program evaluates no invariant of its own"));
+        check(&format!("{END}\nidle invariant-broken-at-unlock: no `invariant!` is evaluated"));
     }
 }

@@ -14,20 +14,19 @@ use crate::facts::state::invariants::{Broken, Place};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "invariant-violated",
-    summary: "the program finds that one of its own invariants does not hold",
+    summary: "an `invariant!` check failed",
     explain: Explain {
         what_it_is: "\
-An invariant is what the program relies on at all times: the total of all accounts, one leader a term. With `invariant!` it says so, \
-and looks. Here it looked where nobody could have been in the midst of a change, and the invariant did not hold. (While a task has the \
-lock that protects an invariant, it may break it: whoever looks without that lock proves nothing, and is no more than suspected.)",
+An invariant declared with `invariant!` was false while no update was in progress. A task may temporarily break an \
+invariant while holding the lock that protects it, so a check made without that lock is unconfirmed.",
         why_it_matters: "\
-All that the program does from here on stands on something that is not so. What one sees of it later (a wrong answer, a second leader, a \
-panic) is a consequence, and far from the cause.",
+The program continues with corrupt state. Symptoms such as a wrong result, a second leader or a panic appear far from \
+the root cause.",
         example: "  tasks 1 to 10: transfer money between accounts, and end
   the test: invariant!(\"no money is made or lost\", alice + bob == 200, alice, bob)     // alice = 97, bob = 100",
         how_to_fix: "\
-Look at the changes before it, the latest first: one of them left the invariant broken. Evaluate it in more places, at the end of each change, and \
-the first that fails is close to the cause. If it is evaluated without the lock that protects it, take that lock first.",
+Inspect the preceding writes, latest first. Check the invariant after every update to narrow down the cause, and hold \
+the lock that protects it while checking.",
         trace: include_str!("examples/invariant_violated.txt"),
     },
     needs: &[Need::Order, Need::Holds],
@@ -56,13 +55,15 @@ fn tell(facts: &Facts<'_>, broken: &Broken<'_>) -> Finding {
     let coverage = facts.coverage();
     let is_sure = !coverage.lost && !coverage.damaged && filtered::gaps(facts, &[Kind::LockAcquire]).is_empty();
     let (class, but) = match broken.place {
-        Place::Amid(id) => (Class::Suspected, format!(" (perhaps not for long: whoever has {} may mend it)", lock(id))),
+        Place::Amid(id) => {
+            (Class::Suspected, format!(" (possibly temporary: the holder of {} may restore it)", lock(id)))
+        }
         _ if is_sure => (Class::Happened, String::new()),
-        _ => (Class::Suspected, " (perhaps not for long: whether it was amid a change is unknown)".to_owned()),
+        _ => (Class::Suspected, " (possibly temporary: an update may have been in progress)".to_owned()),
     };
     let sees = broken.sees();
     let title = format!("`{}` does not hold: {who} {sees}{but}", broken.name);
-    let fix = format!("look at the changes before this: one of them has left `{}` broken", broken.name);
+    let fix = format!("inspect the preceding writes: one of them broke `{}`", broken.name);
     let mut finding = Finding::new(class, Nature::Violation, broken.look, title, fix);
     if let Place::Quiet { write: Some(write) } = broken.place {
         finding.witness(write, format!("{} without the lock", words.changing(write)));
@@ -91,9 +92,9 @@ mod tests {
             {{"ts":5,"task":2,"kind":"lock.release","lock":"bank","seq":1}}
             {END}
 
-            error invariant-violated: `total` does not hold: task 2 finds it so
-              bank.rs:1 task 1 changes `alice` without the lock
-              bank.rs:4 task 2 finds it so
+            error invariant-violated: `total` does not hold: task 2 observes the violation
+              bank.rs:1 task 1 writes `alice` = 97 without the lock
+              bank.rs:4 task 2 observes the violation
               because of data-race
             "#
         ));
@@ -122,8 +123,8 @@ mod tests {
         };
         amid(
             &look(2, false),
-            "info invariant-violated: `total` does not hold: task 2 finds it so (perhaps not for long: whoever has lock `bank` may mend it)
-              bank.rs:5 task 2 finds it so",
+            "info invariant-violated: `total` does not hold: task 2 observes the violation (possibly temporary: the holder of lock `bank` may restore it)
+              bank.rs:5 task 2 observes the violation",
         );
         // Who has the lock mends it in time.
         amid(&look(1, false), "clean invariant-broken-at-unlock\nclean invariant-violated");
@@ -136,7 +137,7 @@ mod tests {
             r#"
             {"ts":1,"task":1,"kind":"invariant","name":"total","holds":true}
 
-            gap invariant-violated: the trace is cut off; what came after its end is unknown
+            gap invariant-violated: the trace is truncated; later events are unknown
             "#,
         );
         check(&format!(
@@ -145,10 +146,10 @@ mod tests {
             {{"ts":1,"task":1,"kind":"invariant","name":"total","holds":false,"src":"bank.rs:5"}}
             {END}
 
-            info invariant-violated: `total` does not hold: task 1 finds it so (perhaps not for long: whether it was amid a change is unknown)
-              bank.rs:5 task 1 finds it so
+            info invariant-violated: `total` does not hold: task 1 observes the violation (possibly temporary: an update may have been in progress)
+              bank.rs:5 task 1 observes the violation
             "#
         ));
-        check(&format!("{END}\nidle invariant-violated: the program evaluates no invariant of its own"));
+        check(&format!("{END}\nidle invariant-violated: no `invariant!` is evaluated"));
     }
 }

@@ -19,19 +19,18 @@ use crate::model::{Event, EventId, LineId, VariableId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "lost-update",
-    summary: "a task overwrites what another wrote since it had read the variable",
+    summary: "a read-modify-write overwrites another task's update",
     explain: Explain {
         what_it_is: "\
-A task reads a variable and writes what it has made of that. In between another task has written as well, and that is gone: the second \
-one did not know of it. It looks like one step in the source (`votes += 1`), and is two.",
+A task reads a variable and writes back a value computed from it, overwriting another task's write in between. A \
+statement such as `votes += 1` is not atomic.",
         why_it_matters: "\
-Something that was done has not happened: a vote is not counted, money is missing. A thousand tasks that add 1 each come to 947, and to \
-another sum in each run.",
+Updates disappear: a vote is not counted, or money goes missing. The result varies from run to run.",
         example: "  task 1: reads 5                writes 6
-  task 2:          reads 5                 writes 6     // two were added, one counts",
+  task 2:          reads 5                 writes 6     // should be 7",
         how_to_fix: "\
-Hold one lock from the read to the write, in all tasks that change the variable. For a number, an atomic variable and its `fetch_add` are enough; \
-a `load` and a `store` are not.",
+Hold one lock from the read to the write in every task that updates the variable. For a counter, use an atomic \
+`fetch_add`; a separate `load` and `store` still race.",
         trace: include_str!("examples/lost_update.txt"),
     },
     needs: &[Need::Order],
@@ -123,16 +122,15 @@ fn judge(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let name = trace.tables().variables.name(stale.variable);
     let (who, whose) = (words.author(stale.write), words.author(lost));
-    let title =
-        format!("{who} overwrites `{name}` with what it has made of an older value: the update by {whose} is lost");
+    let title = format!("{who} overwrites `{name}` based on a stale read: the update by {whose} is lost");
     let fix = format!("hold one lock from the read of `{name}` to the write, in all tasks that change it");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, stale.write, title, fix);
     if let Some(read) = read_before(trace.event(lost)) {
-        finding.witness(read, format!("{whose} reads `{name}`"));
+        finding.witness(read, format!("{whose} reads {}", words.accessed(read)));
     }
-    finding.witness(stale.read, format!("{who} reads `{name}`"));
-    finding.witness(lost, format!("{whose} writes `{name}`"));
-    finding.witness(stale.write, format!("{who} writes `{name}`, and knows nothing of that"));
+    finding.witness(stale.read, format!("{who} reads {}", words.accessed(stale.read)));
+    finding.witness(lost, format!("{whose} writes {}", words.accessed(lost)));
+    finding.witness(stale.write, format!("{who} writes {}, overwriting that update", words.accessed(stale.write)));
     finish(facts, &mut finding);
     finding.suffers = vec![(Object::Variable(stale.variable), stale.write)];
     finding
@@ -166,11 +164,11 @@ mod tests {
             "",
             ["6", "6"],
             7,
-            "error lost-update: task 2 overwrites `votes` with what it has made of an older value: the update by task 1 is lost
-              main.rs:1 task 1 reads `votes`
-              main.rs:1 task 1 writes `votes`
-              main.rs:2 task 2 reads `votes`
-              main.rs:2 task 2 writes `votes`, and knows nothing of that
+            "error lost-update: task 2 overwrites `votes` based on a stale read: the update by task 1 is lost
+              main.rs:1 task 1 reads `votes` = 5
+              main.rs:1 task 1 writes `votes` = 6
+              main.rs:2 task 2 reads `votes` = 5
+              main.rs:2 task 2 writes `votes` = 6, overwriting that update
               because of data-race",
         );
     }
@@ -204,7 +202,7 @@ mod tests {
             {"ts":1,"task":1,"kind":"var.read","var":"x","version":1}
             {"ts":2,"task":1,"kind":"var.write","var":"x","version":2}
 
-            gap lost-update: the trace is cut off; what came after its end is unknown
+            gap lost-update: the trace is truncated; later events are unknown
             "#,
         );
         // Another task writes in between, or may have done so; and who nobody can disturb.
@@ -221,7 +219,7 @@ mod tests {
                 "#
             ));
         };
-        let gap = "gap lost-update: nothing says which write a read has seen";
+        let gap = "gap lost-update: the trace does not record which write each read observed";
         update("main.rs:2", "", gap);
         // An atomic `fetch_add` loses nothing.
         update("main.rs:1", "", "clean lost-update");

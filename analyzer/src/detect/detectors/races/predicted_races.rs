@@ -228,13 +228,13 @@ mod tests {
     fn turns_at_a_lock_are_luck() {
         let (story, predicting) = (in_turns("", ""), Thresholds::predicting());
         check(&format!("{story}{END}\n\nclean data-race"));
-        let told = "warning data-race: task 1 writes `x` without a lock, and task 2 writes it without a lock: nothing but their turns at lock `log` kept the two apart
+        let told = "warning data-race: task 1 writes `x` without a lock, and task 2 writes it without a lock: only the acquisition order of lock `log` prevented a race in this run
               main.rs:1 task 1 writes `x` without a lock
-              main.rs:2 task 1 takes lock `log`
-              main.rs:10 task 2 takes lock `log`
+              main.rs:2 task 1 acquires lock `log`
+              main.rs:10 task 2 acquires lock `log`
               main.rs:12 task 2 writes `x` without a lock";
         check_with(&format!("{story}{END}\n\n{told}"), &predicting);
-        let cut = "gap data-race: the trace is cut off; what came after its end is unknown";
+        let cut = "gap data-race: the trace is truncated; later events are unknown";
         check_with(&format!("{story}\n{told}\n{cut}"), &predicting);
     }
 

@@ -9,13 +9,13 @@ use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
-use crate::text::duration::span;
+use crate::text::duration;
 
 const LOOKS: Threshold = Threshold {
     name: "busy-wait.looks",
-    what: "how many looks in vain make a wait of it",
+    what: "minimum number of consecutive polls that see no change",
     default: 100,
-    reason: "a few looks may be a race for a result that is nearly there; a hundred in a row are a loop that waits",
+    reason: "a few polls may be a brief spin; a hundred indicate a wait loop",
 };
 
 /// Who waits goes on when something has changed, and may look again a few times then. Who goes on though nothing has changed has
@@ -25,16 +25,14 @@ const AFTER: usize = 3;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "busy-wait",
-    summary: "a task takes a lock again and again, only to find that nothing has changed",
+    summary: "a task spins on a lock, polling a value that has not changed",
     explain: Explain {
         what_it_is: "\
-A task waits for something that another one will do, but does not sleep meanwhile: it takes the lock, looks, releases \
-the lock and begins anew, as fast as it can. It is found by instrumented variables (`Shared`) that are read again and \
-again and have not changed. What stands in a lock itself, the trace does not show; nor does it tell a loop that looks \
-at a variable without a lock from one that works and asks now and then whether it shall stop.",
+A task repeatedly acquires a lock, reads an unchanged variable and releases the lock, without sleeping. Only tracked \
+variables (`Shared`) are checked, because the trace does not record the contents of a mutex. Polling without a lock is \
+not reported: it is indistinguishable from a worker checking a stop flag.",
         why_it_matters: "\
-The loop uses up a whole core, and does nothing with it. Worse, it holds the lock most of the time, and so keeps out \
-the very tasks that it waits for. The program works, only slowly, and on a busy machine much more so.",
+The loop wastes a core and contends for the lock with the tasks that it is waiting for, which slows the program down.",
         example: "\
 Wait for votes:
   loop {
@@ -42,11 +40,10 @@ Wait for votes:
       if votes.count >= 5 || votes.finished == 10 {
           break;
       }
-  }                         // released, and taken again at once",
+  }                         // released and immediately reacquired",
         how_to_fix: "\
-Wait for a condition variable: `votes = changed.wait(votes)` releases the lock and sleeps until somebody notifies. \
-Whoever changes the votes does so under the lock and calls `notify_all`. A sleep in the loop is no more than a smaller \
-evil.",
+Use a condition variable: `votes = changed.wait(votes)` releases the lock and blocks until notified. Update the votes \
+under the lock and call `notify_all`. Adding a sleep only reduces the cost.",
         trace: include_str!("examples/busy_wait.txt"),
     },
     needs: &[Need::Holds],
@@ -75,18 +72,18 @@ fn judge(facts: &Facts<'_>, watch: &Watch) -> Option<Finding> {
     let lock = words.lock(facts, watch.lock?, first.peer());
     let variable = |id| format!("`{}`", trace.tables().variables.name(id));
     let looked_at = variable(watch.variable);
-    let within = span(last.ts().saturating_sub(first.ts()));
+    let within = duration::format(last.ts().saturating_sub(first.ts()));
     let end = trace.task(watch.task).end.and_then(|end| trace.event(end).typed::<TaskEnd<'_>>());
     let cpu = end.and_then(|end| end.cpu);
-    let cpu = cpu.map_or_else(String::new, |ns| format!("; all in all it used {} of CPU time", span(ns)));
+    let cpu = cpu.map_or_else(String::new, |ns| format!("; its total CPU time is {}", duration::format(ns)));
     let title = format!(
-        "{who} takes {lock} {} times within {within} to look at {looked_at}, and finds nothing changed{cpu}",
+        "{who} acquires {lock} {} times in {within} to poll {looked_at}, and sees no change{cpu}",
         watch.in_vain
     );
-    let fix = format!("wait for a condition variable, and let whoever changes {looked_at} notify it under {lock}");
+    let fix = format!("wait on a condition variable, and notify it after changing {looked_at} under {lock}");
     let mut finding = Finding::new(Class::Happened, Nature::Habit, watch.first, title, fix);
-    finding.witness(watch.first, format!("{who} looks at {looked_at}"));
-    finding.witness(watch.last_in_vain, format!("{who} looks for the last time in vain"));
+    finding.witness(watch.first, format!("{who} reads {looked_at}"));
+    finding.witness(watch.last_in_vain, format!("{who} still sees no change in {looked_at}"));
     if let Some((read, changed)) = watch.saw {
         finding.witness(read, format!("{who} sees that {} has changed", variable(changed)));
     }
@@ -135,9 +132,9 @@ mod tests {
             {{"ts":90003,"task":1,"kind":"log","msg":"elected"}}
             {END}
 
-            warning busy-wait: task 1 takes lock `votes` 199 times within 15.920 us to look at `count`, and finds nothing changed
-              main.rs:20 task 1 looks at `count`
-              main.rs:20 task 1 looks for the last time in vain
+            warning busy-wait: task 1 acquires lock `votes` 199 times in 15.92 µs to poll `count`, and sees no change
+              main.rs:20 task 1 reads `count`
+              main.rs:20 task 1 still sees no change in `count`
               main.rs:20 task 1 sees that `count` has changed
             "#
         ));
@@ -161,7 +158,7 @@ mod tests {
     #[test]
     fn a_cut_may_hide_it() {
         let looks = looks(3, 50, "");
-        check(&format!("{looks}\n\ngap busy-wait: the trace is cut off; what came after its end is unknown"));
+        check(&format!("{looks}\n\ngap busy-wait: the trace is truncated; later events are unknown"));
     }
 
     #[test]

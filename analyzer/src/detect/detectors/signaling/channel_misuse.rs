@@ -20,22 +20,21 @@ use crate::model::{ChannelId, Event, EventId, SourceId, TaskId, Trace};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "channel-misuse",
-    summary: "a channel is closed while others still send on it or wait for a value",
+    summary: "a channel is closed while other tasks still send or receive on it",
     explain: Explain {
         what_it_is: "\
-A task panicked because a channel was closed: it sent on it (Go ends the task; in Rust `send` returns an error, and an `unwrap` does \
-the same), or it waited for a value that could no longer come. Or a channel was closed twice. Or somebody closed it, and nothing \
-orders that after another task's last send: it went well this time.",
+A task panicked after sending or receiving on a closed channel (in Rust, by unwrapping the error), a channel was \
+closed twice, or a close races with another task's last send.",
         why_it_matters: "\
-Whether the close or the send comes first is a matter of a few instructions, so that it shows once in a thousand runs, mostly at the \
-end of a test or of the program. The task that panics takes its work and its locks with it.",
+The outcome depends on timing, so the panic is intermittent and usually occurs during shutdown. The task's work is \
+lost and its locks are poisoned.",
         example: "  task 1: for job in jobs { sender.send(job).unwrap() }
   task 2: receives until it has what it wants, and drops the receiver
   task 1: panics: SendError",
         how_to_fix: "\
-Only who sends closes, and only after all others that send have ended (a wait group, joins). Who wants no more values says so in \
-another way, or goes on receiving. Take a closed channel for the end of the work: `while let Ok(job) = receiver.recv()`, \
-`if sender.send(answer).is_err() { return }`.",
+Close a channel from the sending side, after all senders have finished. A receiver that wants to stop should signal \
+that separately or drain the channel. Treat a closed channel as the end of the work: `while let Ok(job) = \
+receiver.recv()`, `if sender.send(reply).is_err() { return }`.",
         trace: include_str!("examples/channel_misuse.txt"),
     },
     needs: &[Need::Order],
@@ -49,7 +48,7 @@ another way, or goes on receiving. Take a closed channel for the end of the work
 };
 
 const FIX: &str =
-    "close a channel only when all who send on it have ended, and take a closed one for the end of the work";
+    "close a channel only after all senders have finished, and treat a closed channel as the end of the work";
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let closes = Closes::of(facts.trace());
@@ -120,10 +119,10 @@ impl Closes {
                 return None;
             }
             let (one, other) = (words.author(first), words.author(second));
-            let title = format!("{other} closes channel `{}`, which {one} had closed already", name(channel));
+            let title = format!("{other} closes channel `{}`, which {one} had already closed", name(channel));
             let mut finding = Finding::new(Class::Happened, Nature::Violation, second, title, FIX);
             finding.witness(first, format!("{one} closes channel `{}`", name(channel)));
-            finding.witness(second, format!("{other} closes it once more"));
+            finding.witness(second, format!("{other} closes it again"));
             finish(facts, &mut finding);
             Some(finding)
         });
@@ -178,7 +177,7 @@ fn refused(
         let closer = trace.event(close).task().filter(|closer| fallen.get(closer).is_some_and(|deed| *deed < close));
         finding.suffers = closer.map(|closer| (Object::Task(closer), close)).into_iter().collect();
     }
-    finding.witness(refusal.event, format!("{who} finds it closed"));
+    finding.witness(refusal.event, format!("{who} finds channel `{name}` closed"));
     finding.witness(panic.deed(), format!("{who} panics"));
     finish(facts, &mut finding);
     finding.acts = vec![Object::Panic(panic.deed())];
@@ -236,10 +235,10 @@ fn race(facts: &Facts<'_>, channel: ChannelId, send: EventId, close: EventId) ->
     let is_whole = shows_all_of(facts, trace.event(close).source());
     let class = if is_whole { Class::Predicted } else { Class::Suspected };
     let but = if is_whole { "" } else { ", as far as the trace shows" };
-    let title = format!("{closer} closes channel `{name}`, and nothing keeps {sender} from sending after that{but}");
+    let title = format!("{closer} closes channel `{name}`, and nothing prevents {sender} from sending afterwards{but}");
     let mut finding = Finding::new(class, Nature::Violation, send.max(close), title, FIX);
     finding.witness(send, format!("{sender} sends on channel `{name}`"));
-    finding.witness(close, format!("{closer} closes it"));
+    finding.witness(close, format!("{closer} closes channel `{name}`"));
     finish(facts, &mut finding);
     finding
 }
@@ -272,7 +271,7 @@ mod tests {
                {"ts":5,"task":1,"kind":"task.end","how":"panic: SendError"}"#,
             "error channel-misuse: task 1 panicked because it sent on channel `jobs`, which task 2 had closed
                main.rs:1 task 2 closes channel `jobs`
-               main.rs:3 task 1 finds it closed
+               main.rs:3 task 1 finds channel `jobs` closed
                main.rs:3 task 1 panics
              error task-panicked: task 1 panicked: SendError
                main.rs:3 task 1 panics: SendError
@@ -299,7 +298,7 @@ mod tests {
 
             error channel-misuse: task 1 panicked because it waited for a value on channel `answers`, which task 2 had closed
               chan.close task 2 closes channel `answers`
-              main.rs:3 task 1 finds it closed
+              main.rs:3 task 1 finds channel `answers` closed
               task.end task 1 panics
               because of task-panicked
             "#
@@ -329,16 +328,16 @@ mod tests {
         closes(
             r#""tasks":"all""#,
             "",
-            "warning channel-misuse: task 2 closes channel `c`, and nothing keeps task 1 from sending after that
+            "warning channel-misuse: task 2 closes channel `c`, and nothing prevents task 1 from sending afterwards
                main.go:5 task 1 sends on channel `c`
-               main.go:8 task 2 closes it",
+               main.go:8 task 2 closes channel `c`",
         );
         closes(
             "",
             "",
-            "info channel-misuse: task 2 closes channel `c`, and nothing keeps task 1 from sending after that, as far as the trace shows
+            "info channel-misuse: task 2 closes channel `c`, and nothing prevents task 1 from sending afterwards, as far as the trace shows
                main.go:5 task 1 sends on channel `c`
-               main.go:8 task 2 closes it",
+               main.go:8 task 2 closes channel `c`",
         );
     }
 
@@ -364,9 +363,9 @@ mod tests {
             {{"ts":9,"task":2,"kind":"chan.close","chan":"c","src":"main.go:8"}}
             {END}
 
-            error channel-misuse: task 2 closes channel `c`, which task 3 had closed already
+            error channel-misuse: task 2 closes channel `c`, which task 3 had already closed
               main.go:7 task 3 closes channel `c`
-              main.go:8 task 2 closes it once more
+              main.go:8 task 2 closes it again
             "#
         ));
     }
@@ -377,7 +376,7 @@ mod tests {
             r#"
             {"ts":1,"task":1,"kind":"chan.sent","chan":"c","seq":1}
 
-            gap channel-misuse: the trace is cut off; what came after its end is unknown
+            gap channel-misuse: the trace is truncated; later events are unknown
             "#,
         );
         check(&format!("{END}\nidle channel-misuse: no channel is used"));

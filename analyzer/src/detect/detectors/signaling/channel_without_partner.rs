@@ -16,22 +16,21 @@ use crate::model::{ChannelId, EventId, TaskId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "channel-without-partner",
-    summary: "a task waits on a channel of which nobody else uses the other end",
+    summary: "a task waits on a channel whose other end no task uses",
     explain: Explain {
         what_it_is: "\
-A channel without room for another value hands it over only when two tasks meet: one sends, one receives. Here a task waits \
-for its partner, and there has never been one, or the last has ended; often it would have been the partner itself, a few \
-lines further on. It is an error if no task can run and nothing outside the trace can wake one, or if the task made the channel \
-and never passed the receiver on. Otherwise another task may still own the other end, and the finding is unconfirmed.",
+A send on a full or unbuffered channel needs a receiver, and a receive on an empty one needs a sender. Here no other \
+task has used the other end, or all that did have ended. It is an error if no task can run and nothing outside the \
+trace can wake one, or if the task created the channel and never passed the receiver on. Otherwise another task may \
+still own the other end, and the finding is unconfirmed.",
         why_it_matters: "\
-The task never goes on. A runtime that looks for deadlocks sees this only if all tasks of the program sleep: one that spins \
-or serves other requests hides it.",
+The task is blocked forever. A runtime's global deadlock detector misses this as long as any other task is running.",
         example: "  let (send, receive) = mpsc::sync_channel(0);
-  send.send(1);         // waits for somebody who receives
+  send.send(1);         // waits for a receiver
   receive.recv();       // never reached",
         how_to_fix: "\
-Let another task send or receive, and start it before. If the value was to be kept until somebody wants it, give the channel \
-room for it: `sync_channel(1)`, or `channel()`.",
+Spawn the task for the other end first. To buffer the value, give the channel capacity: `sync_channel(1)` or \
+`channel()`.",
         trace: include_str!("examples/channel_without_partner.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds],
@@ -163,29 +162,29 @@ fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool
     let (does, where_to, did) =
         if sends { ("send on", "from which", "received") } else { ("receive from", "on which", "sent") };
     let partner = match &partners.first[..] {
-        [] => format!("{where_to} nobody else has ever {did}"),
-        [one] => format!("whose other end only {} has used, which has ended", words.task(*one)),
+        [] => format!("{where_to} no other task has {did}"),
+        [one] => format!("whose other end was used only by {}, which has ended", words.task(*one)),
         several => {
             let tasks = words.many_tasks(several.iter().copied(), partners.count);
-            format!("whose other end {tasks} have used, which have all ended")
+            format!("whose other end was used by {tasks}, which have all ended")
         }
     };
     let sure = match (nobody_is_left, shows_all(facts, stuck)) {
-        (true, true) => ", and nobody is left who could",
+        (true, true) => ", and no task can end that wait",
         (true, false) => ", and no task in the trace can end that wait",
         (false, _) => "",
     };
     let title = format!("{} waits to {does} channel `{name}`, {partner}{sure}", words.author(wait.begin));
     let fix = match (sends, partners.count == 0) {
-        (true, true) => "receive in another task, started before; or give the channel room for the value",
-        (false, true) => "send from another task, or before receiving if the channel has room",
-        (true, false) => "receive until nobody sends any more; or have the sender hear that nobody receives",
-        (false, false) => "close the channel when the last value was sent: in Rust, drop all its senders",
+        (true, true) => "spawn a receiving task first, or use a buffered channel",
+        (false, true) => "send from another task, or send first on a buffered channel",
+        (true, false) => "receive until all senders finish, or drop the receiver so that the send fails",
+        (false, false) => "close the channel after the last send: in Rust, drop all its senders",
     };
     let class = if nobody_is_left { class_if_hung(facts, stuck) } else { Class::Suspected };
     let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, chains::or_mark(facts, stuck, fix));
     if let Some(made) = made {
-        finding.witness(made, format!("{} makes channel `{name}`", words.author(made)));
+        finding.witness(made, format!("{} creates channel `{name}`", words.author(made)));
     }
     if let Some(end) = partners.last_end {
         finding.witness(end, format!("{} ends", words.author(end)));
@@ -217,8 +216,8 @@ mod tests {
         };
         hidden(
             1,
-            "info channel-without-partner: task 1 waits to send on channel `1`, from which nobody else has ever received
-             main.rs:1 task 1 makes channel `1`
+            "info channel-without-partner: task 1 waits to send on channel `1`, from which no other task has received
+             main.rs:1 task 1 creates channel `1`
              main.rs:2 task 1 waits to send on channel `1`",
         );
         hidden(2, "clean channel-without-partner");
@@ -231,10 +230,10 @@ mod tests {
             {"ts":10,"task":1,"kind":"chan.new","chan":"ctrl-c","src":"main.rs:1"}
             {"ts":20,"task":1,"kind":"chan.recv","chan":"ctrl-c","src":"main.rs:2"}
 
-            error channel-without-partner: task 1 waits to receive from channel `ctrl-c`, on which nobody else has ever sent, and no task in the trace can end that wait
-              main.rs:1 task 1 makes channel `ctrl-c`
+            error channel-without-partner: task 1 waits to receive from channel `ctrl-c`, on which no other task has sent, and no task in the trace can end that wait
+              main.rs:1 task 1 creates channel `ctrl-c`
               main.rs:2 task 1 waits to receive from channel `ctrl-c`
-            gap channel-without-partner: the trace is cut off; what came after its end is unknown
+            gap channel-without-partner: the trace is truncated; later events are unknown
             "#,
         );
     }
@@ -266,7 +265,7 @@ mod tests {
             {{"ts":16,"task":1,"kind":"chan.send","chan":1,"src":"main.rs:2"}}
 
             {verdict}
-            gap channel-without-partner: the trace is cut off; what came after its end is unknown
+            gap channel-without-partner: the trace is truncated; later events are unknown
             "#
         ));
     }
@@ -277,16 +276,16 @@ mod tests {
         partner(
             r#"{"peerscope":1,"unit":"ns","meta":{"tasks":"all"}}"#,
             ends,
-            "error channel-without-partner: task 1 waits to send on channel `1`, whose other end only task 2 has used, which has ended, and nobody is left who could
-              main.rs:1 task 1 makes channel `1`
+            "error channel-without-partner: task 1 waits to send on channel `1`, whose other end was used only by task 2, which has ended, and no task can end that wait
+              main.rs:1 task 1 creates channel `1`
               main.rs:9 task 2 ends
               main.rs:2 task 1 waits to send on channel `1`",
         );
         partner(
             "",
             ends,
-            "error channel-without-partner: task 1 waits to send on channel `1`, whose other end only task 2 has used, which has ended, and no task in the trace can end that wait
-              main.rs:1 task 1 makes channel `1`
+            "error channel-without-partner: task 1 waits to send on channel `1`, whose other end was used only by task 2, which has ended, and no task in the trace can end that wait
+              main.rs:1 task 1 creates channel `1`
               main.rs:9 task 2 ends
               main.rs:2 task 1 waits to send on channel `1`",
         );

@@ -15,23 +15,21 @@ use crate::model::{ConditionId, EventId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "lost-wakeup",
-    summary: "a task waits for a notify that was made before it waited",
+    summary: "a task waits for a notification that was sent before the wait began",
     explain: Explain {
         what_it_is: "\
-A condition variable remembers nothing: a notify wakes those who wait at this moment, and nobody later. Here a task \
-looked at a variable, found that it had to wait, and before it did, another task changed the variable and notified. \
-The task now waits for something that has already come. It is certain where the variable is tracked. Where it is not, \
-it is reported only if the task hangs and every notify came before anybody waited.",
+A condition variable wakes only the tasks that are already waiting. Here another task changed the variable and \
+notified between the waiter's check and its wait. The finding is confirmed if the variable is tracked. Otherwise it is \
+reported only if the task hangs and every notification was sent while no task was waiting.",
         why_it_matters: "\
-The task sleeps until somebody notifies again by chance, or for ever, with whatever else it holds. Whether it happens \
-is a matter of a few instructions, so that it shows once in a thousand runs.",
-        example: "  task 1: while !done {          // looks without the lock
-  task 2:     done = true; condition.notify_all();      // nobody waits yet
-  task 1:     condition.wait(lock) }                    // for ever",
+The task stays blocked until an unrelated notification arrives, or forever. The window is a few instructions long, so \
+the hang is rare.",
+        example: "  task 1: while !done {          // checks without the lock
+  task 2:     done = true; condition.notify_all();      // no waiter yet
+  task 1:     condition.wait(lock) }                    // blocked forever",
         how_to_fix: "\
-Change what others wait for while holding the lock that they wait with, and look at it while holding the same lock, in \
-the loop around the wait. Then nobody can change it between the look and the wait. The notify itself may come before \
-or after the release.",
+Change and check the condition only while holding the lock passed to `wait`, and check it in a loop around the wait. \
+You can notify before or after releasing the lock.",
         trace: include_str!("examples/lost_wakeup.txt"),
     },
     needs: &[Need::WaitGraph, Need::Order],
@@ -110,15 +108,15 @@ fn proved(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, missed: Missed
     let name = trace.tables().conditions.name(condition);
     let who = words.author(wait.begin);
     let title = format!(
-        "{who} waits for a notify of condition `{name}` that came before it waited: \
-         {} had changed `{variable}` since it looked",
+        "{who} waits on condition `{name}` but missed the notification: {} changed `{variable}` between the \
+         check and the wait",
         words.author(write)
     );
-    let fix = format!("change `{variable}`, and look at it, only while holding the lock with which others wait for it");
+    let fix = format!("change and check `{variable}` only while holding the lock passed to `wait`");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, wait.begin, title, fix);
-    finding.witness(look.event, format!("{who} reads `{variable}`, and decides to wait"));
-    finding.witness(write, format!("{} changes `{variable}`", words.author(write)));
-    let nobody = if notify.waiters == Some(0) { ", for which nobody waits yet" } else { "" };
+    finding.witness(look.event, format!("{who} reads {} and decides to wait", words.accessed(look.event)));
+    finding.witness(write, words.changing(write));
+    let nobody = if notify.waiters == Some(0) { ", which has no waiter yet" } else { "" };
     finding.witness(notify.event, format!("{} notifies condition `{name}`{nobody}", words.author(notify.event)));
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
@@ -142,16 +140,14 @@ fn suspected(
     let name = facts.trace().tables().conditions.name(condition);
     let who = words.author(wait.begin);
     let title = format!(
-        "{who} waits for a notify of condition `{name}`, and every one came before it waited \
-         (perhaps it had seen what they told)"
+        "{who} waits on condition `{name}`, but every notification preceded the wait (it may already have \
+         seen those changes)"
     );
-    let fix = "look right before the wait whether there is anything to wait for, and change that only under the lock";
+    let fix = "check the condition immediately before waiting, and change it only under the lock";
     let class = if is_only_hang { chains::class_if_hung(facts, stuck) } else { Class::Suspected };
     let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, fix);
-    finding.witness(
-        last.event,
-        format!("{} notifies condition `{name}`, for which nobody waits", words.author(last.event)),
-    );
+    finding
+        .witness(last.event, format!("{} notifies condition `{name}`, which has no waiter", words.author(last.event)));
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
     finding.acts.extend(is_only_hang.then_some(Object::Task(wait.task)));
@@ -176,11 +172,11 @@ mod tests {
             {"ts":32,"task":1,"kind":"lock.release","lock":"mu","seq":1}
             {"ts":99,"task":2,"kind":"process.end","how":"exit 1"}
 
-            error lost-wakeup: task 1 waits for a notify of condition `c` that came before it waited: task 2 had changed `stop` since it looked
-              main.rs:2 task 1 reads `stop`, and decides to wait
-              main.rs:5 task 2 changes `stop`
-              main.rs:6 task 2 notifies condition `c`, for which nobody waits yet
-              main.rs:3 task 1 waits for a notify of condition `c`
+            error lost-wakeup: task 1 waits on condition `c` but missed the notification: task 2 changed `stop` between the check and the wait
+              main.rs:2 task 1 reads `stop` = false and decides to wait
+              main.rs:5 task 2 writes `stop` = true
+              main.rs:6 task 2 notifies condition `c`, which has no waiter yet
+              main.rs:3 task 1 waits on condition `c`
             "#,
         );
     }
@@ -210,7 +206,7 @@ mod tests {
         {"ts":8,"task":1,"kind":"var.read","var":"jobs","value":0,"version":2}"#;
     const EXITS: &str = r#"{"ts":99,"task":2,"kind":"process.end","how":"exit 0"}"#;
     const JOINS: &str = r#"{"ts":11,"task":2,"kind":"task.join","child":1}"#;
-    const CUT: &str = "gap lost-wakeup: the trace is cut off; what came after its end is unknown";
+    const CUT: &str = "gap lost-wakeup: the trace is truncated; later events are unknown";
 
     #[test]
     fn who_has_seen_the_change_waits_for_the_next_one() {
@@ -221,10 +217,10 @@ mod tests {
 
     #[test]
     fn an_early_notify_explains_the_only_hang() {
-        let suspicion = r#"error lost-wakeup: task 1 waits for a notify of condition `c`, and every one came before it waited (perhaps it had seen what they told)
-            cond.notify task 2 notifies condition `c`, for which nobody waits
-            cond.wait task 1 waits for a notify of condition `c`
-            gap lost-wakeup: the trace is cut off; what came after its end is unknown"#;
+        let suspicion = r#"error lost-wakeup: task 1 waits on condition `c`, but every notification preceded the wait (it may already have seen those changes)
+            cond.notify task 2 notifies condition `c`, which has no waiter
+            cond.wait task 1 waits on condition `c`
+            gap lost-wakeup: the trace is truncated; later events are unknown"#;
         worker(0, "", JOINS, suspicion);
         // Somebody was told something while he waited, so that this is how it is meant to be.
         worker(1, "", JOINS, CUT);
@@ -261,7 +257,7 @@ mod tests {
             {"ts":32,"task":1,"kind":"lock.release","lock":"mu","seq":1}
             {"ts":40,"task":2,"kind":"cond.notify","cond":"c","waiters":1,"seq":2}
 
-            gap lost-wakeup: the trace is cut off; what came after its end is unknown
+            gap lost-wakeup: the trace is truncated; later events are unknown
             "#,
         );
     }
@@ -277,7 +273,7 @@ mod tests {
             {"ts":31,"task":1,"kind":"cond.wait","cond":"c","lock":"mu","for":50000000}
             {"ts":32,"task":1,"kind":"lock.release","lock":"mu","seq":1}
 
-            gap lost-wakeup: the trace is cut off; what came after its end is unknown
+            gap lost-wakeup: the trace is truncated; later events are unknown
             "#,
         );
     }

@@ -16,21 +16,20 @@ use crate::model::{ConditionId, EventId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "notify-one-strands-waiters",
-    summary: "several tasks wait for one change, and only one of them is woken",
+    summary: "several tasks wait for the same change, but only one is notified",
     explain: Explain {
         what_it_is: "\
-Several tasks wait at the same place for the same change. It comes, and is told by `notify_one` (`Signal` in Go), \
-which wakes one of them. That one goes on and leaves things as they are; the others could go on as well, and nobody \
-tells them. It is judged where the variable that they wait for is tracked. Tasks that wait for work are no such case: \
-who is woken takes the job, so that the others have nothing to go on with.",
+Several tasks wait at the same line for a tracked variable to change, and `notify_one` (`Signal` in Go) wakes only \
+one. The condition stays true, but the others are never notified. Work queues are not reported, because the woken task \
+consumes the job.",
         why_it_matters: "\
-The others sleep until somebody notifies again by chance, or for ever. With one waiter all is well, so that it shows \
-only when the program has grown.",
+The other tasks stay blocked until an unrelated notification arrives, or forever. The bug is invisible with a single \
+waiter.",
         example: "  tasks 1, 2, 3: while !ready { condition.wait(lock) }
-  task 4: ready = true; condition.notify_one();      // wakes one; two wait for ever",
+  task 4: ready = true; condition.notify_one();      // wakes one; two wait forever",
         how_to_fix: "\
-Tell all of them: `notify_all` (`Broadcast`). Use `notify_one` only if any one waiter will do, and whoever wakes uses \
-up what it was woken for.",
+Use `notify_all` (`Broadcast` in Go). Use `notify_one` only if the waiters are interchangeable and the woken task \
+consumes the change.",
         trace: include_str!("examples/notify_one_strands_waiters.txt"),
     },
     needs: &[Need::Waits, Need::Order, Need::WaitGraph],
@@ -148,19 +147,19 @@ fn judge(
     let tasks: Vec<_> = story.iter().map(|stranded| stranded.wait.task).collect();
     let (wait, are) = if tasks.len() == 1 { ("waits", "is") } else { ("wait", "are") };
     let title = format!(
-        "{} {wait} for `{variable}` to change, which it did, and {are} never told: \
-         notify_one of condition `{name}` woke {} alone",
+        "{} {wait} for `{variable}`, which changed, but {are} never notified: `notify_one` on condition \
+         `{name}` woke only {}",
         words.tasks(&tasks),
         words.author(wake),
     );
-    let fix = "tell all who wait: notify_all";
+    let fix = "use `notify_all` to wake every waiter";
     let mut finding = Finding::new(class, Nature::Violation, notify.event, title, fix);
     for Stranded { wait, .. } in story.iter().take(LONGEST_STORY) {
         finding.witness(wait.begin, words.waiting(facts, wait));
     }
-    finding.witness(write, format!("{} changes `{variable}`", words.author(write)));
-    finding.witness(notify.event, format!("{} notifies one who waits", words.author(notify.event)));
-    finding.witness(wake, format!("{} wakes, and goes on", words.author(wake)));
+    finding.witness(write, words.changing(write));
+    finding.witness(notify.event, format!("{} notifies one waiter of condition `{name}`", words.author(notify.event)));
+    finding.witness(wake, format!("{} wakes and continues", words.author(wake)));
     finish(facts, &mut finding);
     finding.acts = tasks.into_iter().map(Object::Task).collect();
     Some(finding)
@@ -223,13 +222,13 @@ mod tests {
         gate(
             r#""all":false"#,
             ENDS,
-            "error notify-one-strands-waiters: task 2 waits for `ready` to change, which it did, and is never told: notify_one of condition `gate` woke task 1 alone
-              gate.rs:3 task 2 waits for a notify of condition `gate`
-              gate.rs:7 task 3 changes `ready`
-              gate.rs:8 task 3 notifies one who waits
-              gate.rs:3 task 1 wakes, and goes on
-             info stuck-task: task 2 still waited when the program ended: it waits for a notify of condition `gate`
-               gate.rs:3 task 2 waits for a notify of condition `gate`
+            "error notify-one-strands-waiters: task 2 waits for `ready`, which changed, but is never notified: `notify_one` on condition `gate` woke only task 1
+              gate.rs:3 task 2 waits on condition `gate`
+              gate.rs:7 task 3 writes `ready` = 1
+              gate.rs:8 task 3 notifies one waiter of condition `gate`
+              gate.rs:3 task 1 wakes and continues
+             info stuck-task: task 2 was still blocked when the program ended: it waits on condition `gate`
+               gate.rs:3 task 2 waits on condition `gate`
                because of notify-one-strands-waiters",
         );
     }
@@ -284,7 +283,7 @@ mod tests {
         gate(
             r#""all":false"#,
             r#"{"ts":23,"task":1,"kind":"lock.release","lock":"mu","seq":4}"#,
-            "gap notify-one-strands-waiters: the trace is cut off; what came after its end is unknown",
+            "gap notify-one-strands-waiters: the trace is truncated; later events are unknown",
         );
         let tells = r#"{"ts":22,"task":1,"kind":"cond.notify","cond":"gate","all":false,"waiters":1,"seq":2}"#;
         gate(r#""all":false"#, &format!("{tells}{ENDS}"), "clean notify-one-strands-waiters");
@@ -297,7 +296,7 @@ mod tests {
             {"ts":23,"task":1,"kind":"lock.release","lock":"mu","seq":4}
             {"ts":24,"task":1,"kind":"task.end","how":"ok"}
             {"ts":25,"task":3,"kind":"log","msg":"one is told"}"#;
-        let cut = "gap notify-one-strands-waiters: the trace is cut off; what came after its end is unknown";
+        let cut = "gap notify-one-strands-waiters: the trace is truncated; later events are unknown";
         gate(r#""all":false"#, runs_on, cut);
     }
 

@@ -21,20 +21,20 @@ use crate::model::{ConditionId, Event, EventId, LockId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "notify-without-lock",
-    summary: "what others wait for is changed without their lock, so that the notify can come too early",
+    summary: "a wait condition is changed without the lock, so a notification can be lost",
     explain: Explain {
         what_it_is: "\
-Some tasks take a lock, look at a variable and wait for a condition variable if it is not as they want it. Another one changes that \
-variable and notifies, and has not taken the lock for it. All went well here. But the change and the notify can also come when a task has \
-looked and does not wait yet. (To notify after the lock was released is fine.)",
+A waiter checks a variable under a lock and then waits on a condition variable. Another task changes the variable \
+without that lock and notifies. No wakeup was lost in this run, but both steps can happen between the check and the \
+wait. Notifying after releasing the lock is fine.",
         why_it_matters: "\
-Then nobody hears the notify, and the task sleeps though what it waits for is there: for ever, if no other notify follows. That moment is \
-short, so that it happens once in many thousand runs.",
+The waiter misses the notification and stays blocked although its condition is true. The window is short, so the hang \
+is rare.",
         example: "  task 1: let mut state = lock(); while !stop.get() { state = changed.wait(state) }
   task 2: stop.set(true); changed.notify_all();       // between `stop.get()` and `wait`",
         how_to_fix: "\
-Take the lock, change the variable, release the lock, notify. This holds for atomic variables as well: what counts is that the change \
-cannot come between the look and the wait.",
+Change the variable while holding the lock, then notify. This also applies to atomics: the change must not happen \
+between the check and the wait.",
         trace: include_str!("examples/notify_without_lock.txt"),
     },
     needs: &[Need::Waits, Need::Holds, Need::Order],
@@ -141,13 +141,14 @@ impl Missable {
         let lock = words.lock(facts, self.lock, trace.event(self.write).peer());
         let (who, waiter) = (words.author(self.write), words.waiter(&self.wait));
         let title = format!(
-            "{who} changes `{variable}` without {lock}, and notifies condition `{condition}`: {waiter} can miss both between its look and its wait"
+            "{who} changes `{variable}` without {lock}, and notifies condition `{condition}`: {waiter} can miss \
+             both between its check and its wait"
         );
-        let fix = format!("change `{variable}` while holding {lock}; the notify may come when it is released");
+        let fix = format!("change `{variable}` while holding {lock}; notifying after the release is fine");
         let mut finding = Finding::new(Class::Happened, Nature::Habit, self.notify, title, fix);
-        finding.witness(self.look.event, format!("{waiter} reads `{variable}` under {lock}"));
+        finding.witness(self.look.event, format!("{waiter} reads {} under {lock}", words.accessed(self.look.event)));
         finding.witness(self.wait.begin, words.waiting(facts, &self.wait));
-        finding.witness(self.write, format!("{who} writes `{variable}` without {lock}"));
+        finding.witness(self.write, format!("{who} writes {} without {lock}", words.accessed(self.write)));
         finding.witness(self.notify, format!("{who} notifies condition `{condition}`"));
         finish(facts, &mut finding);
         finding.count = self.times;
@@ -192,10 +193,10 @@ mod tests {
             "",
             WRITE,
             END,
-            "warning notify-without-lock: task 2 changes `stop` without lock `mu`, and notifies condition `changed`: task 1 can miss both between its look and its wait
-              main.rs:2 task 1 reads `stop` under lock `mu`
-              main.rs:3 task 1 waits for a notify of condition `changed`
-              main.rs:7 task 2 writes `stop` without lock `mu`
+            "warning notify-without-lock: task 2 changes `stop` without lock `mu`, and notifies condition `changed`: task 1 can miss both between its check and its wait
+              main.rs:2 task 1 reads `stop` = false under lock `mu`
+              main.rs:3 task 1 waits on condition `changed`
+              main.rs:7 task 2 writes `stop` = true without lock `mu`
               main.rs:8 task 2 notifies condition `changed`",
         );
     }
@@ -219,7 +220,7 @@ mod tests {
 
     #[test]
     fn after_a_cut_it_is_not_clean() {
-        let cut = "gap notify-without-lock: the trace is cut off; what came after its end is unknown";
+        let cut = "gap notify-without-lock: the trace is truncated; later events are unknown";
         waits_for_flag("", &[TAKE, WRITE, LET_GO].join("\n"), "", cut);
         check(&format!("{END}\nidle notify-without-lock: no task waits for a condition variable"));
     }

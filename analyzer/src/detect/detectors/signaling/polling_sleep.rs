@@ -11,36 +11,34 @@ use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::model::{EventId, TaskId, Trace, VariableId};
-use crate::text::duration::span;
+use crate::text::duration;
 
 const WAKES: Threshold = Threshold {
     name: "polling-sleep.wakes",
-    what: "how many wakes for nothing make a habit of it",
+    what: "minimum number of wakeups that see no change",
     default: 3,
-    reason: "once or twice may be a retry; whoever wakes three times for nothing polls",
+    reason: "one or two may be retries; three indicate polling",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "polling-sleep",
-    summary: "a task waits for a change by sleeping and looking, again and again",
+    summary: "a task polls for a change in a sleep loop",
     explain: Explain {
         what_it_is: "\
-A task waits for something that another one will do: it looks, sleeps for a fixed time, and looks again, until it has \
-happened. It is found by instrumented variables (`Shared`) that have not changed between the looks. A task that does \
-something in each turn (a heartbeat, a retry) does not wait, nor does one that only asks whether it shall end. One that comes back to the \
-same look afterwards may be a ticker that had nothing to do for some turns: that is no more than a suspicion.",
+A task alternates between reading a tracked variable (`Shared`) and sleeping until the value changes. Loops that do \
+work in each iteration (heartbeats, retries) or only check a stop flag are not reported. If the task returns to the \
+same read afterwards, it may be an idle ticker, and the finding is `info`.",
         why_it_matters: "\
-The time to sleep is a magic constant that is always wrong. If it is long, the task goes on long after it could have: \
-that time is lost in each round, and it adds up over calls. If it is short, the task wakes mostly for nothing.",
+A long polling interval adds latency to every wait. A short one wastes CPU time on needless wakeups.",
         example: "\
 Wait for votes:
   while *votes.lock().unwrap() < 5 {
       thread::sleep(Duration::from_millis(50));     // the fifth vote may come right after this begins
   }",
         how_to_fix: "\
-Wait for a condition variable, which wakes the task at the very moment: `votes = changed.wait(votes)` in a loop, and \
-`notify_all` by whoever changes the votes, under the same lock. For a single result a channel will do.",
+Use a condition variable: call `votes = changed.wait(votes)` in a loop, and `notify_all` after updating the votes \
+under the same lock. For a single result, use a channel.",
         trace: include_str!("examples/polling_sleep.txt"),
     },
     needs: &[Need::Holds],
@@ -110,26 +108,26 @@ fn judge(
     let change = last.filter(|write| *write > watch.last_in_vain);
     let late = change.map_or_else(String::new, |write| {
         let lost = trace.event(read).ts().saturating_sub(trace.event(write).ts());
-        format!(", and sees the change {} after it was made", span(lost))
+        format!(" and sees the change {} late", duration::format(lost))
     });
     let last_look = trace.event(watch.first).src().and_then(|src| looks.get(&(watch.task, src)));
     let (class, doubt) = match last_look.is_some_and(|last| *last > read) {
-        true => (Class::Suspected, " (unless it does something there by turns: it comes back to the same line)"),
+        true => (Class::Suspected, " (unconfirmed: it returns to the same line, so it may be a ticker)"),
         false => (Class::Happened, ""),
     };
     let vain = watch.woken_in_vain;
-    let title = format!("{who} waits for {name} by sleeping: it wakes {vain} times for nothing{late}{doubt}");
-    let fix = format!("wait for a condition variable, and let whoever changes {name} notify it");
+    let title = format!("{who} polls {name} in a sleep loop: it wakes {vain} times needlessly{late}{doubt}");
+    let fix = format!("wait on a condition variable, and notify it after changing {name}");
     let mut finding = Finding::new(class, Nature::Habit, watch.first, title, fix);
-    finding.witness(watch.first, format!("{who} looks at `{}`", trace.tables().variables.name(watch.variable)));
+    finding.witness(watch.first, format!("{who} reads {}", words.accessed(watch.first)));
     let slept = trace.line_events(trace.event(watch.last_in_vain).line()?).after(watch.last_in_vain).iter();
     let slept =
         slept.take_while(|event| *event < read).find(|event| matches!(trace.event(*event).body(), Body::Sleep(_)));
     if let Some(sleep) = slept {
-        finding.witness(sleep, format!("{who} has seen nothing new, and sleeps once more"));
+        finding.witness(sleep, format!("{who} sees no change and sleeps again"));
     }
     if let Some(write) = change {
-        finding.witness(write, format!("{} changes {name}", words.author(write)));
+        finding.witness(write, words.changing(write));
     }
     finding.witness(read, format!("{who} sees that {name} has changed"));
     finish(facts, &mut finding);
@@ -184,10 +182,10 @@ mod tests {
             {GOES_ON}
             {END}
 
-            warning polling-sleep: task 1 waits for `count` by sleeping: it wakes 3 times for nothing, and sees the change 500.010 us after it was made
-              main.rs:20 task 1 looks at `count`
-              main.rs:23 task 1 has seen nothing new, and sleeps once more
-              main.rs:9 task 2 changes `count`
+            warning polling-sleep: task 1 polls `count` in a sleep loop: it wakes 3 times needlessly and sees the change 500.01 µs late
+              main.rs:20 task 1 reads `count`
+              main.rs:23 task 1 sees no change and sleeps again
+              main.rs:9 task 2 writes `count`
               main.rs:20 task 1 sees that `count` has changed
             "#
         ));
@@ -204,10 +202,10 @@ mod tests {
             {{"ts":90000002,"task":1,"kind":"log","msg":"still the leader"}}
             {END}
 
-            info polling-sleep: task 1 waits for `count` by sleeping: it wakes 3 times for nothing, and sees the change 500.010 us after it was made (unless it does something there by turns: it comes back to the same line)
-              main.rs:20 task 1 looks at `count`
-              main.rs:23 task 1 has seen nothing new, and sleeps once more
-              main.rs:9 task 2 changes `count`
+            info polling-sleep: task 1 polls `count` in a sleep loop: it wakes 3 times needlessly and sees the change 500.01 µs late (unconfirmed: it returns to the same line, so it may be a ticker)
+              main.rs:20 task 1 reads `count`
+              main.rs:23 task 1 sees no change and sleeps again
+              main.rs:9 task 2 writes `count`
               main.rs:20 task 1 sees that `count` has changed
             "#
         ));
@@ -235,6 +233,6 @@ mod tests {
     #[test]
     fn a_cut_may_hide_it() {
         let polls = polls(2, "");
-        check(&format!("{polls}\n\ngap polling-sleep: the trace is cut off; what came after its end is unknown"));
+        check(&format!("{polls}\n\ngap polling-sleep: the trace is truncated; later events are unknown"));
     }
 }

@@ -15,22 +15,20 @@ use crate::model::{EventId, GroupId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "wait-group-add-after-wait",
-    summary: "a task adds itself to a wait group for which another may have waited already",
+    summary: "a wait group's `add` races with its `wait`",
     explain: Explain {
         what_it_is: "\
-A wait group lets those pass who wait as soon as its count is zero, and before the first `add` it is. Here a task adds \
-to an empty group, and nothing makes that come before the wait: mostly because the task adds itself, after it was \
-started. If it comes too late, the wait is over before the work has begun. An `add` that follows the wait by design \
-(the next round of the same group) is no such case.",
+`wait` returns whenever the counter is zero, including before the first `add`. Here an `add` to an empty group is not \
+ordered before the wait, usually because the spawned task calls it. An `add` that is ordered after the wait, to reuse \
+the group, is not reported.",
         why_it_matters: "\
-The program goes on with results that are not there yet, or ends before its tasks have. It depends on who is faster: \
-mostly the one who spawns, under load sometimes not.",
+Depending on scheduling, the program continues with missing results or exits before its tasks finish.",
         example: "  for peer in peers {
-      spawn: group.add(1); ask(peer); group.done();      // may run after the wait
+      spawn: group.add(1); call(peer); group.done();     // may run after the wait
   }
-  group.wait();                                          // finds nobody to wait for",
+  group.wait();                                          // counter is 0: returns at once",
         how_to_fix: "\
-Call `add` before the task is spawned, in the task that spawns it.",
+Call `add` in the parent before spawning the task, so that it happens before the wait.",
         trace: include_str!("examples/wait_group_add_after_wait.txt"),
     },
     needs: &[Need::Order],
@@ -71,18 +69,18 @@ fn judge(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     let (waits, adds) = (words.author(worst.pass), words.author(worst.add.event));
     let name = trace.tables().groups.name(id);
     let (class, title) = if worst.too_late {
-        let title = format!("{waits} does not wait for {adds}, which adds itself to group `{name}` only afterwards");
+        let title = format!("{waits} does not wait for {adds}, which adds itself to group `{name}` too late");
         (Class::Happened, title)
     } else {
         let title = format!(
-            "{waits} may pass group `{name}` before {adds} has added itself to it: this time it was quick enough"
+            "{waits} can finish waiting for group `{name}` before {adds} adds itself, although it did not in this run"
         );
         (Class::Predicted, title)
     };
-    let fix = "call `add` before the task is spawned, in the task that spawns it";
+    let fix = "call `add` in the parent, before spawning the task";
     let mut finding = Finding::new(class, Nature::Violation, worst.add.event, title, fix);
-    let passes = if worst.too_late { ", with nobody left to wait for" } else { "" };
-    finding.witness(worst.pass, format!("{waits} passes group `{name}`{passes}"));
+    let passes = if worst.too_late { ", whose counter is 0" } else { "" };
+    finding.witness(worst.pass, format!("{waits} finishes waiting for group `{name}`{passes}"));
     finding.witness(worst.add.event, format!("{adds} adds {} to group `{name}`, which is empty", worst.add.by));
     finish(facts, &mut finding);
     finding.count = unordered.iter().filter(|unordered| unordered.too_late == worst.too_late).count();
@@ -145,9 +143,9 @@ mod tests {
             {"ts":6,"task":1,"kind":"group.pass","group":"g","seq":2,"src":"main.rs:9"}
             {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
 
-            warning wait-group-add-after-wait: task 1 may pass group `g` before task 2 has added itself to it: this time it was quick enough
+            warning wait-group-add-after-wait: task 1 can finish waiting for group `g` before task 2 adds itself, although it did not in this run
               main.rs:4 task 2 adds 1 to group `g`, which is empty
-              main.rs:9 task 1 passes group `g`
+              main.rs:9 task 1 finishes waiting for group `g`
             "#,
         );
     }
@@ -222,7 +220,7 @@ mod tests {
             {"ts":1,"task":1,"kind":"group.add","group":"g","n":1,"now":1,"seq":1}
             {"ts":2,"task":1,"kind":"group.wait","group":"g","now":1}
 
-            gap wait-group-add-after-wait: the trace is cut off; what came after its end is unknown
+            gap wait-group-add-after-wait: the trace is truncated; later events are unknown
             "#,
         );
     }
@@ -242,9 +240,9 @@ mod tests {
             {"ts":6,"task":1,"kind":"group.pass","group":"g","seq":2,"src":"main.rs:9"}
             {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
 
-            warning wait-group-add-after-wait: task 1 may pass group `g` before task 2 has added itself to it: this time it was quick enough
+            warning wait-group-add-after-wait: task 1 can finish waiting for group `g` before task 2 adds itself, although it did not in this run
               main.rs:4 task 2 adds 1 to group `g`, which is empty
-              main.rs:9 task 1 passes group `g`
+              main.rs:9 task 1 finishes waiting for group `g`
             "#,
         );
     }

@@ -15,20 +15,19 @@ use crate::model::GroupId;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "wait-group-misuse",
-    summary: "a wait group's count falls below zero: somebody is done once too often",
+    summary: "a wait group's counter becomes negative",
     explain: Explain {
         what_it_is: "\
-A wait group counts those who are still to be done. Here somebody says that it is done although nobody is left to wait \
-for: it says so twice, or nobody has added it.",
+A task calls `done` when the counter is already zero. Either it calls `done` twice, or the matching `add` is missing.",
         why_it_matters: "\
-Go panics (`negative WaitGroup counter`), and so does the tracked `WaitGroup`. Where a count just goes on below zero, \
-the next round ends too early, while one of its tasks still works.",
+Go panics (`negative WaitGroup counter`), and so does the tracked `WaitGroup`. In implementations that allow a \
+negative counter, the next wait returns too early.",
         example: "  group.add(1);
   spawn: if failed { group.done(); }      // and does not return
          group.done();                    // twice",
         how_to_fix: "\
-Say `done` in one place, that each way out passes: `defer group.Done()` in Go, a guard that does it when dropped in \
-Rust. Call `add` once for each task, before it starts.",
+Call `done` once on every exit path, with `defer group.Done()` in Go or a drop guard in Rust. Call `add` once per \
+task, before spawning it.",
         trace: include_str!("examples/wait_group_misuse.txt"),
     },
     needs: &[Need::Order],
@@ -42,7 +41,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let groups = facts.wait_groups();
     let mut gaps = missing_parts(facts);
     if groups.values().flat_map(|group| &group.changes).any(|change| change.now.is_none()) {
-        let why = "`group.*` without `now`: whether a count fell below zero is unknown";
+        let why = "`group.*` without `now`: a negative counter cannot be detected";
         gaps.push(Gap::everywhere(why));
     }
     Outcome::new(groups.iter().filter_map(|(id, group)| judge(facts, *id, group)).collect(), gaps)
@@ -55,15 +54,15 @@ fn judge(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     let words = Words(facts.trace());
     let (who, name) = (words.author(first.event), facts.trace().tables().groups.name(id));
     let now = first.now.unwrap_or_default();
-    let title = format!("{who} is done once too often with group `{name}`, whose count falls to {now}");
-    let fix = "say `done` once for each `add`, in one place that every way out passes";
+    let title = format!("{who} calls `done` too often on group `{name}`, whose counter drops to {now}");
+    let fix = "call `done` exactly once for each `add`, on every exit path";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, first.event, title, fix);
     let done =
         group.changes.iter().take_while(|change| change.event < first.event).filter(|change| change.by < 0).last();
     if let Some(done) = done {
-        finding.witness(done.event, format!("{} is done with group `{name}`", words.author(done.event)));
+        finding.witness(done.event, format!("{} calls `done` on group `{name}`", words.author(done.event)));
     }
-    finding.witness(first.event, format!("{who} is done with group `{name}`, for which nobody is left to wait"));
+    finding.witness(first.event, format!("{who} calls `done` on group `{name}`; the counter is now {now}"));
     finish(facts, &mut finding);
     finding.count += below.count();
     // If it falls by that, it says so next.
@@ -85,8 +84,8 @@ mod tests {
             {"ts":4,"task":2,"kind":"task.end","how":"panic: negative WaitGroup counter"}
             {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
 
-            error wait-group-misuse: task 2 is done once too often with group `votes`, whose count falls to -1
-              main.rs:5 task 2 is done with group `votes`, for which nobody is left to wait
+            error wait-group-misuse: task 2 calls `done` too often on group `votes`, whose counter drops to -1
+              main.rs:5 task 2 calls `done` on group `votes`; the counter is now -1
             error task-panicked: task 2 panicked: negative WaitGroup counter
               main.rs:5 task 2 panics: negative WaitGroup counter
               because of wait-group-misuse
@@ -116,8 +115,8 @@ mod tests {
             r#"
             {"ts":3,"task":2,"kind":"group.done","group":1}
 
-            gap wait-group-misuse: the trace is cut off; what came after its end is unknown
-            gap wait-group-misuse: `group.*` without `now`: whether a count fell below zero is unknown
+            gap wait-group-misuse: the trace is truncated; later events are unknown
+            gap wait-group-misuse: `group.*` without `now`: a negative counter cannot be detected
             "#,
         );
     }

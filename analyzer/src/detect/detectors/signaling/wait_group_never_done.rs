@@ -17,20 +17,19 @@ use crate::text::enumerate;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "wait-group-never-done",
-    summary: "a task waits for a wait group of which somebody will never be done",
+    summary: "a task waits for a wait group whose counter never reaches zero",
     explain: Explain {
         what_it_is: "\
-A task waits until all of a group are done, and some never will be: they have ended without saying so, or wait \
-themselves, and nobody else is left. It is certain if the trace says that it shows all tasks; else somebody whom it \
-does not show may still say it, so that it is a suspicion.",
+A task waits for a wait group whose remaining members are blocked or have ended without calling `done`. The finding is \
+unconfirmed if the trace may not include all tasks.",
         why_it_matters: "\
-The task never goes on, with whatever it holds, though all the work may have been done long ago.",
+The task is blocked forever and never releases its locks, even if all the work has finished.",
         example: "  group.add(1);
-  spawn: if let Err(error) = work() { return; }      // without being done
+  spawn: if let Err(error) = work() { return; }      // skips `done`
          group.done();",
         how_to_fix: "\
-Let every way out pass `done`: `defer group.Done()` in Go, a guard that does it when dropped in Rust; panics take that \
-way as well. And add no more than there are tasks.",
+Call `done` on every exit path, including panics, with `defer group.Done()` in Go or a drop guard in Rust. Match the \
+count passed to `add` to the number of tasks.",
         trace: include_str!("examples/wait_group_never_done.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds],
@@ -91,22 +90,22 @@ fn judge(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
     let stuck = facts.wait_graph().of(wait.task);
     let Missing { count, last_add, ended } = missing;
     let missing = match *count {
-        Some(1) => "of which 1 is not done".to_owned(),
-        Some(missing) if missing > 1 => format!("of which {missing} are not done"),
-        _ => "which is not done".to_owned(),
+        Some(1) => "whose counter is still 1".to_owned(),
+        Some(missing) if missing > 1 => format!("whose counter is still {missing}"),
+        _ => "which has not finished".to_owned(),
     };
     let name = match wait.on {
         WaitOn::Group(group) => trace.tables().groups.name(group),
         _ => Default::default(),
     };
     let sure = stuck.is_some_and(|stuck| shows_all(facts, stuck));
-    let left = if sure { "nobody is left who could be" } else { "no task in the trace can finish it" };
+    let left = if sure { "no task can finish it" } else { "no task in the trace can finish it" };
     let title = format!("{} waits for group `{name}`, {missing}, and {left}", words.author(wait.begin));
     let fix = if ended.is_empty() {
-        "add no more than will be done, and let every way out pass `done`".to_owned()
+        "match each `add` with a `done` on every exit path".to_owned()
     } else {
         let tasks: Vec<_> = ended.iter().map(|(task, _)| words.task(*task)).collect();
-        format!("let every way out of {} pass `done`", enumerate(&tasks))
+        format!("call `done` on every exit path of {}", enumerate(&tasks))
     };
     let class = stuck.map_or(Class::Suspected, |stuck| class_if_hung(facts, stuck));
     let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, fix);
@@ -114,7 +113,7 @@ fn judge(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
         finding.witness(add.event, format!("{} adds {} to group `{name}`", words.author(add.event), add.by));
     }
     for (_, end) in ended {
-        finding.witness(*end, format!("{} ends without having been done", words.author(*end)));
+        finding.witness(*end, format!("{} ends without calling `done`", words.author(*end)));
     }
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
@@ -157,7 +156,7 @@ mod tests {
         ));
     }
 
-    const GAP: &str = "gap wait-group-never-done: the trace is cut off; what came after its end is unknown";
+    const GAP: &str = "gap wait-group-never-done: the trace is truncated; later events are unknown";
 
     #[test]
     fn a_worker_that_ends_early_is_never_done() {
@@ -166,14 +165,14 @@ mod tests {
             r#","meta":{"tasks":"all"}"#,
             ends,
             &format!(
-                "error wait-group-never-done: task 1 waits for group `work`, of which 1 is not done, and nobody is left who could be
+                "error wait-group-never-done: task 1 waits for group `work`, whose counter is still 1, and no task can finish it
                   main.rs:2 task 1 adds 1 to group `work`
                   main.rs:9 task 1 waits for group `work` to finish
-                  main.rs:5 task 2 ends without having been done
-                error stuck-task: task 1 waits for group `work` to finish, and nobody is left who could end that
+                  main.rs:5 task 2 ends without calling `done`
+                error stuck-task: task 1 waits for group `work` to finish, and no task can end the wait
                   main.rs:9 task 1 waits for group `work` to finish
                   because of wait-group-never-done
-                gap stuck-task: the trace is cut off; what came after its end is unknown
+                gap stuck-task: the trace is truncated; later events are unknown
                 {GAP}"
             ),
         );
@@ -181,10 +180,10 @@ mod tests {
             "",
             ends,
             &format!(
-                "error wait-group-never-done: task 1 waits for group `work`, of which 1 is not done, and no task in the trace can finish it
+                "error wait-group-never-done: task 1 waits for group `work`, whose counter is still 1, and no task in the trace can finish it
                   main.rs:2 task 1 adds 1 to group `work`
                   main.rs:9 task 1 waits for group `work` to finish
-                  main.rs:5 task 2 ends without having been done
+                  main.rs:5 task 2 ends without calling `done`
                 {GAP}"
             ),
         );

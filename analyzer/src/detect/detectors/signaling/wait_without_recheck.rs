@@ -17,20 +17,18 @@ use crate::text::enumerate;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "wait-without-recheck",
-    summary: "a task wakes from a condition variable, and goes on though nothing has changed",
+    summary: "a task continues after a condition variable wait although its condition is unchanged",
     explain: Explain {
         what_it_is: "\
-A task looks at some variables, finds that it has to wait, and waits for a condition variable. It wakes while they are \
-as they were, and goes on all the same: it does not look again, or does not heed what it sees. It is judged where the \
-variables are tracked, and all that the lock protects is.",
+A task checks some variables and waits on a condition variable. It wakes while they are unchanged and continues \
+anyway. This is checked only if all state protected by the lock is tracked.",
         why_it_matters: "\
-To be woken says only that it is worth another look. The notify may have been meant for somebody else, a third task \
-may have been faster, and condition variables wake without any reason now and then. The task acts on something that is \
-not so: a candidate that leads without a majority.",
-        example: "  if votes < majority { condition.wait(lock); }      // woken by a refusal
+A wakeup does not imply that the condition is true: it may be spurious or meant for another waiter, or another task \
+may have run first. For example, a candidate becomes leader without a majority.",
+        example: "  if votes < majority { condition.wait(lock); }      // woken by a denied vote
   become_leader();",
         how_to_fix: "\
-Wait in a loop that looks again each time: `while votes < majority { ... }`, or `wait_while`, which is that loop.",
+Recheck the condition in a loop: `while votes < majority { ... }`, or use `wait_while`.",
         trace: include_str!("examples/wait_without_recheck.txt"),
     },
     needs: &[Need::Waits, Need::Holds, Need::Order],
@@ -140,21 +138,20 @@ fn judge(facts: &Facts<'_>, woken: &Woken) -> Finding {
     let mut variables: Vec<_> =
         looks.all.iter().map(|look| format!("`{}`", trace.tables().variables.name(look.variable))).collect();
     variables.reverse();
-    let (variables, are) =
-        (enumerate(&variables), if variables.len() == 1 { "is as it was" } else { "are as they were" });
+    let (variables, are) = (enumerate(&variables), if variables.len() == 1 { "is unchanged" } else { "are unchanged" });
     let name = condition(wait).map(|condition| trace.tables().conditions.name(condition)).unwrap_or_default();
     let who = words.author(*wake);
-    let title =
-        format!("{who} wakes from condition `{name}` and goes on, though {variables} {are} when it decided to wait");
-    let fix = "wait in a loop that looks again: `while`, not `if`; or `wait_while`";
+    let title = format!(
+        "{who} wakes from condition `{name}` and continues, although {variables} {are} since it decided to wait"
+    );
+    let fix = "recheck the condition in a loop: use `while` instead of `if`, or `wait_while`";
     let mut finding = Finding::new(Class::Happened, Nature::Habit, *went_on, title, fix);
     for look in &looks.all {
-        let variable = trace.tables().variables.name(look.variable);
-        finding.witness(look.event, format!("{who} reads `{variable}`, and decides to wait"));
+        finding.witness(look.event, format!("{who} reads {} and decides to wait", words.accessed(look.event)));
     }
     finding.witness(wait.begin, words.waiting(facts, wait));
-    finding.witness(*wake, format!("{who} wakes; nobody has written {variables} since"));
-    finding.witness(*went_on, format!("{who} lets go of the lock without having waited again"));
+    finding.witness(*wake, format!("{who} wakes; no task has written {variables} since"));
+    finding.witness(*went_on, format!("{who} releases the lock without waiting again"));
     finish(facts, &mut finding);
     finding
 }
@@ -195,11 +192,11 @@ mod tests {
             REFUSES,
             r#""seq":1"#,
             GOES_ON,
-            "warning wait-without-recheck: task 1 wakes from condition `answers` and goes on, though `votes` is as it was when it decided to wait
-              raft.rs:2 task 1 reads `votes`, and decides to wait
-              raft.rs:3 task 1 waits for a notify of condition `answers`
-              raft.rs:3 task 1 wakes; nobody has written `votes` since
-              raft.rs:6 task 1 lets go of the lock without having waited again",
+            "warning wait-without-recheck: task 1 wakes from condition `answers` and continues, although `votes` is unchanged since it decided to wait
+              raft.rs:2 task 1 reads `votes` = 0 and decides to wait
+              raft.rs:3 task 1 waits on condition `answers`
+              raft.rs:3 task 1 wakes; no task has written `votes` since
+              raft.rs:6 task 1 releases the lock without waiting again",
         );
     }
 
@@ -241,7 +238,7 @@ mod tests {
             {"ts":2,"task":1,"kind":"var.read","var":"votes","value":0,"version":0}
             {"ts":3,"task":1,"kind":"cond.wait","cond":"c","lock":"mu"}
 
-            gap wait-without-recheck: the trace is cut off; what came after its end is unknown
+            gap wait-without-recheck: the trace is truncated; later events are unknown
             "#,
         );
     }
@@ -257,7 +254,7 @@ mod tests {
             {"ts":21,"task":1,"kind":"lock.acquire","lock":"mu","seq":2}
             {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
 
-            idle wait-without-recheck: no variable is tracked that a task could wait for
+            idle wait-without-recheck: no variable of a wait condition is tracked
             "#,
         );
     }

@@ -21,22 +21,21 @@ pub const DETECTOR: Detector = Detector {
     summary: "an async task blocks the only thread that could poll the others",
     explain: Explain {
         what_it_is: "\
-An async task gives its thread back by an `await`, and only there. Here a task waits in another way, in the midst of a poll: for a \
-lock, a channel, a thread or a sleep that is not awaited. All tasks that only this thread polls have to wait with it, although \
-they were ready. If what it waits for can only come from one of them, none of them can ever go on. (A runtime of several threads \
-is reported only if it hangs.) A poll that never returns from an untracked lock or a nested `block_on` is reported too.",
+An async task yields its thread only at an `.await`. Here a task blocks during a poll, on a lock, channel, join or \
+sleep, which delays every runnable task on that thread. If it is waiting for one of those tasks, they deadlock. A \
+multi-threaded runtime is reported only if it hangs. A poll that never returns from an untracked lock or a nested \
+`block_on` is also reported.",
         why_it_matters: "\
-At best everything is late: time-outs, heartbeats, answers. At worst the program hangs, and every task looks as if it merely \
-waited.",
+At best, timeouts, heartbeats and replies are delayed. At worst, the program hangs while every task appears idle.",
         example: "  #[tokio::main(flavor = \"current_thread\")]
   async fn main() {
       let (sender, receiver) = std::sync::mpsc::channel();
       tokio::spawn(async move { sender.send(1) });
-      receiver.recv();      // blocks the thread that was to poll the sender
+      receiver.recv();      // blocks the thread that would poll the sender
   }",
         how_to_fix: "\
-Await it: take channel, lock and sleep from the async runtime. What must block belongs into `spawn_blocking`. Hold no lock that is \
-not awaited across an `await`.",
+Use the runtime's async channels, locks and sleep. Move blocking calls to `spawn_blocking`. Do not hold a blocking \
+mutex across an `.await`.",
         trace: include_str!("examples/blocking_poll.txt"),
     },
     needs: &[Need::WaitGraph],
@@ -45,7 +44,7 @@ not awaited across an `await`.",
     idle: |facts| match gaps::written(facts, &[Kind::TaskPoll]) {
         false => Some("no async task is polled"),
         true => (is_alone_nowhere(facts) && blocked_polls(facts).is_empty())
-            .then_some("no thread polls tasks that no other could poll"),
+            .then_some("no async task is pinned to one thread"),
     },
     run,
 };
@@ -60,8 +59,8 @@ fn is_alone_nowhere(facts: &Facts<'_>) -> bool {
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut gaps = missing_parts(facts);
     if gaps::written(facts, &[Kind::TaskPoll]) && !facts.trace().can_say(Kind::TaskSpawn, "thread") {
-        let why = "nothing says which async tasks only one thread can poll";
-        gaps.push(Gap::everywhere(why).advise("say the `thread` in `task.spawn`"));
+        let why = "the trace does not record which async tasks are pinned to one thread";
+        gaps.push(Gap::everywhere(why).advise("record `thread` in `task.spawn`"));
     }
     let mut findings = if is_alone_nowhere(facts) { Vec::new() } else { delays(facts) };
     findings.extend(blocked_polls(facts).into_iter().filter_map(|(wait, kept)| hang(facts, wait, &kept)));
@@ -87,8 +86,7 @@ fn blocked_polls<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Vec<&'f Stuck>> 
 }
 
 /// What is said of a blocked thread in all cases.
-const FIX: &str =
-    "await it, or let it block a thread of its own (`spawn_blocking`); tasks of this thread run only while it awaits";
+const FIX: &str = "use the async equivalent, or move the blocking call to `spawn_blocking`";
 
 const FIX_UNTRACKED: &str = "look for a blocking call in this task, such as `block_on` or an untracked lock, and for a guard of that \
 lock held across an `.await`; drop the guard first, or move the call to `spawn_blocking`";
@@ -114,7 +112,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
         _ => (Class::Happened, Nature::Habit, None),
     };
     let tasks: Vec<TaskId> = kept.iter().map(|stuck| stuck.wait.task).collect();
-    let never = if (class, nature) == (Class::Happened, Nature::Violation) { "; none can ever go on" } else { "" };
+    let never = if (class, nature) == (Class::Happened, Nature::Violation) { "; all are blocked forever" } else { "" };
     let is_home = |spawn| matches!(facts.trace().event(spawn).body(), Body::TaskSpawn(body) if body.thread.is_some());
     let thread = match tasks.first().map(|task| facts.trace().task(*task).spawn.is_none_or(is_home)) {
         Some(true) => format!("the only thread that polls {}", words.tasks(&tasks)),
@@ -134,7 +132,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
         if let Some(spawn) = facts.trace().task(blocker.wait.task).spawn {
             // A poll has no source line of its own.
             finding.deed = if facts.trace().event(wait).src().is_some() { wait } else { spawn };
-            finding.witness(spawn, format!("{} starts {}", words.author(spawn), words.waiter(&blocker.wait)));
+            finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.waiter(&blocker.wait)));
         }
         // One of the suspended tasks probably holds the untracked lock.
         for stuck in kept.iter().take(chains::LONGEST_STORY) {
@@ -212,16 +210,16 @@ fn tell_delay(facts: &Facts<'_>, delay: &Delay) -> Option<Finding> {
     let wait = facts.waits().began_at(delay.first)?;
     let (kept, since) = delay.ready;
     let more = match delay.most {
-        1 => " was ready, which".into(),
-        all => format!(" and up to {} more were ready, which", all - 1),
+        1 => " is runnable".into(),
+        all => format!(" and up to {} more are runnable", all - 1),
     };
     let title = format!(
-        "{} in the midst of a poll, though {}{more} only this thread polls",
+        "{} during a poll, while {}{more} and pinned to the same thread",
         words.waiting(facts, &wait),
         words.task(kept)
     );
     let mut finding = Finding::new(Class::Happened, Nature::Habit, delay.first, title, FIX);
-    finding.witness(since, format!("{} is ready", words.task(kept)));
+    finding.witness(since, format!("{} is runnable", words.task(kept)));
     finding.witness(delay.first, words.waiting(facts, &wait));
     finish(facts, &mut finding);
     finding.count = delay.times;
@@ -310,8 +308,8 @@ mod tests {
             {"ts":14,"task":1,"kind":"lock.wait","lock":"state","thread":1,"src":"main.rs:9"}"#;
         on_one_thread(
             &format!("{story}\n{END}"),
-            "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits for lock `state`, held by task 2, in the same circle; none can ever go on
-               main.rs:5 task 2 takes lock `state`
+            "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits for lock `state`, held by task 2, in the same cycle; all are blocked forever
+               main.rs:5 task 2 acquires lock `state`
                task.pend task 2 waits to be polled
                main.rs:9 task 1 waits for lock `state`
                because of lock-held-across-await
@@ -349,9 +347,9 @@ mod tests {
         };
         sleeps(
             r#","thread":1"#,
-            "warning blocking-poll x2: task 1 waits for time to pass in the midst of a poll, though task 2 was ready, which only this thread polls
-               task.wake task 2 is ready
-               main.rs:9 task 1 waits for time to pass",
+            "warning blocking-poll x2: task 1 waits for a sleep to end during a poll, while task 2 is runnable and pinned to the same thread
+               task.wake task 2 is runnable
+               main.rs:9 task 1 waits for a sleep to end",
         );
         sleeps("", "clean blocking-poll");
     }
@@ -379,7 +377,7 @@ mod tests {
                 {{"ts":3,"task":1,"kind":"chan.recv","chan":"results","thread":1{alone},"src":"main.rs:2"}}
 
                 {verdict}
-                gap blocking-poll: the trace is cut off; what came after its end is unknown
+                gap blocking-poll: the trace is truncated; later events are unknown
                 "#
             ));
         };
@@ -388,7 +386,7 @@ mod tests {
             story(
                 header,
                 alone,
-                "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and nobody is left who could end that; none can ever go on
+                "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and no task can end the wait; all are blocked forever
                    main.rs:1 task 2 waits to be polled
                    main.rs:2 task 1 waits to receive from channel `results`",
             );
@@ -396,7 +394,7 @@ mod tests {
         story(
             "",
             "",
-            "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and nobody whom the trace shows could end that; none can ever go on
+            "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and no recorded task can end the wait; all are blocked forever
                main.rs:1 task 2 waits to be polled
                main.rs:2 task 1 waits to receive from channel `results`",
         );
@@ -417,7 +415,7 @@ mod tests {
             {"ts":1,"task":1,"kind":"task.poll","by":7,"seq":1}
             {"ts":99,"task":9,"kind":"process.end","how":"exit 0"}
 
-            gap blocking-poll: nothing says which async tasks only one thread can poll
+            gap blocking-poll: the trace does not record which async tasks are pinned to one thread
             "#,
         );
     }
@@ -431,7 +429,7 @@ mod tests {
             {"ts":11,"task":2,"kind":"task.pend"}
             {"ts":12,"task":1,"kind":"task.poll","by":1,"seq":2}
             {"ts":13,"task":1,"kind":"sleep","for":1000,"thread":1}"#,
-            "gap blocking-poll: the trace is cut off; what came after its end is unknown",
+            "gap blocking-poll: the trace is truncated; later events are unknown",
         );
         // Its waker is called when it has ended.
         on_one_thread(
@@ -460,9 +458,9 @@ mod tests {
                 {{"ts":15,"task":1,"kind":"sleep.end"}}
                 {END}"#
             ),
-            "warning blocking-poll: task 1 waits for time to pass in the midst of a poll, though task 2 was ready, which only this thread polls
-               main.rs:9 task 1 waits for time to pass
-               task.wake task 2 is ready",
+            "warning blocking-poll: task 1 waits for a sleep to end during a poll, while task 2 is runnable and pinned to the same thread
+               main.rs:9 task 1 waits for a sleep to end
+               task.wake task 2 is runnable",
         );
     }
 }

@@ -20,30 +20,31 @@ use crate::text::enumerate;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "leaked-task",
-    summary: "a task waits for ever for something that nobody else cares for any more",
+    summary: "a task is left blocked forever after its work is abandoned",
     explain: Explain {
         what_it_is: "\
-A test has passed, and a task that it started is still blocked in a send that no task will receive. Idle workers and the tasks of \
-peers are not reported. In a program that has ended by itself, \
-such a task is mentioned if all who ever used what it waits for have ended before it. (A task that is marked as a daemon may stay.)",
+A test has passed, and a task that it started is still blocked in a send that no task will receive. Idle workers and \
+the tasks of peers are not reported. After a normal program exit, a blocked task is reported as `info` if all other \
+users of the object it waits for have ended. Daemon tasks are exempt.",
         why_it_matters: "\
-The task keeps its memory, its locks and its connections as long as the process lives. One a request, and a server that has run for a \
-week has a million. In a test it is mostly the sign of a way out that forgot somebody: a time-out, an error, an early return.",
+The task holds its memory, locks and connections until the process exits, so leaks accumulate in a server. The usual \
+cause is missing cleanup after a timeout, an error or an early return.",
         example: "  let (sender, receiver) = sync_channel(0);
-  thread::spawn(move || sender.send(ask_slowly()));
+  thread::spawn(move || sender.send(slow_request()));
   match timeout(receiver) {
-      None => return keep(receiver),    // nobody will ever receive: the thread waits for ever
+      None => return keep(receiver),    // never received: the sender blocks forever
       ...",
         how_to_fix: "\
-Tell the task when its work is no longer wanted: close the channel by dropping all of its other end, give it room for the value, or \
-join the task on every way out. If it is to run as long as the process, mark it a daemon.",
+Drop the other end of the channel, use a buffered channel, or join the task on every exit path. If it should run until \
+the process exits, mark it as a daemon.",
         trace: include_str!("examples/leaked_task.txt"),
     },
     needs: &[Need::WaitGraph],
     judges_by: &[Kind::TaskEnd, Kind::ChanSend, Kind::ChanRecv, Kind::CondWait, Kind::GroupWait, Kind::SemWait],
     thresholds: &[],
     idle: |facts| {
-        (!gaps::written(facts, &[Kind::TestEnd, Kind::ProcessEnd])).then_some("nothing is known to have ended")
+        (!gaps::written(facts, &[Kind::TestEnd, Kind::ProcessEnd]))
+            .then_some("no test or process is known to have ended")
     },
     run,
 };
@@ -200,14 +201,14 @@ fn serves(event: Event<'_>) -> [bool; 2] {
     }
 }
 
-const FIX: &str = "end its wait on every way out (close the channel, notify, or join it), or mark it a daemon";
+const FIX: &str = "unblock the task on every exit path (close the channel, notify or join it), or mark it as a daemon";
 
 /// A test has passed, and left the task behind.
 fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let test = trace.event(end).test().map_or_else(String::new, |test| format!(" `{}`", trace.tests().name(test)));
-    let title = format!("{}, and test{test} has passed without ending that", words.waiting(facts, &stuck.wait));
-    told(facts, stuck, (end, format!("test{test} has passed")), title, Class::Happened)
+    let title = format!("{} and is still blocked after test{test} passed", words.waiting(facts, &stuck.wait));
+    told(facts, stuck, (end, format!("test{test} passes")), title, Class::Happened)
 }
 
 /// The program has ended, and before it all who could have ended the wait, as far as the trace shows.
@@ -216,17 +217,17 @@ fn bereft(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Finding> {
     let others = used.gone(trace, stuck)?;
     let last = others.iter().filter_map(|other| trace.task(*other).end).max()?;
     let who = match &others[..] {
-        [one] => format!("{}, who alone used it beside it, has", words.task(*one)),
+        [one] => format!("its only other user, {}, has", words.task(*one)),
         several => {
             let some: Vec<_> = several.iter().take(4).map(|task| trace.tasks().id(*task).to_string()).collect();
             format!(
-                "all others who used it (tasks {}{}) have",
+                "all its other users (tasks {}{}) have",
                 enumerate(&some),
                 if several.len() > 4 { ", ..." } else { "" }
             )
         }
     };
-    let title = format!("{} to the program's end, though {who} ended", words.waiting(facts, &stuck.wait));
+    let title = format!("{} until the program exits, although {who} ended", words.waiting(facts, &stuck.wait));
     Some(told(facts, stuck, (last, format!("{} ends", words.author(last))), title, Class::Suspected))
 }
 
@@ -234,7 +235,7 @@ fn told(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: String,
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let mut finding = Finding::new(class, Nature::Habit, stuck.wait.begin, title, FIX);
     if let Some(spawn) = trace.task(stuck.wait.task).spawn {
-        finding.witness(spawn, format!("{} starts {}", words.author(spawn), words.task(stuck.wait.task)));
+        finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(stuck.wait.task)));
     }
     finding.witness(stuck.wait.begin, words.waiting(facts, &stuck.wait));
     finding.witness(end.0, end.1);
@@ -275,10 +276,10 @@ mod tests {
         gives_up(
             "pass",
             "",
-            "warning leaked-task: task 2 waits to send on channel `answers`, and test `asks` has passed without ending that
-               t.rs:2 task 1 starts task 2
+            "warning leaked-task: task 2 waits to send on channel `answers` and is still blocked after test `asks` passed
+               t.rs:2 task 1 spawns task 2
                t.rs:9 task 2 waits to send on channel `answers`
-               test.end test `asks` has passed
+               test.end test `asks` passes
              clean stuck-task",
         );
     }
@@ -312,8 +313,8 @@ mod tests {
         program(
             false,
             ends,
-            "info leaked-task: task 2 waits to receive from channel `jobs` to the program's end, though task 3, who alone used it beside it, has ended
-               main.rs:2 task 1 starts task 2
+            "info leaked-task: task 2 waits to receive from channel `jobs` until the program exits, although its only other user, task 3, has ended
+               main.rs:2 task 1 spawns task 2
                main.rs:5 task 2 waits to receive from channel `jobs`
                task.end task 3 ends",
         );
@@ -328,7 +329,7 @@ mod tests {
             {"ts":1,"task":1,"kind":"chan.recv","chan":"jobs"}
             {"ts":2,"task":3,"kind":"log","msg":"lives"}
 
-            gap leaked-task: the trace is cut off; what came after its end is unknown
+            gap leaked-task: the trace is truncated; later events are unknown
             "#,
         );
     }

@@ -14,29 +14,29 @@ use crate::model::TaskId;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "lost-waker",
-    summary: "an async task pends, and nobody has a way to wake it",
+    summary: "an async task returns `Pending` without storing a waker",
     explain: Explain {
         what_it_is: "\
-Who polls a task gives it a waker. A future that cannot go on yet must leave that with somebody who will call it. Here the last \
-poll of a task ended without a result, and when it had ended, nobody had a waker of the task. So it is never polled again, unless \
-it is aborted. It is a mistake for certain if another task waits for it; some tasks are to do nothing for ever.",
+A future that returns `Pending` must arrange for its waker to be called. After this task's last poll, no clone of its \
+waker existed, so it is never polled again unless it is aborted. The finding is confirmed if another task waits for \
+it; some tasks stay pending by design.",
         why_it_matters: "\
-What the task waits for may come at any time, and it does not notice. Whoever waits for the task waits for ever, too. It often shows \
-only where the first poll comes too early, thus on another machine.",
+The task hangs even after its condition becomes true, as does any task that waits for it. The bug stays hidden \
+whenever the future is ready at the first poll.",
         example: "  impl Future for Ready {
       fn poll(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<()> {
           if self.flag.load(Acquire) { Poll::Ready(()) } else { Poll::Pending }
-      }                         // whoever sets the flag has nobody to wake
+      }                         // the waker is never stored
   }",
         how_to_fix: "\
-Keep `context.waker().clone()` where the one who brings about the change finds it, look at the condition once more after that, and \
-let him call `wake`. Or build the future from those that do so: a `Notify`, a `oneshot`, a `watch` channel.",
+Store `context.waker().clone()`, recheck the condition, and call `wake` when it changes. Or use a primitive that does \
+this, such as `Notify`, `oneshot` or `watch`.",
         trace: include_str!("examples/lost_waker.txt"),
     },
     needs: &[Need::WaitGraph],
     judges_by: &[Kind::TaskPend, Kind::TaskPoll, Kind::TaskWake],
     thresholds: &[],
-    idle: |facts| (!gaps::written(facts, &[Kind::TaskPend])).then_some("no async task pends"),
+    idle: |facts| (!gaps::written(facts, &[Kind::TaskPend])).then_some("no async task returns `Pending`"),
     run,
 };
 
@@ -46,8 +46,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     // Who knows of the one field knows of the other, which is said only where nobody is left.
     let is_said = trace.can_say(Kind::TaskPend, "wakers") || trace.can_say(Kind::TaskSpawn, "thread");
     if gaps::written(facts, &[Kind::TaskPend]) && !is_said {
-        let why = "nothing says whether anybody can wake the async tasks that pend";
-        gaps.push(Gap::everywhere(why).advise("say `wakers` in `task.pend` where there are none"));
+        let why = "the trace does not record whether pending async tasks have wakers";
+        gaps.push(Gap::everywhere(why).advise("record `wakers` in `task.pend` when the count is 0"));
     }
     let graph = facts.wait_graph();
     let forsaken = |stuck: &&Stuck| stuck.root == Root::Forsaken(stuck.wait.task);
@@ -72,16 +72,16 @@ fn judge(facts: &Facts<'_>, stuck: &Stuck, behind: Option<&Stuck>) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let who = words.waiter(&stuck.wait);
     let (class, and) = match behind {
-        Some(behind) => (Class::Happened, format!(", for which {} waits", words.waiter(&behind.wait))),
-        None => (Class::Suspected, " (perhaps it is to do nothing for ever)".into()),
+        Some(behind) => (Class::Happened, format!("; {} waits for it", words.waiter(&behind.wait))),
+        None => (Class::Suspected, " (possibly by design)".into()),
     };
-    let title = format!("{who} pends, and nobody has a way to wake it{and}");
-    let fix = "keep the waker that its future gets at each poll, and wake it when what it waits for has come";
+    let title = format!("{who} is pending with no waker{and}");
+    let fix = "store the waker on every poll, and call `wake` when the future can make progress";
     let mut finding = Finding::new(class, Nature::Violation, stuck.wait.begin, title, fix);
     if let Some(spawn) = trace.task(stuck.wait.task).spawn {
-        finding.witness(spawn, format!("{} starts {}", words.author(spawn), words.task(stuck.wait.task)));
+        finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(stuck.wait.task)));
     }
-    finding.witness(stuck.wait.begin, format!("{who} pends, and has left nobody a waker"));
+    finding.witness(stuck.wait.begin, format!("{who} returns `Pending` without storing a waker"));
     if let Some(behind) = behind {
         finding.witness(behind.wait.begin, words.waiting(facts, &behind.wait));
     }
@@ -117,13 +117,13 @@ mod tests {
         pends(
             NO_WAKER,
             &format!("{JOIN}\n{END}"),
-            "error lost-waker: task 2 pends, and nobody has a way to wake it, for which task 1 waits
-               main.rs:1 task 1 starts task 2
-               task.pend task 2 pends, and has left nobody a waker
-               main.rs:2 task 1 waits for the end of task 2
-             error stuck-task: task 1 can never go on: it waits for the end of task 2, which waits to be polled, and nobody has a way to wake it
+            "error lost-waker: task 2 is pending with no waker; task 1 waits for it
+               main.rs:1 task 1 spawns task 2
+               task.pend task 2 returns `Pending` without storing a waker
+               main.rs:2 task 1 waits to join task 2
+             error stuck-task: task 1 is blocked forever: it waits to join task 2, which waits to be polled, but has no waker
                task.pend task 2 waits to be polled
-               main.rs:2 task 1 waits for the end of task 2
+               main.rs:2 task 1 waits to join task 2
                because of lost-waker",
         );
     }
@@ -133,9 +133,9 @@ mod tests {
         pends(
             NO_WAKER,
             END,
-            "info lost-waker: task 2 pends, and nobody has a way to wake it (perhaps it is to do nothing for ever)
-               main.rs:1 task 1 starts task 2
-               task.pend task 2 pends, and has left nobody a waker",
+            "info lost-waker: task 2 is pending with no waker (possibly by design)
+               main.rs:1 task 1 spawns task 2
+               task.pend task 2 returns `Pending` without storing a waker",
         );
         let aborted = r#"{"ts":5,"task":2,"kind":"task.end","how":"cancelled"}"#;
         pends(NO_WAKER, &format!("{JOIN}\n{aborted}\n{END}"), "clean lost-waker");
@@ -151,17 +151,17 @@ mod tests {
 
     #[test]
     fn where_nothing_is_said_of_wakers_nobody_is_cleared() {
-        pends("", END, "gap lost-waker: nothing says whether anybody can wake the async tasks that pend");
+        pends("", END, "gap lost-waker: the trace does not record whether pending async tasks have wakers");
         pends(
             NO_WAKER,
             r#"{"ts":5,"task":2,"kind":"task.wake","by":1}"#,
-            "gap lost-waker: the trace is cut off; what came after its end is unknown",
+            "gap lost-waker: the trace is truncated; later events are unknown",
         );
     }
 
     #[test]
     fn without_async_tasks_there_is_nothing_to_look_at() {
-        check(&format!("{END}\nidle lost-waker: no async task pends"));
+        check(&format!("{END}\nidle lost-waker: no async task returns `Pending`"));
     }
 
     #[test]
@@ -174,7 +174,7 @@ mod tests {
             {"ts":3,"task":2,"kind":"task.pend","wakers":0}
             {"ts":4,"task":1,"kind":"task.join","child":2}
 
-            gap lost-waker: the trace is cut off; what came after its end is unknown
+            gap lost-waker: the trace is truncated; later events are unknown
             "#,
         );
     }

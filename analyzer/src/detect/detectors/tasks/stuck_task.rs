@@ -15,25 +15,23 @@ use crate::text::enumerate;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "stuck-task",
-    summary: "a task can never go on, or still waited when the program ended",
+    summary: "a task is blocked forever, or was still blocked when the program ended",
     explain: Explain {
         what_it_is: "\
-A task whose last deed was to wait, and whose wait nobody can end: it waits, perhaps over several others, for a circle \
-of tasks that wait for each other, for a lock whose holder has ended without releasing it, or for somebody to send or \
-notify where all tasks of the program wait. Pending I/O, a timer, a running untracked thread or an object marked as external can end \
-such a wait, so an idle server is not reported. Nor are daemons, or leftovers of stopped peers and passed tests. A task that was \
-merely still blocked when the program failed is mentioned as `info`.",
+A task is blocked, directly or through other tasks, by a deadlock cycle, by a lock whose holder has ended, or by a \
+global deadlock in which no task can send or notify. Pending I/O, a timer, a running untracked thread or an object \
+marked as external can end such a wait, so an idle server is not reported. Nor are daemons, or leftovers of stopped \
+peers and passed tests. A task that was merely still blocked when the program failed is reported as `info`.",
         why_it_matters: "\
-Work that was asked for is never done, and what the task holds is never released. Seen from outside the program hangs, \
-or runs on with a part of it dead, which is noticed much later.",
+The task never finishes its work or releases its locks. The program hangs, or part of it silently stops working.",
         example: "\
-One task ends with the lock in its hands:
+One task ends while holding the lock:
   task 3: lock raft, then panics in a way that does not release it
-  task 7: waits for raft, for ever
-  task 9: waits for a wait group that task 7 was to finish, for ever",
+  task 7: waits for raft forever
+  task 9: waits for a wait group that includes task 7",
         how_to_fix: "\
-Follow the chain to its root: it names each task, what it waits for and who could end that. Mend the root (break the \
-circle, release the lock on every way out); the tasks behind it then go on by themselves.",
+Follow the wait chain to its root cause and fix that: break the cycle, or release the lock on every exit path. This \
+unblocks the other tasks in the chain.",
         trace: include_str!("examples/stuck_task.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds],
@@ -55,7 +53,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let has_failed = has_failed(facts);
     for stuck in graph.stuck().iter().filter(|stuck| !chains::is_idle(facts, stuck.wait.task)) {
         match stuck.root {
-            Root::Cycle(place) if !graph.is_in_circle(stuck.wait.task) => {
+            Root::Cycle(_) if graph.is_in_circle(stuck.wait.task) => {}
+            Root::Cycle(place) => {
                 outcome.findings.push(behind(facts, stuck, &graph.cycles()[place], circles[place]));
             }
             Root::HolderEnded { task, acquire } => outcome.findings.push(bereft(facts, stuck, task, acquire)),
@@ -98,7 +97,7 @@ fn is_obstructed(facts: &Facts<'_>, stuck: &Stuck) -> bool {
 
 /// A task outside a circle that waits for one within.
 fn behind(facts: &Facts<'_>, stuck: &Stuck, cycle: &Cycle, (doubt, closed): (Option<&str>, EventId)) -> Finding {
-    let fix = "break the circle at the end of the chain; this task then goes on by itself";
+    let fix = "break the cycle at the end of the wait chain";
     let mut finding = chained(facts, stuck, chains::class(doubt), closed, fix);
     // Whoever tells of the circle names all of it.
     let tasks = cycle.steps.iter().take(LONGEST_STORY).map(|step| step.wait.task);
@@ -112,11 +111,11 @@ fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
     let mut parts: Vec<_> = asleep.iter().map(|stuck| words.waiting(facts, &stuck.wait)).collect();
     if parts.len() > LONGEST_STORY {
         parts.truncate(LONGEST_STORY);
-        parts.push(format!("{} more wait likewise", asleep.len() - LONGEST_STORY));
+        parts.push(format!("{} more are blocked", asleep.len() - LONGEST_STORY));
     }
-    let left = if chains::shows_all(facts, asleep[0]) { "nobody is left who" } else { "nobody whom the trace shows" };
-    let title = format!("{}, and {left} could end that", enumerate(&parts));
-    let fix = "find out who should have sent, notified or been done, and why that task ended or waits before it did";
+    let left = if chains::shows_all(facts, asleep[0]) { "no task" } else { "no recorded task" };
+    let title = format!("{}, and {left} can end the wait", enumerate(&parts));
+    let fix = "find the task that should have sent, notified or called `done`, and check why it ended or blocked first";
     let fix = chains::or_mark(facts, asleep[0], fix);
     let deed = asleep.iter().map(|stuck| stuck.wait.begin).max().unwrap_or(EventId(0));
     let mut finding = Finding::new(chains::class_if_hung(facts, asleep[0]), Nature::Violation, deed, title, fix);
@@ -130,7 +129,7 @@ fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
 
 /// A task that waits, perhaps over others, for an async one that nobody can wake.
 fn behind_forsaken(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Finding {
-    let fix = "mend the future at the end of the chain, which pends without keeping a waker; this task then goes on by itself";
+    let fix = "fix the future at the end of the wait chain, which returns `Pending` without storing a waker";
     let mut finding = chained(facts, stuck, Class::Happened, stuck.wait.begin, fix);
     finding.suffers = vec![(Object::Task(forsaken), stuck.wait.begin)];
     finding
@@ -138,7 +137,7 @@ fn behind_forsaken(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Findin
 
 /// A task that waits, perhaps over others, for one of a standstill.
 fn behind_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
-    let fix = "mend the standstill at the end of the chain; this task then goes on by itself";
+    let fix = "fix the hang at the end of the wait chain";
     let mut finding = chained(facts, stuck, chains::class_if_hung(facts, stuck), stuck.wait.begin, fix);
     let last = facts.wait_graph().end(stuck.wait.task).map(|(last, _)| last.wait.task);
     finding.suffers = last.into_iter().map(|task| (Object::Task(task), stuck.wait.begin)).collect();
@@ -149,12 +148,12 @@ fn behind_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
 fn bereft(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) -> Finding {
     let words = Words(facts.trace());
     let end = facts.trace().task(holder).end;
-    let fix = format!("release the lock on every way out of {}; in Rust, let a guard do it", words.author(acquire));
+    let fix = format!("release the lock on every exit path of {}; in Rust, use a guard", words.author(acquire));
     let class = chains::class_if_hung(facts, stuck);
     let mut finding = chained(facts, stuck, class, end.unwrap_or(acquire), &fix);
     finding.witness(acquire, words.taking(facts, acquire));
     if let Some(end) = end {
-        finding.witness(end, format!("{} ends without having released it", words.author(end)));
+        finding.witness(end, format!("{} ends without releasing it", words.author(end)));
     }
     finish(facts, &mut finding);
     finding.suffers = vec![(Object::Hold(acquire), stuck.wait.begin)];
@@ -163,7 +162,7 @@ fn bereft(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) ->
 
 /// A task that merely still waited when the program ended.
 fn waiting(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
-    let fix = "if it was to end before the program, find out who should have ended its wait; else mark it a daemon";
+    let fix = "if the task should finish before the program exits, find what should have woken it; otherwise mark it as a daemon";
     let mut finding = chained(facts, stuck, Class::Suspected, stuck.wait.begin, fix);
     let last = facts.wait_graph().end(stuck.wait.task).filter(|(_, waits)| *waits > 1);
     // What it waits for itself and what stands at the root: the tasks between have findings of their own, and all holds of
@@ -179,9 +178,9 @@ fn waiting(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
 fn chained(facts: &Facts<'_>, stuck: &Stuck, class: Class, root: EventId, fix: &str) -> Finding {
     let wait = &stuck.wait;
     let sure = match class {
-        Class::Happened => "can never go on",
-        _ if facts.coverage().cut_off => "waits where the trace ends",
-        _ => "still waited when the program ended",
+        Class::Happened => "is blocked forever",
+        _ if facts.coverage().cut_off => "is blocked when the trace ends",
+        _ => "was still blocked when the program ended",
     };
     let title = format!(
         "{} {sure}: it {}",
@@ -213,7 +212,7 @@ fn cut_waits(facts: &Facts<'_>, stuck: &[&Stuck]) -> Option<Gap> {
     };
     let example =
         format!("{} {}", Words(trace).waiter(&first.wait), chains::chain(facts, facts.wait_graph(), first.wait.task));
-    Some(Gap::of(peers, format!("{who} where the trace is cut off, perhaps not for ever: {example}")))
+    Some(Gap::of(peers, format!("{who} where the trace is truncated and may yet continue: {example}")))
 }
 
 #[cfg(test)]
@@ -229,8 +228,8 @@ mod tests {
             {"ts":20,"peer":0,"task":1,"kind":"lock.wait","lock":"raft","src":"raft.rs:77"}
             {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
-            error stuck-task: task 2 of peer 0 can never go on: it waits for lock `raft`, held by task 1 of peer 0, which waits for itself
-              raft.rs:40 task 1 of peer 0 takes lock `raft`
+            error stuck-task: task 2 of peer 0 is blocked forever: it waits for lock `raft`, held by task 1 of peer 0, which waits for itself
+              raft.rs:40 task 1 of peer 0 acquires lock `raft`
               raft.rs:90 task 2 of peer 0 waits for lock `raft`
               raft.rs:77 task 1 of peer 0 waits for lock `raft`
               because of self-deadlock
@@ -252,17 +251,17 @@ mod tests {
             {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
             error deadlock-cycle: task 1 and task 2 wait for each other: task 1 waits for lock `b` and task 2 waits for lock `a`
-              bank.rs:1 task 1 takes lock `a`
-              bank.rs:5 task 2 takes lock `b`
+              bank.rs:1 task 1 acquires lock `a`
+              bank.rs:5 task 2 acquires lock `b`
               bank.rs:2 task 1 waits for lock `b`
               bank.rs:6 task 2 waits for lock `a`
-            error stuck-task: task 3 can never go on: it waits for lock `b`, held by task 2, which is part of the circle of tasks 1 and 2
-              bank.rs:5 task 2 takes lock `b`
+            error stuck-task: task 3 is blocked forever: it waits for lock `b`, held by task 2, which is part of the cycle of tasks 1 and 2
+              bank.rs:5 task 2 acquires lock `b`
               bank.rs:6 task 2 waits for lock `a`
               bank.rs:9 task 3 waits for lock `b`
               because of deadlock-cycle
-            error stuck-task: task 4 can never go on: it waits for lock `c`, held by task 3, which waits for lock `b`, held by task 2, which is part of the circle of tasks 1 and 2
-              bank.rs:8 task 3 takes lock `c`
+            error stuck-task: task 4 is blocked forever: it waits for lock `c`, held by task 3, which waits for lock `b`, held by task 2, which is part of the cycle of tasks 1 and 2
+              bank.rs:8 task 3 acquires lock `c`
               bank.rs:9 task 3 waits for lock `b`
               bank.rs:12 task 4 waits for lock `c`
               because of deadlock-cycle
@@ -284,8 +283,8 @@ mod tests {
         assert_eq!(
             super::chains::chain(&facts, facts.wait_graph(), last),
             "waits for lock `8`, held by task 8, which waits for lock `7`, held by task 7, which waits for lock `6`, \
-             held by task 6, which waits, over 4 more tasks, for task 2, which waits for lock `1`, held by task 1, \
-             which waits for nothing itself"
+             held by task 6, which waits, through 4 more tasks, for task 2, which waits for lock `1`, held by task 1, \
+             which is not blocked"
         );
     }
 
@@ -297,8 +296,8 @@ mod tests {
             {"ts":15,"task":2,"kind":"lock.wait","lock":"raft"}
             {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
-            info stuck-task: task 2 still waited when the program ended: it waits for lock `raft`, held by task 1, which waits for nothing itself
-              lock.acquire task 1 takes lock `raft`
+            info stuck-task: task 2 was still blocked when the program ended: it waits for lock `raft`, held by task 1, which is not blocked
+              lock.acquire task 1 acquires lock `raft`
               lock.wait task 2 waits for lock `raft`
             "#,
         );
@@ -313,9 +312,9 @@ mod tests {
             {"ts":30,"peer":0,"task":2,"kind":"lock.wait","lock":"raft","src":"raft.rs:90"}
             {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
-            info stuck-task: task 2 of peer 0 still waited when the program ended: it waits for lock `raft`, held by task 1 of peer 0, which waits for the reply of Append to peer 1, a request that nobody has received
-              raft.rs:40 task 1 of peer 0 takes lock `raft`
-              raft.rs:52 task 1 of peer 0 waits for the reply of Append to peer 1
+            info stuck-task: task 2 of peer 0 was still blocked when the program ended: it waits for lock `raft`, held by task 1 of peer 0, which waits for the Append reply from peer 1, but the request was not received
+              raft.rs:40 task 1 of peer 0 acquires lock `raft`
+              raft.rs:52 task 1 of peer 0 waits for the Append reply from peer 1
               raft.rs:90 task 2 of peer 0 waits for lock `raft`
               because of lock-held-across-rpc
             "#,
@@ -342,8 +341,8 @@ mod tests {
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
             {"ts":15,"task":2,"kind":"lock.wait","lock":"raft"}
 
-            gap stuck-task: the trace is cut off; what came after its end is unknown
-            gap stuck-task: a task waits where the trace is cut off, perhaps not for ever: task 2 waits for lock `raft`, held by task 1, which waits for nothing itself
+            gap stuck-task: the trace is truncated; later events are unknown
+            gap stuck-task: a task waits where the trace is truncated and may yet continue: task 2 waits for lock `raft`, held by task 1, which is not blocked
             "#,
         );
     }
@@ -359,38 +358,38 @@ mod tests {
         check(&format!(
             r#"{story}
 
-            error stuck-task: task 1 waits to receive from channel `votes` and task 3 waits for a notify of condition `done`, and nobody is left who could end that
+            error stuck-task: task 1 waits to receive from channel `votes` and task 3 waits on condition `done`, and no task can end the wait
               main.rs:2 task 1 waits to receive from channel `votes`
-              main.rs:5 task 3 waits for a notify of condition `done`
+              main.rs:5 task 3 waits on condition `done`
               because of lock-held-across-wait
               because of channel-without-partner
-            error stuck-task: task 2 can never go on: it waits for lock `state`, held by task 1, which waits to receive from channel `votes`, and nobody is left who could end that
-              main.rs:1 task 1 takes lock `state`
+            error stuck-task: task 2 is blocked forever: it waits for lock `state`, held by task 1, which waits to receive from channel `votes`, and no task can end the wait
+              main.rs:1 task 1 acquires lock `state`
               main.rs:9 task 2 waits for lock `state`
               main.rs:2 task 1 waits to receive from channel `votes`
               because of lock-held-across-wait
               because of channel-without-partner
               because of stuck-task
-            gap stuck-task: the trace is cut off; what came after its end is unknown
+            gap stuck-task: the trace is truncated; later events are unknown
             "#
         ));
         // Without the promise, only the wording differs.
         check(&format!(
             r#"{}
 
-            error stuck-task: task 1 waits to receive from channel `votes` and task 3 waits for a notify of condition `done`, and nobody whom the trace shows could end that
+            error stuck-task: task 1 waits to receive from channel `votes` and task 3 waits on condition `done`, and no recorded task can end the wait
               main.rs:2 task 1 waits to receive from channel `votes`
-              main.rs:5 task 3 waits for a notify of condition `done`
+              main.rs:5 task 3 waits on condition `done`
               because of lock-held-across-wait
               because of channel-without-partner
-            error stuck-task: task 2 can never go on: it waits for lock `state`, held by task 1, which waits to receive from channel `votes`, and nobody whom the trace shows could end that
-              main.rs:1 task 1 takes lock `state`
+            error stuck-task: task 2 is blocked forever: it waits for lock `state`, held by task 1, which waits to receive from channel `votes`, and no recorded task can end the wait
+              main.rs:1 task 1 acquires lock `state`
               main.rs:9 task 2 waits for lock `state`
               main.rs:2 task 1 waits to receive from channel `votes`
               because of lock-held-across-wait
               because of channel-without-partner
               because of stuck-task
-            gap stuck-task: the trace is cut off; what came after its end is unknown
+            gap stuck-task: the trace is truncated; later events are unknown
             "#,
             story.replace(r#""tasks":"all""#, "")
         ));
@@ -399,8 +398,8 @@ mod tests {
             r#"{story}
             {{"ts":14,"task":4,"kind":"log","msg":"lives"}}
 
-            gap stuck-task: the trace is cut off; what came after its end is unknown
-            gap stuck-task: 3 tasks wait where the trace is cut off, perhaps not for ever: task 1 waits to receive from channel `votes`
+            gap stuck-task: the trace is truncated; later events are unknown
+            gap stuck-task: 3 tasks wait where the trace is truncated and may yet continue: task 1 waits to receive from channel `votes`
             "#
         ));
     }
@@ -414,8 +413,8 @@ mod tests {
             {"ts":2,"task":1,"kind":"chan.recv","chan":"jobs"}
             {"ts":3,"task":2,"kind":"task.end","how":"ok"}
 
-            gap channel-without-partner: the trace is cut off; what came after its end is unknown
-            gap stuck-task: the trace is cut off; what came after its end is unknown
+            gap channel-without-partner: the trace is truncated; later events are unknown
+            gap stuck-task: the trace is truncated; later events are unknown
             "#,
         );
     }

@@ -18,29 +18,27 @@ use crate::model::{Event, EventId, TaskId, Trace};
 
 const ROUNDS: Threshold = Threshold {
     name: "task-never-polled-again.rounds",
-    what: "how often another task was polled meanwhile",
+    what: "minimum number of polls of another task in the meantime",
     default: 1_000,
-    reason: "tokio looks at its own future first and then at up to 61 others, so that a queue of many thousands is still patience",
+    reason: "tokio polls its main future once per 61 other tasks, so a long run queue is not starvation",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "task-never-polled-again",
-    summary: "an async task was woken, and nobody polls it any more",
+    summary: "a runnable async task is never polled",
     explain: Explain {
         what_it_is: "\
-An async task was woken, or has just been started, and is never polled again, though it has not ended. Either the thread that is to \
-poll it polls others again and again, and this one never. Or that thread has left its runtime (its `block_on` has returned) and \
-waits for something else: tasks of a runtime with one thread run only as long as somebody blocks on one of its futures. It is a \
-suspicion, unless another task waits for this one.",
+An async task was woken or spawned but is never polled afterwards. Either its thread keeps polling other tasks, or the \
+thread has returned from `block_on` and is blocked elsewhere. A current-thread runtime runs tasks only inside \
+`block_on`. The finding is unconfirmed unless another task waits for this one.",
         why_it_matters: "\
-The work of the task stays undone without a word: no error, no panic, and its handle never becomes ready.",
+The task silently never finishes: there is no error or panic, and its join handle never resolves.",
         example: "  let runtime = Builder::new_current_thread().build()?;
   runtime.block_on(async { tokio::spawn(serve(requests)) });
-  answers.recv();           // nobody polls `serve` any more",
+  replies.recv();           // `serve` is no longer polled",
         how_to_fix: "\
-Wait for the tasks within `block_on` (join them, or all of a `JoinSet`), or take a runtime with threads of its own. Drive a `LocalSet` \
-as long as it has tasks.",
+Join the tasks inside `block_on`, or use a multi-threaded runtime. Keep driving a `LocalSet` until its tasks finish.",
         trace: include_str!("examples/task_never_polled_again.txt"),
     },
     needs: &[Need::WaitGraph],
@@ -101,14 +99,14 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
         let wait = facts.waits().began_at(begin)?;
         let (have, them) = if tasks.len() == 1 { ("has", "it") } else { ("have", "them") };
         let title = format!(
-            "{} {have} not ended, and nobody polls {them} any more: the only thread has left the runtime, and {}",
+            "{} {have} not ended, and nothing polls {them}: the only thread has left the runtime, and {}",
             words.tasks(&tasks),
             words.waiting(facts, &wait)
         );
         let mut finding = Finding::new(Class::Happened, Nature::Violation, begin, title, STAY);
         for task in tasks.iter().take(LONGEST_STORY) {
             if let Some(spawn) = facts.trace().task(*task).spawn {
-                finding.witness(spawn, format!("{} starts {}", words.author(spawn), words.task(*task)));
+                finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(*task)));
             }
         }
         finding.witness(begin, words.waiting(facts, &wait));
@@ -189,13 +187,13 @@ fn poller(event: Event<'_>) -> Option<TaskId> {
 /// Its thread polls others again and again.
 fn passed_over(facts: &Facts<'_>, ready: &Ready, other: TaskId, rounds: u64) -> Finding {
     let words = Words(facts.trace());
-    let since = format!("though {} was polled {rounds} times since by the same thread", words.task(other));
-    let fix = "drive the set or the executor that it belongs to as long as it has tasks";
+    let since = format!("although its thread has since polled {} {rounds} times", words.task(other));
+    let fix = "keep driving its `LocalSet` or executor until all tasks finish";
     told(facts, ready, &since, fix)
 }
 
 /// What is said where a thread has left its runtime.
-const STAY: &str = "wait for it within `block_on`, or take a runtime that has threads of its own";
+const STAY: &str = "join the task inside `block_on`, or use a multi-threaded runtime";
 
 /// For what a thread waits that has left its runtime.
 fn outside(facts: &Facts<'_>, thread: TaskId) -> Option<Wait> {
@@ -227,12 +225,12 @@ fn told(facts: &Facts<'_>, ready: &Ready, since: &str, fix: &str) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let who = words.task(ready.task);
     let is_new = trace.event(ready.since).kind() == Some(Kind::TaskSpawn);
-    let (was, never) = if is_new { ("started", "never polled") } else { ("woken", "never polled again") };
+    let (was, never) = if is_new { ("spawned", "never polled") } else { ("woken", "never polled again") };
     let class = if ready.behind.is_some() { Class::Happened } else { Class::Suspected };
     let title = format!("{who} was {was} and {never}, {since}");
     let mut finding = Finding::new(class, Nature::Violation, ready.since, title, fix);
     if let Some(spawn) = trace.task(ready.task).spawn {
-        finding.witness(spawn, format!("{} starts {who}", words.author(spawn)));
+        finding.witness(spawn, format!("{} spawns {who}", words.author(spawn)));
     }
     finding.witness(ready.since, format!("{who} is woken"));
     if let Some(behind) = ready.behind {
@@ -278,17 +276,17 @@ mod tests {
         woken(
             1_000,
             END,
-            "info task-never-polled-again: task 2 was woken and never polled again, though task 3 was polled 1000 times since by the same thread
-               main.rs:1 task 1 starts task 2
+            "info task-never-polled-again: task 2 was woken and never polled again, although its thread has since polled task 3 1000 times
+               main.rs:1 task 1 spawns task 2
                task.wake task 2 is woken",
         );
         woken(
             1_000,
             &format!(r#"{{"ts":9999,"task":4,"kind":"task.join","child":2,"src":"main.rs:7"}}{}{END}"#, "\n"),
-            "error task-never-polled-again: task 2 was woken and never polled again, though task 3 was polled 1000 times since by the same thread
-               main.rs:1 task 1 starts task 2
+            "error task-never-polled-again: task 2 was woken and never polled again, although its thread has since polled task 3 1000 times
+               main.rs:1 task 1 spawns task 2
                task.wake task 2 is woken
-               main.rs:7 task 4 waits for the end of task 2",
+               main.rs:7 task 4 waits to join task 2",
         );
     }
 
@@ -297,7 +295,7 @@ mod tests {
         woken(900, END, "clean task-never-polled-again");
         let polled = r#"{"ts":9999,"task":2,"kind":"task.poll","by":1,"seq":2}"#;
         woken(1_000, &format!("{polled}\n{END}"), "clean task-never-polled-again");
-        let cut = "gap task-never-polled-again: the trace is cut off; what came after its end is unknown";
+        let cut = "gap task-never-polled-again: the trace is truncated; later events are unknown";
         woken(1, "", cut);
     }
 
@@ -318,8 +316,8 @@ mod tests {
         };
         left(
             "",
-            "info task-never-polled-again: task 2 was started and never polled, and its thread has left the runtime: task 1 waits to receive from channel `answers`
-               main.rs:2 task 1 starts task 2
+            "info task-never-polled-again: task 2 was spawned and never polled, and its thread has left the runtime: task 1 waits to receive from channel `answers`
+               main.rs:2 task 1 spawns task 2
                main.rs:3 task 1 waits to receive from channel `answers`",
         );
         // It awaits the answer, and task 2 has its turn.
@@ -341,14 +339,14 @@ mod tests {
                 {then}
 
                 {verdict}
-                gap task-never-polled-again: the trace is cut off; what came after its end is unknown
+                gap task-never-polled-again: the trace is truncated; later events are unknown
                 "#
             ));
         };
         left(
             "",
-            "error task-never-polled-again: task 2 has not ended, and nobody polls it any more: the only thread has left the runtime, and task 1 waits to receive from channel `answers`
-               main.rs:2 task 1 starts task 2
+            "error task-never-polled-again: task 2 has not ended, and nothing polls it: the only thread has left the runtime, and task 1 waits to receive from channel `answers`
+               main.rs:2 task 1 spawns task 2
                main.rs:3 task 1 waits to receive from channel `answers`",
         );
         // A signal handler sends, and it goes on.

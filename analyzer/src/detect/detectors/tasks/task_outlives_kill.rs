@@ -14,37 +14,35 @@ use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::stops::Stop;
 use crate::model::{Event, EventId, TaskId, Trace};
-use crate::text::duration::lasting;
+use crate::text::duration;
 
 const SLEEPS: Threshold = Threshold {
     name: "task-outlives-kill.sleeps",
-    what: "how many sleeps at one place of the program show that a task does not look",
+    what: "minimum number of sleeps at one source line after the kill",
     default: 3,
-    reason: "a turn may sleep in two pieces; who sleeps at one place for the third time has come round without a look",
+    reason: "one iteration may sleep twice; a third sleep shows that the loop continued",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "task-outlives-kill",
-    summary: "a task goes on as if nothing had happened after its peer was killed",
+    summary: "a task keeps running after its peer was killed",
     explain: Explain {
         what_it_is: "\
-A peer was killed or has crashed (`peer.stop`, or a `fault`), and one of its tasks runs on: it sleeps, works, and \
-sleeps again. Nobody can end a thread from outside. It has to look now and then whether it shall end, and this one \
-does not. (A peer that returned by itself may leave tasks behind, and is not meant.)",
+A peer was killed or crashed (`peer.stop` or a `fault`), but one of its tasks keeps looping. Threads cannot be stopped \
+from outside, so each must check for shutdown. Tasks of a peer that returned normally are not reported.",
         why_it_matters: "\
-The dead peer still speaks: a ticker of its old life sends heartbeats or starts elections in the name of the peer, \
-beside its next life. Tests fail that have nothing to do with it, and each restart leaves one more task that takes \
-time from the rest.",
+The old incarnation keeps sending heartbeats or starting elections alongside the new one. Unrelated tests fail, and \
+every restart leaks another running task.",
         example: "  fn tick(&self) {
       loop {
           self.send_heartbeats();
           thread::sleep(HEARTBEAT);
-      }                         // never asks whether the peer was killed
+      }                         // never checks whether the peer was killed
   }",
         how_to_fix: "\
-Let `kill()` set a flag, and let every loop look at it in each turn, under the lock or as an atomic: \
-`while !self.killed() { ... }`. Look again after each wait. Or let the tasks wait for a channel that `kill()` closes.",
+Set a flag in `kill()`, and check it in every loop iteration and after every wait: `while !self.killed() { ... }`. Or \
+have tasks wait on a channel that `kill()` closes.",
         trace: include_str!("examples/task_outlives_kill.txt"),
     },
     needs: &[Need::Holds],
@@ -109,26 +107,26 @@ fn judge(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Fin
     let life = trace.task(task);
     let (first, last) = (sleeps[0], life.last.unwrap_or(sleeps[sleeps.len() - 1]));
     let who = words.author(first);
-    let lived_on = lasting(trace.event(last).ts().saturating_sub(trace.event(stop.event).ts()));
-    let until = if life.end.is_some() { "" } else { ", and still runs where the trace ends" };
-    let sleeps_or_waits = if trace.event(first).kind() == Some(Kind::Sleep) { "sleeps" } else { "lets time pass" };
+    let lived_on = duration::format(trace.event(last).ts().saturating_sub(trace.event(stop.event).ts()));
+    let until = if life.end.is_some() { "" } else { "; it is still running when the trace ends" };
+    let sleeps_or_waits = if trace.event(first).kind() == Some(Kind::Sleep) { "sleeps" } else { "times out" };
     let title = format!(
-        "{who} goes on for {lived_on} after its peer was killed, and {sleeps_or_waits} {} times more{until}",
+        "{who} runs for {lived_on} after its peer was killed and {sleeps_or_waits} {} more times{until}",
         sleeps.len()
     );
-    let fix = "let it look in each turn whether its peer was killed, and return then";
+    let fix = "check in every iteration whether the peer was killed, and return if so";
     // A tester disconnects the peers that it kills, so there the task only wastes time.
     let is_tested = trace.event(first).test().is_some() && gaps::written(facts, &[Kind::Role]);
     let nature = if is_tested { Nature::Habit } else { Nature::Violation };
     let mut finding = Finding::new(Class::Happened, nature, first, title, fix);
     let killed = trace.event(first).peer().map_or_else(|| "its peer".into(), |peer| words.peer(peer));
     finding.witness(stop.event, format!("{killed} is killed"));
-    finding.witness(first, format!("{who} {sleeps_or_waits} all the same"));
+    finding.witness(first, format!("{who} {sleeps_or_waits} after the kill"));
     if let Some(second) = sleeps.get(1) {
-        finding.witness(*second, format!("{who} has woken, worked, and {sleeps_or_waits} again"));
+        finding.witness(*second, format!("{who} continues and {sleeps_or_waits} again"));
     }
     if life.end.is_some() {
-        finding.witness(last, format!("{who} ends at last"));
+        finding.witness(last, format!("{who} ends {lived_on} after the kill"));
     }
     finish(facts, &mut finding);
     finding.acts = vec![Object::Task(task)];
@@ -168,10 +166,10 @@ mod tests {
             "killed",
             3,
             END,
-            "error task-outlives-kill: task 2 of peer 1 goes on for 3.0 ms after its peer was killed, and sleeps 3 times more, and still runs where the trace ends
+            "error task-outlives-kill: task 2 of peer 1 runs for 3 ms after its peer was killed and sleeps 3 more times; it is still running when the trace ends
                test.rs:5 peer 1 is killed
-               raft.rs:30 task 2 of peer 1 sleeps all the same
-               raft.rs:30 task 2 of peer 1 has woken, worked, and sleeps again",
+               raft.rs:30 task 2 of peer 1 sleeps after the kill
+               raft.rs:30 task 2 of peer 1 continues and sleeps again",
         );
     }
 
@@ -204,7 +202,7 @@ mod tests {
 
     #[test]
     fn what_it_does_after_the_cut_is_unknown() {
-        stopped("killed", 1, "", "gap task-outlives-kill: the trace is cut off; what came after its end is unknown");
+        stopped("killed", 1, "", "gap task-outlives-kill: the trace is truncated; later events are unknown");
     }
 
     /// The ticker of peer 1 lets time pass `before`; the peer is killed; then the ticker does this four times more.
@@ -232,10 +230,10 @@ mod tests {
             ticks(
                 &ticks_by(kind),
                 &ticks_by(kind),
-                "error task-outlives-kill: task 2 of peer 1 goes on for 4.0 ms after its peer was killed, and lets time pass 4 times more, and still runs where the trace ends
+                "error task-outlives-kill: task 2 of peer 1 runs for 4 ms after its peer was killed and times out 4 more times; it is still running when the trace ends
                    test.rs:5 peer 1 is killed
-                   raft.rs:30 task 2 of peer 1 lets time pass all the same
-                   raft.rs:30 task 2 of peer 1 has woken, worked, and lets time pass again",
+                   raft.rs:30 task 2 of peer 1 times out after the kill
+                   raft.rs:30 task 2 of peer 1 continues and times out again",
             );
         }
         // It is told something each time.
@@ -254,10 +252,10 @@ mod tests {
         ticks(
             r#""kind":"log","msg":"begins""#,
             r#""kind":"sleep","for":900000,"src":"raft.rs:30""#,
-            "error task-outlives-kill: task 2 of peer 1 goes on for 4.0 ms after its peer was killed, and sleeps 4 times more, and still runs where the trace ends
+            "error task-outlives-kill: task 2 of peer 1 runs for 4 ms after its peer was killed and sleeps 4 more times; it is still running when the trace ends
                test.rs:5 peer 1 is killed
-               raft.rs:30 task 2 of peer 1 sleeps all the same
-               raft.rs:30 task 2 of peer 1 has woken, worked, and sleeps again",
+               raft.rs:30 task 2 of peer 1 sleeps after the kill
+               raft.rs:30 task 2 of peer 1 continues and sleeps again",
         );
     }
 }

@@ -19,24 +19,21 @@ use crate::text::enumerate;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "task-panicked",
-    summary: "a task ended by a panic, perhaps with others' work in its hands",
+    summary: "a task panicked",
     explain: Explain {
         what_it_is: "\
-A task (a thread or an async task) met something that it takes for impossible, and ended on the spot: an index beyond \
-the end, an `unwrap` of an error, an arithmetic overflow. What it was to do is left half done. The rest of the program \
-runs on and does not notice, unless somebody joins the task and looks at the result.",
+A thread or async task panicked, for example on an out-of-bounds index, a failed `unwrap` or an overflow. The rest of \
+the program does not notice unless it joins the task and checks the result.",
         why_it_matters: "\
-A lock that it held in Rust becomes poisoned: whoever takes it next gets an error, mostly panics by it in turn, and so \
-the program falls over task by task, each with a message that says nothing of the first. A request that it handled \
-gets no answer, and what it was to signal is never signalled.",
+Locks that the task held are poisoned, so other tasks panic in turn with messages that hide the root cause. Requests \
+that it was handling get no reply, and its waiters are never notified.",
         example: "  let mut state = self.state.lock().unwrap();
-  let entry = &state.log[index];        // index is beyond the end: the task ends here
-All others from now on:
+  let entry = &state.log[index];        // panics: index out of bounds
+Then, in every other task:
   self.state.lock().unwrap()            // panics: PoisonError",
         how_to_fix: "\
-Mend the first panic, which stands on top; those that came of it are gone then. Where a bad value can come from \
-outside (a message, a file), return an error instead of an `unwrap`. Join tasks and look at their results, so that \
-none is missed.",
+Fix the first panic; the others are its consequences. Return an error instead of unwrapping external input. Join tasks \
+and check their results.",
         trace: include_str!("examples/task_panicked.txt"),
     },
     needs: &[Need::Holds, Need::Rpcs, Need::WaitGraph],
@@ -146,7 +143,7 @@ fn note_unanswered(facts: &Facts<'_>, panics: &[Panic<'_>], left: &mut [Left]) {
             // Who has taken another request has passed the one before on.
             if left.unanswered.as_ref().is_none_or(|(other, _)| *other < recv) {
                 let caller = rpc.caller.map_or_else(|| "its caller".into(), |caller| Words(trace).peer(caller));
-                left.unanswered = Some((recv, format!("the {} of {caller}", rpc.method.unwrap_or("call"))));
+                left.unanswered = Some((recv, format!("the {} from {caller}", rpc.method.unwrap_or("call"))));
                 left.harms |= rpc.return_.is_none();
             }
         }
@@ -161,15 +158,16 @@ fn tell(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Object
     for (hold, _) in &left.poisoned {
         parts.push(format!("leaves {} poisoned", words.lock(facts, hold.lock, trace.event(deed).peer())));
     }
-    parts.extend(left.unanswered.iter().map(|(_, request)| format!("never answers {request}")));
+    parts.extend(left.unanswered.iter().map(|(_, request)| format!("never replies to {request}")));
     let survivor = left.survivor.filter(|_| !left.harms);
     let class = if survivor.is_some() || panic.is_last_word { Class::Suspected } else { Class::Happened };
     let it = if parts.is_empty() { String::new() } else { format!("; it {}", enumerate(&parts)) };
-    let seen = survivor.map_or_else(String::new, |joined| format!("; {} saw that, and went on", words.author(joined)));
-    let last = if panic.is_last_word { " where the trace ends" } else { "" };
+    let seen =
+        survivor.map_or_else(String::new, |joined| format!("; {} joined it and continued", words.author(joined)));
+    let last = if panic.is_last_word { " at the end of the trace" } else { "" };
     let title = format!("{who} panicked{last}{message}{it}{seen}");
     let place = trace.event(deed).src().map_or_else(String::new, |src| format!(" at {src}"));
-    let fix = format!("mend what panicked{place}; where bad values may come from outside, return an error instead");
+    let fix = format!("fix the panic{place}; for invalid external input, return an error instead");
     let mut finding = Finding::new(class, Nature::Violation, deed, title, fix);
     for (hold, found) in &left.poisoned {
         finding.witness(hold.acquire, words.taking(facts, hold.acquire));
@@ -177,20 +175,20 @@ fn tell(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Object
         finding.witness(*found, format!("{} finds {lock} poisoned", words.author(*found)));
     }
     if let Some((recv, request)) = &left.unanswered {
-        finding.witness(*recv, format!("{} begins to handle {request}", words.author(*recv)));
+        finding.witness(*recv, format!("{} starts handling {request}", words.author(*recv)));
     }
     if let Some((_, before)) = cause {
         finding.witness(
             before,
             match trace.event(before).kind() {
-                Some(Kind::TaskJoined) => format!("{} gets the result of a task that panicked", words.author(before)),
-                _ => format!("{} gets a poisoned lock", words.author(before)),
+                Some(Kind::TaskJoined) => format!("{} joins a task that panicked", words.author(before)),
+                _ => format!("{} acquires a poisoned lock", words.author(before)),
             },
         );
     }
     finding.witness(deed, format!("{who} panics{message}"));
     if let Some(joined) = survivor {
-        finding.witness(joined, format!("{} sees its end, and goes on", words.author(joined)));
+        finding.witness(joined, format!("{} joins it and continues", words.author(joined)));
     }
     finish(facts, &mut finding);
     finding.acts = vec![Object::Task(panic.task)];
@@ -240,11 +238,11 @@ mod tests {
             {END}
 
             error task-panicked: task 1 panicked: no entry 7; it leaves lock `state` poisoned
-              raft.rs:40 task 1 takes lock `state`
+              raft.rs:40 task 1 acquires lock `state`
               raft.rs:44 task 1 panics: no entry 7
               raft.rs:90 task 2 finds lock `state` poisoned
             error task-panicked: task 2 panicked: PoisonError
-              raft.rs:90 task 2 gets a poisoned lock
+              raft.rs:90 task 2 acquires a poisoned lock
               raft.rs:91 task 2 panics: PoisonError
               because of task-panicked
             "#
@@ -264,8 +262,8 @@ mod tests {
             {{"ts":7,"peer":1,"task":3,"kind":"task.end","how":"panic: attempt to subtract with overflow"}}
             {END}
 
-            error task-panicked: task 3 of peer 1 panicked: attempt to subtract with overflow; it never answers the RequestVote of peer 0
-              raft.rs:80 task 3 of peer 1 begins to handle the RequestVote of peer 0
+            error task-panicked: task 3 of peer 1 panicked: attempt to subtract with overflow; it never replies to the RequestVote from peer 0
+              raft.rs:80 task 3 of peer 1 starts handling the RequestVote from peer 0
               task.end task 3 of peer 1 panics: attempt to subtract with overflow
             "#
         ));
@@ -287,9 +285,9 @@ mod tests {
         };
         joined(
             r#"{"ts":3,"task":1,"kind":"log","msg":"starts another"}"#,
-            "info task-panicked: task 2 panicked: boom; task 1 saw that, and went on
+            "info task-panicked: task 2 panicked: boom; task 1 joined it and continued
                main.rs:5 task 2 panics: boom
-               main.rs:9 task 1 sees its end, and goes on",
+               main.rs:9 task 1 joins it and continues",
         );
         joined(
             r#"{"ts":3,"task":1,"kind":"process.end","how":"exit 1"}"#,
@@ -299,9 +297,9 @@ mod tests {
         let unwraps = panics(3, 1, "called unwrap on Any", "main.rs:9");
         joined(
             &format!("{unwraps}\n{{\"ts\":4,\"task\":1,\"kind\":\"task.end\",\"how\":\"ok\"}}"),
-            "info task-panicked: task 2 panicked: boom; task 1 saw that, and went on
+            "info task-panicked: task 2 panicked: boom; task 1 joined it and continued
                main.rs:5 task 2 panics: boom
-               main.rs:9 task 1 sees its end, and goes on",
+               main.rs:9 task 1 joins it and continues",
         );
         // The end of a program may be told as no task's deed.
         for whose in [r#""task":1,"#, ""] {
@@ -310,7 +308,7 @@ mod tests {
                 "error task-panicked: task 2 panicked: boom
                    main.rs:5 task 2 panics: boom
                  error task-panicked: task 1 panicked: called unwrap on Any
-                   main.rs:9 task 1 gets the result of a task that panicked
+                   main.rs:9 task 1 joins a task that panicked
                    main.rs:9 task 1 panics: called unwrap on Any
                    because of task-panicked",
             );
@@ -358,9 +356,9 @@ mod tests {
             {{"ts":1,"task":2,"kind":"task.end","how":"ok"}}
             {last}
 
-            info task-panicked: task 1 panicked where the trace ends: no way out
+            info task-panicked: task 1 panicked at the end of the trace: no way out
               main.rs:5 task 1 panics: no way out
-            gap task-panicked: the trace is cut off; what came after its end is unknown
+            gap task-panicked: the trace is truncated; later events are unknown
             "#
         ));
     }

@@ -12,7 +12,7 @@ use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::failures::Failure;
 use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS};
 use crate::model::{EventId, PeerId, TestId, Trace};
-use crate::text::duration::lasting;
+use crate::text::duration;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -124,7 +124,7 @@ fn last_progress(trace: &Trace, cluster: &[(PeerId, &PeerState<'_>)], failure: E
     };
     let (then, now) = (trace.event(event), trace.event(failure));
     let (then, now) = then.sim().zip(now.sim()).unwrap_or((then.ts(), now.ts()));
-    let (ago, who) = (lasting(now.saturating_sub(then)), Words(trace).actor(event));
+    let (ago, who) = (duration::format(now.saturating_sub(then)), Words(trace).actor(event));
     Some(Witness::new(event, format!("last progress, {ago} before the failure: {who} {what}")))
 }
 

@@ -66,9 +66,8 @@ pub(super) fn may_have_passed_on(facts: &Facts<'_>, task: TaskId, acquire: Event
 }
 
 const GUARD_MAY_HAVE_MOVED: &str =
-    "async tasks can hand a guard on, and this one has started or told others since it took the lock";
-pub(super) const READERS_MAY_PASS: &str =
-    "whether readers wait behind a waiting writer is up to the lock's policy, which is unknown";
+    "the async task spawned or signaled other tasks after acquiring the lock, and may have passed the guard on";
+pub(super) const READERS_MAY_PASS: &str = "it is unknown whether this lock queues readers after a waiting writer";
 /// Whether the caller has set a timer since: a call may have a time-out of its own.
 fn sets_timer(facts: &Facts<'_>, call: &Wait) -> bool {
     /// What a call's machinery writes is little.
@@ -77,9 +76,9 @@ fn sets_timer(facts: &Facts<'_>, call: &Wait) -> bool {
     since.iter().take(SOON).any(|event| facts.trace().event(event).kind() == Some(Kind::TimerSet))
 }
 
-pub(super) const SETS_TIMER: &str = "a call has set a timer, and the trace is cut off";
+pub(super) const SETS_TIMER: &str = "a call has set a timer, and the trace is truncated";
 pub(super) const RELEASED_BY_OTHERS: &str = "other tasks release such locks in this trace";
-pub(super) const TIMES_OUT: &str = "such calls have timed out before, and the trace is cut off";
+pub(super) const TIMES_OUT: &str = "such calls have timed out before, and the trace is truncated";
 
 /// Whether the task waits to read a lock that the hold has for reading as well, and it is not known that readers have to wait there
 /// behind a writer who waits.
