@@ -1,7 +1,7 @@
-//! Findings, detectors and the linker of causes.
+//! Detectors, their findings and root cause analysis.
 //!
-//! A detector sees only the facts and its thresholds: no files, clocks, globals, and no other detector. It says what it
-//! found and where it was blind; it is *clean* if it says neither. [`linker`] then derives which finding causes which.
+//! A detector is a pure function of the facts and its thresholds. It returns findings and coverage gaps, and is *clean*
+//! if it has neither. [`linker`] then determines which findings cause which.
 
 pub(crate) mod chains;
 pub(crate) mod detector;

@@ -1,4 +1,4 @@
-//! What several detectors ask of a trace, each computed once, when it is first asked for.
+//! Analyses of a trace that detectors share. Each is computed once, on first use.
 
 pub(crate) mod raft;
 pub(crate) mod rpc;

@@ -1,5 +1,5 @@
-//! Linearizability: whether all that clients were told can be explained by operations that take effect one after the other, each at one
-//! moment between its call and its return.
+//! Checks whether a client history is linearizable: each operation must appear to take effect atomically between its
+//! call and its return. This module does not depend on traces or detectors.
 //!
 //! ```
 //! use peerscope_analyzer::linearizability::models::{Register, RegisterOperation::*};
@@ -17,26 +17,22 @@
 //! assert_eq!((violation.operation, violation.core, violation.states), (2, vec![1, 2], vec![2]));
 //! ```
 //!
-//! An object of your own is a [`Model`]; those of [`models`] are examples. Objects that do not depend on each other are checked one by
-//! one, which is much faster than all together.
+//! Implement [`Model`] for your own data type; see [`models`] for examples. Check independent objects separately, which
+//! is much faster than checking them together.
 //!
-//! # How it searches
+//! # Algorithm
 //!
-//! The search is that of Wing and Gong (1993), which tries the operations that can come next, one after the other, and that of Lowe (2017), which never
-//! comes to the same point twice. A point is the object's state and what has taken effect. Much is never tried:
+//! The checker uses the backtracking search of Wing and Gong (1993) with the memoization of Lowe (2017). A search node
+//! is the object's state and the set of linearized operations. These rules prune the search:
 //!
-//! - An operation that never changes anything (a read) takes effect as soon as it can: later it would do no better.
-//! - Of equal operations the one that returns first comes first: they could change places. So locks need no search at all.
-//! - An operation that may as well never happen does so only if somebody sees it: nothing replaces at once what it did. And whoever came
-//!   as far with fewer of them has more left. Elsewhere each of them doubles the number of points.
-//! - A state from which one of the next reads can no longer come about is left at once ([`Model::may_become`]): what it shows is neither
-//!   there, nor will anybody write it.
-//! - What nobody will see any more does not matter: in whatever order one appends to a text that is then replaced, it is one state.
+//! - A read-only operation is linearized as early as possible.
+//! - Identical operations are interchangeable, so they are linearized in order of return. Locks need no backtracking.
+//! - An operation with an unknown outcome is linearized only if its effect is not immediately overwritten. A node that
+//!   gets equally far with fewer such operations dominates. Without this rule, each one doubles the number of nodes.
+//! - A state is abandoned when it can no longer produce the result of an upcoming read ([`Model::may_become`]).
+//! - States that no later operation can distinguish are merged, such as all orders of appends before an overwrite.
 //!
-//! What has taken effect is kept as the number of operations of which all have, and a few bits for those under way. A point costs some
-//! 20 bytes.
-//!
-//! This module knows neither traces nor detectors.
+//! The linearized set is stored as a prefix length plus a few bits for operations in progress, about 20 bytes per node.
 
 mod explain;
 pub mod models;

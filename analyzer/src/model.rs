@@ -1,7 +1,7 @@
-//! The model: the events of a run in one order that never contradicts happens-before, and tables of what they name.
+//! The events of a run in a total order consistent with happens-before, and tables of the objects they refer to.
 //!
-//! [`Trace`] is columnar: about 6 bytes an event (see [`packed`]), beside the event's own fields, which stay as they were
-//! encoded and are decoded by whoever asks ([`Event::body`]). Nothing here knows files, screens or JSON.
+//! [`Trace`] is columnar and uses about 6 bytes per event (see [`packed`]) plus the event's fields, which are decoded
+//! on demand ([`Event::body`]). This module does no I/O.
 
 mod build;
 mod clock;

@@ -1,35 +1,30 @@
-//! Happens-before: what one event can have known of another.
+//! The happens-before relation.
 //!
-//! `a` happened before `b` if a way leads from `a` to `b` along lines (program order) and cross edges (declared in
-//! `model/edges.rs`). Every way runs forward in the trace's order.
+//! `a` happens before `b` if a path leads from `a` to `b` along *lines* (the program order of a task) and cross edges
+//! (declared in `model/edges.rs`). Every path runs forward in trace order.
 //!
-//! # How a question is answered
+//! # Algorithm
 //!
-//! A vector clock at every event would cost a number for each task at each event. Three things make it small:
+//! A vector clock per event would cost one entry per task per event. Three techniques reduce this:
 //!
-//! - Only events with an incoming edge learn anything, and most such edges bring nothing new (the lock that a task took
-//!   again after a task that it has heard of since). Only *news* are kept.
-//! - A number is needed not for each line but for each *chain*: lines one after the other, each of which knows the end
-//!   of the one before. A thousand short handler tasks make as many chains as are ever alive at once.
-//! - Only every nth news of a line keeps its clock, n being half the chains; a question walks back from `b` over
-//!   the news between. So a kept clock costs about 8 bytes for each news however many tasks there are, and a question
-//!   a walk over few edges.
+//! - Only incoming edges change a clock, and most are redundant. Only the others, called *news*, are stored.
+//! - Clocks have one entry per *chain*: a sequence of lines, each starting after the previous one ends. A thousand
+//!   short handler tasks need only as many chains as run concurrently.
+//! - Only every nth stored edge of a line has a clock, where n is half the number of chains. A query walks back from
+//!   `b` to the nearest clocks. This costs about 8 bytes per stored edge, regardless of the number of tasks.
 //!
-//! Where in a line's news that walk begins, [`places`] knows.
+//! If clocks still exceed a memory limit (thousands of tasks that all communicate), no more are stored. Queries then
+//! walk further and return the same result.
 //!
-//! If clocks would grow beyond a bound nevertheless (many thousands of tasks that all talk to each other), no more are
-//! kept, and questions walk further. The answer is the same.
+//! # Alternatives
 //!
-//! # Clocks that were weighed
+//! - *Epochs* (FastTrack, Flanagan and Freund 2009) replace a clock with one number, but support only queries about the
+//!   last access to a variable, not about arbitrary pairs of events.
+//! - *Tree clocks* (Mathur, Pavlogiannis, Tunç and Viswanathan 2022) update only the entries that change, which helps
+//!   with long clocks. Chains keep clocks short, and a flat array of a few dozen entries is faster to scan and to store.
+//! - *Chain decomposition* (Jagadish 1990) is used here, computed incrementally instead of by matching.
 //!
-//! - *Epochs* (FastTrack, Flanagan and Freund 2009) are one number instead of a clock, for whoever asks only about the last
-//!   access to a variable. Here any two events may be asked about.
-//! - *Tree clocks* (Mathur, Pavlogiannis, Tunç and Viswanathan 2022) touch only those entries of a clock that change. That
-//!   pays where clocks are long; with chains they are not, and a pass over some dozen numbers that stand side by side is faster
-//!   than a walk over a tree. Nor can a tree be kept as a row of numbers.
-//! - *Chains* (Jagadish 1990) make clocks as short as there are lines at once. They are found on the way, without a matching.
-//!
-//! `benches/order.rs` measures what came of it beside a vector clock at each event.
+//! `benches/order.rs` compares this design with a vector clock per event.
 
 mod clocks;
 mod past;

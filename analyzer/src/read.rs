@@ -1,7 +1,7 @@
-//! From files to one trace: importers, and the merge of what they bring.
+//! Reads trace files and merges them into one trace.
 //!
-//! Nothing else in the analysis touches trace files. What is damaged or missing is a [`Problem`] beside the trace; an
-//! [`Error`] means that there is no trace at all.
+//! No other part of the analysis reads trace files. Damaged or missing data is returned as a [`Problem`] along with the
+//! trace; an [`Error`] means that no trace could be read.
 
 mod align;
 mod clocks;
@@ -116,8 +116,7 @@ fn open_with(
     outlined: Option<&mut dyn FnMut(Outline)>,
 ) -> Result<Reading, Error> {
     let (inputs, mut notes) = inputs(paths, &import::extensions())?;
-    let stopped =
-        || Error { path: paths.first().cloned().unwrap_or_default(), detail: "reading it was stopped".into() };
+    let stopped = || Error { path: paths.first().cloned().unwrap_or_default(), detail: "reading was canceled".into() };
     // Each byte is read, and then taken in.
     let sizes: Vec<u64> = inputs.iter().map(|input| input.path.metadata().map_or(0, |file| file.len())).collect();
     progress.begin(Stage::Reading, sizes.iter().sum::<u64>().saturating_mul(2));
@@ -149,7 +148,7 @@ fn open_with(
     if usable == 0 && !unusable.is_empty() {
         let mut first = unusable.swap_remove(0);
         if !unusable.is_empty() {
-            first.detail.push_str(&format!("; and {} more like it", unusable.len()));
+            first.detail.push_str(&format!("; and {} similar", unusable.len()));
         }
         return Err(first);
     }
@@ -162,7 +161,7 @@ fn open_with(
         source: None,
         kind: ProblemKind::Unreadable,
         offset: None,
-        detail: format!("{error}; it is left out"),
+        detail: format!("{error}; file skipped"),
     }));
     notes.append(&mut reading.notes);
     reading.notes = notes;
@@ -200,5 +199,5 @@ pub fn from_images(images: impl IntoIterator<Item = (String, Image)>) -> (Trace,
 fn gathered(mut scan: Scan, files: impl Iterator<Item = Unread>) -> Reading {
     let progress = Progress::new();
     files.for_each(|file| scan.image(file, &progress));
-    scan.finish(&progress).expect("nobody can stop it")
+    scan.finish(&progress).expect("this read cannot be canceled")
 }

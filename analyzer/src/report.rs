@@ -1,9 +1,8 @@
-//! Findings as text and JSON, and the other things that people and programs read about a trace.
+//! Text and JSON output: findings, event logs and trace summaries.
 //!
-//! [`check`] judges a trace and gives a [`Report`]: plain data with all names resolved, in which strings from the trace
-//! stand as they are. Only on the way out are they made harmless: [`Report::write_text`] writes through one pen that
-//! escapes every piece, [`Report::write_json`] through a formatter that does the same. No output depends on the order
-//! of a hash table: same trace in, same bytes out.
+//! [`check`] analyzes a trace and returns a [`Report`]: plain data with all names resolved. Strings from the trace are
+//! stored verbatim and escaped by [`Report::write_text`] and [`Report::write_json`]. Output is deterministic: the same
+//! trace produces the same bytes.
 
 mod build;
 pub mod escape;

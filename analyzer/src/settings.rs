@@ -1,18 +1,18 @@
-//! What a project asks of its checks: the `peerscope.toml` that is nearest above where somebody works.
+//! Project configuration, read from the nearest `peerscope.toml` in the working directory or its ancestors.
 //!
 //! ```toml
-//! predict = true                  # always look for what could have gone wrong, as `check --predict`
-//! skip = ["busy-wait"]            # detectors to leave out
-//! deny = ["warning", "data-race"] # what fails a check beside errors: all warnings, or all that a detector finds
+//! predict = true                  # also check other interleavings, like `check --predict`
+//! skip = ["busy-wait"]            # detectors to disable
+//! deny = ["warning", "data-race"] # also fail on any warning, or on a detector's findings
 //!
-//! [thresholds]                    # all of them: peerscope explain thresholds
+//! [thresholds]                    # for a list: peerscope explain thresholds
 //! long-lock-hold.waits = 20
 //!
 //! [raft]
 //! leader-id = "term,peer"         # a term may have several leaders; the default is "term"
 //! ```
 //!
-//! What somebody asks for on the command line goes before it, and so does what a trace says of its own program.
+//! Command-line options and metadata in the trace override these settings.
 
 use std::fmt;
 use std::fs::File;
@@ -109,7 +109,7 @@ impl Settings {
 
     /// What whoever reads a report should know of a file that he may have forgotten.
     pub fn notes(&self) -> Vec<String> {
-        self.path.iter().map(|path| format!("with the settings of {}", path.display())).collect()
+        self.path.iter().map(|path| format!("using settings from {}", path.display())).collect()
     }
 
     /// Adds to `trace` what its program did not say of itself: what kind of Raft it runs.
@@ -124,7 +124,7 @@ fn text(path: &Path) -> io::Result<String> {
     let mut text = String::new();
     let length = File::open(path)?.take(MAX_BYTES + 1).read_to_string(&mut text)?;
     if length as u64 > MAX_BYTES {
-        return Err(io::Error::other("the file is larger than 1 MiB; settings are a few lines"));
+        return Err(io::Error::other("the settings file exceeds 1 MiB"));
     }
     Ok(text)
 }
@@ -148,15 +148,15 @@ fn parse(text: &str) -> Result<Settings, Wrong> {
         match key.get_ref().as_ref() {
             "predict" => match value.get_ref() {
                 DeValue::Boolean(predict) => options.predict = *predict,
-                _ => return wrong(value.span(), "`predict` is true or false"),
+                _ => return wrong(value.span(), "invalid `predict`: expected true or false"),
             },
             "skip" => options.skip = names(value, &[])?,
             "deny" => options.deny = names(value, &[WARNING])?,
             "thresholds" => thresholds(value, options)?,
             "raft" => settings.leader_id = raft(value)?,
             other => {
-                let known = "there are: predict, skip, deny, [thresholds], [raft]";
-                return wrong(key.span(), format!("there is no setting `{other}`; {known}"));
+                let known = "expected predict, skip, deny, [thresholds] or [raft]";
+                return wrong(key.span(), format!("unknown setting `{other}`: {known}"));
             }
         }
     }
@@ -166,25 +166,29 @@ fn parse(text: &str) -> Result<Settings, Wrong> {
 /// Names of detectors, or of what `others` names.
 fn names(value: &Spanned<DeValue<'_>>, others: &[&str]) -> Result<Vec<String>, Wrong> {
     let Some(all) = value.get_ref().as_array() else {
-        return wrong(value.span(), "a list of names is wanted: [\"...\"]");
+        return wrong(value.span(), "expected a list of names: [\"...\"]");
     };
     let name = |value: &Spanned<DeValue<'_>>| match value.get_ref().as_str() {
         Some(name) if others.contains(&name) || registry::is_known(name) => Ok(name.to_owned()),
         Some(name) => wrong(value.span(), registry::unknown(name)),
-        None => wrong(value.span(), "a detector's name in quotes is wanted"),
+        None => wrong(value.span(), "expected a quoted detector name"),
     };
     all.iter().map(name).collect()
 }
 
 /// A threshold's name has a dot in it, so that `a.b = 1` is a table `a` with a `b` in it. In quotes it is a key as any other.
 fn thresholds(value: &Spanned<DeValue<'_>>, options: &mut Options) -> Result<(), Wrong> {
-    let Some(all) = value.get_ref().as_table() else { return wrong(value.span(), "[thresholds] is a table") };
+    let Some(all) = value.get_ref().as_table() else {
+        return wrong(value.span(), "invalid `thresholds`: expected a table");
+    };
     let mut set = |place: Range<usize>, name: &str, value: &Spanned<DeValue<'_>>| {
         let number = value.get_ref().as_integer();
         let number = number.and_then(|number| u64::from_str_radix(number.as_str(), number.radix()).ok());
         match (registry::threshold(name), number) {
-            (None, _) => wrong(place, format!("there is no threshold `{name}`; all: peerscope explain thresholds")),
-            (_, None) => wrong(value.span(), format!("`{name}` is a whole number from 0")),
+            (None, _) => {
+                wrong(place, format!("unknown threshold `{name}`; run `peerscope explain thresholds` for a list"))
+            }
+            (_, None) => wrong(value.span(), format!("invalid `{name}`: expected a non-negative integer")),
             (Some(threshold), Some(number)) => {
                 options.thresholds.set(threshold, number);
                 Ok(())
@@ -205,14 +209,16 @@ fn thresholds(value: &Spanned<DeValue<'_>>, options: &mut Options) -> Result<(),
 }
 
 fn raft(value: &Spanned<DeValue<'_>>) -> Result<Option<&'static str>, Wrong> {
-    let Some(all) = value.get_ref().as_table() else { return wrong(value.span(), "[raft] is a table") };
+    let Some(all) = value.get_ref().as_table() else { return wrong(value.span(), "invalid `raft`: expected a table") };
     let mut leader_id = None;
     for (key, value) in all {
         leader_id = match (key.get_ref().as_ref(), value.get_ref().as_str()) {
             (LEADER_ID, Some("term")) => Some("term"),
             (LEADER_ID, Some("term,peer")) => Some("term,peer"),
-            (LEADER_ID, _) => return wrong(value.span(), "`leader-id` is \"term\" or \"term,peer\""),
-            (other, _) => return wrong(key.span(), format!("[raft] has no `{other}`; there is: {LEADER_ID}")),
+            (LEADER_ID, _) => return wrong(value.span(), "invalid `leader-id`: expected \"term\" or \"term,peer\""),
+            (other, _) => {
+                return wrong(key.span(), format!("unknown setting `{other}` in [raft]: expected {LEADER_ID}"));
+            }
         };
     }
     Ok(leader_id)
@@ -275,28 +281,25 @@ mod tests {
     #[test]
     fn what_nobody_understands_is_told_with_its_line() {
         for (text, told) in [
-            ("\nskipp = []", "2: there is no setting `skipp`; there are: predict, skip, deny, [thresholds], [raft]"),
-            ("skip = [\n\"busywait\"]", "2: there is no detector `busywait`; did you mean `busy-wait`?"),
-            ("skip = \"busy-wait\"", "1: a list of names is wanted: [\"...\"]"),
-            ("deny = [\"error\"]", "1: there is no detector `error`; all: peerscope explain"),
-            ("predict = 1", "1: `predict` is true or false"),
+            ("\nskipp = []", "2: unknown setting `skipp`: expected predict, skip, deny, [thresholds] or [raft]"),
+            ("skip = [\n\"busywait\"]", "2: unknown detector `busywait`; did you mean `busy-wait`?"),
+            ("skip = \"busy-wait\"", "1: expected a list of names: [\"...\"]"),
+            ("deny = [\"error\"]", "1: unknown detector `error`; run `peerscope explain` for a list"),
+            ("predict = 1", "1: invalid `predict`: expected true or false"),
             (
                 "[thresholds]\nbusy-wait.look = 3",
-                "2: there is no threshold `busy-wait.look`; all: peerscope explain thresholds",
+                "2: unknown threshold `busy-wait.look`; run `peerscope explain thresholds` for a list",
             ),
-            ("[thresholds]\nbusy-wait.looks = -3", "2: `busy-wait.looks` is a whole number from 0"),
-            ("[thresholds]\nbusy-wait.looks = \"3\"", "2: `busy-wait.looks` is a whole number from 0"),
-            ("[raft]\nleader-id = \"peer\"", "2: `leader-id` is \"term\" or \"term,peer\""),
-            ("[raft]\nleader = 1", "2: [raft] has no `leader`; there is: leader-id"),
+            ("[thresholds]\nbusy-wait.looks = -3", "2: invalid `busy-wait.looks`: expected a non-negative integer"),
+            ("[thresholds]\nbusy-wait.looks = \"3\"", "2: invalid `busy-wait.looks`: expected a non-negative integer"),
+            ("[raft]\nleader-id = \"peer\"", "2: invalid `leader-id`: expected \"term\" or \"term,peer\""),
+            ("[raft]\nleader = 1", "2: unknown setting `leader` in [raft]: expected leader-id"),
         ] {
             assert_eq!(error(text), format!("{FILE}:{told}"));
         }
         // The words are those of the parser.
         assert!(error("skip = [\n\n").starts_with("peerscope.toml:"));
-        assert_eq!(
-            error(&"#".repeat(2 << 20)),
-            "peerscope.toml: the file is larger than 1 MiB; settings are a few lines"
-        );
+        assert_eq!(error(&"#".repeat(2 << 20)), "peerscope.toml: the settings file exceeds 1 MiB");
     }
 
     #[test]

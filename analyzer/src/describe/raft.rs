@@ -1,5 +1,6 @@
 //! Raft state changes and log entries in words.
 
+use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::Words;
@@ -13,7 +14,7 @@ pub(crate) fn tell(trace: &Trace, event: EventId) -> String {
     let who = words.actor(event);
     let term = view.term().map_or_else(String::new, |term| format!(" in term {term}"));
     match view.body() {
-        Body::Role(body) => format!("{who} becomes {}{term}", body.role.unwrap_or("something")),
+        Body::Role(body) => format!("{who} becomes {}{term}", body.role.unwrap_or("an unknown role")),
         Body::Vote(_) if Voted::of(view) == Voted::Nobody => format!("{who} has no vote{term}"),
         Body::Vote(body) => match body.candidate.map(|id| (id, trace.peer_of(view, id))) {
             Some((_, Some(peer))) if Some(peer) == view.peer() => format!("{who} votes for itself{term}"),
@@ -35,16 +36,34 @@ pub(crate) fn committing(facts: &Facts<'_>, peer: PeerId, at: Mark) -> String {
     format!("{} commits up to index {}{term}", Words(trace).peer(peer), at.index)
 }
 
+/// `persists term 34, votedFor none, last log index 7`.
+pub(crate) fn persisting(trace: &Trace, event: EventId) -> String {
+    let event = trace.event(event);
+    let last = if let Body::Persist(body) = event.body() { body.last_index.map(|last| last.0) } else { None };
+    format!("persists {}", persistent_state(trace, event.term(), Voted::of(event), last))
+}
+
+/// `term 34, votedFor none, last log index 7`, without the parts that are not recorded.
+pub(crate) fn persistent_state(trace: &Trace, term: Option<Term>, vote: Voted, last: Option<u64>) -> String {
+    let vote = match vote {
+        Voted::Unrecorded => None,
+        Voted::Nobody => Some("votedFor none".into()),
+        Voted::For(peer) => Some(format!("votedFor {}", trace.peers().name(peer))),
+    };
+    let parts = [term.map(|term| format!("term {term}")), vote, last.map(|last| format!("last log index {last}"))];
+    parts.into_iter().flatten().reduce(|all, part| format!("{all}, {part}")).unwrap_or_else(|| "its state".into())
+}
+
 /// `entry 5 of term 2`.
 pub(crate) fn name(entry: &Entry) -> String {
     let term = entry.term.map_or_else(String::new, |term| format!(" of term {term}"));
     format!("entry {}{term}", entry.index)
 }
 
-/// `peer 0 writes entry 5 of term 2`.
+/// `peer 0 appends entry 5 of term 2`.
 pub(crate) fn writing(words: Words<'_>, entry: &Entry) -> String {
     if words.0.event(entry.event).kind() == Some(Kind::Snapshot) {
         return format!("{} has a snapshot up to {}", words.peer(entry.peer), name(entry));
     }
-    format!("{} writes {}", words.peer(entry.peer), name(entry))
+    format!("{} appends {}", words.peer(entry.peer), name(entry))
 }

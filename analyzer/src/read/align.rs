@@ -39,8 +39,7 @@ pub(super) fn align(draft: &mut Draft, runs: &[Range<u32>]) -> Vec<String> {
     numbers.values_mut().enumerate().for_each(|(number, place)| *place = number);
     let (mut fitted, mut notes) = (Vec::new(), Vec::new());
     if numbers.len() > MOST_CLOCKS {
-        notes
-            .push(format!("{} clocks are too many to bring into agreement: each file has its own time", numbers.len()));
+        notes.push(format!("too many clocks to align ({}): each file keeps its own timestamps", numbers.len()));
     } else if !numbers.is_empty() {
         let links: Vec<Link> = links
             .into_iter()
@@ -135,13 +134,13 @@ fn told(names: &[&str], fitted: &[Fitted], unsteady: &[Unsteady]) -> Vec<String>
     if !fits.is_empty() {
         let (fits, error) = (enumerate(&fits), ms(error.next_multiple_of(1_000)));
         notes.push(format!(
-            "{fits}: times are fitted to the clock of {reference} by messages, and off by {error} at most"
+            "{fits}: timestamps aligned to the clock of {reference} using messages, accurate to {error}"
         ));
     }
     if !unknown.is_empty() {
         notes.push(format!(
-            "{}: no messages went both ways between this clock and that of {reference}; all that is known of its times is that no \
-             message arrives before it was sent",
+            "{}: no two-way messages with {reference} to align the clocks; timestamps only ensure that no \
+                message arrives before it is sent",
             enumerate(&unknown)
         ));
     }
@@ -150,8 +149,9 @@ fn told(names: &[&str], fitted: &[Fitted], unsteady: &[Unsteady]) -> Vec<String>
     {
         let (one, other, jump) = (names[*one], names[*other], ms(*ns as u64));
         notes.push(format!(
-            "the clocks of {one} and {other} contradict their messages by {jump}: one was set or ran unevenly, so that messages \
-             may seem to arrive before they were sent (their order is right all the same)"
+            "the clocks of {one} and {other} contradict their messages by {jump}: one jumped or drifted \
+                unevenly, so messages may appear to arrive before they are sent (causal order is \
+                unaffected)"
         ));
     }
     notes

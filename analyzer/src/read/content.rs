@@ -27,7 +27,7 @@ impl Opened {
     /// Opens a file and looks at its first bytes, or says why that is not possible.
     pub(super) fn new(path: &Path) -> Result<Opened, String> {
         if is_named_pipe(path) {
-            return Err("is a named pipe, which might never end; give a file instead".to_owned());
+            return Err("is a named pipe, which might never end; expected a regular file".to_owned());
         }
         let mut file = File::open(path).map_err(|error| format!("cannot be opened: {error}"))?;
         let mut begin = Vec::new();
@@ -46,7 +46,7 @@ impl Opened {
         }
         match gather(begin, file, MAX_PIPED).map_err(failed)? {
             Some(bytes) => Ok(Box::new(Cursor::new(bytes))),
-            None => Err(format!("is a pipe that brings more than {} MiB; give a file instead", MAX_PIPED >> 20)),
+            None => Err(format!("pipe input exceeds {} MiB; save it to a file first", MAX_PIPED >> 20)),
         }
     }
 }
@@ -85,7 +85,7 @@ mod tests {
         let made = std::process::Command::new("mkfifo").arg(&path).status().expect("there is a mkfifo");
         assert!(made.success());
         let refused = |path: &Path| Opened::new(path).err();
-        assert_eq!(refused(&path).as_deref(), Some("is a named pipe, which might never end; give a file instead"));
+        assert_eq!(refused(&path).as_deref(), Some("is a named pipe, which might never end; expected a regular file"));
         let link = folder.path().join("link.pscope");
         std::os::unix::fs::symlink(&path, &link).expect("linked");
         assert!(refused(&link).is_some());

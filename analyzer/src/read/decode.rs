@@ -51,7 +51,7 @@ pub(super) struct Run {
 }
 
 /// What is said of a chunk whose further events the trace has no numbers for.
-const NO_ROOM: &str = "the trace has more events or shapes than can be numbered";
+const NO_ROOM: &str = "the trace has too many events or event layouts";
 
 impl Decoder<'_> {
     /// Decodes `chunks` and hands them on in their order, until `take` says no.

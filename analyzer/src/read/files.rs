@@ -37,8 +37,8 @@ pub(super) fn inputs(paths: &[PathBuf], extensions: &[&str]) -> Result<(Vec<Inpu
         first.by_folder &= input.by_folder;
         let (again, first) = (input.path.display(), first.path.display());
         notes.push(match again.to_string() == first.to_string() {
-            true => format!("{again}: is named more than once, and read once"),
-            false => format!("{again}: is the same file as {first}, and read once"),
+            true => format!("{again}: given more than once; read only once"),
+            false => format!("{again}: same file as {first}; read only once"),
         });
     }
     Ok((inputs.into_iter().map(|(input, _)| input).collect(), notes))
@@ -58,7 +58,7 @@ pub(super) fn in_folder(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBu
     }
     if files.is_empty() {
         let known: Vec<_> = extensions.iter().map(|extension| format!(".{extension}")).collect();
-        return Err(failed(format!("holds no trace file ({})", known.join(", "))));
+        return Err(failed(format!("contains no trace file ({})", known.join(", "))));
     }
     files.sort();
     Ok(files)

@@ -16,7 +16,7 @@ pub(super) fn lost(trace: &Trace) -> Vec<Problem> {
     let mut more = 0_u64;
     for event in trace.events_of(&[Kind::Lost]) {
         let Body::Lost(body) = event.body() else { continue };
-        let reason = (event.source(), body.why.unwrap_or("it does not say why"), body.events == Some(0));
+        let reason = (event.source(), body.why.unwrap_or("no reason recorded"), body.events == Some(0));
         let known = reasons.iter().position(|(other, _)| *other == reason);
         let place = match known {
             Some(place) => place,
@@ -85,7 +85,7 @@ pub(super) fn unknown_kinds(trace: &Trace) -> Vec<String> {
     }
     let told = kinds.iter().take(MAX_TOLD).map(|(kind, count)| {
         let (events, them) = if *count == 1 { ("event", "it is") } else { ("events", "they are") };
-        format!("kind `{kind}` is unknown ({count} {events}); {them} shown, not judged")
+        format!("unknown event kind `{kind}` ({count} {events}); {them} shown but not checked")
     });
     let more = kinds.len().saturating_sub(MAX_TOLD);
     told.chain((more > 0).then(|| format!("{more} more kinds are unknown"))).collect()

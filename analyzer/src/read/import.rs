@@ -45,13 +45,13 @@ pub(super) fn import(path: &Path, progress: &Progress) -> Result<(Image, Vec<wir
     let failed = |detail: String| Error { path: path.to_owned(), detail };
     let opened = Opened::new(path).map_err(failed)?;
     let Some(importer) = IMPORTERS.iter().find(|importer| (importer.begins)(&opened.begin)) else {
-        let what = if opened.begin.is_empty() { "is empty" } else { "is no trace: it begins like none" };
+        let what = if opened.begin.is_empty() { "is empty" } else { "not a Peerscope trace (unrecognized header)" };
         let known: Vec<_> = extensions().iter().map(|extension| format!(".{extension}")).collect();
-        return Err(failed(format!("{what}; give a file that Peerscope wrote ({})", known.join(", "))));
+        return Err(failed(format!("{what}; expected a trace file ({})", known.join(", "))));
     };
     match (importer.read)(&mut Watched { inner: opened.content().map_err(failed)?, progress }) {
         Ok(read) => Ok(read),
-        Err(error) => Err(failed(format!("cannot be used as .{}: {error}", importer.extension))),
+        Err(error) => Err(failed(format!("invalid .{} file: {error}", importer.extension))),
     }
 }
 

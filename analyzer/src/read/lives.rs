@@ -145,7 +145,8 @@ fn at_once(trace: &Trace, together: &Together, peer: PeerId, earlier: &Life, lat
     }
     let (peer, one, other) = (trace.peers().id(peer), &one.name, &other.name);
     let detail = format!(
-        "peer {peer} starts in {other} while it still runs in {one}: they are read as its incarnations; two processes need two ids"
+        "peer {peer} starts in {other} while still running in {one}: treated as incarnations of one peer; \
+            give each process its own peer id"
     );
     Some(Problem { source: None, kind: ProblemKind::Unrelated, offset: None, detail })
 }

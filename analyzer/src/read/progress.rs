@@ -32,9 +32,9 @@ impl Stage {
     /// What is done in it, as the end of a sentence: "reads the files".
     pub fn name(self) -> &'static str {
         match self {
-            Stage::Reading => "reads the files",
-            Stage::Connecting => "connects the events",
-            Stage::Ordering => "puts the events into order",
+            Stage::Reading => "reading files",
+            Stage::Connecting => "linking events",
+            Stage::Ordering => "ordering events",
         }
     }
 }
@@ -92,7 +92,7 @@ pub(super) struct Watched<'p, R> {
 impl<R: Read> Read for Watched<'_, R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         if self.progress.is_stopped() {
-            return Err(io::Error::other("reading was stopped"));
+            return Err(io::Error::other("reading was canceled"));
         }
         let read = self.inner.read(into)?;
         self.progress.advance(read as u64);
@@ -144,7 +144,7 @@ mod tests {
         let progress = Progress::new();
         progress.stop();
         let error = open_watched(std::slice::from_ref(&path), &progress).expect_err("it was stopped");
-        assert_eq!(error.to_string(), format!("{}: reading it was stopped", path.display()));
+        assert_eq!(error.to_string(), format!("{}: reading was canceled", path.display()));
     }
 
     #[test]

@@ -36,7 +36,7 @@ pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
         let names: Vec<String> = files.iter().map(|file| trace.source(*file).name.clone()).collect();
         let (ids, files_named) = (enumerate(&ids), enumerate(&names));
         problems.push(problem(format!(
-            "{who} {ids} {verb} afresh in {files_named}: these look like {} runs; use --each",
+            "{who} {ids} {verb} from scratch in {files_named}: these look like {} runs; use --each",
             number(files.len())
         )));
         told.insert(files.iter().copied().collect());
@@ -121,9 +121,9 @@ fn far_apart(trace: &Trace, starts: &Starts) -> Vec<(SourceId, SourceId, String)
             let gap = next.saturating_sub(start).saturating_sub((last_ns / 1_000_000_000) as i64);
             let (one, other) = (&trace.source(earlier).header, &trace.source(later).header);
             if gap > FAR_APART_S {
-                pairs.insert((earlier, later), format!("{} minutes lie between them", gap / 60));
+                pairs.insert((earlier, later), format!("they are {} minutes apart", gap / 60));
             } else if one.host.is_some() && one.host == other.host && differ(&one.boot, &other.boot) {
-                pairs.insert((earlier, later), "their machine was restarted between them".into());
+                pairs.insert((earlier, later), "the machine rebooted between them".into());
             }
         }
     }

@@ -122,7 +122,7 @@ impl Scan {
         if !ended {
             let detail = match stopped.filter(|stopped| stopped.why != StopReason::Observed) {
                 Some(Stopped { at_ns, why, .. }) => {
-                    format!("the run was ended after {:.1} s (reason: {})", at_ns as f64 / 1e9, why.name())
+                    format!("the run was terminated after {:.1} s (reason: {})", at_ns as f64 / 1e9, why.name())
                 }
                 None => "there is no process.end: the program was killed or is still running".into(),
             };
@@ -160,7 +160,7 @@ impl Scan {
         let mut problems = self.problems;
         if contradicted > 0 {
             let detail = format!(
-                "{contradicted} events should follow others that, by the rest of the trace, come later; these links are not used"
+                "{contradicted} events have causal links that contradict the rest of the trace; these links are ignored"
             );
             problems.push(Problem { source: None, kind: ProblemKind::Contradictory, offset: None, detail });
         }
@@ -180,7 +180,7 @@ impl Scan {
 /// That a chunk cannot be read from `at` on.
 pub(super) fn corrupt(chunk: &EventChunk, at: usize, why: &str) -> wire::Problem {
     let left = chunk.payload.len() - at;
-    let detail = format!("{why}; the last {left} bytes of a chunk of events are left out");
+    let detail = format!("{why}; skipped the last {left} bytes of an event chunk");
     wire::Problem { kind: wire::ProblemKind::Corrupt, offset: chunk.offset + at as u64, detail }
 }
 

@@ -32,7 +32,7 @@ pub fn slots(files: &[PathBuf]) -> Result<Option<Reading>, Error> {
         problems.retain(|problem| lost == 0 || problem.offset != peerscope_format::wire::LOST_EVENTS_OFFSET as u64);
         scan.image(Unread::new(path.display().to_string(), image, problems, begin_ns), &progress);
     }
-    let mut reading = scan.finish(&progress).expect("nobody can stop it");
+    let mut reading = scan.finish(&progress).expect("this read cannot be canceled");
     reading.problems.retain(|problem| problem.kind != ProblemKind::CutOff);
     Ok(Some(reading))
 }

@@ -134,7 +134,7 @@ fn a_broken_record_costs_the_rest_of_its_chunk() {
     assert_eq!(trace.len(), 3);
     assert_eq!(problems[0].kind, ProblemKind::Corrupt);
     assert_eq!(problems[0].offset, Some(end as u64 - 2));
-    assert!(problems[0].detail.ends_with("the last 2 bytes of a chunk of events are left out"), "{:?}", problems[0]);
+    assert!(problems[0].detail.ends_with("skipped the last 2 bytes of an event chunk"), "{:?}", problems[0]);
 }
 
 #[test]
@@ -180,15 +180,15 @@ fn files_are_known_by_their_content_and_folders_hold_files() {
 fn what_is_no_trace_is_named_with_what_to_do() {
     let folder = tempfile::tempdir().expect("a place for files");
     let message = |path: &Path| read(&[path.to_owned()]).expect_err("no trace").to_string();
-    assert!(message(folder.path()).ends_with("holds no trace file (.pscope, .jsonl)"));
+    assert!(message(folder.path()).ends_with("contains no trace file (.pscope, .jsonl)"));
     let file = folder.path().join("x.pscope");
     assert!(message(&file).contains("x.pscope: cannot be opened"));
     fs::write(&file, "").expect("written");
-    assert!(message(&file).contains("is empty; give a file that Peerscope wrote"));
+    assert!(message(&file).contains("is empty; expected a trace file"));
     fs::write(&file, "MZ").expect("written");
-    assert!(message(&file).contains("is no trace"));
+    assert!(message(&file).contains("not a Peerscope trace"));
     fs::write(&file, b"\x89PScope\nand then nothing").expect("written");
-    assert!(message(&file).contains("cannot be used as .pscope: the trace ends within its head"));
+    assert!(message(&file).contains("invalid .pscope file: the trace is truncated in its header"));
 }
 
 #[test]

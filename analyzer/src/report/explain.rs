@@ -70,7 +70,7 @@ fn story(pen: &mut Pen<'_>, detector: &Detector) -> io::Result<()> {
     let (trace, problems) = read::from_images([("example".to_owned(), image)]);
     let options = Options { only: vec![detector.name.to_owned()], ..Options::default() };
     pen.end()?;
-    pen.line(Ink::Strong, "What `check` says of it")?;
+    pen.line(Ink::Strong, "Example report")?;
     pen.paragraph(
         Ink::Faint,
         2,

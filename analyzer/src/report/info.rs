@@ -114,12 +114,12 @@ impl Info {
         let (events, peers) = (count(self.events, "event"), count(self.peers.len(), "peer"));
         pen.line(Ink::Plain, format_args!("{events} in {}, {peers}, {} lost", ms(self.ns), self.lost_events))?;
         if self.rpcs_sent_twice > 0 {
-            let text = "sent more than once: ids must be unique in the whole run, and what has these is not judged";
+            let text = "sent more than once: ids must be unique across the run, so these RPCs are not checked";
             pen.line(Ink::Plain, format_args!("{} {text}", count(self.rpcs_sent_twice, "RPC id")))?;
         }
         if self.open_without_wait > 0 {
-            let text = "neither ended nor wait for anything that is tracked: they run, are daemons, or hang unseen";
-            pen.line(Ink::Plain, format_args!("{} that have {text}", count(self.open_without_wait, "task")))?;
+            let text = "with no recorded exit or tracked wait: running, a daemon, or blocked on something untracked";
+            pen.line(Ink::Plain, format_args!("{} {text}", count(self.open_without_wait, "task")))?;
         }
         for peer in &self.peers {
             self.peer(&mut pen, peer)?;
@@ -222,14 +222,14 @@ fn corrected(clock: &ClockNote) -> String {
     let sign = if clock.offset_ns < 0 { '-' } else { '+' };
     let drift = match clock.drift_ppb {
         0 => String::new(),
-        ppb => format!(", and {:+.3} ppm since its begin", ppb as f64 / 1_000.0),
+        ppb => format!(", drift {:+.3} ppm", ppb as f64 / 1_000.0),
     };
     let error = match clock.within_ns {
-        Some(0) => "exactly".to_owned(),
-        Some(ns) => format!("off by {} at most", ms(ns.next_multiple_of(1_000))),
-        None => "off by an unknown time".to_owned(),
+        Some(0) => "exact".to_owned(),
+        Some(ns) => format!("accurate to {}", ms(ns.next_multiple_of(1_000))),
+        None => "accuracy unknown".to_owned(),
     };
-    format!("{sign}{}{drift}, to be those of the run: {error}", ms(clock.offset_ns.unsigned_abs()))
+    format!("{sign}{}{drift} to align with the run: {error}", ms(clock.offset_ns.unsigned_abs()))
 }
 
 /// What the file says about its run.

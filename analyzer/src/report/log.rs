@@ -91,8 +91,8 @@ pub fn misses(trace: &Trace, options: &Options) -> Vec<String> {
             let more = all.len().saturating_sub(MAX_LISTED);
             let more = if more > 0 { format!(" and {more} more") } else { String::new() };
             let listed = all.iter().take(MAX_LISTED).map(String::as_str).collect::<Vec<_>>().join(", ");
-            let listed = if all.is_empty() { "none at all".into() } else { format!("{listed}{more}") };
-            misses.push(format!("there is no {what} `{wanted}`; there are: {listed}"));
+            let listed = if all.is_empty() { "none".into() } else { format!("{listed}{more}") };
+            misses.push(format!("no {what} `{wanted}` in the trace; available: {listed}"));
         }
     };
     if !options.peers.is_empty() {
@@ -106,14 +106,14 @@ pub fn misses(trace: &Trace, options: &Options) -> Vec<String> {
     if !options.topics.is_empty() {
         let there: BTreeSet<&str> = trace.events().filter_map(Event::topic).collect();
         let there: BTreeSet<String> = there.into_iter().map(str::to_owned).collect();
-        miss("event of topic", &options.topics, &there, there.iter().cloned().collect());
+        miss("event with topic", &options.topics, &there, there.iter().cloned().collect());
     }
     if let Some(term) = options.term {
         let all: Vec<String> = trace.terms().iter().map(u64::to_string).collect();
-        miss("event of term", &[term.to_string()], &all.iter().cloned().collect(), all.clone());
+        miss("event in term", &[term.to_string()], &all.iter().cloned().collect(), all.clone());
     }
     if misses.is_empty() && !trace.is_empty() && options.events(trace).next().is_none() {
-        misses.push("no event is all of that at once".into());
+        misses.push("no event matches all filters".into());
     }
     misses
 }
@@ -273,7 +273,8 @@ impl Page {
             if !std::mem::replace(&mut self.begun, true) {
                 let (marks, event) = (self.marks.width(), self.marks.title());
                 let (time, peer, task) = ("time", "peer", "task");
-                let title = format!("{event:>marks$} {time:>14} {peer:<peer_width$} term {task:<task_width$} what");
+                let title =
+                    format!("{event:>marks$} {time:>14} {peer:<peer_width$} term {task:<task_width$} description");
                 pen.line(Ink::Strong, title)?;
             }
             pen.put(Ink::Faint, format_args!("{} {:>14} ", self.marks.of(event), options.stamp(event)))?;
@@ -283,7 +284,7 @@ impl Page {
             pen.put(ink, format_args!("{peer:<peer_width$} {term:<4} {task:<task_width$} "))?;
             pen.put(ink, clip(&describe(event), MAX_TEXT))?;
             if let Some(send) = guesses.send_of(event.id()) {
-                pen.put(Ink::Faint, format_args!("  (guessed: of #{})", send.0))?;
+                pen.put(Ink::Faint, format_args!("  (inferred: sent at #{})", send.0))?;
             }
             if let Some(src) = event.src() {
                 pen.put(Ink::Faint, format_args!("  {src}"))?;

@@ -22,7 +22,7 @@ impl FromStr for Moment {
     /// # Errors
     /// If it is neither: one line that says what would be one.
     fn from_str(text: &str) -> Result<Self, String> {
-        let unknown = || format!("`{text}` is no moment; give event:N or time:T (time:12.5ms)");
+        let unknown = || format!("invalid position `{text}`: expected event:N or time:T (such as time:12.5ms)");
         match text.split_once(':') {
             Some(("event", number)) => number.parse().map(Moment::Event).map_err(|_| unknown()),
             Some(("time", time)) => {
@@ -42,7 +42,7 @@ impl Moment {
         match self {
             Moment::Event(number) if (number as usize) < trace.len() => Ok(EventId(number)),
             Moment::Event(number) => {
-                Err(format!("there is no event {number}; the trace has {}, from 0 on", trace.len()))
+                Err(format!("event {number} is out of range: the trace has {}, numbered from 0", trace.len()))
             }
             Moment::Time(time) => {
                 let before = trace.events().rev().find(|event| event.ts() <= time);
@@ -77,7 +77,7 @@ mod tests {
             "time:-5",
             "time:4.5",
         ] {
-            assert!(read(wrong).is_err_and(|why| why.contains("is no moment")), "{wrong}");
+            assert!(read(wrong).is_err_and(|why| why.contains("invalid position")), "{wrong}");
         }
     }
 
@@ -94,6 +94,6 @@ mod tests {
         assert_eq!(at(Moment::Time(u64::MAX)), Ok(1));
         assert_eq!(at(Moment::Event(1)), Ok(1));
         assert_eq!(at(Moment::Time(99)), Err("the trace begins after that time".into()));
-        assert_eq!(at(Moment::Event(2)), Err("there is no event 2; the trace has 2, from 0 on".into()));
+        assert_eq!(at(Moment::Event(2)), Err("event 2 is out of range: the trace has 2, numbered from 0".into()));
     }
 }

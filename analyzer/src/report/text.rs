@@ -217,19 +217,18 @@ mod tests {
 run.jsonl  4 events, 1 peer, 2 tasks
 
 error [self-deadlock/1] raft.rs:77
-  task 1 of peer 0 waits for lock `raft`, which it holds itself
+  task 1 of peer 0 waits for lock `raft`, which it already holds
     happened, at 0.020 ms, phase \"first election\"
-     1  0.010 ms  task 1 of peer 0 takes lock `raft`                               raft.rs:40  #1
-     2  0.020 ms  task 1 of peer 0 asks for lock `raft` again, and waits for ever  raft.rs:77  #3
-    fix: let only the outermost function take lock `raft`, and hand its guard or the data to the functions
-    that it calls
+     1  0.010 ms  task 1 of peer 0 acquires lock `raft`                                       raft.rs:40  #1
+     2  0.020 ms  task 1 of peer 0 tries to acquire lock `raft` again and is blocked forever  raft.rs:77  #3
+    fix: acquire lock `raft` only in the outermost function, and pass the guard or the data to its callees
 
     which led to:
     error [stuck-task/1] raft.rs:77
-      task 2 of peer 0 can never go on: it waits for lock `raft`, held by task 1 of peer 0, which waits for
+      task 2 of peer 0 is blocked forever: it waits for lock `raft`, held by task 1 of peer 0, which waits for
       itself
 
-not checked: the trace is cut off; what came after its end is unknown (3 detectors)
+not checked: the trace is truncated; later events are unknown (3 detectors)
 more: peerscope explain self-deadlock
       peerscope log run.jsonl --around 1
       peerscope stuck run.jsonl --at event:3

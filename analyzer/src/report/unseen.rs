@@ -8,8 +8,8 @@ use crate::facts::Coverage;
 /// What detectors judge, and the events that show it.
 const THINGS: &[(&str, &[Kind])] = &[
     ("elections", &[Kind::Role, Kind::Vote]),
-    ("logs of peers", &[Kind::LogAppend, Kind::Commit, Kind::Apply, Kind::Snapshot]),
-    ("durable state", &[Kind::Persist]),
+    ("Raft logs", &[Kind::LogAppend, Kind::Commit, Kind::Apply, Kind::Snapshot]),
+    ("persistent state", &[Kind::Persist]),
     ("requests", &[Kind::RpcSend, Kind::RpcRecv, Kind::MsgSend, Kind::MsgRecv]),
     ("client operations", &[Kind::OpCall]),
     ("locks", &[Kind::LockWait, Kind::LockAcquire]),

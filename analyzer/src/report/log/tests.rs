@@ -44,7 +44,7 @@ fn a_line_says_who_and_leaves_out_what_is_absent() {
     let mut out = Vec::new();
     write(&trace, &Options::default(), &mut out, Style::Plain).expect("a vector takes all");
     let expected = "\
-event           time peer   term task                  what
+event           time peer   term task                  description
    #0       1.000 ms p0          task 3 election timer task.begin name=\"election timer\"
    #1       2.000 ms node-b      task 4                op.return client=1 result=null
 ";
@@ -110,7 +110,7 @@ fn what_belongs_together_by_a_guess_is_marked_as_one() {
     write(&trace, &Options::default(), &mut out, Style::Plain).expect("a vector takes all");
     let text = String::from_utf8(out).expect("UTF-8");
     let last = text.lines().last().unwrap_or_default();
-    assert!(last.ends_with("rpc.recv method=Ping from=1  (guessed: of #1)  raft.rs:7"), "{text}");
+    assert!(last.ends_with("rpc.recv method=Ping from=1  (inferred: sent at #1)  raft.rs:7"), "{text}");
     let mut out = Vec::new();
     write_json(&trace, &Options::default(), &mut out).expect("a vector takes all");
     let text = String::from_utf8(out).expect("UTF-8");

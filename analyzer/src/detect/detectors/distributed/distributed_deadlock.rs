@@ -16,24 +16,24 @@ use crate::text::enumerate;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "distributed-deadlock",
-    summary: "tasks of several peers wait for each other in a circle, through locks and remote calls",
+    summary: "tasks on several peers deadlock in a cycle of locks and RPCs",
     explain: Explain {
         what_it_is: "\
-A circle of waits that runs over more than one peer: a task holds a lock while it waits for the answer of a remote call; \
-the handler of that call, on the other peer, waits for a lock there; and the holder of that lock waits, directly or over \
-further hops, for the first task. No task in the circle can ever go on.",
+A cycle in the wait-for graph spans several peers. A task holds a lock while it waits for an RPC reply, the RPC's \
+handler waits for a lock on the other peer, and the holder of that lock waits, directly or indirectly, for the first \
+task. Every task in the cycle is blocked forever.",
         why_it_matters: "\
-All peers in the circle stop at once, and with them every request that needs one of those locks. A deadlock detector \
-within one process cannot see it: on each peer alone there is merely one task that waits for the network.",
+All peers in the cycle hang, along with every request that needs one of the locks. A single-process deadlock detector \
+sees only a task that waits for the network.",
         example: "\
-Peers 0 and 1 start an election at the same time, each with its lock `raft` held during the call:
-  peer 0: lock raft, send RequestVote to 1, wait for the answer
-  peer 1: lock raft, send RequestVote to 0, wait for the answer
+Peers 0 and 1 start an election at the same time, each holding its lock `raft` during the RPC:
+  peer 0: lock raft, send RequestVote to 1, wait for the reply
+  peer 1: lock raft, send RequestVote to 0, wait for the reply
   peer 0: the handler of peer 1's RequestVote waits for raft
   peer 1: the handler of peer 0's RequestVote waits for raft",
         how_to_fix: "\
-Hold no lock across a remote call: copy what the request needs, release the lock, call, take the lock again. What was \
-read before is stale by then, so check that term and role are still those of the request before acting on the answer.",
+Do not hold a lock across an RPC: copy the arguments, release the lock, send the request, then reacquire the lock. \
+Before acting on the reply, check that currentTerm and the role have not changed.",
         trace: include_str!("examples/distributed_deadlock.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds, Need::Rpcs],
@@ -71,8 +71,8 @@ struct Hop {
 
 fn judge(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
     let hops = hops(facts, cycle);
-    let fix = "hold no lock during a remote call: copy what the request needs, release the lock, call, take the lock \
-               again, and check that term and role are still those of the request";
+    let fix = "do not hold a lock across an RPC: copy the arguments, release the lock, send the request, then \
+        reacquire the lock and check that currentTerm and the role have not changed";
     let deed = closed_at(cycle);
     let doubt = chains::doubt(facts, cycle);
     let title = format!("{}{}", title(facts, &hops), chains::but(doubt));
@@ -96,7 +96,7 @@ fn hops(facts: &Facts<'_>, cycle: &Cycle) -> Vec<Hop> {
             (Blocker::Holder { .. }, WaitOn::Lock(lock)) => Some(lock),
             _ => None,
         };
-        let method = facts.rpcs().get(rpc).method.unwrap_or("remote call").to_owned();
+        let method = facts.rpcs().get(rpc).method.unwrap_or("RPC").to_owned();
         hops.push(Hop { caller: trace.event(step.wait.begin).peer(), callee: trace.event(recv).peer(), method, lock });
     }
     hops
@@ -137,7 +137,7 @@ fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
             format!("{}{holding} waits for {} of {}", who(hop.caller), hop.method, who(hop.callee))
         })
         .collect();
-    format!("{} wait for each other in a circle: {}", words.peers(&peers), enumerate(&parts))
+    format!("{} wait for each other in a cycle: {}", words.peers(&peers), enumerate(&parts))
 }
 
 /// The story: each hold, the call under it, its arrival and the handler's wait.
@@ -157,10 +157,10 @@ fn tell(facts: &Facts<'_>, cycle: &Cycle, finding: &mut Finding) {
                 finding.witness(step.wait.begin, format!("{who} waits for {}", words.reply(facts, rpc)));
                 let method = facts.rpcs().get(rpc).method.unwrap_or("the request");
                 let from = words.actor(step.wait.begin);
-                finding.witness(recv, format!("{} begins to handle {method} of {from}", words.author(recv)));
+                finding.witness(recv, format!("{} starts handling {method} from {from}", words.author(recv)));
             }
             Blocker::Child(child) => {
-                finding.witness(step.wait.begin, format!("{who} waits for the end of {}", words.task(child)));
+                finding.witness(step.wait.begin, format!("{who} waits for {} to finish", words.task(child)));
             }
             Blocker::Poller { wait, .. } => {
                 finding.witness(wait, format!("{} blocks the thread that polls {who}", words.author(wait)));
@@ -195,12 +195,12 @@ mod tests {
             {{"ts":99,"kind":"process.end","how":"exit 1"}}
 
             error distributed-deadlock: peers 0 and 1 wait for each other: each holds its lock `raft` while its RequestVote waits for the other's handler
-              raft.rs:40 task 1 of peer 0 takes lock `raft`
-              raft.rs:40 task 2 of peer 1 takes lock `raft`
-              raft.rs:52 task 1 of peer 0 waits for the reply of RequestVote to peer 1
-              raft.rs:52 task 2 of peer 1 waits for the reply of RequestVote to peer 0
-              raft.rs:70 task 3 of peer 1 begins to handle RequestVote of peer 0
-              raft.rs:70 task 4 of peer 0 begins to handle RequestVote of peer 1
+              raft.rs:40 task 1 of peer 0 acquires lock `raft`
+              raft.rs:40 task 2 of peer 1 acquires lock `raft`
+              raft.rs:52 task 1 of peer 0 waits for the RequestVote reply from peer 1
+              raft.rs:52 task 2 of peer 1 waits for the RequestVote reply from peer 0
+              raft.rs:70 task 3 of peer 1 starts handling RequestVote from peer 0
+              raft.rs:70 task 4 of peer 0 starts handling RequestVote from peer 1
               lock.wait task 3 of peer 1 waits for lock `raft`, held by task 2 of peer 1
               lock.wait task 4 of peer 0 waits for lock `raft`, held by task 1 of peer 0
               because of lock-held-across-rpc
@@ -233,7 +233,7 @@ mod tests {
             r#"{ELECTIONS}
             {{"ts":40,"peer":1,"task":3,"term":1,"kind":"lock.wait","lock":11}}
 
-            gap distributed-deadlock: the trace is cut off; what came after its end is unknown
+            gap distributed-deadlock: the trace is truncated; later events are unknown
             "#
         ));
     }

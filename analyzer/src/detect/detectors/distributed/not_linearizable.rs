@@ -16,39 +16,38 @@ use crate::model::Dense;
 
 const STEPS: Threshold = Threshold {
     name: "not-linearizable.steps",
-    what: "how often an operation is tried in a state, for all objects together",
+    what: "maximum number of search steps, over all objects",
     default: 50_000_000,
-    reason: "about a second; histories of tests take a few thousand, and what takes this long would rarely end soon after",
+    reason: "about one second; typical test histories need a few thousand steps, and a search this long rarely \
+        finishes soon",
 };
 
 const MEMORY: Threshold = Threshold {
     name: "not-linearizable.memory",
-    what: "how many MiB the search for one object may take",
+    what: "memory limit of the search for one object, in MiB",
     default: 256,
-    reason: "what a laptop can spare; the steps are used up before, unless states are large",
+    reason: "fits on a laptop; the step limit is reached first unless states are large",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "not-linearizable",
-    summary: "clients were told what no order of their operations explains",
+    summary: "the client history is not linearizable: no valid order produces these results",
     explain: Explain {
         what_it_is: "\
-A store that is copied to several servers shall look like one: each operation takes effect at one moment between its call and \
-its return, and whoever asks later sees it. Here there is no such order: however one puts the operations of the clients one \
-after the other, somebody was told something else.",
+A replicated store must behave like a single copy: each operation takes effect atomically between its call and its \
+return, and later operations observe it. No such order produces the results in this history.",
         why_it_matters: "\
-Clients act on what they are told. A read that misses a finished write, a lock that two have, a request that is done twice: \
-to the program it looks as if its data changed by themselves. It is also the surest sign that the servers disagree, \
-whatever their logs say.",
+Clients observe stale reads, a lock with two holders or a request that is executed twice. It is also direct evidence \
+that the servers disagree, whatever their logs contain.",
         example: "\
-A leader that was cut off answers reads from its own memory:
-  client 1: write 4 ... done            by the new leader
-  client 2:              read -> 3      by the old one, which has not heard of 4",
+A partitioned leader serves reads from its local state:
+  client 1: write 4 ... ok              served by the new leader
+  client 2:              read -> 3      served by the old leader, which missed the write",
         how_to_fix: "\
-Look at who answered the operation that fits nowhere, and at what that server had applied. Reads go through the log as \
-writes do, or the leader asks a majority whether it still leads before it answers. A request that a client sends again \
-carries the same number, and is applied once.",
+Check which server handled the offending operation and what it had applied. Put reads into the log, or confirm \
+leadership with a majority before responding. Give a retried request the same sequence number and apply it only once \
+(section 8).",
         trace: include_str!("examples/not_linearizable.txt"),
     },
     needs: &[Need::Order],
@@ -89,10 +88,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     }
     outcome.gaps.extend(given_up(&unknown));
     if let Some(first) = before.first() {
-        let why = format!(
-            "no order explains what clients were told of {first}, unless it held something before the trace begins"
-        );
-        outcome.gaps.push(Gap::everywhere(why).advise("record the run from the first start of its servers on"));
+        let why = format!("the history of {first} is not linearizable, unless it had a value before the trace began");
+        outcome.gaps.push(Gap::everywhere(why).advise("record the run from the first start of the servers"));
     }
     outcome
 }
@@ -134,9 +131,8 @@ fn given_up(unknown: &[String]) -> Option<Gap> {
         0 => String::new(),
         others => format!(" and {others} more"),
     };
-    let why =
-        format!("whether an order explains all operations on {first}{others} is unknown: there are too many to try");
-    Some(Gap::everywhere(why).advise("fewer clients at once on one key make it easy to judge"))
+    let why = format!("linearizability of {first}{others} is unknown: the search limit was reached");
+    Some(Gap::everywhere(why).advise("use fewer concurrent clients per key"))
 }
 
 fn tell(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding {
@@ -144,15 +140,15 @@ fn tell(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding 
     let last = &object.operations[violated.operation];
     let name = words::object(object);
     let why = match &violated.states[..] {
-        [] | [_, _, _, _, ..] => ", which no order of the operations explains".into(),
+        [] | [_, _, _, _, ..] => ", which no valid order of the operations allows".into(),
         [first, others @ ..] => {
             let others = others.iter().map(|state| format!(" or {}", state.strip_prefix("held ").unwrap_or(state)));
             format!(", which can only have {first}{} by then", others.collect::<String>())
         }
     };
     let title = format!("{} {}{why}", words::client(trace, last), words::deed(last, &name));
-    let fix = "look at who answered, and at what it had applied by then: reads go through the log as writes do, or the leader \
-               asks a majority whether it still leads; and a request that comes again is done once";
+    let fix = "check which server responded and what it had applied; put reads into the log or confirm \
+        leadership with a majority first, and apply a retried request only once (section 8)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, last.returned.unwrap_or(last.call), title, fix);
     for place in violated.core.iter().rev().take(MOST_TOLD) {
         let operation = &object.operations[*place];
@@ -165,7 +161,7 @@ fn tell(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding 
             _ => None,
         };
         finding.peers.extend(server.and_then(|server| trace.peer_of(event, server)));
-        let by = server.map_or_else(String::new, |server| format!(" by {server}"));
+        let by = server.map_or_else(String::new, |server| format!(", served by {server}"));
         let fitted = if *place == violated.operation { fitted(violated.fitted) } else { String::new() };
         finding.witness(returned, format!("{client} {}{by}{fitted}", words::answer(operation)));
         finding.suffers.push((finding::Object::Answer(returned), returned));
@@ -178,8 +174,8 @@ fn tell(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding 
 fn fitted(count: usize) -> String {
     match count {
         0 => String::new(),
-        1 => "; the one that returned before fits".into(),
-        _ => format!("; the {count} that returned before fit into an order"),
+        1 => "; the 1 earlier operation is linearizable".into(),
+        _ => format!("; the {count} earlier operations are linearizable"),
     }
 }
 
@@ -233,8 +229,8 @@ mod tests {
         history(
             "fail",
             "error not-linearizable: client 2 reads \"a\" from key `x`, which can only have held \"\" by then
-             op.call client 2 asks what is there (key `x`)
-             op.return client 2 is told that \"a\" is there; the one that returned before fits",
+             op.call client 2 starts a read (key `x`)
+             op.return client 2 reads \"a\"; the 1 earlier operation is linearizable",
         );
     }
 
@@ -251,8 +247,8 @@ mod tests {
             {END}
 
             error not-linearizable: client 1 reads "abb" from key `x`, which can only have held "ab" by then
-              op.call client 1 asks what is there (key `x`)
-              op.return client 1 is told that "abb" is there; the 2 that returned before fit into an order
+              op.call client 1 starts a read (key `x`)
+              op.return client 1 reads "abb"; the 2 earlier operations are linearizable
             "#
         ));
     }
@@ -269,11 +265,11 @@ mod tests {
             {{"ts":60,"kind":"op.return","client":1,"outcome":"ok"}}
             {END}
 
-            error not-linearizable: client 2 gets lock `m`, which can only have been held by then
-              op.call client 1 asks for the lock (lock `m`)
-              op.return client 1 has the lock
-              op.call client 2 asks for the lock (lock `m`)
-              op.return client 2 has the lock; the one that returned before fits
+            error not-linearizable: client 2 acquires lock `m`, which can only have been held by then
+              op.call client 1 tries to acquire the lock (lock `m`)
+              op.return client 1 acquires the lock
+              op.call client 2 tries to acquire the lock (lock `m`)
+              op.return client 2 acquires the lock; the 1 earlier operation is linearizable
             "#
         ));
     }
@@ -298,9 +294,9 @@ mod tests {
         history("2", "clean not-linearizable");
         history(
             "1",
-            "error not-linearizable: client 2 has the answer to `txn` on keys `x`, `y`, which can only have held 1, 1 or 2, 2 by then
-             op.call client 2 asks for `txn` (keys `x`, `y`)
-             op.return client 2 has its answer; the one that returned before fits",
+            "error not-linearizable: client 2 completes `txn` on keys `x`, `y`, which can only have held 1, 1 or 2, 2 by then
+             op.call client 2 calls `txn` (keys `x`, `y`)
+             op.return client 2 receives a response; the 1 earlier operation is linearizable",
         );
     }
 
@@ -315,7 +311,7 @@ mod tests {
             {{"ts":50,"kind":"lost","events":2}}
             {END}
 
-            gap not-linearizable: events were lost while recording, and nothing says whose; what they said is unknown
+            gap not-linearizable: events of unknown peers were lost while recording
             "#
         ));
         check(&format!(
@@ -324,7 +320,7 @@ mod tests {
             {read}
             {END}
 
-            gap not-linearizable: the trace joined peer 0 in mid-life; what came before is unknown (0)
+            gap not-linearizable: recording began after peer 0 started; earlier events are unknown (0)
             "#
         ));
         check(&format!(
@@ -333,7 +329,7 @@ mod tests {
             {read}
             {END}
 
-            gap not-linearizable: 1 `op.call` or `op.return` without a client or a call: what was done is unknown
+            gap not-linearizable: 1 `op.call` or `op.return` without a client or a matching call: the history is incomplete
             "#
         ));
         check(&format!(
@@ -343,15 +339,15 @@ mod tests {
             {{"ts":50,"kind":"op.call","client":1,"model":"counter","op":"add","key":"x"}}
             {END}
 
-            gap not-linearizable: an operation `double` of model `register` cannot be read
-            gap not-linearizable: no model is called `counter`
+            gap not-linearizable: invalid operation `double` for model `register`
+            gap not-linearizable: unknown model `counter`
             "#
         ));
         check(
             r#"
             {"ts":30,"kind":"op.call","client":2,"model":"register","op":"read","key":"x"}
 
-            gap not-linearizable: the trace is cut off; what came after its end is unknown
+            gap not-linearizable: the trace is truncated; later events are unknown
             "#,
         );
     }

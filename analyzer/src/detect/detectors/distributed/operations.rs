@@ -70,8 +70,9 @@ impl<'t> Operations<'t> {
     pub(crate) fn new(trace: &'t Trace) -> Self {
         let (operations, unpaired) = pair(trace);
         if unpaired > 0 {
-            let why =
-                format!("{unpaired} `op.call` or `op.return` without a client or a call: what was done is unknown");
+            let why = format!(
+                "{unpaired} `op.call` or `op.return` without a client or a matching call: the history is incomplete"
+            );
             return Operations { objects: Vec::new(), unreadable: vec![why] };
         }
         let mut stores: BTreeMap<(Scope, &str), Vec<Operation<'t>>> = BTreeMap::new();
@@ -86,7 +87,7 @@ impl<'t> Operations<'t> {
                 let why = if model.is_empty() {
                     "an `op.call` names no model".into()
                 } else {
-                    format!("no model is called `{model}`")
+                    format!("unknown model `{model}`")
                 };
                 found.unreadable.push(why);
                 continue;
@@ -94,7 +95,7 @@ impl<'t> Operations<'t> {
             // Whatever it did, it may have done to any of them.
             if let Some(strange) = operations.iter().find(|operation| !judge::is_readable(sort, operation)) {
                 let name = strange.asked.op.unwrap_or_default();
-                found.unreadable.push(format!("an operation `{name}` of model `{model}` cannot be read"));
+                found.unreadable.push(format!("invalid operation `{name}` for model `{model}`"));
                 continue;
             }
             found.objects.extend(by_key(sort, operations));

@@ -23,31 +23,30 @@ use crate::model::{EventId, PeerId, TaskId, Trace, VariableId};
 
 const TASKS: Threshold = Threshold {
     name: "shared-loop-index.tasks",
-    what: "how many tasks are a fan-out",
+    what: "minimum number of tasks in a fan-out",
     default: 3,
-    reason: "two requests to one peer may be a request and its repetition",
+    reason: "two requests to one peer may be a request and its retry",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "shared-loop-index",
-    summary: "tasks that were started in a loop, one for each peer, all ask the same peer",
+    summary: "tasks spawned in a loop, one per peer, all send their request to the same peer",
     explain: Explain {
         what_it_is: "\
-A loop starts a task for each peer, and the task uses the loop's variable instead of a copy of its own. When it comes to send its request, \
-the loop has gone on: all tasks see the last value. So one peer is asked several times, or one that does not exist, and the others not at \
-all.",
+A loop spawns one task per peer, and the tasks share the loop variable instead of copying it. By the time they send \
+their requests, they all read its last value. One peer, which may not even exist, gets every request.",
         why_it_matters: "\
-Votes and entries never reach most peers: an election is lost, or won by one peer's vote that is counted several times. It depends on how \
-soon each task begins, so that a run now and then looks all right.",
+Requests never reach most peers. An election is lost, or won by counting one vote several times. The result depends \
+on scheduling, so some runs pass.",
         example: "\
-In Go before 1.22, where all turns share one `i` (in Rust it takes an `Arc<AtomicUsize>` or the like):
+In Go before 1.22, where all iterations share one `i` (in Rust this needs something like `Arc<AtomicUsize>`):
   for i := 0; i < len(peers); i++ {
       go func() { sendRequestVote(i) }()        // prints 4 5 5 5 5
   }",
         how_to_fix: "\
-Give each task a value of its own: `let peer = i;` before the closure, or an argument of the function that it runs. In Rust let the closure \
-`move` a plain number; only what is shared on purpose belongs into an `Arc`.",
+Give each task its own copy: write `let peer = i;` before the closure, or pass an argument. In Rust, `move` a plain \
+integer into the closure instead of sharing it through an `Arc`.",
         trace: include_str!("examples/shared_loop_index.txt"),
     },
     needs: &[Need::Rpcs],
@@ -55,7 +54,7 @@ Give each task a value of its own: `let peer = i;` before the closure, or an arg
     thresholds: &[TASKS],
     idle: |facts| match (gaps::written(facts, &[Kind::RpcSend]), gaps::written(facts, &[Kind::TaskSpawn])) {
         (false, _) => Some("no request is sent"),
-        (true, false) => Some("no task is started"),
+        (true, false) => Some("no task is spawned"),
         (true, true) => None,
     },
     run,
@@ -228,27 +227,28 @@ fn tell(facts: &Facts<'_>, fan_out: &FanOut<'_>, same: &Same<'_>) -> Finding {
     let who = if count == all { format!("all {all}") } else { format!("{count} of {all}") };
     let variable = same.requests.iter().find_map(|request| request.index).map(|(variable, _)| variable);
     let index = variable.map(|variable| format!("`{}`", trace.tables().variables.name(variable)));
-    let why = index.as_ref().map_or_else(String::new, |index| format!(", as {index} says when the loop is over"));
+    let why = index.as_ref().map_or_else(String::new, |index| format!(", the value of {index} after the loop"));
     let is_nobody = if same.is_nobody { ", which does not exist" } else { "" };
     let left_out = match &same.left_out[..] {
         [] => String::new(),
-        peers => format!("; nobody asks {}", words.peers(peers)),
+        peers => format!("; no request goes to {}", words.peers(peers)),
     };
     let title =
-        format!("{who} tasks that {parent} starts in a loop ask {}{is_nobody}{why}{left_out}", words.peer(same.to));
-    let fix = "give each task a copy of the loop's variable, made before it starts";
+        format!("{who} tasks that {parent} spawns in a loop send to {}{is_nobody}{why}{left_out}", words.peer(same.to));
+    let fix = "copy the loop variable before spawning each task";
     let mut finding = Finding::new(same.class, Nature::Habit, same.requests[0].event, title, fix);
-    finding.witness(fan_out.spawns[0], format!("{parent} starts the first of the tasks"));
+    finding.witness(fan_out.spawns[0], format!("{parent} spawns the first task"));
     if let Some((variable, index)) = variable.zip(index) {
         let last = changed(trace, fan_out).get(&variable).copied();
-        last.into_iter().for_each(|write| finding.witness(write, format!("{parent} changes {index} for the next one")));
+        last.into_iter()
+            .for_each(|write| finding.witness(write, format!("{parent} updates {index} for the next iteration")));
     }
     for request in same.requests.iter().take(MOST) {
         let who = words.author(request.event);
         if let Some((variable, read)) = request.index {
             finding.witness(read, format!("{who} reads `{}`", trace.tables().variables.name(variable)));
         }
-        finding.witness(request.event, format!("{who} asks {}", words.peer(same.to)));
+        finding.witness(request.event, format!("{who} sends a request to {}", words.peer(same.to)));
     }
     finish(facts, &mut finding);
     finding
@@ -285,20 +285,20 @@ mod tests {
         check(&format!("{story}\n{end}\n\n{verdict}"));
     }
 
-    const PROVED: &str = "warning shared-loop-index: all 3 tasks that task 1 of peer 0 starts in a loop ask peer 3, as `i` says when the loop is over; nobody asks peers 1 and 2
-          raft.rs:5 task 1 of peer 0 starts the first of the tasks
-          raft.rs:4 task 1 of peer 0 changes `i` for the next one
+    const PROVED: &str = "warning shared-loop-index: all 3 tasks that task 1 of peer 0 spawns in a loop send to peer 3, the value of `i` after the loop; no request goes to peers 1 and 2
+          raft.rs:5 task 1 of peer 0 spawns the first task
+          raft.rs:4 task 1 of peer 0 updates `i` for the next iteration
           raft.rs:6 task 10 of peer 0 reads `i`
-          raft.rs:7 task 10 of peer 0 asks peer 3
+          raft.rs:7 task 10 of peer 0 sends a request to peer 3
           raft.rs:6 task 11 of peer 0 reads `i`
-          raft.rs:7 task 11 of peer 0 asks peer 3
+          raft.rs:7 task 11 of peer 0 sends a request to peer 3
           raft.rs:6 task 12 of peer 0 reads `i`
-          raft.rs:7 task 12 of peer 0 asks peer 3";
+          raft.rs:7 task 12 of peer 0 sends a request to peer 3";
 
     #[test]
     fn all_tasks_see_the_last_index() {
         fan_out(&[3, 3, 3], "", "3", END, PROVED);
-        let cut = "gap shared-loop-index: the trace is cut off; what came after its end is unknown";
+        let cut = "gap shared-loop-index: the trace is truncated; later events are unknown";
         fan_out(&[3, 3, 3], "", "3", "", &format!("{PROVED}\n{cut}"));
         fan_out(&[1, 2, 3], "", "", "", cut);
     }
@@ -310,11 +310,11 @@ mod tests {
             "",
             "",
             END,
-            "warning shared-loop-index: 3 of 4 tasks that task 1 of peer 0 starts in a loop ask peer 4, which does not exist; nobody asks peers 1 and 2
-              raft.rs:5 task 1 of peer 0 starts the first of the tasks
-              raft.rs:7 task 11 of peer 0 asks peer 4
-              raft.rs:7 task 12 of peer 0 asks peer 4
-              raft.rs:7 task 13 of peer 0 asks peer 4",
+            "warning shared-loop-index: 3 of 4 tasks that task 1 of peer 0 spawns in a loop send to peer 4, which does not exist; no request goes to peers 1 and 2
+              raft.rs:5 task 1 of peer 0 spawns the first task
+              raft.rs:7 task 11 of peer 0 sends a request to peer 4
+              raft.rs:7 task 12 of peer 0 sends a request to peer 4
+              raft.rs:7 task 13 of peer 0 sends a request to peer 4",
         );
     }
 
@@ -325,11 +325,11 @@ mod tests {
             "",
             "",
             END,
-            "info shared-loop-index: all 3 tasks that task 1 of peer 0 starts in a loop ask peer 1; nobody asks peers 2 and 3
-              raft.rs:5 task 1 of peer 0 starts the first of the tasks
-              raft.rs:7 task 10 of peer 0 asks peer 1
-              raft.rs:7 task 11 of peer 0 asks peer 1
-              raft.rs:7 task 12 of peer 0 asks peer 1",
+            "info shared-loop-index: all 3 tasks that task 1 of peer 0 spawns in a loop send to peer 1; no request goes to peers 2 and 3
+              raft.rs:5 task 1 of peer 0 spawns the first task
+              raft.rs:7 task 10 of peer 0 sends a request to peer 1
+              raft.rs:7 task 11 of peer 0 sends a request to peer 1
+              raft.rs:7 task 12 of peer 0 sends a request to peer 1",
         );
     }
 

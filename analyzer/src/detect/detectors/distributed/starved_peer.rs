@@ -18,32 +18,30 @@ use crate::model::{EventId, LockId, PeerId, RpcId, TaskId};
 
 const REQUESTS: Threshold = Threshold {
     name: "starved-peer.requests",
-    what: "how many requests show that it handles none",
+    what: "how many blocked requests indicate a starved peer",
     default: 3,
-    reason: "one or two requests may meet with a lock that is just taken; of three in a row one should get through",
+    reason: "one or two requests may hit brief contention, but one of three in a row should get through",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "starved-peer",
-    summary: "a peer handles none of its requests, since one task keeps the lock that they need",
+    summary: "a peer handles no requests because a blocked task holds the lock they need",
     explain: Explain {
         what_it_is: "\
-Requests reach a peer one after the other, a handler begins for each, and all of them wait for the same lock. Whoever \
-holds it does no work, but waits itself: for another peer's answer, or for something that never comes. So the peer is \
-there, and its network is fine, but it answers nobody.",
+Requests keep arriving at a peer, and every handler waits for the same lock. The holder is itself blocked, on an RPC \
+reply or on an event that never happens. The peer is running and reachable but never replies.",
         why_it_matters: "\
-For the others the peer looks dead. Heartbeats of the leader arrive and are not handled, so that the peer believes \
-that there is no leader, and starts an election as soon as it can; a client's request takes as long as a stranger's \
-answer.",
+The peer appears to have crashed. It does not process heartbeats, so it starts an election as soon as it can, and \
+client requests wait for an unrelated RPC.",
         example: "\
-An old leader comes back and calls the others under its lock:
+An old leader rejoins and sends RPCs while holding its lock:
   let raft = self.raft.lock();
-  peer.request_vote(...)        // slow network: the lock is held all the while
-Meanwhile each heartbeat of the new leader waits for `raft` in a handler of its own.",
+  peer.request_vote(...)        // slow network: the lock stays held
+Meanwhile the handler of each heartbeat from the new leader waits for `raft`.",
         how_to_fix: "\
-Hold no lock while waiting: copy what the call needs, release the lock, call, take it again. The finding names the \
-holder and what it waits for; if that is a deadlock, mend that one.",
+Do not hold a lock while waiting: copy the arguments, release the lock, send the request, then reacquire the lock. \
+The finding names the holder and what it waits for. If the holder is deadlocked, fix that first.",
         trace: include_str!("examples/starved_peer.txt"),
     },
     needs: &[Need::Holds, Need::Waits, Need::Rpcs, Need::WaitGraph],
@@ -161,7 +159,8 @@ fn judge(facts: &Facts<'_>, peer: PeerId, hold: &Hold, wait: &Wait, requests: &[
     let holder = words.author(hold.acquire);
     let for_what = words.wait(facts, wait.on, trace.event(wait.begin).peer());
     let title = format!(
-        "{} handles none of the {} requests that it got: all wait for {lock}, which {holder} keeps while it waits {for_what}",
+        "{} handles none of the {} requests it received: all wait for {lock}, which {holder} holds while \
+            it waits {for_what}",
         words.peer(peer),
         requests.len()
     );
@@ -176,7 +175,7 @@ fn judge(facts: &Facts<'_>, peer: PeerId, hold: &Hold, wait: &Wait, requests: &[
     finding.witness(wait.begin, words.waiting(facts, wait));
     for request in [first, requests[requests.len() - 1]] {
         let method = facts.rpcs().get(request.rpc).method.unwrap_or("call");
-        finding.witness(request.recv, format!("{} begins to handle {method}", words.author(request.recv)));
+        finding.witness(request.recv, format!("{} starts handling {method}", words.author(request.recv)));
         finding.witness(request.wait.begin, words.waiting(facts, &request.wait));
     }
     finish(facts, &mut finding);
@@ -230,12 +229,12 @@ mod tests {
             CALLS,
             3,
             RELEASES,
-            "warning starved-peer: peer 0 handles none of the 3 requests that it got: all wait for lock `raft`, which task 1 of peer 0 keeps while it waits for the reply of RequestVote to peer 2
-               raft.rs:40 task 1 of peer 0 takes lock `raft`
-               raft.rs:52 task 1 of peer 0 waits for the reply of RequestVote to peer 2
-               raft.rs:80 task 20 of peer 0 begins to handle Append
+            "warning starved-peer: peer 0 handles none of the 3 requests it received: all wait for lock `raft`, which task 1 of peer 0 holds while it waits for the RequestVote reply from peer 2
+               raft.rs:40 task 1 of peer 0 acquires lock `raft`
+               raft.rs:52 task 1 of peer 0 waits for the RequestVote reply from peer 2
+               raft.rs:80 task 20 of peer 0 starts handling Append
                raft.rs:81 task 20 of peer 0 waits for lock `raft`
-               raft.rs:80 task 22 of peer 0 begins to handle Append
+               raft.rs:80 task 22 of peer 0 starts handling Append
                raft.rs:81 task 22 of peer 0 waits for lock `raft`
                because of lock-held-across-rpc",
         );
@@ -267,7 +266,7 @@ mod tests {
             r#"
             {"ts":10,"peer":0,"task":1,"kind":"rpc.recv","rpc":1,"method":"Append","from":1}
 
-            gap starved-peer: the trace is cut off; what came after its end is unknown
+            gap starved-peer: the trace is truncated; later events are unknown
             "#,
         );
     }
@@ -278,12 +277,12 @@ mod tests {
             CALLS,
             3,
             "",
-            "warning starved-peer: peer 0 handles none of the 3 requests that it got: all wait for lock `raft`, which task 1 of peer 0 keeps while it waits for the reply of RequestVote to peer 2
-               raft.rs:40 task 1 of peer 0 takes lock `raft`
-               raft.rs:52 task 1 of peer 0 waits for the reply of RequestVote to peer 2
-               raft.rs:80 task 20 of peer 0 begins to handle Append
+            "warning starved-peer: peer 0 handles none of the 3 requests it received: all wait for lock `raft`, which task 1 of peer 0 holds while it waits for the RequestVote reply from peer 2
+               raft.rs:40 task 1 of peer 0 acquires lock `raft`
+               raft.rs:52 task 1 of peer 0 waits for the RequestVote reply from peer 2
+               raft.rs:80 task 20 of peer 0 starts handling Append
                raft.rs:81 task 20 of peer 0 waits for lock `raft`
-               raft.rs:80 task 22 of peer 0 begins to handle Append
+               raft.rs:80 task 22 of peer 0 starts handling Append
                raft.rs:81 task 22 of peer 0 waits for lock `raft`
                because of lock-held-across-rpc",
         );

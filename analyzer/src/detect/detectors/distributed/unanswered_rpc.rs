@@ -18,27 +18,25 @@ use crate::model::{EventId, TaskId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "unanswered-rpc",
-    summary: "a peer took a request, and its handler ended without an answer",
+    summary: "an RPC handler exits without replying",
     explain: Explain {
         what_it_is: "\
-A request reached its peer, a task began to handle it, and ended without an answer, though the peer answers other \
-requests of this method. (What the network lost on its way is not meant, nor what a peer had in its hands when it was \
-killed.)",
+A handler receives a request and exits without replying, although the peer replies to other requests of this method. \
+Requests that the network drops, or that are in progress when the peer is killed, are not reported.",
         why_it_matters: "\
-The caller cannot know that. It waits until its time-out, if it has one, else for ever, with all that it holds; and \
-since the same request may end the same way again, a retry does not help. Seen from the caller it looks like a bad \
-network.",
+The caller waits until its timeout, or forever, still holding its locks. A retry may take the same path. To the \
+caller, the bug is indistinguishable from message loss.",
         example: "\
-A way out of the handler that forgets to reply:
+An early return skips the reply:
   fn handle(&self, request: Request, reply: Sender<Reply>) {
       if request.term < self.term {
-          return;               // dropped, where it should say: my term is newer
+          return;               // should reply with currentTerm
       }
       reply.send(...);
   }",
         how_to_fix: "\
-Answer on every way out, refusals and errors included. Let the handler return the answer, so that the compiler sees to \
-it, and let one place send it.",
+Reply on every path, including rejections and errors. Make the handler return the reply, so that the compiler checks \
+this, and send it from one place.",
         trace: include_str!("examples/unanswered_rpc.txt"),
     },
     needs: &[Need::Rpcs],
@@ -48,7 +46,7 @@ it, and let one place send it.",
         if !gaps::written(facts, &[Kind::RpcRecv]) {
             return Some("no request is received");
         }
-        (!gaps::written(facts, &[Kind::RpcReply])).then_some("no request is answered, so that nobody is known to do so")
+        (!gaps::written(facts, &[Kind::RpcReply])).then_some("no reply is recorded")
     },
     run,
 };
@@ -127,15 +125,16 @@ fn judge(facts: &Facts<'_>, rpc: &Rpc<'_>, task: TaskId, recv: EventId, end: Eve
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let method = rpc.method.unwrap_or("call");
     let caller = rpc.caller.map_or_else(|| "its caller".into(), |caller| words.peer(caller));
-    let cost = if rpc.outcome.is_some() { "which gives up in the end" } else { "which never has an outcome" };
-    let title = format!("{} never answers the {method} of {caller}, {cost}: its handler has ended", words.actor(recv));
-    let fix = format!("answer {method} on every way out of its handler");
+    let cost = if rpc.outcome.is_some() { "which eventually gives up" } else { "whose call never returns" };
+    let title =
+        format!("{} never replies to {method} from {caller}, {cost}: the handler has exited", words.actor(recv));
+    let fix = format!("reply on every path through the {method} handler");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, end, title, fix);
     if let Some(send) = rpc.send {
-        finding.witness(send, format!("{} sends the request", words.author(send)));
+        finding.witness(send, format!("{} sends {method}", words.author(send)));
     }
-    finding.witness(recv, format!("{} begins to handle it", words.author(recv)));
-    finding.witness(end, format!("{} ends without an answer", words.author(end)));
+    finding.witness(recv, format!("{} starts handling {method}", words.author(recv)));
+    finding.witness(end, format!("{} exits without replying", words.author(end)));
     if let Some(back) = rpc.return_ {
         finding.witness(back, format!("{} gives up", words.author(back)));
     }
@@ -179,10 +178,10 @@ mod tests {
                 {{"ts":50,"peer":0,"task":1,"kind":"rpc.return","rpc":2,"outcome":"timeout","src":"raft.rs:10"}}
                 {END}"#
             ),
-            "error unanswered-rpc: peer 1 never answers the Append of peer 0, which gives up in the end: its handler has ended
-               raft.rs:10 task 1 of peer 0 sends the request
-               raft.rs:80 task 3 of peer 1 begins to handle it
-               raft.rs:99 task 3 of peer 1 ends without an answer
+            "error unanswered-rpc: peer 1 never replies to Append from peer 0, which eventually gives up: the handler has exited
+               raft.rs:10 task 1 of peer 0 sends Append
+               raft.rs:80 task 3 of peer 1 starts handling Append
+               raft.rs:99 task 3 of peer 1 exits without replying
                raft.rs:10 task 1 of peer 0 gives up",
         );
     }
@@ -195,10 +194,10 @@ mod tests {
                 {{"ts":8,"peer":1,"task":3,"kind":"task.end","how":"panic: no entry 7","src":"raft.rs:99"}}
                 {END}"#
             ),
-            "error unanswered-rpc: peer 1 never answers the Append of peer 0, which never has an outcome: its handler has ended
-               raft.rs:10 task 1 of peer 0 sends the request
-               raft.rs:80 task 3 of peer 1 begins to handle it
-               raft.rs:99 task 3 of peer 1 ends without an answer
+            "error unanswered-rpc: peer 1 never replies to Append from peer 0, whose call never returns: the handler has exited
+               raft.rs:10 task 1 of peer 0 sends Append
+               raft.rs:80 task 3 of peer 1 starts handling Append
+               raft.rs:99 task 3 of peer 1 exits without replying
                because of task-panicked",
         );
     }
@@ -242,7 +241,7 @@ mod tests {
 
     #[test]
     fn after_the_cut_the_answer_may_have_come() {
-        after_an_answer(TAKEN, "gap unanswered-rpc: the trace is cut off; what came after its end is unknown");
+        after_an_answer(TAKEN, "gap unanswered-rpc: the trace is truncated; later events are unknown");
     }
 
     #[test]
@@ -261,10 +260,10 @@ mod tests {
             {"ts":51,"peer":1,"task":9,"kind":"peer.stop","how":"killed"}"#;
         after_an_answer(
             &format!("{TAKEN}\n{ends}\n{END}"),
-            "error unanswered-rpc: peer 1 never answers the Append of peer 0, which never has an outcome: its handler has ended
-               raft.rs:10 task 1 of peer 0 sends the request
-               raft.rs:80 task 3 of peer 1 begins to handle it
-               raft.rs:99 task 3 of peer 1 ends without an answer",
+            "error unanswered-rpc: peer 1 never replies to Append from peer 0, whose call never returns: the handler has exited
+               raft.rs:10 task 1 of peer 0 sends Append
+               raft.rs:80 task 3 of peer 1 starts handling Append
+               raft.rs:99 task 3 of peer 1 exits without replying",
         );
     }
 }

@@ -95,25 +95,26 @@ fn void(
     }
     let words = Words(trace);
     let who = words.peer(peer);
-    let method = body.method.unwrap_or("an answer");
+    let method = body.method.unwrap_or("a reply");
     let from = body.from.and_then(|id| trace.peer_of(trace.event(answer), id));
-    let from = from.map_or_else(String::new, |from| format!(" of {}", words.peer(from)));
+    let from = from.map_or_else(String::new, |from| format!(" from {}", words.peer(from)));
     let title = match lost {
         Some(role) if given >= now => {
-            format!("{who} acts as {} on {method}{from}, which it asked for in another role", role.role)
+            format!("{who} acts as {} on {method}{from}, requested in another role", role.role)
         }
-        _ => format!("{who} acts in term {now} on {method}{from}, which was given in term {given}"),
+        _ => format!("{who} acts in term {now} on {method}{from}, sent in term {given}"),
     };
-    let fix = "when an answer comes, act only if its term is the current one and the role is still the one that asked";
+    let fix = "drop a reply unless its term equals currentTerm and the role is unchanged since the request \
+        (section 5.1)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, used.id(), title, fix);
-    finding.witness(answer, format!("{who} gets {method}{from}, given in term {given}"));
+    finding.witness(answer, format!("{who} receives {method}{from}, sent in term {given}"));
     let moved = changes.between(peer, EventId(0), used.id());
     let newer = moved.partition_point(|change| trace.event(*change).term() <= Some(given));
     let telling = lost.map(|role| role.begin).or_else(|| moved.get(newer).copied());
     telling.into_iter().for_each(|change| finding.witness(change, describe::raft::tell(trace, change)));
     let purpose = used.typed::<ReplyUsed<'_>>().and_then(|body| body.purpose);
     let purpose = purpose.map_or_else(String::new, |purpose| format!(" ({purpose})"));
-    finding.witness(used.id(), format!("{who} acts on it in term {now}{purpose}"));
+    finding.witness(used.id(), format!("{who} acts on the reply in term {now}{purpose}"));
     finding.order_witnesses();
     finding.peers = vec![peer];
     finding.term = Some(now);

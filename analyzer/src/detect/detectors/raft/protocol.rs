@@ -17,7 +17,10 @@ pub(crate) fn gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
     gaps.extend(gaps::peerless(facts, kinds));
     if kinds.iter().any(|kind| [Kind::Commit, Kind::Apply, Kind::Snapshot].contains(kind)) {
         gaps.extend(gaps::of_peers(facts, facts.unread_advances().iter().copied().collect(), |one| {
-            format!("{} `commit`, `apply` or `snapshot` without a readable index", if one { "writes" } else { "write" })
+            format!(
+                "{} `commit`, `apply` or `snapshot` without a readable index",
+                if one { "records" } else { "record" }
+            )
         }));
     }
     gaps
@@ -33,14 +36,14 @@ pub(crate) fn log_gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
         };
         let peers = facts.trace().peers().ids().filter(has_none).collect();
         let gap = gaps::of_peers(facts, peers, |one| gaps::never(facts, one, "`log.append`"));
-        gaps.extend(gap.map(|gap| gaps::advise_to_write(facts, gap, "add log_append! where entries are written")));
+        gaps.extend(gap.map(|gap| gaps::advise_to_write(facts, gap, "add log_append! where entries are appended")));
     }
     let jumped = facts.logs().silent().iter().copied().collect();
     let gap = gaps::of_peers(facts, jumped, |one| {
-        format!("{} behind a gap in the log; what stood there before is unknown", if one { "writes" } else { "write" })
+        format!("{} after a gap in the log; the earlier entries are unknown", if one { "appends" } else { "append" })
     });
     gaps.extend(gap.map(|gap| {
-        gap.advise("write `snapshot` where a snapshot is installed, and mark what a restart reads as `restored`")
+        gap.advise("record `snapshot` where a snapshot is installed, and mark state read after a restart as `restored`")
     }));
     gaps
 }
@@ -59,7 +62,7 @@ impl Unsure {
     pub(crate) fn gaps(self, facts: &Facts<'_>) -> impl Iterator<Item = Gap> {
         let tells = |peer: &PeerId| facts.coverage().peer(*peer).writes(Kind::LogAppend);
         let unknown = gaps::of_peers(facts, self.unknown.into_iter().filter(tells).collect(), |one| {
-            format!("{} entries that the trace does not tell in full", if one { "has" } else { "have" })
+            format!("{} entries that are only partly recorded", if one { "has" } else { "have" })
         });
         unordered(facts, self.unordered, LOGS).into_iter().chain(unknown)
     }
@@ -68,16 +71,16 @@ impl Unsure {
 /// What peers do in tasks without an order: said of one, and of several.
 pub(crate) type Deed = [&'static str; 2];
 /// They commit and apply.
-pub(crate) const INDEXES: Deed = ["moves its indexes", "move their indexes"];
+pub(crate) const INDEXES: Deed = ["updates its indexes", "update their indexes"];
 /// They change their logs.
 pub(crate) const LOGS: Deed = ["changes its log", "change their logs"];
 /// It is not known whether the disk or the answer was first.
-pub(crate) const DISK: Deed = ["answers and persists", "answer and persist"];
+pub(crate) const DISK: Deed = ["replies and persists", "reply and persist"];
 
 /// Peers that would have broken a rule if the order of their steps were that of the trace, which nothing proves.
 pub(crate) fn unordered(facts: &Facts<'_>, peers: Vec<PeerId>, [one, many]: Deed) -> Option<Gap> {
     gaps::of_peers(facts, peers, |is_one| {
-        format!("{} in tasks between which the trace shows no order", if is_one { one } else { many })
+        format!("{} in tasks that are not causally ordered", if is_one { one } else { many })
     })
 }
 

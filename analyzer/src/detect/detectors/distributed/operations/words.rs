@@ -29,7 +29,7 @@ pub(crate) fn object(object: &Object<'_>) -> String {
 
 fn value(value: Option<ValueRef<'_>>) -> String {
     match value {
-        None => "something".into(),
+        None => "an unknown value".into(),
         Some(ValueRef::Null) => shown(None),
         Some(other) => shown(Some(&other.to_string())),
     }
@@ -49,18 +49,18 @@ fn pair(args: Option<ValueRef<'_>>) -> (String, String) {
 pub(crate) fn call(operation: &Operation<'_>) -> String {
     let args = operation.asked.args;
     match operation.asked.op.unwrap_or_default() {
-        "read" | "get" => "asks what is there".into(),
-        "write" | "put" => format!("asks to write {}", value(args)),
-        "append" => format!("asks to append {}", value(args)),
+        "read" | "get" => "starts a read".into(),
+        "write" | "put" => format!("starts writing {}", value(args)),
+        "append" => format!("starts appending {}", value(args)),
         "cas" => {
             let (old, new) = pair(args);
-            format!("asks to replace {old} by {new}")
+            format!("starts a compare-and-swap from {old} to {new}")
         }
-        "lock" => "asks for the lock".into(),
-        "unlock" => "begins to release the lock".into(),
-        "enqueue" => format!("asks to put in {}", value(args)),
-        "dequeue" => "asks to take the first out".into(),
-        other => format!("asks for `{other}`"),
+        "lock" => "tries to acquire the lock".into(),
+        "unlock" => "starts releasing the lock".into(),
+        "enqueue" => format!("starts enqueuing {}", value(args)),
+        "dequeue" => "starts a dequeue".into(),
+        other => format!("calls `{other}`"),
     }
 }
 
@@ -68,17 +68,17 @@ pub(crate) fn call(operation: &Operation<'_>) -> String {
 pub(crate) fn answer(operation: &Operation<'_>) -> String {
     let result = operation.result;
     match (operation.asked.op.unwrap_or_default(), result) {
-        ("read" | "get", _) => format!("is told that {} is there", value(result)),
-        ("write" | "put" | "append" | "enqueue", _) => "is told that it is done".into(),
+        ("read" | "get", _) => format!("reads {}", value(result)),
+        ("write" | "put" | "append" | "enqueue", _) => "receives ok".into(),
         ("cas", Some(ValueRef::Bool(false))) => {
-            format!("is told that it is not {} that is there", pair(operation.asked.args).0)
+            format!("fails the comparison with {}", pair(operation.asked.args).0)
         }
-        ("cas", _) => "is told that it is done".into(),
-        ("lock", _) => "has the lock".into(),
-        ("unlock", _) => "has released the lock".into(),
-        ("dequeue", Some(ValueRef::Null)) => "is told that there is nothing".into(),
-        ("dequeue", _) => format!("gets {}", value(result)),
-        _ => "has its answer".into(),
+        ("cas", _) => "receives ok".into(),
+        ("lock", _) => "acquires the lock".into(),
+        ("unlock", _) => "releases the lock".into(),
+        ("dequeue", Some(ValueRef::Null)) => "finds the queue empty".into(),
+        ("dequeue", _) => format!("dequeues {}", value(result)),
+        _ => "receives a response".into(),
     }
 }
 
@@ -87,12 +87,14 @@ pub(crate) fn deed(operation: &Operation<'_>, object: &str) -> String {
     let args = operation.asked.args;
     match (operation.asked.op.unwrap_or_default(), operation.result) {
         ("read" | "get", result) => format!("reads {} from {object}", value(result)),
-        ("cas", Some(ValueRef::Bool(false))) => format!("is told that {} is not in {object}", pair(args).0),
+        ("cas", Some(ValueRef::Bool(false))) => {
+            format!("fails a compare-and-swap that expects {} in {object}", pair(args).0)
+        }
         ("cas", _) => format!("replaces {} in {object}", pair(args).0),
-        ("lock", _) => format!("gets {object}"),
+        ("lock", _) => format!("acquires {object}"),
         ("unlock", _) => format!("releases {object}"),
-        ("dequeue", Some(ValueRef::Null)) => format!("finds nothing in {object}"),
-        ("dequeue", result) => format!("takes {} out of {object}", value(result)),
-        (other, _) => format!("has the answer to `{other}` on {object}"),
+        ("dequeue", Some(ValueRef::Null)) => format!("finds {object} empty"),
+        ("dequeue", result) => format!("dequeues {} from {object}", value(result)),
+        (other, _) => format!("completes `{other}` on {object}"),
     }
 }

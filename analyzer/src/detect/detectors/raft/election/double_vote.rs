@@ -24,20 +24,19 @@ use crate::model::{EventId, PeerId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "double-vote",
-    summary: "a peer votes for two candidates in one term, perhaps with a restart between",
+    summary: "a peer votes for two candidates in one term, possibly across a restart",
     explain: Explain {
         what_it_is: "\
-A peer gives its vote of a term to one candidate, and later the vote of the same term to another. Each peer has one \
-vote a term, for as long as its disk lasts: a restart gives it no new one. To say the same vote again, because the \
-request came twice, is right.",
+A peer grants its vote to two different candidates in the same term. Each peer has one vote per term, even across \
+restarts (section 5.2). Granting it again to the same candidate is correct.",
         why_it_matters: "\
-That two majorities always share a peer helps only if that peer does not vote in both. With a second vote two \
-candidates of one term can both win, and both then write entries of that term which differ.",
-        example: "  peer 2, term 3: votes for peer 0, answers, is killed before the vote is on its disk
-  peer 2, restarted in term 3: remembers no vote, and votes for peer 1",
+Election Safety depends on two majorities sharing a peer that votes only once. With a second vote, two candidates can \
+win the same term and append conflicting entries.",
+        example: "  peer 2, term 3: votes for peer 0, replies, and crashes before persisting votedFor
+  peer 2, restarted in term 3: has no votedFor, and votes for peer 1",
         how_to_fix: "\
-Keep the vote beside the term, clear it only where the term rises, and make both durable before the answer leaves. \
-After a restart, read both back before the first request is handled.",
+Grant a vote only if votedFor is null or candidateId (Figure 2, RequestVote, step 2). Clear votedFor only when \
+currentTerm increases. Persist both before replying, and restore both before handling requests (Figure 2, State).",
         trace: include_str!("examples/double_vote.txt"),
     },
     needs: &[Need::Order, Need::Ballots, Need::Holds],
@@ -58,7 +57,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         .filter(|vote| vote.term().is_some())
         .filter_map(|vote| vote.peer().filter(|_| Voted::of(vote) == Voted::Unrecorded));
     gaps.extend(gaps::of_peers(facts, unnamed.collect(), |one| {
-        format!("{} without saying for whom", if one { "votes" } else { "vote" })
+        format!("{} without recording the candidate", if one { "votes" } else { "vote" })
     }));
     Outcome::new(findings, gaps)
 }
@@ -147,17 +146,19 @@ fn tell(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
     let words = Words(trace);
     let (voter, term) = (words.peer(first.voter), first.term);
     let restarted = trace.event(first.event).incarnation() != trace.event(second.event).incarnation() || first.restored;
-    let after = if restarted { ", with a restart between" } else { "" };
+    let after = if restarted { ", across a restart" } else { "" };
     let candidate = |ballot: &Ballot| {
         if ballot.candidate == ballot.voter { "itself".into() } else { words.peer(ballot.candidate) }
     };
     let title = format!("{voter} votes for {} and for {} in term {term}{after}", candidate(first), candidate(second));
     let fix = if restarted {
         format!(
-            "{voter} must have its vote on its disk before it answers, and read it back before it handles a request"
+            "{voter} must persist votedFor before replying, and restore it before handling requests (Figure 2, State)"
         )
     } else {
-        "grant a vote only if there is none in this term yet, or the same; clear it only where the term rises".into()
+        "grant a vote only if votedFor is null or candidateId (Figure 2, RequestVote, step 2); clear \
+            votedFor only when currentTerm increases"
+            .into()
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, second.event, title, fix);
     finding.witness(first.event, describe::raft::tell(trace, first.event));
@@ -256,8 +257,8 @@ mod tests {
             {"ts":10,"peer":2,"term":3,"kind":"vote","for":0}
             {"ts":11,"peer":1,"kind":"vote","for":0}
 
-            gap double-vote: the trace is cut off; what came after its end is unknown
-            gap double-vote: peer 1 writes `term`, `role` or `vote` without a readable term (1)
+            gap double-vote: the trace is truncated; later events are unknown
+            gap double-vote: peer 1 records `term`, `role` or `vote` without a readable term (1)
             "#,
         );
     }

@@ -17,21 +17,21 @@ use crate::facts::{Claim, Entry, Facts, Slot};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "leader-misses-committed-entry",
-    summary: "a peer leads a term without an entry that was committed before",
+    summary: "a leader lacks an entry that was committed in an earlier term",
     explain: Explain {
         what_it_is: "\
-An entry was committed in one term, and the log of a leader of a later term does not have it, or has another in its \
-place. Leader Completeness (section 5.4 of the paper) says that this cannot happen: who votes refuses those whose logs are behind, and a majority \
-of the voters has each committed entry.",
+An entry is committed, and the leader of a later term lacks it or has a different entry at that index. This violates \
+Leader Completeness (section 5.4): a majority stores each committed entry, and voters reject candidates whose logs \
+are less up-to-date.",
         why_it_matters: "\
-The leader's log is law: its followers throw away what contradicts it. So a command that a client was told is done is \
-about to be forgotten, also by those who have applied it.",
+Followers delete entries that conflict with the leader's log. A command that was acknowledged to a client is about to \
+be lost, even on peers that have applied it.",
         example: "  term 1: peer 0 commits entry 7, which it and peer 1 have
-  term 2: peer 2, which was cut off and ends with entry 4, gets the vote of peer 1 and leads",
+  term 2: peer 2, whose log ends at index 4, is elected with the vote of peer 1",
         how_to_fix: "\
-Look at how the leader came to its votes, and at how the entry came to count as committed: a vote for a log that was \
-behind, votes counted from another term, an entry counted as stored before it was durable, or one of an older term \
-committed by counting.",
+Check how the leader was elected and how the entry was committed. Common causes are a vote for a stale log (section \
+5.4.1), votes counted from another term, an entry acknowledged before it was persisted, and an entry of an earlier \
+term committed by counting replicas (section 5.4.2).",
         trace: include_str!("examples/leader_misses_committed_entry.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances],
@@ -39,7 +39,7 @@ committed by counting.",
     thresholds: &[],
     idle: |facts| {
         if facts.logs().is_empty() {
-            return Some("no peer writes an entry");
+            return Some("no peer appends an entry");
         }
         facts.advances().is_empty().then_some("no peer commits an entry")
     },
@@ -111,7 +111,8 @@ fn tell(
     let before = trace.event(committed.at.event).term().map_or_else(String::new, |term| format!(" in term {term}"));
     let has = instead.as_ref().map_or_else(String::new, |instead| format!(": it has {}", name(instead)));
     let title = format!("{leader} leads term {} without {what}, which {committer} committed{before}{has}", claim.term);
-    let fix = "vote only for candidates whose logs are not behind, and lead only with the votes of a majority";
+    let fix = "grant a vote only if the candidate's log is at least as up-to-date (Figure 2, RequestVote, step \
+        2), and become leader only with a majority of votes";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, fix);
     for entry in entry.iter().chain(&instead) {
         finding.witness(entry.event, writing(words, entry));
@@ -156,7 +157,7 @@ mod tests {
             r#"{"term":1,"digest":"a"}"#,
             2,
             "error leader-misses-committed-entry: peer 1 leads term 2 without entry 2 of term 1, which peer 0 committed in term 1
-               raft.rs:90 peer 0 writes entry 2 of term 1
+               raft.rs:90 peer 0 appends entry 2 of term 1
                raft.rs:95 peer 0 commits up to index 2 in term 1
                raft.rs:65 peer 1 becomes leader in term 2",
         );
@@ -168,9 +169,9 @@ mod tests {
             r#"{"term":1,"digest":"a"},{"term":2,"digest":"c"}"#,
             3,
             "error leader-misses-committed-entry: peer 1 leads term 3 without entry 2 of term 1, which peer 0 committed in term 1: it has entry 2 of term 2
-               raft.rs:90 peer 0 writes entry 2 of term 1
+               raft.rs:90 peer 0 appends entry 2 of term 1
                raft.rs:95 peer 0 commits up to index 2 in term 1
-               raft.rs:91 peer 1 writes entry 2 of term 2
+               raft.rs:91 peer 1 appends entry 2 of term 2
                raft.rs:65 peer 1 becomes leader in term 3",
         );
     }
@@ -229,8 +230,8 @@ mod tests {
             {"ts":3,"peer":0,"term":1,"kind":"commit","index":2}
             {"ts":5,"peer":1,"term":2,"kind":"role","role":"leader"}
 
-            gap leader-misses-committed-entry: the trace is cut off; what came after its end is unknown
-            gap leader-misses-committed-entry: peer 1 never writes `log.append` (1)
+            gap leader-misses-committed-entry: the trace is truncated; later events are unknown
+            gap leader-misses-committed-entry: peer 1 never records `log.append` (1)
             "#,
         );
     }

@@ -19,22 +19,21 @@ use crate::model::PeerId;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "leader-without-majority",
-    summary: "a peer leads a term in which no majority voted for it",
+    summary: "a peer becomes leader without a majority of votes",
     explain: Explain {
         what_it_is: "\
-A peer makes itself leader, and fewer than half of the voters had given it their votes of that term by then. What \
-counts is the configuration that the peer itself goes by; while membership changes jointly, a majority of the old and \
-one of the new voters (sections 5.2 and 6 of the paper).",
+A peer becomes leader before a majority of its own configuration has voted for it in that term. Joint consensus \
+requires a majority of both the old and the new voters (sections 5.2 and 6).",
         why_it_matters: "\
-Only a majority guarantees that nobody else wins the same term, and that among the voters is one who has each \
-committed entry. Such a leader can stand beside another of its term, or overwrite what was committed.",
+Only a majority guarantees that no other peer wins the term and that some voter has every committed entry. Without \
+one, a term can have two leaders and committed entries can be overwritten.",
         example: "\
-Five peers, two of them cut off:
+Five peers, two of them partitioned:
   peer 0, term 4: votes for itself, and gets the vote of peer 1
-  peer 0: counts an answer twice, since the request was sent again, and leads with two votes of five",
+  peer 0: counts a duplicate reply, and becomes leader with two of five votes",
         how_to_fix: "\
-Count voters and not answers: a set of peers that voted for this candidate in this term. Lead when it holds a majority \
-of the voters in force, and begin with an empty set whenever the term rises.",
+Count voters, not replies: keep the set of peers that granted their vote in currentTerm, and clear it for each \
+election. Become leader when it contains a majority of the current configuration (Figure 2, Candidates).",
         trace: include_str!("examples/leader_without_majority.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Ballots, Need::Configs, Need::Rpcs, Need::Holds],
@@ -44,7 +43,7 @@ of the voters in force, and begin with an empty set whenever the term rises.",
         if !gaps::written(facts, &[Kind::Vote]) {
             return Some("no peer votes");
         }
-        facts.roles().claims().is_empty().then_some("no peer leads")
+        facts.roles().claims().is_empty().then_some("no peer becomes leader")
     },
     run,
 };
@@ -80,14 +79,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let unknown = gaps::of_peers(facts, lonely, |one| {
         format!(
-            "{} and never {} who the voters are",
+            "{} and never {} the cluster's members",
             if one { "leads" } else { "lead" },
-            if one { "says" } else { "say" }
+            if one { "records" } else { "record" }
         )
     });
-    outcome.gaps.extend(unknown.map(|gap| gap.advise("name the members where a peer starts, or write `config`")));
+    outcome.gaps.extend(unknown.map(|gap| gap.advise("record `members` in `peer.start`, or record `config`")));
     outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {
-        format!("{}, and not all voters show how they voted", if one { "leads" } else { "lead" })
+        format!("{}, but some voters do not record their votes", if one { "leads" } else { "lead" })
     }));
     outcome
 }
@@ -115,13 +114,15 @@ fn tell(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
     let (leader, term) = (words.peer(claim.peer), claim.term);
     let is_elected = trace.event(claim.event).kind() == Some(Kind::Role);
     let (title, fix) = if is_elected {
-        let fix = "lead only when a majority of the voters has voted in the current term; count each voter once";
-        (format!("{leader} leads term {term}, for which {minority} gave it their vote"), fix)
+        let fix = "become leader only with votes from a majority in currentTerm (Figure 2, Candidates); count each \
+            voter once";
+        (format!("{leader} leads term {term} with votes from {minority}"), fix)
     } else {
-        let title = format!("{leader} leads on in term {term}, for which nobody has elected it");
+        let title = format!("{leader} remains leader in term {term} without being elected in it");
         (
             title,
-            "whoever sees a term larger than its own takes it over and becomes follower in the same critical section",
+            "if a request or reply has term > currentTerm, set currentTerm = term and convert to follower in \
+                the same critical section (Figure 2, All Servers)",
         )
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, fix);
@@ -190,7 +191,7 @@ mod tests {
         let unsaid =
             votes(1).replace(r#""peer":2,"term":2,"kind":"vote","for":4"#, r#""peer":2,"term":2,"kind":"term""#);
         let unsaid = unsaid.replace(r#""peer":3,"term":2,"kind":"vote","for":4"#, r#""peer":3,"term":2,"kind":"term""#);
-        let verdict = "gap leader-without-majority: peer 0 leads, and not all voters show how they voted (0)";
+        let verdict = "gap leader-without-majority: peer 0 leads, but some voters do not record their votes (0)";
         check(&format!("{}{unsaid}\n{END}\n\n{verdict}", five()));
     }
 
@@ -206,8 +207,8 @@ mod tests {
             {{"ts":4,"peer":2,"term":8,"kind":"vote","for":2}}
             {END}
 
-            gap leader-without-majority: the trace joined peer 0 in mid-life; what came before is unknown (0)
-            gap leader-without-majority: peer 0 leads, and not all voters show how they voted (0)
+            gap leader-without-majority: recording began after peer 0 started; earlier events are unknown (0)
+            gap leader-without-majority: peer 0 leads, but some voters do not record their votes (0)
             "#
         ));
     }
@@ -246,7 +247,7 @@ mod tests {
         joint("[0,1]", "clean leader-without-majority");
         joint(
             "[2,3,4]",
-            "error leader-without-majority: peer 0 leads term 1, for which 0 of 3 voters gave it their vote
+            "error leader-without-majority: peer 0 leads term 1 with votes from 0 of 3 voters
                vote peer 0 votes for itself in term 1
                vote peer 1 votes for peer 0 in term 1
                raft.rs:65 peer 0 becomes leader in term 1",
@@ -260,8 +261,8 @@ mod tests {
             {"ts":2,"peer":0,"term":1,"kind":"vote","for":0}
             {"ts":3,"peer":0,"term":1,"kind":"role","role":"leader"}
 
-            gap leader-without-majority: the trace is cut off; what came after its end is unknown
-            gap leader-without-majority: peer 0 leads and never says who the voters are (0)
+            gap leader-without-majority: the trace is truncated; later events are unknown
+            gap leader-without-majority: peer 0 leads and never records the cluster's members (0)
             "#,
         );
     }

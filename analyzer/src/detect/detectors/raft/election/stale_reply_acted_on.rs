@@ -24,26 +24,25 @@ use crate::model::{Dense, Event, EventId, PeerId, SourceId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "stale-reply-acted-on",
-    summary: "a peer acts on an answer after its term or role changed since it asked",
+    summary: "a peer acts on a reply although its term or role has changed since the request",
     explain: Explain {
         what_it_is: "\
-A peer sends a request in one term and role, its term rises or it loses that role while it waits, and then it acts on \
-the answer (counts the vote, moves an index) as if nothing had changed. A candidate that has won meanwhile and counts \
-one more vote is not meant: its answer is still of the right term.",
+A peer sends a request, changes its term or role while it waits, and still acts on the reply, for example by counting \
+the vote or updating matchIndex. A candidate that has already won and counts another vote of the same term is not \
+reported.",
         why_it_matters: "\
-The answer was given to a peer that no longer exists in that form. Votes that were given for term 1 are counted in \
-term 2, and a peer makes itself leader of a term in which others have elected somebody else: two leaders in one term, \
-and with them lost or contradictory log entries.",
+The reply refers to an outdated state. If votes for term 1 are counted in term 2, the peer can become a second leader \
+of term 2, which leads to lost or conflicting log entries.",
         example: "\
 Three peers, a slow network:
   peer 0, term 1: candidate, sends RequestVote to 1 and 2, releases its lock
-  peers 1 and 2: grant their votes of term 1; the answers are slow
-  peer 0: peer 1 asks for a vote of term 2; peer 0 moves to term 2 as follower and votes for peer 1
-  peer 0, term 2: the answers arrive, peer 0 counts them and makes itself leader of term 2",
+  peers 1 and 2: grant their votes for term 1; the replies are slow
+  peer 0: peer 1 requests a vote for term 2; peer 0 moves to term 2 as follower and votes for peer 1
+  peer 0, term 2: the replies arrive, peer 0 counts them and becomes leader of term 2",
         how_to_fix: "\
-Remember the term of the request. After the answer has come and the lock is taken again, act only if the current term \
-is still that term and the role is still the one that asked. The term must be checked: the role alone is not enough, as \
-the peer may be a candidate again, in a later term.",
+Save the term of the request. After receiving the reply and reacquiring the lock, drop the reply unless currentTerm \
+and the role are unchanged (section 5.1). Checking the role alone is not enough: the peer may be a candidate again in \
+a later term.",
         trace: include_str!("examples/stale_reply_acted_on.txt"),
     },
     needs: &[Need::Order, Need::Rpcs, Need::Roles, Need::Holds],
@@ -86,7 +85,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
     }
     outcome.gaps.extend(gaps::of_peers(facts, unknown, |one| {
-        format!("{} a request or the use of its reply without a readable term", if one { "writes" } else { "write" })
+        format!("{} a request or the use of its reply without a readable term", if one { "records" } else { "record" })
     }));
     outcome.gaps.extend(gaps::of_peers(facts, unasked, |one| {
         format!("{} on replies whose requests are not in the trace", if one { "acts" } else { "act" })
@@ -215,25 +214,25 @@ fn tell(past: &Past<'_, '_>, rpc: &Rpc<'_>, send: EventId, used: EventId, stale:
     let words = Words(trace);
     let (peer, reply) = (words.actor(used), words.reply(facts, rpc.id));
     let title = match stale {
-        Stale::Life => format!("{peer} acts on {reply}, which it asked for before it was restarted"),
+        Stale::Life => format!("{peer} acts on {reply}, requested before its restart"),
         Stale::Term { asked, now } => {
-            format!("{peer} acts in term {now} on {reply}, which it asked for in term {asked}")
+            format!("{peer} acts in term {now} on {reply}, requested in term {asked}")
         }
         Stale::Role { asked, now, sure } => {
-            let perhaps = if *sure { "" } else { "perhaps " };
-            format!("{peer} {perhaps}acts as {now} on {reply}, which it asked for as {asked}")
+            let perhaps = if *sure { "" } else { "possibly " };
+            format!("{peer} {perhaps}acts as {now} on {reply}, requested as {asked}")
         }
         Stale::Unknown(_) => format!("{peer} acts on {reply}"),
     };
-    let fix = "after the reply has come and the lock is taken again, act only if the current term is that of the request \
-               and the role is still the one that asked";
+    let fix = "after receiving the reply and reacquiring the lock, drop the reply unless currentTerm equals the \
+        term of the request and the role is unchanged (section 5.1)";
     let class = if matches!(stale, Stale::Role { sure: false, .. }) { Class::Suspected } else { Class::Happened };
     let mut finding = Finding::new(class, Nature::Violation, used, title, fix);
     let in_term =
         |event: EventId| trace.event(event).term().map_or_else(String::new, |term| format!(" in term {term}"));
-    finding.witness(send, format!("{peer} asks{}, and waits for {reply}", in_term(send)));
+    finding.witness(send, format!("{peer} sends a request{} and waits for {reply}", in_term(send)));
     if let Some(&answer) = rpc.replies.first() {
-        finding.witness(answer, format!("{} answers{}", words.actor(answer), in_term(answer)));
+        finding.witness(answer, format!("{} replies{}", words.actor(answer), in_term(answer)));
     }
     if let Some(peer) = trace.event(used).peer() {
         let asked = trace.event(send).term();
@@ -284,7 +283,7 @@ fn uses_unseen(facts: &Facts<'_>) -> Option<Gap> {
     }
     let blind = |peer: &PeerId| answered[peer.index()];
     let gap = gaps::of_peers(facts, trace.peers().ids().filter(blind).collect(), |one| {
-        format!("{} replies and {}", if one { "gets" } else { "get" }, gaps::never(facts, one, "`reply.used`"))
+        format!("{} replies and {}", if one { "receives" } else { "receive" }, gaps::never(facts, one, "`reply.used`"))
     })?;
     Some(gaps::advise_to_write(facts, gap, "add reply_used! where a reply is acted on"))
 }
@@ -322,10 +321,10 @@ fn answers_by_message(facts: &Facts<'_>, termless: Vec<PeerId>) -> Vec<Gap> {
         facts.coverage().peer(*peer).writes(Kind::MsgRecv) && !is_told && !gaps::is_silent(facts, *peer)
     });
     let termless = gaps::of_peers(facts, termless, |one| {
-        format!("{} on messages that do not say in which term they were written", if one { "acts" } else { "act" })
+        format!("{} on messages whose term is not recorded", if one { "acts" } else { "act" })
     });
     let unused = gaps::of_peers(facts, unused.collect(), |one| {
-        format!("{} messages and {}", if one { "gets" } else { "get" }, gaps::never(facts, one, "`reply.used`"))
+        format!("{} messages and {}", if one { "receives" } else { "receive" }, gaps::never(facts, one, "`reply.used`"))
     });
     termless.into_iter().chain(unused).collect()
 }
@@ -353,9 +352,9 @@ mod tests {
             {{"ts":51,"peer":0,"task":1,"term":3,"kind":"reply.used","rpc":"a","src":"raft.rs:60"}}
             {{"ts":99,"kind":"process.end","how":"exit 0"}}
 
-            error stale-reply-acted-on: peer 0 acts in term 3 on the reply of RequestVote to peer 1, which it asked for in term 1
-              raft.rs:52 peer 0 asks in term 1, and waits for the reply of RequestVote to peer 1
-              raft.rs:75 peer 1 answers in term 1
+            error stale-reply-acted-on: peer 0 acts in term 3 on the RequestVote reply from peer 1, requested in term 1
+              raft.rs:52 peer 0 sends a request in term 1 and waits for the RequestVote reply from peer 1
+              raft.rs:75 peer 1 replies in term 1
               raft.rs:81 peer 0 becomes follower in term 2
               raft.rs:20 peer 0 becomes candidate in term 3
               raft.rs:60 peer 0 acts on the reply in term 3
@@ -388,7 +387,7 @@ mod tests {
             {"ts":51,"peer":0,"task":1,"term":4,"kind":"reply.used","rpc":"a"}
             {"ts":99,"kind":"process.end","how":"exit 0"}
 
-            gap stale-reply-acted-on: peer 0 writes a request or the use of its reply without a readable term (0)
+            gap stale-reply-acted-on: peer 0 records a request or the use of its reply without a readable term (0)
             "#,
         );
     }
@@ -405,9 +404,9 @@ mod tests {
             {{"ts":51,"peer":0,"task":1,"term":1,"kind":"reply.used","rpc":"a","src":"raft.rs:60"}}
             {{"ts":99,"kind":"process.end","how":"exit 0"}}
 
-            error stale-reply-acted-on: peer 0 acts as follower on the reply of RequestVote to peer 1, which it asked for as candidate
-              raft.rs:52 peer 0 asks in term 1, and waits for the reply of RequestVote to peer 1
-              raft.rs:75 peer 1 answers in term 1
+            error stale-reply-acted-on: peer 0 acts as follower on the RequestVote reply from peer 1, requested as candidate
+              raft.rs:52 peer 0 sends a request in term 1 and waits for the RequestVote reply from peer 1
+              raft.rs:75 peer 1 replies in term 1
               raft.rs:81 peer 0 becomes follower in term 1
               raft.rs:60 peer 0 acts on the reply in term 1
             "#
@@ -449,8 +448,8 @@ mod tests {
             r#"{ASKED}
             {{"ts":50,"peer":0,"task":1,"term":2,"kind":"rpc.return","rpc":"a","from":1}}
 
-            gap stale-reply-acted-on: the trace is cut off; what came after its end is unknown
-            gap stale-reply-acted-on: peer 0 gets replies and never writes `reply.used` (0)
+            gap stale-reply-acted-on: the trace is truncated; later events are unknown
+            gap stale-reply-acted-on: peer 0 receives replies and never records `reply.used` (0)
             "#
         ));
     }

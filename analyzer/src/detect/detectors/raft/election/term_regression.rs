@@ -23,22 +23,21 @@ use crate::model::{Event, EventId, LineId, PeerId, Trace};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "term-regression",
-    summary: "a peer's current term falls",
+    summary: "a peer's currentTerm decreases",
     explain: Explain {
         what_it_is: "\
-A peer was in one term and later, in the same life, in a smaller one. Terms are Raft's logical clock: a peer only ever \
-takes over a larger term than its own. Reading an older term back from disk after a restart is another matter and not \
-meant here.",
+A peer moves to a lower term within one incarnation. Terms are Raft's logical clock, and currentTerm increases \
+monotonically (Figure 2, State). Restoring an older term after a restart is covered by persisted-state-lost.",
         why_it_matters: "\
-A peer that goes back to an earlier term can vote in it a second time, or accept entries from a leader that was already \
-replaced. Everything that Raft guarantees about leaders and logs rests on terms that do not fall.",
+A peer that returns to an earlier term can vote in it again or accept entries from a deposed leader. All of Raft's \
+safety properties assume that terms never decrease.",
         example: "\
-A message that the network kept back arrives:
-  peer 1, term 5: steps down, a candidate of term 5 asked for its vote
+A delayed message arrives:
+  peer 1, term 5: steps down on a RequestVote of term 5
   peer 1, term 3: a delayed AppendEntries of term 3 arrives; the handler sets current_term = args.term",
         how_to_fix: "\
-Take over a message's term only if it is larger than the current one, under the same lock as the comparison. A message \
-with a smaller term is refused; a reply with a smaller term is ignored.",
+Set currentTerm = term only if term > currentTerm, in the same critical section as the comparison (Figure 2, All \
+Servers). Reject requests and ignore replies with a lower term.",
         trace: include_str!("examples/term_regression.txt"),
     },
     needs: &[Need::Order],
@@ -47,7 +46,7 @@ with a smaller term is refused; a reply with a smaller term is ignored.",
     idle: |facts| {
         let stated = facts.trace().scopes().iter().any(|scope| scope.term.is_some());
         let kinds = [Kind::Role, Kind::TermChange, Kind::Vote];
-        (!stated && !gaps::written(facts, &kinds)).then_some("no peer states a term")
+        (!stated && !gaps::written(facts, &kinds)).then_some("no peer records a term")
     },
     run,
 };
@@ -245,10 +244,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
     }
     outcome.gaps.extend(gaps::of_peers(facts, unordered, |one| {
-        format!(
-            "{} different terms in tasks between which the trace shows no order",
-            if one { "states" } else { "state" }
-        )
+        format!("{} different terms in tasks that are not causally ordered", if one { "records" } else { "record" })
     }));
     outcome.gaps.extend(forgotten(facts, &lives));
     outcome.gaps.extend(gaps::silent(facts));
@@ -272,12 +268,9 @@ fn forgotten(facts: &Facts<'_>, lives: &BTreeMap<(PeerId, u64), Life>) -> Option
         earlier = largest.map(|largest| (*peer, largest));
     }
     let gap = gaps::of_peers(facts, peers, |one| {
-        format!(
-            "{} in a smaller term than before, and nothing says whether it was read back",
-            if one { "restarts" } else { "restart" }
-        )
+        format!("{} in a lower term that is not marked as restored", if one { "restarts" } else { "restart" })
     })?;
-    Some(gap.advise("mark what is read from disk as `restored`"))
+    Some(gap.advise("mark state read from disk as `restored`"))
 }
 
 /// In how many terms at most the peer is said to be once more.
@@ -286,8 +279,9 @@ const MOST_TERMS: usize = 16;
 fn tell(facts: &Facts<'_>, (from, earlier): (Term, EventId), (to, later): (Term, EventId)) -> Finding {
     let trace = facts.trace();
     let peer = Words(trace).actor(later);
-    let fix = "take over another term only if it is larger than the current one, under the same lock as the comparison";
-    let title = format!("the term of {peer} falls from {from} to {to}");
+    let fix = "set currentTerm = term only if term > currentTerm, in the same critical section as the comparison \
+        (Figure 2, All Servers)";
+    let title = format!("currentTerm of {peer} decreases from {from} to {to}");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, later, title, fix);
     finding.witness(earlier, describe::raft::tell(trace, earlier));
     finding.witness(later, describe::raft::tell(trace, later));
@@ -313,7 +307,7 @@ mod tests {
             {"ts":21,"peer":1,"task":2,"term":4,"kind":"term","src":"raft.rs:60"}
             {"ts":99,"kind":"process.end","how":"exit 0"}
 
-            error term-regression: the term of peer 1 falls from 5 to 4
+            error term-regression: currentTerm of peer 1 decreases from 5 to 4
               raft.rs:30 peer 1 moves to term 5
               raft.rs:60 peer 1 moves to term 4
             "#,
@@ -324,7 +318,7 @@ mod tests {
             {"ts":21,"peer":1,"task":2,"term":4,"kind":"term","src":"raft.rs:60"}
             {"ts":99,"kind":"process.end","how":"exit 0"}
 
-            gap term-regression: peer 1 states different terms in tasks between which the trace shows no order (1)
+            gap term-regression: peer 1 records different terms in tasks that are not causally ordered (1)
             "#,
         );
     }
@@ -352,8 +346,8 @@ mod tests {
             {"ts":10,"peer":1,"term":5,"kind":"term"}
             {"ts":20,"peer":2,"kind":"log","msg":"hello"}
 
-            gap term-regression: the trace is cut off; what came after its end is unknown
-            gap term-regression: peer 2 never writes `term`, `role` or `vote` (2)
+            gap term-regression: the trace is truncated; later events are unknown
+            gap term-regression: peer 2 never records `term`, `role` or `vote` (2)
             "#,
         );
     }

@@ -25,26 +25,25 @@ use crate::text::enumerate;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "two-leaders-in-term",
-    summary: "two peers claim the leadership of one term",
+    summary: "two peers are leader in the same term",
     explain: Explain {
         what_it_is: "\
-In one term of one cluster, two different peers consider themselves leader. A leader needs the votes of a majority, each \
-peer has one vote a term, and two majorities always share a peer: so in a correct Raft this cannot happen. Leaders of \
-different terms at one time are no violation: the older one does not know yet.",
+Two peers of one cluster consider themselves leader of the same term. This violates Election Safety (section 5.2): a \
+leader needs a majority, each peer votes once per term, and any two majorities overlap. Simultaneous leaders of \
+different terms are allowed.",
         why_it_matters: "\
-This is Election Safety, on which all the rest is built. Both leaders accept commands and give them the same index and \
-term; followers take entries of the same term for the same entries, so logs differ for good, and committed commands \
-are lost or applied differently.",
+Both leaders assign the same index and term to different commands. Followers treat those entries as identical, so the \
+logs diverge permanently and committed commands are lost or applied inconsistently.",
         example: "\
 Three peers, a slow network:
-  term 1: peer 0 asks for votes; peers 1 and 2 grant them, the answers are slow
-  term 2: peer 1 asks for votes; peer 0 moves to term 2 and votes for peer 1, and so does peer 2
-  term 2: peer 0 counts the two votes of term 1 and makes itself leader
-  term 2: peer 1 counts its votes and makes itself leader",
+  term 1: peer 0 requests votes; peers 1 and 2 grant them, the replies are slow
+  term 2: peer 1 requests votes; peer 0 moves to term 2 and votes for peer 1, and so does peer 2
+  term 2: peer 0 counts the two votes of term 1 and becomes leader
+  term 2: peer 1 counts its votes and becomes leader",
         how_to_fix: "\
-Look at the story's first wrong step. If votes of an older term were counted: check the term (and the role) after the \
-answer has come. If a peer gave two votes in one term: remember the vote per term, and make it durable before answering. \
-If a leader carried on after its term rose: step down wherever the term rises.",
+Start from the root cause in the report. If stale votes were counted, check currentTerm and the role after each \
+reply. If a peer voted twice, persist votedFor before replying (Figure 2, State). If a leader kept its role in a new \
+term, convert to follower whenever currentTerm increases (Figure 2, All Servers).",
         trace: include_str!("examples/two_leaders_in_term.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Holds, Need::Rpcs],
@@ -52,10 +51,10 @@ If a leader carried on after its term rose: step down wherever the term rises.",
     thresholds: &[],
     idle: |facts| {
         if facts.has_many_leaders() {
-            return Some("a term may have several leaders here");
+            return Some("`leader-id` allows several leaders per term");
         }
         let led = gaps::written(facts, &[Kind::Role]) || !facts.roles().claims().is_empty();
-        (!led).then_some("no peer claims a role")
+        (!led).then_some("no peer records a role")
     },
     run,
 };
@@ -121,7 +120,7 @@ fn tell(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
             told.push(event);
             let text = match part {
                 Part::Claim if trace.event(event).kind() != Some(Kind::Role) => {
-                    format!("{} acts as leader in term {term}, which it was not elected for", words.actor(event))
+                    format!("{} acts as leader in term {term} without being elected in it", words.actor(event))
                 }
                 Part::OldVote => old_vote(facts, event),
                 _ => describe::raft::tell(trace, event),
@@ -194,7 +193,8 @@ fn fix(facts: &Facts<'_>, elections: &[Election]) -> String {
     for Election { claim, candidacy, led, .. } in elections {
         if led.is_some() {
             return format!(
-                "{} leads on after its term rose: step down wherever the term rises",
+                "{} remains leader in a new term: convert to follower whenever currentTerm increases (Figure 2, \
+                    All Servers)",
                 words.peer(claim.peer)
             );
         }
@@ -202,8 +202,9 @@ fn fix(facts: &Facts<'_>, elections: &[Election]) -> String {
             && *stood_in != claim.term
         {
             return format!(
-                "{} stood for election in term {stood_in} and claims term {}: before counting a vote, check that the \
-                 current term is still that of the request; step down wherever the term rises",
+                "{} started an election in term {stood_in} but claims term {}: before counting a vote, check that \
+                    currentTerm equals the term of the request; convert to follower on a higher \
+                    term (Figure 2, All Servers)",
                 words.peer(claim.peer),
                 claim.term
             );
@@ -213,14 +214,15 @@ fn fix(facts: &Facts<'_>, elections: &[Election]) -> String {
         for (voter, _) in &election.votes {
             if elections[..place].iter().any(|other| other.votes.iter().any(|(double, _)| double == voter)) {
                 return format!(
-                    "{} gave two votes in term {}: remember the vote of each term, and make it durable before answering",
+                    "{} voted twice in term {}: check votedFor before granting a vote, and persist it before replying \
+                        (Figure 2, RequestVote and State)",
                     words.peer(*voter),
                     election.claim.term
                 );
             }
         }
     }
-    "become leader only with the votes of a majority of the voters, given in the current term".into()
+    "become leader only with votes from a majority in currentTerm (Figure 2, Candidates)".into()
 }
 
 /// Where a claim could stand that is not seen.
@@ -259,7 +261,7 @@ fn roles_unseen(facts: &Facts<'_>) -> Option<Gap> {
         });
     }
     let gap = gaps::of_peers(facts, peers, |one| gaps::never(facts, one, "`role`"))?;
-    Some(gaps::advise_to_write(facts, gap, "add role! where a role changes, if it is not there yet"))
+    Some(gaps::advise_to_write(facts, gap, "add role! wherever the role changes"))
 }
 
 /// Members of whom the trace has not a single event: their files may be missing.
@@ -281,10 +283,10 @@ fn members_unseen(facts: &Facts<'_>) -> Option<Gap> {
         peers.dedup();
     }
     let gap = gaps::of_peers(facts, peers, |one| {
-        let (is, write) = if one { ("is a member", "writes") } else { ("are members", "write") };
+        let (is, write) = if one { ("is a member", "records") } else { ("are members", "record") };
         format!("{is} and {write} nothing in this trace")
     })?;
-    Some(gap.advise("if it runs elsewhere, name its trace as well"))
+    Some(gap.advise("if it runs in another process, pass that trace too"))
 }
 
 /// Words for roles that the vocabulary does not know: whether they mean a leader is unknown.
@@ -294,15 +296,15 @@ fn strange_roles(facts: &Facts<'_>) -> Option<Gap> {
     let strange = facts.roles().unknown_words();
     let named = strange.iter().take(MOST);
     let mut named: Vec<_> =
-        named.map(|(peer, word, _)| format!("{} calls its role `{word}`", words.peer(*peer))).collect();
+        named.map(|(peer, word, _)| format!("{} records the unknown role `{word}`", words.peer(*peer))).collect();
     if strange.len() > MOST {
-        named.push(format!("{} more likewise", strange.len() - MOST));
+        named.push(format!("{} more unknown roles", strange.len() - MOST));
     }
     let mut peers: Vec<_> = strange.iter().map(|(peer, ..)| *peer).collect();
     peers.sort_unstable();
     peers.dedup();
     (!strange.is_empty()).then(|| {
-        Gap::of(peers, enumerate(&named)).advise("the words are follower, candidate, leader, precandidate, learner")
+        Gap::of(peers, enumerate(&named)).advise("expected follower, candidate, leader, precandidate or learner")
     })
 }
 
@@ -374,7 +376,7 @@ mod tests {
               a:1 peer 0 becomes leader in term 1
               a:1 peer 1 becomes leader in term 2
               a:2 peer 0 moves to term 2
-              a:3 peer 0 acts as leader in term 2, which it was not elected for
+              a:3 peer 0 acts as leader in term 2 without being elected in it
             "#,
         );
     }
@@ -418,7 +420,7 @@ mod tests {
             {"ts":20,"peer":1,"term":1,"kind":"role","role":"leader"}
             {"ts":99,"kind":"process.end","how":"exit 0"}
 
-            idle two-leaders-in-term: a term may have several leaders here
+            idle two-leaders-in-term: `leader-id` allows several leaders per term
             "#,
         );
     }
@@ -435,8 +437,8 @@ mod tests {
 
             idle apply-gap: no peer applies an entry
             idle double-vote: no peer votes
-            idle term-regression: no peer states a term
-            idle two-leaders-in-term: no peer claims a role
+            idle term-regression: no peer records a term
+            idle two-leaders-in-term: no peer records a role
             "#,
         );
     }
@@ -448,8 +450,8 @@ mod tests {
             {"ts":10,"peer":0,"term":1,"kind":"role","role":"leader"}
             {"ts":20,"peer":1,"kind":"log","msg":"hello"}
 
-            gap two-leaders-in-term: the trace is cut off; what came after its end is unknown
-            gap two-leaders-in-term: peer 1 never writes `term`, `role` or `vote` (1)
+            gap two-leaders-in-term: the trace is truncated; later events are unknown
+            gap two-leaders-in-term: peer 1 never records `term`, `role` or `vote` (1)
             "#,
         );
     }

@@ -20,20 +20,20 @@ use crate::model::{Event, EventId, PeerId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "vote-for-stale-log",
-    summary: "a peer votes for a candidate whose log is behind its own",
+    summary: "a peer votes for a candidate whose log is less up-to-date than its own",
     explain: Explain {
         what_it_is: "\
-A peer grants its vote although its own log is more up-to-date than the candidate's. Of two logs the one whose last \
-entry has the larger term is more up-to-date; if the terms are the same, the longer one.",
+A peer grants its vote although its own log is more up-to-date than the candidate's. The log with the higher last \
+term is more up-to-date; if the last terms are equal, the longer log is (section 5.4.1).",
         why_it_matters: "\
-A committed entry is in a majority of the logs. That each new leader has it rests on this one check: every majority \
-contains a peer with the entry, and that peer refuses those who lack it. Without the check the entry is overwritten.",
+This check guarantees Leader Completeness: every majority contains a peer that has each committed entry and rejects \
+candidates without it. Without the check, committed entries can be overwritten.",
         example: "  peer 1 has entries up to 7, the last of term 2
-  peer 0 was cut off, has entries up to 9, all of term 1, and asks for votes
+  peer 0 was partitioned, has entries up to 9, all of term 1, and requests votes
   peer 1 compares lengths only, and grants its vote: entry 7 of term 2 will be lost",
         how_to_fix: "\
-Compare the terms of the last entries first, and the indexes only if those are the same: grant if (last_term, \
-last_index) of the request is not smaller than one's own pair (section 5.4.1 of the paper).",
+Compare terms first, then indexes: grant the vote only if the candidate's (lastLogTerm, lastLogIndex) is at least the \
+voter's (Figure 2, RequestVote, step 2; section 5.4.1).",
         trace: include_str!("examples/vote_for_stale_log.txt"),
     },
     needs: &[Need::Order, Need::Ballots, Need::Logs, Need::Roles],
@@ -43,7 +43,7 @@ last_index) of the request is not smaller than one's own pair (section 5.4.1 of 
         if !gaps::written(facts, &[Kind::Vote]) {
             return Some("no peer votes");
         }
-        facts.logs().is_empty().then_some("no peer writes an entry")
+        facts.logs().is_empty().then_some("no peer appends an entry")
     },
     run,
 };
@@ -173,10 +173,11 @@ fn tell(facts: &Facts<'_>, ballot: &Ballot, own: &Entry, (last_term, last_index,
     };
     let title =
         format!("{voter}, which has {}, votes in term {} for {candidate}, whose log {ends}", name(own), ballot.term);
-    let fix = "refuse the vote if one's own last entry has a larger term, or the same term and a larger index";
+    let fix = "refuse the vote if lastLogTerm is lower than the voter's, or equal with a lower lastLogIndex \
+        (Figure 2, RequestVote, step 2; section 5.4.1)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, ballot.event, title, fix);
     finding.witness(own.event, writing(words, own));
-    finding.witness(said, format!("{candidate} stands for election in term {}: its log {ends}", ballot.term));
+    finding.witness(said, format!("{candidate} starts an election in term {}: its log {ends}", ballot.term));
     finding.witness(ballot.event, describe::raft::tell(trace, ballot.event));
     finding.order_witnesses();
     finding.peers = vec![ballot.voter, ballot.candidate];
@@ -214,8 +215,8 @@ mod tests {
             9,
             1,
             "error vote-for-stale-log: peer 1, which has entry 2 of term 2, votes in term 3 for peer 0, whose log ends with entry 9 of term 1
-               raft.rs:90 peer 1 writes entry 2 of term 2
-               raft.rs:40 peer 0 stands for election in term 3: its log ends with entry 9 of term 1
+               raft.rs:90 peer 1 appends entry 2 of term 2
+               raft.rs:40 peer 0 starts an election in term 3: its log ends with entry 9 of term 1
                raft.rs:83 peer 1 votes for peer 0 in term 3",
         );
     }
@@ -227,8 +228,8 @@ mod tests {
             1,
             2,
             "error vote-for-stale-log: peer 1, which has entry 2 of term 2, votes in term 3 for peer 0, whose log ends with entry 1 of term 2
-               raft.rs:90 peer 1 writes entry 2 of term 2
-               raft.rs:40 peer 0 stands for election in term 3: its log ends with entry 1 of term 2
+               raft.rs:90 peer 1 appends entry 2 of term 2
+               raft.rs:40 peer 0 starts an election in term 3: its log ends with entry 1 of term 2
                raft.rs:83 peer 1 votes for peer 0 in term 3",
         );
     }
@@ -241,7 +242,7 @@ mod tests {
             r#"{"digest":"a"},{"digest":"b"}"#,
             1,
             1,
-            "gap vote-for-stale-log: peer 1 has entries that the trace does not tell in full (1)",
+            "gap vote-for-stale-log: peer 1 has entries that are only partly recorded (1)",
         );
     }
 
@@ -258,8 +259,8 @@ mod tests {
             {END}
 
             error vote-for-stale-log: peer 1, which has entry 2 of term 1, votes in term 2 for peer 0, whose log ends with entry 1 of term 1
-              log.append peer 1 writes entry 2 of term 1
-              vote peer 0 stands for election in term 2: its log ends with entry 1 of term 1
+              log.append peer 1 appends entry 2 of term 1
+              vote peer 0 starts an election in term 2: its log ends with entry 1 of term 1
               vote peer 1 votes for peer 0 in term 2
             "#
         ));
@@ -273,8 +274,8 @@ mod tests {
             {"ts":3,"peer":0,"term":2,"kind":"vote","for":0}
             {"ts":5,"peer":1,"term":2,"kind":"vote","for":0}
 
-            gap vote-for-stale-log: the trace is cut off; what came after its end is unknown
-            gap vote-for-stale-log: peer 1 never writes `log.append` (1)
+            gap vote-for-stale-log: the trace is truncated; later events are unknown
+            gap vote-for-stale-log: peer 1 never records `log.append` (1)
             "#,
         );
     }

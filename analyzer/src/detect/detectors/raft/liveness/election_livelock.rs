@@ -26,30 +26,29 @@ use crate::model::{Event, EventId, PeerId, TestId};
 
 const TERMS: Threshold = Threshold {
     name: "election-livelock.terms",
-    what: "how many split votes in a row are no bad luck",
+    what: "how many consecutive split votes indicate a livelock",
     default: 5,
-    reason: "with random time-outs a vote is split now and then; five times in a row says that they are not random enough",
+    reason: "randomized timeouts cause an occasional split vote, but rarely five in a row",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "election-livelock",
-    summary: "term after term the votes are split, and nobody becomes the leader",
+    summary: "repeated split votes prevent the election of a leader",
     explain: Explain {
         what_it_is: "\
-Several peers stand for election at the same time, each votes for itself, and none gets a majority. They wait, and try \
-again, again at the same time. A majority of the peers voted in each of these terms, so that the network was not what \
-kept them from having a leader.",
+Several peers start an election at the same time, each votes for itself, and none wins. They then time out together \
+again. A majority voted in each of these terms, so a partition is not the cause.",
         why_it_matters: "\
-Everybody is busy and nothing moves: without a leader no command is accepted. It may end by chance at any moment, and \
-comes back after the next failure of a leader.",
+Without a leader, the cluster accepts no commands. The livelock may end by chance and recur after the next leader \
+failure.",
         example: "\
-All peers wait for the same time before they stand:
+All peers use the same election timeout:
   const ELECTION_TIMEOUT: Duration = Duration::from_millis(150);
-or draw it from a generator that all begin with the same seed.",
+or draw it from generators with the same seed.",
         how_to_fix: "\
-Draw each time-out anew, from a range several times as wide as a call takes, with a seed that differs from peer to \
-peer. Set the timer anew when a vote is given, so that those who voted do not stand against whom they chose.",
+Choose a new random timeout for every election, from a range several times the round-trip time, with a different seed \
+on each peer (section 5.2). Reset the election timer when granting a vote (Figure 2, Followers).",
         trace: include_str!("examples/election_livelock.txt"),
     },
     needs: &[Need::Roles, Need::Rpcs, Need::Holds, Need::Waits],
@@ -112,10 +111,10 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     }
     let mut gaps = missing_parts(facts);
     if unheard {
-        let why = "the votes of several terms are split, and nothing shows that the requests for them arrived";
-        gaps.push(Gap::everywhere(why).advise("write `rpc.recv` or `msg.recv` where requests come in"));
+        let why = "several terms have split votes, but the arrival of the vote requests is not recorded";
+        gaps.push(Gap::everywhere(why).advise("record `rpc.recv` or `msg.recv` where requests arrive"));
     }
-    let why = |one| format!("{}, and may have led", gaps::never(facts, one, "`role`"));
+    let why = |one| format!("{}, and may have been leader", gaps::never(facts, one, "`role`"));
     gaps.extend(gaps::of_peers(facts, roleless, why));
     Outcome::new(findings, gaps)
 }
@@ -258,12 +257,13 @@ fn judge(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -
     let candidates: BTreeSet<PeerId> = row.iter().flat_map(|(_, votes)| votes.iter().map(|vote| vote.1)).collect();
     let candidates = words.peers(&candidates.into_iter().collect::<Vec<_>>());
     let title = format!(
-        "terms {} to {} pass without a leader: {} times in a row the votes are split among {candidates}",
+        "terms {} to {} have no leader: {} consecutive split votes among {candidates}",
         first.0,
         last.0,
         row.len()
     );
-    let fix = "draw each election time-out anew from a wide range, differently in each peer";
+    let fix = "choose a new random election timeout for every election, from a wide range and with a different \
+        seed on each peer (section 5.2)";
     let nature = stalls::nature(facts, last.1[0].2, ended);
     let mut finding = Finding::new(Class::Happened, nature, last.1[0].2, title, fix);
     // One vote for each candidate of the first and of the last term.
@@ -331,7 +331,7 @@ mod tests {
             {split}
             {END}
 
-            error election-livelock: terms 1 to 6 pass without a leader: 6 times in a row the votes are split among peers 0 and 1
+            error election-livelock: terms 1 to 6 have no leader: 6 consecutive split votes among peers 0 and 1
               raft.rs:0 peer 0 votes for itself in term 1
               raft.rs:1 peer 1 votes for itself in term 1
               raft.rs:0 peer 0 votes for itself in term 6
@@ -360,7 +360,7 @@ mod tests {
             {after}
             {END}
 
-            error election-livelock: terms 1 to 6 pass without a leader: 6 times in a row the votes are split among peers 0 and 1
+            error election-livelock: terms 1 to 6 have no leader: 6 consecutive split votes among peers 0 and 1
               raft.rs:0 peer 0 votes for itself in term 1
               raft.rs:1 peer 1 votes for itself in term 1
               raft.rs:0 peer 0 votes for itself in term 6
@@ -405,7 +405,7 @@ mod tests {
     #[test]
     fn a_cut_may_hide_the_rest() {
         let split = split(2);
-        check(&format!("{split}\n\ngap election-livelock: the trace is cut off; what came after its end is unknown"));
+        check(&format!("{split}\n\ngap election-livelock: the trace is truncated; later events are unknown"));
     }
 
     #[test]
@@ -434,7 +434,7 @@ mod tests {
         check(&format!(
             r#"{split}{asks}{arrives}{END}
 
-            error election-livelock: terms 1 to 6 pass without a leader: 6 times in a row the votes are split among peers 0 and 1
+            error election-livelock: terms 1 to 6 have no leader: 6 consecutive split votes among peers 0 and 1
               raft.rs:0 peer 0 votes for itself in term 1
               raft.rs:1 peer 1 votes for itself in term 1
               raft.rs:0 peer 0 votes for itself in term 6
@@ -448,7 +448,7 @@ mod tests {
         let client = r#"{"ts":1,"peer":9,"task":9,"kind":"log","msg":"a client"}"#;
         let split = split(6);
         check(&format!(
-            "{client}\n{split}{END}\n\ngap election-livelock: peer 9 never writes `role`, and may have led (9)"
+            "{client}\n{split}{END}\n\ngap election-livelock: peer 9 never records `role`, and may have been leader (9)"
         ));
     }
 
@@ -462,7 +462,7 @@ mod tests {
             r#"{before}{}
             {after}{END}
 
-            error election-livelock: terms 1 to 6 pass without a leader: 6 times in a row the votes are split among peers 0 and 1
+            error election-livelock: terms 1 to 6 have no leader: 6 consecutive split votes among peers 0 and 1
               raft.rs:0 peer 0 votes for itself in term 1
               raft.rs:1 peer 1 votes for itself in term 1
               raft.rs:0 peer 0 votes for itself in term 6

@@ -20,7 +20,7 @@ const ROUNDS: Threshold = Threshold {
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "follower-never-catches-up",
-    summary: "a reachable follower lags, and round after round brings it no closer",
+    summary: "a reachable follower lags and makes no progress over many round trips",
     explain: Explain {
         what_it_is: "\
 A follower lacks entries and keeps replying to its leader, but it acknowledges no new entry and the leader tries no \

@@ -15,7 +15,7 @@ use crate::detect::finding::{Class, Finding, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Round, Sender};
 use crate::facts::{Claim, Facts};
 use crate::model::PeerScope;
-use crate::text::duration::span;
+use crate::text::duration;
 
 const LEADERS: Threshold = Threshold {
     name: "leader-churn.leaders",
@@ -189,7 +189,11 @@ fn report(facts: &Facts<'_>, row: &[Deposed<'_>], least: u64, recovered: bool) -
     for Deposed { claim, challenger, heard, .. } in [last, first] {
         finding.witness(claim.event, format!("{} becomes leader of term {}", words.peer(claim.peer), claim.term));
         heard.iter().for_each(|round| stalls::witness(facts, &mut finding, round));
-        let after = span(stalls::elapsed(facts, heard.map_or(claim.event, |round| round.replied), challenger.first));
+        let after = duration::format(stalls::elapsed(
+            facts,
+            heard.map_or(claim.event, |round| round.replied),
+            challenger.first,
+        ));
         let (name, term) = (words.peer(challenger.peer), challenger.term);
         finding.witness(challenger.first, format!("{name} requests votes for term {term}, {after} later"));
         finding.peers.extend([claim.peer, challenger.peer]);

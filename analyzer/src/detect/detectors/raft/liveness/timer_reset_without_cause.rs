@@ -20,28 +20,29 @@ use crate::model::{Event, EventId, LineId, PeerId};
 
 const REFUSALS: Threshold = Threshold {
     name: "timer-reset-without-cause.refusals",
-    what: "for how many refused candidates of new terms in a row a peer may put off its election",
+    what: "how many consecutive refused candidates of new terms may postpone a peer's election",
     default: 3,
-    reason: "a new term may be a reason to wait for its leader; after several in which nobody was elected it is none",
+    reason: "waiting for the leader of a new term is reasonable once, but not after several failed elections",
 };
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "timer-reset-without-cause",
-    summary: "a peer resets its election timer for a vote that it refuses, or for a leader of the past",
+    summary: "a peer resets its election timer for a refused vote or a stale leader",
     explain: Explain {
         what_it_is: "\
-A peer sets its election timer anew while it handles a request that gives no reason to: one for a vote that it does \
-not grant, or AppendEntries of a term that is over. There are three reasons (Figure 2 of the paper): a sign of life from the current leader, a \
-vote that is granted, an election of one's own.",
+A peer resets its election timer while handling a RequestVote that it refuses or an AppendEntries with a stale term. \
+Figure 2 (Followers, Candidates) resets it only on AppendEntries from the current leader, on granting a vote and on \
+starting an election.",
         why_it_matters: "\
-A candidate that cannot win, because its log is behind, asks again and again, and each time puts off the peer that \
-could. So there may be no leader for long, without any single step that looks wrong.",
+A candidate with a stale log cannot win, but each of its requests postpones the election of a peer that could. The \
+cluster can stay without a leader for a long time.",
         example: "  fn request_vote(&mut self, args) -> Reply {
       self.reset_election_timer();              // too early
       if !self.is_up_to_date(&args) { return refused }",
         how_to_fix: "\
-In RPC handlers, reset the election timer only when granting a vote, or in AppendEntries after the term check.",
+In RPC handlers, reset the election timer only when granting a vote, or in AppendEntries after the term check (Figure \
+2, Followers).",
         trace: include_str!("examples/timer_reset_without_cause.txt"),
     },
     needs: &[Need::Order],
@@ -49,7 +50,7 @@ In RPC handlers, reset the election timer only when granting a vote, or in Appen
     thresholds: &[REFUSALS],
     idle: |facts| {
         let mut timers = facts.trace().tables().timers.ids().map(|timer| facts.trace().tables().timers.name(timer));
-        (!timers.any(|name| is_election(&name))).then_some("no timer is called one of elections")
+        (!timers.any(|name| is_election(&name))).then_some("no election timer is recorded")
     },
     run,
 };
@@ -124,7 +125,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(single.chain(rows).collect(), gaps);
     outcome.gaps.extend(gaps::of_peers(facts, walk.unsaid, |one| {
         let resets = if one { "resets its election timer" } else { "reset their election timers" };
-        format!("{resets} for requests of which nothing says whether they were granted")
+        format!("{resets} for requests whose outcome is not recorded")
     }));
     outcome
 }
@@ -276,11 +277,11 @@ fn tell(facts: &Facts<'_>, peer: PeerId, (handled, reset, count): (Handled, Even
     let (title, request) = match handled.void {
         Void::Vote => (
             format!("{who} resets its election timer for a vote that it does not grant"),
-            format!("{who} is asked for its vote, and refuses"),
+            format!("{who} receives a vote request and refuses it"),
         ),
         Void::Entries(term) => (
-            format!("{who} resets its election timer for a leader of term {term}, which is over"),
-            format!("{who} hears of a leader of term {term}, and refuses"),
+            format!("{who} resets its election timer for a stale leader of term {term}"),
+            format!("{who} rejects a request from the leader of term {term}"),
         ),
     };
     let mut finding = Finding::new(Class::Happened, Nature::Habit, reset, title, FIX);
@@ -298,7 +299,7 @@ const FIX: &str =
 fn tell_row(facts: &Facts<'_>, peer: PeerId, row: &[(EventId, EventId)], count: usize) -> Finding {
     let trace = facts.trace();
     let who = Words(trace).peer(peer);
-    let title = format!("{who} puts off its own election {count} times in a row, for candidates that it refuses");
+    let title = format!("{who} postpones its own election {count} times in a row for candidates that it refuses");
     // It is an error if the test fails with no leader elected since.
     let (scope, term) = (trace.peers().scope(peer), trace.event(row[0].1).term());
     let is_fatal = stalls::test_failed(facts, row[0].1)
@@ -312,7 +313,7 @@ fn tell_row(facts: &Facts<'_>, peer: PeerId, row: &[(EventId, EventId)], count: 
     let mut finding = Finding::new(Class::Happened, nature, row[0].1, title, FIX);
     for (request, reset) in row {
         let term = trace.event(*reset).term().map_or_else(String::new, |term| format!(" of term {term}"));
-        finding.witness(*request, format!("{who} is asked for its vote{term}, and refuses"));
+        finding.witness(*request, format!("{who} receives a vote request{term} and refuses it"));
         finding.witness(*reset, format!("{who} resets its election timer"));
     }
     finding.peers = vec![peer];
@@ -354,7 +355,7 @@ mod tests {
             "",
             REFUSED,
             "warning timer-reset-without-cause: peer 1 resets its election timer for a vote that it does not grant
-               raft.rs:70 peer 1 is asked for its vote, and refuses
+               raft.rs:70 peer 1 receives a vote request and refuses it
                raft.rs:71 peer 1 resets its election timer",
         );
     }
@@ -365,8 +366,8 @@ mod tests {
             r#""method":"AppendEntries","msg_term":4,"prev_index":3,"leader_commit":2"#,
             "",
             r#""success":false"#,
-            "warning timer-reset-without-cause: peer 1 resets its election timer for a leader of term 4, which is over
-               raft.rs:70 peer 1 hears of a leader of term 4, and refuses
+            "warning timer-reset-without-cause: peer 1 resets its election timer for a stale leader of term 4
+               raft.rs:70 peer 1 rejects a request from the leader of term 4
                raft.rs:71 peer 1 resets its election timer",
         );
     }
@@ -420,12 +421,12 @@ mod tests {
         refuses(
             4,
             "",
-            "warning timer-reset-without-cause: peer 1 puts off its own election 4 times in a row, for candidates that it refuses
-               raft.rs:70 peer 1 is asked for its vote of term 6, and refuses
+            "warning timer-reset-without-cause: peer 1 postpones its own election 4 times in a row for candidates that it refuses
+               raft.rs:70 peer 1 receives a vote request of term 6 and refuses it
                raft.rs:71 peer 1 resets its election timer
-               raft.rs:70 peer 1 is asked for its vote of term 7, and refuses
+               raft.rs:70 peer 1 receives a vote request of term 7 and refuses it
                raft.rs:71 peer 1 resets its election timer
-               raft.rs:70 peer 1 is asked for its vote of term 8, and refuses
+               raft.rs:70 peer 1 receives a vote request of term 8 and refuses it
                raft.rs:71 peer 1 resets its election timer",
         );
     }
@@ -447,7 +448,7 @@ mod tests {
             {{"ts":1,"peer":1,"term":5,"kind":"rpc.recv","rpc":1,"from":0,{VOTE}}}
             {{"ts":2,"peer":1,"term":5,"kind":"timer.set","timer":1,"name":"election"}}
 
-            gap timer-reset-without-cause: the trace is cut off; what came after its end is unknown
+            gap timer-reset-without-cause: the trace is truncated; later events are unknown
             "#
         ));
     }

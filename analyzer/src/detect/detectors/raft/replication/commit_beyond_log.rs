@@ -20,22 +20,21 @@ use crate::model::PeerId;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "commit-beyond-log",
-    summary: "a follower commits farther than its log, or the leader's request, reaches",
+    summary: "a follower advances commitIndex past its log or the entries that a request verified",
     explain: Explain {
         what_it_is: "\
-A follower sets its commit index to one at which it has no entry yet, or one that an earlier leader gave it and this one has not \
-compared. A request names how far the leader has committed, not \
-how far this follower may: that is the smaller one of the leader's commit index and the last entry that the request has \
-compared (Figure 2 of the paper, AppendEntries, step 5).",
+A follower sets commitIndex to an index where it has no entry, or an entry that has not been matched against the \
+current leader's log. It may commit only up to min(leaderCommit, index of last new entry) (Figure 2, AppendEntries, \
+step 5).",
         why_it_matters: "\
-What stands there, or will, counts as committed, also if it is an entry that the leader has never seen and will replace. A \
-program that applies up to its commit index reads behind the end of its log.",
+The entry at that index counts as committed even if the leader will replace it. Applying up to commitIndex executes \
+the wrong command or reads past the end of the log.",
         example: "\
-  peer 0 leads, and has committed 5 entries; peer 2 has 3
-  a heartbeat says so, and peer 2 sets its commit index to 5",
+peer 0 is leader with commitIndex = 5; peer 2 has 3 entries
+  a heartbeat carries leaderCommit = 5, and peer 2 sets commitIndex = 5",
         how_to_fix: "\
-Set the commit index to the smaller one of the leader's and prev_index plus the number of entries in the request, and never \
-back.",
+Set commitIndex = min(leaderCommit, prevLogIndex + entries.len()), and never decrease it (Figure 2, AppendEntries, \
+step 5).",
         trace: include_str!("examples/commit_beyond_log.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances, Need::Rpcs],
@@ -43,7 +42,7 @@ back.",
     thresholds: &[],
     idle: |facts| {
         if facts.logs().is_empty() {
-            return Some("no peer writes an entry");
+            return Some("no peer appends an entry");
         }
         (!facts.coverage().writes(Kind::Commit)).then_some("no peer commits an entry")
     },
@@ -91,7 +90,7 @@ fn tell(facts: &Facts<'_>, advance: &Advance, last: Option<&Entry>, count: usize
     let words = Words(trace);
     let (peer, index) = (words.peer(advance.peer), advance.to.index);
     let end = last.map_or_else(|| "is empty".into(), |last| format!("ends with entry {}", last.index));
-    let title = format!("{peer} commits up to index {index}, and its log {end}");
+    let title = format!("{peer} commits up to index {index}, but its log {end}");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, FIX);
     if let Some(last) = last {
         finding.witness(last.event, writing(words, last));
@@ -107,10 +106,10 @@ fn tell_uncompared(facts: &Facts<'_>, uncompared: &Uncompared, count: usize) -> 
         0 => "no entry".to_owned(),
         last => format!("entries up to {last}"),
     };
-    let title = format!("{peer} commits {}, and the request that it goes by compares {compared}", name(entry));
+    let title = format!("{peer} commits {}, but the leader's request verifies {compared}", name(entry));
     let mut finding = Finding::new(Class::Happened, Nature::Violation, commit.to.event, title, FIX);
     finding.witness(entry.event, writing(words, entry));
-    finding.witness(request.event, format!("{peer} gets a request that compares {compared}"));
+    finding.witness(request.event, format!("{peer} receives a request that verifies {compared}"));
     let mut finding = finish(facts, finding, commit, count);
     if matches_leader(facts, uncompared) {
         finding.downgrade();
@@ -127,7 +126,7 @@ fn matches_leader(facts: &Facts<'_>, Uncompared { commit, entry, .. }: &Uncompar
     })
 }
 
-const FIX: &str = "commit no farther than the last entry that the leader's request has compared";
+const FIX: &str = "set commitIndex = min(leaderCommit, prevLogIndex + entries.len()) (Figure 2, AppendEntries, step 5)";
 
 fn finish(facts: &Facts<'_>, mut finding: Finding, advance: &Advance, count: usize) -> Finding {
     let trace = facts.trace();
@@ -165,8 +164,8 @@ mod tests {
 
     #[test]
     fn a_follower_takes_the_leaders_commit_index_as_it_is() {
-        let error = "error commit-beyond-log: peer 2 commits up to index 2, and its log ends with entry 1
-               raft.rs:90 peer 2 writes entry 1 of term 1
+        let error = "error commit-beyond-log: peer 2 commits up to index 2, but its log ends with entry 1
+               raft.rs:90 peer 2 appends entry 1 of term 1
                raft.rs:95 peer 2 commits up to index 2 in term 1";
         commits("", error);
         commits(
@@ -208,9 +207,9 @@ mod tests {
         commits_both(
             "",
             r#""prev_index":0,"count":1"#,
-            "error commit-beyond-log: peer 2 commits entry 2 of term 1, and the request that it goes by compares entries up to 1
-               raft.rs:90 peer 2 writes entry 2 of term 1
-               raft.rs:94 peer 2 gets a request that compares entries up to 1
+            "error commit-beyond-log: peer 2 commits entry 2 of term 1, but the leader's request verifies entries up to 1
+               raft.rs:90 peer 2 appends entry 2 of term 1
+               raft.rs:94 peer 2 receives a request that verifies entries up to 1
                raft.rs:95 peer 2 commits up to index 2 in term 2",
         );
     }
@@ -235,7 +234,7 @@ mod tests {
             {"ts":2,"peer":2,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
             {"ts":3,"peer":2,"term":1,"kind":"commit","index":2}
 
-            gap commit-beyond-log: the trace is cut off; what came after its end is unknown
+            gap commit-beyond-log: the trace is truncated; later events are unknown
             "#,
         );
     }

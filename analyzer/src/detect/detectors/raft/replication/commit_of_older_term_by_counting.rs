@@ -20,22 +20,21 @@ use crate::model::{EventId, PeerId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "commit-of-older-term-by-counting",
-    summary: "a leader commits an entry of an older term, and none of its own with it",
+    summary: "a leader commits an entry of an earlier term by counting replicas",
     explain: Explain {
         what_it_is: "\
-A leader moves its commit index to an entry that an earlier leader had taken in, because a majority has it by now. \
-Raft counts copies only of entries of the leader's own term; older ones are committed with the first of those (section \
-5.4.2 of the paper, Figure 8).",
+A leader advances commitIndex to an entry of an earlier term because a majority stores it. Raft counts replicas only \
+for entries of currentTerm; earlier entries are committed indirectly (section 5.4.2, Figure 8).",
         why_it_matters: "\
-That a majority has an entry of an older term does not protect it: a peer with a later entry, which nobody else has, \
-may still win an election, and replaces it everywhere. Then a committed entry is gone.",
+An entry of an earlier term is not safe even on a majority. A peer whose last entry has a higher term can still win \
+an election and overwrite it.",
         example: "  term 2: peer 0 leads, entry 2 reaches peer 1 only
-  term 3: peer 4 leads, and has an entry 2 of its own that nobody gets
+  term 3: peer 4 leads, and appends its own entry 2 without replicating it
   term 4: peer 0 leads again, sends entry 2 of term 2 to peer 2, counts three, and commits it
-  term 5: peer 4 is elected, for its last entry is of term 3, and overwrites it",
+  term 5: peer 4 is elected because its last entry is of term 3, and overwrites it",
         how_to_fix: "\
-Commit the largest index that a majority has and whose entry is of the current term. A new leader appends an empty \
-entry of its term, so that older ones need not wait for the next command.",
+Commit the highest N with a majority of matchIndex[i] >= N and log[N].term == currentTerm (Figure 2, Leaders). Append \
+a no-op entry on election so that earlier entries need not wait for the next command (section 8).",
         trace: include_str!("examples/commit_of_older_term_by_counting.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances, Need::Configs],
@@ -43,7 +42,7 @@ entry of its term, so that older ones need not wait for the next command.",
     thresholds: &[],
     idle: |facts| {
         if facts.logs().is_empty() {
-            return Some("no peer writes an entry");
+            return Some("no peer appends an entry");
         }
         (!gaps::written(facts, &[Kind::Commit])).then_some("no peer commits an entry")
     },
@@ -148,7 +147,8 @@ fn tell(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, commit
     let leader = words.peer(advance.peer);
     let term = role.term.unwrap_or_default();
     let title = format!("{leader}, the leader of term {term}, commits {} and none of its own term", name(entry));
-    let fix = "count copies only of entries of the current term; older ones are committed with the first of those";
+    let fix = "set commitIndex = N only if log[N].term == currentTerm (Figure 2, Leaders); earlier entries are \
+        committed along with it (section 5.4.2)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, commit, title, fix);
     finding.witness(entry.event, writing(words, entry));
     finding.witness(role.begin, describe::raft::tell(trace, role.begin));
@@ -194,7 +194,7 @@ mod tests {
             "0,1,2",
             r#"{"ts":4,"peer":0,"term":4,"kind":"commit","index":2,"src":"raft.rs:95"}"#,
             "error commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 2 of term 2 and none of its own term
-               raft.rs:90 peer 0 writes entry 2 of term 2
+               raft.rs:90 peer 0 appends entry 2 of term 2
                raft.rs:65 peer 0 becomes leader in term 4
                raft.rs:95 peer 0 commits up to index 2 in term 4",
         );
@@ -249,7 +249,7 @@ mod tests {
         first_commit(
             r#"{"ts":9,"peer":0,"term":4,"kind":"msg.send","msg":1,"to":1}"#,
             "error commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 1 of term 2 and none of its own term
-               raft.rs:90 peer 0 writes entry 1 of term 2
+               raft.rs:90 peer 0 appends entry 1 of term 2
                raft.rs:65 peer 0 becomes leader in term 4
                raft.rs:95 peer 0 commits up to index 1 in term 4",
         );
@@ -261,7 +261,7 @@ mod tests {
             r#"
             {"ts":9,"peer":0,"term":4,"kind":"msg.send","msg":1,"to":1}
             {"ts":9,"peer":0,"term":4,"kind":"commit","index":1}"#,
-            "gap commit-of-older-term-by-counting: peer 0 has entries that the trace does not tell in full (0)",
+            "gap commit-of-older-term-by-counting: peer 0 has entries that are only partly recorded (0)",
         );
     }
 
@@ -285,7 +285,7 @@ mod tests {
             {"ts":2,"peer":0,"term":4,"kind":"role","role":"leader"}
             {"ts":4,"peer":0,"term":4,"kind":"commit","index":1}
 
-            gap commit-of-older-term-by-counting: the trace is cut off; what came after its end is unknown
+            gap commit-of-older-term-by-counting: the trace is truncated; later events are unknown
             "#,
         );
     }

@@ -16,19 +16,20 @@ use crate::model::PeerId;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "commit-regression",
-    summary: "a peer's commit index falls",
+    summary: "a peer's commitIndex decreases",
     explain: Explain {
         what_it_is: "\
-In one incarnation, a peer sets its commit index to a smaller one than it had. What is committed stays so: the index \
-only rises. After a restart it begins anew, since it is not kept on disk.",
+A peer lowers commitIndex within one incarnation. It must increase monotonically (Figure 2, State). It is volatile, \
+so it may start from 0 after a restart.",
         why_it_matters: "\
-Between the two indexes the peer takes entries for uncommitted that are committed: it may let a leader replace them, \
-and it applies them twice when the index rises again.",
+The peer treats committed entries as uncommitted. It may let a leader overwrite them, or apply them twice when \
+commitIndex advances again.",
         example: "  peer 1 has committed 9 entries
   a delayed AppendEntries arrives, with leader_commit = 6
   its handler sets commit_index = min(leader_commit, last_new_entry)",
         how_to_fix: "\
-Take over a commit index only if it is larger: commit_index = max(commit_index, min(leader_commit, last_new_entry)).",
+Only increase it: commitIndex = max(commitIndex, min(leaderCommit, index of last new entry)) (Figure 2, \
+AppendEntries, step 5).",
         trace: include_str!("examples/commit_regression.txt"),
     },
     needs: &[Need::Order, Need::Advances],
@@ -59,11 +60,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark, count: usize) -> Finding {
     let trace = facts.trace();
     let peer = Words(trace).peer(advance.peer);
-    let title = format!("the commit index of {peer} falls from {} to {}", from.index, advance.to.index);
-    let fix = "take over a commit index only if it is larger than one's own";
+    let title = format!("commitIndex of {peer} decreases from {} to {}", from.index, advance.to.index);
+    let fix = "update commitIndex only if the new value is higher (Figure 2, State; AppendEntries, step 5)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     let before = match trace.event(from.event).kind() {
-        Some(Kind::Snapshot) => format!("{peer} takes over a snapshot up to entry {}", from.index),
+        Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", from.index),
         _ => committing(facts, advance.peer, from),
     };
     finding.witness(from.event, before);
@@ -104,8 +105,8 @@ mod tests {
             {"ts":1,"peer":1,"task":1,"term":2,"kind":"commit","index":9}
             {"ts":2,"peer":1,"task":2,"term":2,"kind":"commit","index":6}
 
-            gap commit-regression: the trace is cut off; what came after its end is unknown
-            gap commit-regression: peer 1 moves its indexes in tasks between which the trace shows no order (1)
+            gap commit-regression: the trace is truncated; later events are unknown
+            gap commit-regression: peer 1 updates its indexes in tasks that are not causally ordered (1)
             "#,
         );
     }

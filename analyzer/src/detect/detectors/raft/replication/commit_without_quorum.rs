@@ -27,22 +27,21 @@ use crate::model::{Dense, EventId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "commit-without-quorum",
-    summary: "an entry is committed before a majority of the voters can have it",
+    summary: "an entry is committed before a majority stores it",
     explain: Explain {
         what_it_is: "\
-A peer moves its commit index to an entry that had come into the logs of fewer than half of the voters by then. What \
-counts is what is on disk, and the configuration that the peer itself goes by; while membership changes jointly, a majority of the old and \
-one of the new voters. Learners do not count.",
+A peer advances commitIndex to an entry that no majority of its own configuration has persisted. Joint consensus \
+requires a majority of both the old and the new voters. Learners do not count.",
         why_it_matters: "\
-Only what a majority has (sections 5.3 and 6 of the paper) survives the loss of the others. The next leader may be one who never saw the entry, and then \
-it is gone, although a client was told that it is done.",
+Only entries on a majority are sure to survive a leader change (sections 5.3 and 6). The next leader may lack this \
+entry, although it was acknowledged to a client.",
         example: "\
 Five peers:
-  peer 0 appends entry 7, sends it, and peer 1 answers; the same answer comes twice
+  peer 0 appends entry 7, sends it, and peer 1 replies; the reply arrives twice
   peer 0 counts three, itself included, and commits entry 7",
         how_to_fix: "\
-Keep the highest index that each follower has confirmed, sort those of all voters, and commit what the middle one has. \
-Do not count answers, and take the voters that are in force now. A leader counts itself only up to where its own log is durable.",
+Track matchIndex per follower instead of counting replies. Commit N only when a majority of the current configuration \
+has matchIndex[i] >= N (Figure 2, Leaders). The leader counts itself only for entries that it has persisted.",
         trace: include_str!("examples/commit_without_quorum.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances, Need::Configs, Need::Holds],
@@ -50,7 +49,7 @@ Do not count answers, and take the voters that are in force now. A leader counts
     thresholds: &[],
     idle: |facts| {
         if facts.logs().is_empty() {
-            return Some("no peer writes an entry");
+            return Some("no peer appends an entry");
         }
         (!gaps::written(facts, &[Kind::Commit])).then_some("no peer commits an entry")
     },
@@ -121,14 +120,17 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let gap = gaps::of_peers(facts, lonely, |one| {
         format!(
-            "{} and never {} who the voters are",
+            "{} and never {} the cluster's members",
             if one { "leads" } else { "lead" },
-            if one { "says" } else { "say" }
+            if one { "records" } else { "record" }
         )
     });
-    outcome.gaps.extend(gap.map(|gap| gap.advise("name the members where a peer starts, or write `config`")));
+    outcome.gaps.extend(gap.map(|gap| gap.advise("record `members` in `peer.start`, or record `config`")));
     outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {
-        format!("{} entries, and not all voters show whether they had them", if one { "commits" } else { "commit" })
+        format!(
+            "{} entries, but the logs of some voters are not fully recorded",
+            if one { "commits" } else { "commit" }
+        )
     }));
     outcome
 }
@@ -179,7 +181,8 @@ fn tell(
     let trace = facts.trace();
     let words = Words(trace);
     let title = format!("{} commits {}, which {holders}", words.peer(advance.peer), name(entry));
-    let fix = "commit an index only when a majority of the voters in force has confirmed it; count each voter once";
+    let fix = "commit index N only when a majority of the current voters has matchIndex[i] >= N (Figure 2, \
+        Leaders); count each voter once";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     for copy in copies.iter().take(MOST_COPIES) {
         let is_durable = disks.may_have(facts, advance, copy);
@@ -244,8 +247,8 @@ mod tests {
             1,
             "",
             "error commit-without-quorum: peer 0 commits entry 1 of term 1, which 2 of 5 voters have
-               raft.rs:90 peer 0 writes entry 1 of term 1
-               raft.rs:91 peer 1 writes entry 1 of term 1
+               raft.rs:90 peer 0 appends entry 1 of term 1
+               raft.rs:91 peer 1 appends entry 1 of term 1
                raft.rs:95 peer 0 commits up to index 1 in term 1",
         );
     }
@@ -263,8 +266,8 @@ mod tests {
             1,
             &config(r#""joint":[[1,2,3]]"#),
             "error commit-without-quorum: peer 0 commits entry 1 of term 1, which 1 of 3 voters have
-               raft.rs:90 peer 0 writes entry 1 of term 1
-               raft.rs:91 peer 1 writes entry 1 of term 1
+               raft.rs:90 peer 0 appends entry 1 of term 1
+               raft.rs:91 peer 1 appends entry 1 of term 1
                raft.rs:95 peer 0 commits up to index 1 in term 1",
         );
     }
@@ -295,8 +298,8 @@ mod tests {
         commits(
             "",
             "error commit-without-quorum: peer 0 commits entry 1 of term 1, which 1 of 3 voters have
-               log.append peer 0 writes entry 1 of term 1, and does not persist it before the commit
-               log.append peer 1 writes entry 1 of term 1
+               log.append peer 0 appends entry 1 of term 1, and does not persist it before the commit
+               log.append peer 1 appends entry 1 of term 1
                commit peer 0 commits up to index 1 in term 1",
         );
         commits(
@@ -332,8 +335,8 @@ mod tests {
             {"ts":5,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
             {"ts":5,"peer":0,"term":1,"kind":"commit","index":1}
 
-            gap commit-without-quorum: the trace is cut off; what came after its end is unknown
-            gap commit-without-quorum: peer 0 commits entries, and not all voters show whether they had them (0)
+            gap commit-without-quorum: the trace is truncated; later events are unknown
+            gap commit-without-quorum: peer 0 commits entries, but the logs of some voters are not fully recorded (0)
             "#,
         );
     }

@@ -23,19 +23,19 @@ pub const DETECTOR: Detector = Detector {
     summary: "a committed entry is removed or replaced, or two peers commit different ones",
     explain: Explain {
         what_it_is: "\
-A peer removes or overwrites an entry up to its own commit index, or two peers commit different entries at one index. \
-What is committed stays for ever, in this place of the log (section 5.3 of the paper, Figure 3); only what is not yet committed may be replaced.",
+A peer removes or overwrites an entry at or below its commitIndex, or two peers commit different entries at the same \
+index. Only uncommitted entries may be replaced (section 5.3, Figure 3).",
         why_it_matters: "\
-A client was told that its command is done, and the command is gone. Peers that have applied it differ from now on \
-from those that have not, and nothing brings them together again.",
+A command that was acknowledged to a client is lost. Peers that applied it diverge permanently from those that did \
+not.",
         example: "\
-An AppendEntries that the network kept back:
+A delayed AppendEntries:
   peer 1 has entries 1 to 9, and knows that 8 are committed
-  the delayed request brings entries 4 and 5, which peer 1 has; its handler cuts the log behind 5",
+  the delayed request carries entries 4 and 5, which peer 1 has; its handler truncates the log after index 5",
         how_to_fix: "\
-Remove entries only from the first one that contradicts the request, and never up to the commit index. If two peers \
-committed different entries, look at the elections between: votes for logs that were behind, leaders without a \
-majority.",
+Truncate the log only from the first conflicting entry (Figure 2, AppendEntries, step 3), and never at or below \
+commitIndex. If two peers committed different entries, check the elections in between for a vote for a stale log or a \
+leader without a majority.",
         trace: include_str!("examples/committed_entry_lost.txt"),
     },
     needs: &[Need::Order, Need::Logs, Need::Advances],
@@ -43,7 +43,7 @@ majority.",
     thresholds: &[],
     idle: |facts| {
         if facts.logs().is_empty() {
-            return Some("no peer writes an entry");
+            return Some("no peer appends an entry");
         }
         facts.advances().is_empty().then_some("no peer commits an entry")
     },
@@ -90,14 +90,15 @@ fn removed(facts: &Facts<'_>, run: &Run, committed: Mark, unsure: &mut Unsure) -
     let (title, lost) = match &has {
         Some(has) => (
             format!("{peer} overwrites {}, which it had committed, with {}", name(&had), name(has)),
-            (has.event, format!("{peer} writes {} over it", name(has))),
+            (has.event, format!("{peer} overwrites it with {}", name(has))),
         ),
         None => (
             format!("{peer} removes {}, which it had committed, from its log", name(&had)),
-            (run.first, format!("{peer} removes it")),
+            (run.first, format!("{peer} removes {}", name(&had))),
         ),
     };
-    let fix = "remove entries only from the first one that contradicts the leader's, and never up to the commit index";
+    let fix = "truncate the log only from the first conflicting entry (Figure 2, AppendEntries, step 3), and \
+        never at or below commitIndex";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
     finding.witness(had.event, writing(words, &had));
     finding.witness(committed.event, committing(facts, run.peer, committed));
@@ -160,14 +161,14 @@ fn contradiction(facts: &Facts<'_>, [first, second]: [&Commitment; 2], [one, oth
     let trace = facts.trace();
     let words = Words(trace);
     let title = if first.peer == second.peer {
-        format!("{} commits {}, and had committed another one there", words.peer(first.peer), name(other))
+        format!("{} commits {} after committing a different entry at that index", words.peer(first.peer), name(other))
     } else {
-        let contents = if one.term == other.term { " with another content" } else { "" };
+        let contents = if one.term == other.term { " with a different command" } else { "" };
         let committed = format!("{} commits {}{contents}", words.peer(second.peer), name(other));
         format!("{committed}, where {} committed {}", words.peer(first.peer), name(one))
     };
-    let fix = "look at the elections between: a vote for a log that was behind, a leader without a majority, an entry that was \
-               committed before a majority had it";
+    let fix = "check for a vote for a stale log (section 5.4.1), a leader without a majority, or an entry \
+        committed before a majority stored it (Figure 2, Leaders)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, second.at.event, title, fix);
     for entry in [one, other] {
         finding.witness(entry.event, writing(words, entry));
@@ -207,9 +208,9 @@ mod tests {
             {"ts":3,"peer":1,"term":2,"kind":"log.truncate","from":2,"src":"raft.rs:71"}
             {"ts":4,"peer":1,"term":2,"kind":"log.append","first":2,"entries":[{"term":1}],"src":"raft.rs:72"}"#,
             "error committed-entry-lost: peer 1 removes entry 3 of term 1, which it had committed, from its log
-               raft.rs:90 peer 1 writes entry 3 of term 1
+               raft.rs:90 peer 1 appends entry 3 of term 1
                raft.rs:95 peer 1 commits up to index 3 in term 1
-               raft.rs:71 peer 1 removes it",
+               raft.rs:71 peer 1 removes entry 3 of term 1",
         );
     }
 
@@ -218,9 +219,9 @@ mod tests {
         follower(
             r#"{"ts":4,"peer":1,"term":2,"kind":"log.append","first":3,"entries":[{"term":2}],"src":"raft.rs:72"}"#,
             "error committed-entry-lost: peer 1 overwrites entry 3 of term 1, which it had committed, with entry 3 of term 2
-               raft.rs:90 peer 1 writes entry 3 of term 1
+               raft.rs:90 peer 1 appends entry 3 of term 1
                raft.rs:95 peer 1 commits up to index 3 in term 1
-               raft.rs:72 peer 1 writes entry 3 of term 2 over it",
+               raft.rs:72 peer 1 overwrites it with entry 3 of term 2",
         );
     }
 
@@ -259,9 +260,9 @@ mod tests {
             {END}
 
             error committed-entry-lost: peer 1 commits entry 2 of term 2, where peer 0 committed entry 2 of term 1
-              raft.rs:90 peer 0 writes entry 2 of term 1
+              raft.rs:90 peer 0 appends entry 2 of term 1
               raft.rs:95 peer 0 commits up to index 2 in term 1
-              raft.rs:90 peer 1 writes entry 2 of term 2
+              raft.rs:90 peer 1 appends entry 2 of term 2
               raft.rs:95 peer 1 commits up to index 3 in term 2
             "#
         ));
@@ -278,9 +279,9 @@ mod tests {
             {END}
 
             error committed-entry-lost: peer 1 commits entry 1 of term 2, where peer 0 committed entry 1 of term 1
-              log.append peer 0 writes entry 1 of term 1
+              log.append peer 0 appends entry 1 of term 1
               commit peer 0 commits up to index 1
-              log.append peer 1 writes entry 1 of term 2
+              log.append peer 1 appends entry 1 of term 2
               commit peer 1 commits up to index 1
             "#
         ));
@@ -294,7 +295,7 @@ mod tests {
             {"ts":2,"peer":1,"term":1,"kind":"commit","index":2}
             {"ts":3,"peer":1,"term":1,"kind":"log.truncate","from":1}
 
-            gap committed-entry-lost: the trace is cut off; what came after its end is unknown
+            gap committed-entry-lost: the trace is truncated; later events are unknown
             "#,
         );
     }

@@ -17,21 +17,21 @@ use crate::facts::{Entry, Facts, Rewrite, Slot};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "confirmed-entry-lost",
-    summary: "a follower removes or replaces an entry that the leader of its term gave it",
+    summary: "a follower removes or overwrites an entry from the leader of its current term",
     explain: Explain {
         what_it_is: "\
-A peer removes an entry of the term in which it still is, or writes another in its place. Only the leader of this term can \
-have sent the entry, and a leader never takes one back (Leader Append-Only, section 5.3 of the paper). So the request that \
-cut the log was an old one: the network had kept it back, or it came from the leader of an earlier term.",
+A peer removes or overwrites an entry of its current term. Only this term's leader can have sent the entry, and a \
+leader never retracts one (Leader Append-Only, Figure 3). The request that truncated the log was therefore delayed, \
+or came from an earlier leader.",
         why_it_matters: "\
-The follower has told the leader that it has the entry, and the leader counts it. The entry may be committed already, and \
-now fewer than a majority have it. The next leader may be one that lacks it.",
+The follower has acknowledged the entry and the leader counts it. The entry may be committed but no longer on a \
+majority, so the next leader may lack it.",
         example: "\
-  peer 0 leads, sends entry 1, and then entries 1 and 2; peer 1 confirms both, and peer 0 commits them
-  the first request comes once more; peer 1 cuts its log behind entry 1",
+peer 0 leads, sends entry 1, and then entries 1 and 2; peer 1 acknowledges both, and peer 0 commits them
+  the first request arrives again; peer 1 truncates its log after entry 1",
         how_to_fix: "\
-Refuse requests with a smaller term. Take the others entry by entry: skip those that the log has already, and cut it only at \
-the first one that has another term (Figure 2 of the paper, AppendEntries, steps 3 and 4).",
+Reject requests with term < currentTerm. Skip entries that are already in the log, and truncate only from the first \
+entry whose term conflicts (Figure 2, AppendEntries, steps 1, 3 and 4).",
         trace: include_str!("examples/confirmed_entry_lost.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Logs],
@@ -39,9 +39,9 @@ the first one that has another term (Figure 2 of the paper, AppendEntries, steps
     thresholds: &[],
     idle: |facts| {
         if facts.has_many_leaders() {
-            return Some("a term may have several leaders here");
+            return Some("`leader-id` allows several leaders per term");
         }
-        facts.logs().is_empty().then_some("no peer writes an entry")
+        facts.logs().is_empty().then_some("no peer appends an entry")
     },
     run,
 };
@@ -98,12 +98,13 @@ fn tell(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&Entr
     let (deed, changing) = match has {
         Some(has) => (
             format!("overwrites {} with {}", name(had), name(has)),
-            (has.event, format!("{peer} writes {} over it", name(has))),
+            (has.event, format!("{peer} overwrites it with {}", name(has))),
         ),
-        None => (format!("removes {} from its log", name(had)), (run.first, format!("{peer} removes it"))),
+        None => (format!("removes {} from its log", name(had)), (run.first, format!("{peer} removes {}", name(had)))),
     };
-    let title = format!("{peer} {deed}, though it is still in term {term}, whose leader gave it the entry");
-    let fix = "refuse requests of older terms, and cut the log only at the first entry that has another term than the leader's";
+    let title = format!("{peer} {deed} while still in term {term}, whose leader sent the entry");
+    let fix = "reject requests with term < currentTerm, and truncate the log only from the first entry whose \
+        term conflicts (Figure 2, AppendEntries, steps 1 and 3)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
     finding.witness(had.event, writing(words, had));
     finding.witness(changing.0, changing.1);
@@ -138,9 +139,9 @@ mod tests {
     fn a_delayed_request_cuts_what_was_confirmed() {
         follower(
             r#"{"ts":3,"peer":1,"term":1,"kind":"log.truncate","from":2,"src":"raft.rs:71"}"#,
-            "error confirmed-entry-lost: peer 1 removes entry 2 of term 1 from its log, though it is still in term 1, whose leader gave it the entry
-               raft.rs:90 peer 1 writes entry 2 of term 1
-               raft.rs:71 peer 1 removes it",
+            "error confirmed-entry-lost: peer 1 removes entry 2 of term 1 from its log while still in term 1, whose leader sent the entry
+               raft.rs:90 peer 1 appends entry 2 of term 1
+               raft.rs:71 peer 1 removes entry 2 of term 1",
         );
     }
 
@@ -177,11 +178,11 @@ mod tests {
             {{"ts":8,"peer":1,"term":2,"kind":"role","role":"leader"}}
             {END}
 
-            error confirmed-entry-lost: peer 1 removes entry 2 of term 1 from its log, though it is still in term 1, whose leader gave it the entry
-              log.append peer 1 writes entry 2 of term 1
-              log.truncate peer 1 removes it
+            error confirmed-entry-lost: peer 1 removes entry 2 of term 1 from its log while still in term 1, whose leader sent the entry
+              log.append peer 1 appends entry 2 of term 1
+              log.truncate peer 1 removes entry 2 of term 1
             error leader-misses-committed-entry: peer 1 leads term 2 without entry 2 of term 1, which peer 0 committed in term 1
-              log.append peer 0 writes entry 2 of term 1
+              log.append peer 0 appends entry 2 of term 1
               commit peer 0 commits up to index 2 in term 1
               role peer 1 becomes leader in term 2
               because of confirmed-entry-lost
@@ -196,7 +197,7 @@ mod tests {
             {"ts":1,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]}
             {"ts":2,"peer":1,"term":1,"kind":"log.truncate","from":2}
 
-            gap confirmed-entry-lost: the trace is cut off; what came after its end is unknown
+            gap confirmed-entry-lost: the trace is truncated; later events are unknown
             "#,
         );
     }

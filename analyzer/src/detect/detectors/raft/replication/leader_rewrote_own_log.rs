@@ -17,17 +17,17 @@ pub const DETECTOR: Detector = Detector {
     summary: "a leader overwrites or removes entries of its own log",
     explain: Explain {
         what_it_is: "\
-While it leads, a peer replaces an entry of its log by another, or cuts its log short. A leader only ever appends \
-(Leader Append-Only, section 5.3 of the paper): its own log is the one to which those of the others are fitted. Only followers remove entries, when a leader tells them \
-to.",
+A peer overwrites an entry or truncates its log while it is leader. This violates Leader Append-Only (Figure 3). Only \
+followers remove entries, to match the leader's log.",
         why_it_matters: "\
-Followers may have the old entry already, and count for it. Then two different entries of one term have the same \
-index, which all other rules take for impossible, and committed commands differ between peers.",
+Followers may already have acknowledged the old entry. Two different entries can then share an index and term, which \
+breaks Log Matching and lets peers commit different commands.",
         example: "  peer 0, term 3: leads, has appended entry 8 and sent it
-  peer 0: a delayed AppendEntries of term 2 arrives, and its handler cuts the log at 6 before it looks at the term",
+  peer 0: a delayed AppendEntries of term 2 arrives, and its handler truncates the log at 6 before checking the term",
         how_to_fix: "\
-Refuse requests of older terms before touching the log, and step down before taking over entries of a newer leader. \
-Place a new command behind the last entry, under the same lock under which that was looked up.",
+Reject requests with term < currentTerm before changing the log (Figure 2, AppendEntries, step 1), and convert to \
+follower before accepting entries from a newer leader. Read the last index and append a new command in one critical \
+section.",
         trace: include_str!("examples/leader_rewrote_own_log.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Logs],
@@ -35,9 +35,9 @@ Place a new command behind the last entry, under the same lock under which that 
     thresholds: &[],
     idle: |facts| {
         if facts.logs().is_empty() {
-            return Some("no peer writes an entry");
+            return Some("no peer appends an entry");
         }
-        facts.roles().claims().is_empty().then_some("no peer leads")
+        facts.roles().claims().is_empty().then_some("no peer becomes leader")
     },
     run,
 };
@@ -75,14 +75,15 @@ fn tell(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&Ent
     let (title, changing) = match has {
         Some(has) => (
             format!("{leader} overwrites {} with {} while it is the leader{term}", name(had), name(has)),
-            (has.event, format!("{leader} writes {} over it", name(has))),
+            (has.event, format!("{leader} overwrites it with {}", name(has))),
         ),
         None => (
             format!("{leader} removes {} from its log while it is the leader{term}", name(had)),
-            (run.first, format!("{leader} removes it")),
+            (run.first, format!("{leader} removes {}", name(had))),
         ),
     };
-    let fix = "a leader only appends: refuse requests of older terms before touching the log, and step down before fitting it to another's";
+    let fix = "a leader only appends (Figure 3): reject requests with term < currentTerm before changing the \
+        log, and convert to follower before accepting another leader's entries";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
     finding.witness(had.event, writing(words, had));
     finding.witness(role.begin, describe::raft::tell(trace, role.begin));
@@ -120,9 +121,9 @@ mod tests {
         leader(
             r#"{"ts":3,"peer":0,"term":2,"kind":"log.append","first":3,"entries":[{"term":2}],"src":"raft.rs:70"}"#,
             "error leader-rewrote-own-log: peer 0 overwrites entry 3 of term 1 with entry 3 of term 2 while it is the leader of term 2
-               raft.rs:90 peer 0 writes entry 3 of term 1
+               raft.rs:90 peer 0 appends entry 3 of term 1
                raft.rs:65 peer 0 becomes leader in term 2
-               raft.rs:70 peer 0 writes entry 3 of term 2 over it",
+               raft.rs:70 peer 0 overwrites it with entry 3 of term 2",
         );
     }
 
@@ -131,9 +132,9 @@ mod tests {
         leader(
             r#"{"ts":3,"peer":0,"term":2,"kind":"log.truncate","from":2,"src":"raft.rs:71"}"#,
             "error leader-rewrote-own-log: peer 0 removes entry 2 of term 1 from its log while it is the leader of term 2
-               raft.rs:90 peer 0 writes entry 2 of term 1
+               raft.rs:90 peer 0 appends entry 2 of term 1
                raft.rs:65 peer 0 becomes leader in term 2
-               raft.rs:71 peer 0 removes it",
+               raft.rs:71 peer 0 removes entry 2 of term 1",
         );
     }
 
@@ -167,7 +168,7 @@ mod tests {
             {"ts":2,"peer":0,"term":2,"kind":"role","role":"leader"}
             {"ts":3,"peer":0,"term":2,"kind":"log.truncate","from":2}
 
-            gap leader-rewrote-own-log: the trace is cut off; what came after its end is unknown
+            gap leader-rewrote-own-log: the trace is truncated; later events are unknown
             "#,
         );
     }

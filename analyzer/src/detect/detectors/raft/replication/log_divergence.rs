@@ -22,23 +22,22 @@ use crate::model::PeerId;
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "log-divergence",
-    summary: "two entries with the same index and term differ, or what stands before them does",
+    summary: "two logs share an index and term but differ at or before that entry",
     explain: Explain {
         what_it_is: "\
-Two logs have an entry of the same term at the same index, and yet it is not the same command, or the logs differ \
-before it. Log Matching (section 5.3 of the paper) says that this cannot be: a term has one leader, which gives each index once, and a follower \
-takes an entry only behind the one that the leader has there. Uncommitted entries of different terms may differ as \
-they like.",
+Two logs have an entry with the same index and term, but its command or an earlier entry differs. This violates Log \
+Matching (section 5.3): a leader assigns each index once per term, and a follower appends only after a matching \
+entry. Uncommitted entries of different terms may differ.",
         why_it_matters: "\
-Peers compare index and term, never contents. Entries that agree in both are taken for the same, so nobody will ever \
-mend the difference, and the peers apply different commands.",
+Peers compare only index and term, never commands. The difference is never repaired, and the peers apply different \
+commands.",
         example: "\
-A follower takes new entries and keeps the old ones behind them:
+A follower overwrites an entry and keeps the old entries after it:
   peer 2 has entries 1 to 3 of term 1; the leader of term 2 sends another entry 2
-  peer 2 writes it over its entry 2, and keeps entry 3 of term 1",
+  peer 2 overwrites its entry 2, and keeps entry 3 of term 1",
         how_to_fix: "\
-Take entries only if the one before them has the index and the term that the request names. Where a new entry \
-contradicts an old one, remove that and all behind it. If the term had two leaders, mend that first.",
+Accept entries only if the log matches prevLogIndex and prevLogTerm. On a conflict, delete the existing entry and all \
+that follow it (Figure 2, AppendEntries, steps 2 and 3). If the term had two leaders, fix that first.",
         trace: include_str!("examples/log_divergence.txt"),
     },
     needs: &[Need::Order, Need::Logs],
@@ -46,9 +45,9 @@ contradicts an old one, remove that and all behind it. If the term had two leade
     thresholds: &[],
     idle: |facts| {
         if facts.has_many_leaders() {
-            return Some("a term may have several leaders here");
+            return Some("`leader-id` allows several leaders per term");
         }
-        facts.logs().is_empty().then_some("no peer writes an entry")
+        facts.logs().is_empty().then_some("no peer appends an entry")
     },
     run,
 };
@@ -76,10 +75,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let findings = found.values().map(|(conflict, count)| tell(facts, conflict, *count)).collect();
     let mut outcome = Outcome::new(findings, protocol::log_gaps(facts, &[]));
     let gap = gaps::of_peers(facts, unsaid, |one| {
-        let [overwrites, says] = if one { ["overwrites", "says"] } else { ["overwrite", "say"] };
-        format!("{overwrites} entries, and never {says} whether those behind them stay")
+        let [overwrites, says] = if one { ["overwrites", "records"] } else { ["overwrite", "record"] };
+        format!("{overwrites} entries and never {says} whether later entries are kept")
     });
-    outcome.gaps.extend(gap.map(|gap| gap.advise("write `log.truncate` where entries are removed")));
+    outcome.gaps.extend(gap.map(|gap| gap.advise("record `log.truncate` where entries are removed")));
     outcome
 }
 
@@ -132,12 +131,17 @@ fn tell(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
     let who = words.peers(&peers);
     let have = if peers.len() == 1 { "has" } else { "have" };
     let title = match before {
-        _ if first.index != second.index => format!("{who} keeps {} behind {}", name(first), name(second)),
-        None if peers.len() == 1 => format!("{who} has two different entries {} of one term", first.index),
-        None => format!("{who} have different contents in {}", name(first)),
-        Some([one, other]) => format!("{who} {have} {} behind {} and {}", name(first), name(one), name(other)),
+        _ if first.index != second.index => format!("{who} keeps {} after {}", name(first), name(second)),
+        None if peers.len() == 1 => {
+            format!("{who} has two different entries with the same term at index {}", first.index)
+        }
+        None => format!("{who} have different commands in {}", name(first)),
+        Some([one, other]) => {
+            format!("{who} {have} {} after different entries: {} and {}", name(first), name(one), name(other))
+        }
     };
-    let fix = "take entries only behind the one that the leader has there, and remove what a new entry contradicts together with all behind it";
+    let fix = "accept entries only if the log matches prevLogIndex and prevLogTerm; on a conflict, delete the \
+        existing entry and all that follow it (Figure 2, AppendEntries, steps 2 and 3)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, first.event.max(second.event), title, fix);
     for entry in before.iter().flatten().chain([first, second]) {
         finding.witness(entry.event, writing(words, entry));
@@ -177,9 +181,9 @@ mod tests {
         logs(
             r#"{"term":1,"digest":"a"},{"term":2,"digest":"b"},{"term":2,"digest":"c"}"#,
             r#"{"term":1,"digest":"a"},{"term":2,"digest":"x"},{"term":2,"digest":"y"}"#,
-            "error log-divergence x2: peers 0 and 1 have different contents in entry 2 of term 2
-               raft.rs:90 peer 0 writes entry 2 of term 2
-               raft.rs:91 peer 1 writes entry 2 of term 2",
+            "error log-divergence x2: peers 0 and 1 have different commands in entry 2 of term 2
+               raft.rs:90 peer 0 appends entry 2 of term 2
+               raft.rs:91 peer 1 appends entry 2 of term 2",
         );
     }
 
@@ -188,9 +192,9 @@ mod tests {
         logs(
             r#"{"term":1},{"term":3}"#,
             r#"{"term":2},{"term":3}"#,
-            "error log-divergence: peers 0 and 1 have entry 2 of term 3 behind entry 1 of term 1 and entry 1 of term 2
-               raft.rs:90 peer 0 writes entry 1 of term 1
-               raft.rs:91 peer 1 writes entry 1 of term 2",
+            "error log-divergence: peers 0 and 1 have entry 2 of term 3 after different entries: entry 1 of term 1 and entry 1 of term 2
+               raft.rs:90 peer 0 appends entry 1 of term 1
+               raft.rs:91 peer 1 appends entry 1 of term 2",
         );
     }
 
@@ -205,9 +209,9 @@ mod tests {
             {{"ts":3,"peer":2,"term":4,"kind":"commit","index":1}}
             {END}
 
-            error log-divergence: peer 2 keeps entry 3 of term 3 behind entry 2 of term 2
-              raft.rs:90 peer 2 writes entry 3 of term 3
-              raft.rs:91 peer 2 writes entry 2 of term 2
+            error log-divergence: peer 2 keeps entry 3 of term 3 after entry 2 of term 2
+              raft.rs:90 peer 2 appends entry 3 of term 3
+              raft.rs:91 peer 2 appends entry 2 of term 2
             "#
         ));
     }
@@ -221,7 +225,7 @@ mod tests {
             {{"ts":3,"peer":2,"term":2,"kind":"commit","index":1}}
             {END}
 
-            gap log-divergence: peer 2 overwrites entries, and never says whether those behind them stay (2)
+            gap log-divergence: peer 2 overwrites entries and never records whether later entries are kept (2)
             "#
         ));
     }
@@ -278,7 +282,7 @@ mod tests {
             {"ts":1,"cluster":"a","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1,"digest":"x"}]}
             {"ts":1,"cluster":"b","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1,"digest":"y"}]}
 
-            gap log-divergence: the trace is cut off; what came after its end is unknown
+            gap log-divergence: the trace is truncated; later events are unknown
             "#,
         );
     }

@@ -21,28 +21,26 @@ use crate::model::{Event, EventId, PeerId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "stale-index-from-reply",
-    summary: "a leader takes more for confirmed than a follower's answers say, or less than before",
+    summary: "a leader sets matchIndex higher than the follower acknowledged, or decreases it",
     explain: Explain {
         what_it_is: "\
-When an answer to AppendEntries comes, the leader notes how far the follower's log is the same as its own. Here it \
-notes more than any answer has confirmed, usually since it looks at its own log as that is now and not as it was when \
-the request left; or less than it knew already, since an older answer came later.",
+On an AppendEntries reply, the leader sets matchIndex higher than any reply has acknowledged, usually by using its \
+current log length instead of the request's. Or it decreases matchIndex because an older reply arrives late.",
         why_it_matters: "\
-An index that is too large lets the leader commit entries that no majority has: they are lost with it. One that falls \
-makes it send entries again, and hides for a while what is stored.",
+If matchIndex is too high, the leader commits entries that no majority stores, and they can be lost. If it decreases, \
+the leader resends entries and commits late.",
         example: "  leader: sends entries up to 7, and waits
   leader: a client's command becomes entry 8
-  the answer comes: success; leader: match_index[2] = log.last_index(), which is 8",
+  the reply arrives: success; leader: match_index[2] = log.last_index(), which is 8",
         how_to_fix: "\
-Compute the index from the request that was answered: match = max(match, prev_log_index + entries.len()), with the values that were sent.",
+Use the values that were sent in the request: matchIndex = max(matchIndex, prevLogIndex + entries.len()) (Figure 2, \
+State and Leaders).",
         trace: include_str!("examples/stale_index_from_reply.txt"),
     },
     needs: &[Need::Order, Need::Rpcs],
     judges_by: &[Kind::Progress, Kind::RpcReturn, Kind::MsgRecv],
     thresholds: &[],
-    idle: |facts| {
-        (!gaps::written(facts, &[Kind::Progress])).then_some("no leader keeps account of its followers (`progress`)")
-    },
+    idle: |facts| (!gaps::written(facts, &[Kind::Progress])).then_some("no leader records matchIndex (`progress`)"),
     run,
 };
 
@@ -131,8 +129,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
     }
     outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {
-        let keeps = if one { "keeps" } else { "keep" };
-        format!("{keeps} account of followers whose answers are not in the trace, or do not say what they confirm")
+        let keeps = if one { "updates" } else { "update" };
+        format!("{keeps} matchIndex for followers whose replies or acknowledged indexes are not recorded")
     }));
     outcome
 }
@@ -233,22 +231,22 @@ fn tell(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> Fin
     let words = Words(trace);
     let Found { matched, known, falls } = found;
     let (who, of) = (words.peer(leader), words.peer(follower));
-    let noting = |mark: Mark| format!("{who} notes that {of} has entries up to {}", mark.index);
+    let noting = |mark: Mark| format!("{who} sets matchIndex[{of}]={}", mark.index);
     let (nature, title, before) = if falls {
-        let title =
-            format!("{who} notes that {of} has entries up to {}, and had noted {} before", matched.index, known.index);
+        let title = format!("{who} decreases matchIndex[{of}] to {} from {}", matched.index, known.index);
         (Nature::Habit, title, noting(known))
     } else {
         let confirmed = if known.index == 0 { "nothing".to_owned() } else { known.index.to_string() };
         let title =
-            format!("{who} notes that {of} has entries up to {}, which has confirmed {confirmed}", matched.index);
+            format!("{who} sets matchIndex[{of}]={}, but that follower has acknowledged {confirmed}", matched.index);
         let before = match known.index {
-            0 => format!("{who} leads, and {of} has confirmed nothing yet"),
-            index => format!("{of} has confirmed entries up to {index}"),
+            0 => format!("{who} becomes leader; {of} has acknowledged nothing yet"),
+            index => format!("{of} has acknowledged entries up to {index}"),
         };
         (Nature::Violation, title, before)
     };
-    let fix = "compute the index from the request that was answered, and only ever raise it";
+    let fix = "use the values sent in the request: matchIndex = max(matchIndex, prevLogIndex + entries.len()) \
+        (Figure 2, State and Leaders)";
     let mut finding = Finding::new(Class::Happened, nature, matched.event, title, fix);
     finding.witness(known.event, before);
     finding.witness(matched.event, noting(matched));
@@ -292,9 +290,9 @@ mod tests {
         notes(
             &[8],
             r#""success":true"#,
-            "error stale-index-from-reply: peer 0 notes that peer 1 has entries up to 8, which has confirmed 7
-               raft.rs:55 peer 1 has confirmed entries up to 7
-               raft.rs:60 peer 0 notes that peer 1 has entries up to 8",
+            "error stale-index-from-reply: peer 0 sets matchIndex[peer 1]=8, but that follower has acknowledged 7
+               raft.rs:55 peer 1 has acknowledged entries up to 7
+               raft.rs:60 peer 0 sets matchIndex[peer 1]=8",
         );
     }
 
@@ -303,9 +301,9 @@ mod tests {
         notes(
             &[7, 5],
             r#""success":true"#,
-            "warning stale-index-from-reply: peer 0 notes that peer 1 has entries up to 5, and had noted 7 before
-               raft.rs:60 peer 0 notes that peer 1 has entries up to 7
-               raft.rs:60 peer 0 notes that peer 1 has entries up to 5",
+            "warning stale-index-from-reply: peer 0 decreases matchIndex[peer 1] to 5 from 7
+               raft.rs:60 peer 0 sets matchIndex[peer 1]=7
+               raft.rs:60 peer 0 sets matchIndex[peer 1]=5",
         );
     }
 
@@ -340,8 +338,8 @@ mod tests {
             {"ts":5,"peer":0,"term":2,"kind":"rpc.return","rpc":1,"from":1,"success":true}
             {"ts":6,"peer":0,"term":2,"kind":"progress","of":1,"match":4}
 
-            gap stale-index-from-reply: the trace is cut off; what came after its end is unknown
-            gap stale-index-from-reply: peer 0 keeps account of followers whose answers are not in the trace, or do not say what they confirm (0)
+            gap stale-index-from-reply: the trace is truncated; later events are unknown
+            gap stale-index-from-reply: peer 0 updates matchIndex for followers whose replies or acknowledged indexes are not recorded (0)
             "#,
         );
     }

@@ -21,23 +21,22 @@ use crate::model::{Dense, Event, EventId, LineId, PeerId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "answer-before-persist",
-    summary: "a peer grants a vote or confirms entries before they are on its disk",
+    summary: "a peer grants a vote or acknowledges entries before persisting them",
     explain: Explain {
         what_it_is: "\
-A peer tells another that it has its vote, or that it has stored its entries, and only later writes that to its disk. \
-An answer is a promise that must outlive a crash.",
+A peer grants a vote or acknowledges entries before it has written them to stable storage. The receiver relies on \
+that state surviving a crash.",
         why_it_matters: "\
-If the peer is killed between the two, it has promised what it no longer knows. It may vote a second time in the same \
-term, or lack an entry that the leader has committed since it counted this answer.",
+If the peer crashes in between, it loses state that it has acknowledged. It may vote twice in one term, or lack an \
+entry that the leader committed because of this reply.",
         example: "  fn request_vote(&mut self, args) -> Reply {
       self.voted_for = Some(args.candidate);
       reply.send(granted);
-      self.persist();          // too late: the answer is out
+      self.persist();          // too late: the reply is already sent
   }",
         how_to_fix: "\
-Write term, vote and log to the disk, wait until that is done, and only then answer (Figure 2 of the paper: updated on \
-stable storage before responding to RPCs). To save time, write once for many \
-requests, but hold back all of their answers until then.",
+Persist currentTerm, votedFor and the log, and wait for the write to finish before replying (Figure 2, State). Writes \
+may be batched if all of their replies are delayed too.",
         trace: include_str!("examples/answer_before_persist.txt"),
     },
     needs: &[Need::Order, Need::Rpcs, Need::Roles, Need::Logs],
@@ -45,12 +44,12 @@ requests, but hold back all of their answers until then.",
     thresholds: &[],
     idle: |facts| {
         if !gaps::written(facts, &[Kind::Persist]) {
-            return Some("no peer says what is durable");
+            return Some("no peer records `persist`");
         }
         if !gaps::written(facts, &[Kind::Vote, Kind::LogAppend]) {
-            return Some("no peer votes or writes an entry");
+            return Some("no peer votes or appends an entry");
         }
-        (!gaps::written(facts, &[Kind::RpcReply, Kind::MsgSend])).then_some("no request is answered")
+        (!gaps::written(facts, &[Kind::RpcReply, Kind::MsgSend])).then_some("no reply is recorded")
     },
     run,
 };
@@ -105,12 +104,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     gaps.extend(protocol::unordered(facts, walk.unordered, protocol::DISK));
     let unsaid = gaps::of_peers(facts, walk.unsaid, |one| {
-        format!("{} requests without a word of what is granted", if one { "answers" } else { "answer" })
+        format!("{} to requests without recording the outcome", if one { "replies" } else { "reply" })
     });
     gaps.extend(gaps::of_peers(facts, walk.early, |one| {
-        format!("{} what may have been durable before", if one { "promises" } else { "promise" })
+        format!("{} state that may have been persisted earlier", if one { "acknowledges" } else { "acknowledge" })
     }));
-    gaps.extend(unsaid.map(|gap| gap.advise("write `granted`, or `success` and `index`, with the answer")));
+    gaps.extend(unsaid.map(|gap| gap.advise("record `granted`, or `success` and `index`, in the reply")));
     Outcome::new(walk.findings, gaps)
 }
 
@@ -121,7 +120,9 @@ fn unsaid(facts: &Facts<'_>, kind: Kind, said: &FxHashSet<PeerId>, what: &str) -
         covered.writes(kind) && covered.writes(Kind::Persist) && !said.contains(peer)
     };
     let peers = facts.trace().peers().ids().filter(is_blind).collect();
-    gaps::of_peers(facts, peers, |one| format!("never {} when {what} durable", if one { "says" } else { "say" }))
+    gaps::of_peers(facts, peers, |one| {
+        format!("never {} when {what} persisted", if one { "records" } else { "record" })
+    })
 }
 
 struct Walk<'f, 't> {
@@ -229,8 +230,8 @@ impl Walk<'_, '_> {
         if matches!(promise.what, What::Vote { term, .. } if event.term() > Some(term)) && promise.dropped.is_some() {
             self.never_persisted(peer, &promise, false);
         } else if self.facts.precedes(answer, event.id()) {
-            let durable = (event.id(), "has it on its disk");
-            self.blame(peer, &promise, answer, Some(durable));
+            let durable = describe::raft::persisting(self.facts.trace(), event.id());
+            self.blame(peer, &promise, answer, Some((event.id(), &durable)));
         } else {
             self.unordered.push(peer);
         }
@@ -244,7 +245,7 @@ impl Walk<'_, '_> {
             // Where another task persists, its last word may have been lost with it.
             let by_one_task = |persisted: EventId| trace.event(persisted).line() == trace.event(answer).line();
             if memory.stopped || memory.persisted.is_some_and(by_one_task) {
-                let again = (start, "starts again without it");
+                let again = (start, "restarts without that state");
                 self.blame(peer, &promise, answer, Some(again));
             } else {
                 self.unordered.push(peer);
@@ -277,15 +278,15 @@ fn tell(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
     let who = words.peer(peer);
     let (title, made, told, object) = match promise.what {
         What::Term(term) => (
-            format!("{who} accepts a request of term {term} before that term is durable"),
+            format!("{who} accepts a request of term {term} before persisting currentTerm"),
             describe::raft::tell(trace, promise.made),
-            format!("{who} replies with success"),
+            format!("{who} replies success=true in term {term}"),
             Object::Term(peer, term),
         ),
         What::Vote { term, candidate } => (
-            format!("{who} grants its vote of term {term} to {} before that is durable", words.peer(candidate)),
+            format!("{who} grants its vote in term {term} to {} before persisting votedFor", words.peer(candidate)),
             describe::raft::tell(trace, promise.made),
-            format!("{who} grants it"),
+            format!("{who} replies voteGranted=true in term {term}"),
             Object::Ballot(peer, term),
         ),
         What::Entries { first, last } => {
@@ -294,20 +295,21 @@ fn tell(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
                 _ => (format!("entries {first} to {last}"), "they are"),
             };
             (
-                format!("{who} confirms {entries} before {are} durable"),
-                format!("{who} writes {entries}"),
-                format!("{who} confirms {}", if are == "it is" { "it" } else { "them" }),
+                format!("{who} acknowledges {entries} before {are} persisted"),
+                format!("{who} appends {entries}"),
+                format!("{who} acknowledges {entries}"),
                 Object::History(trace.peers().scope(peer)),
             )
         }
     };
-    let fix = "write term, vote and entries to the disk, and answer when that is done";
+    let fix = "persist currentTerm, votedFor and the log before replying (Figure 2, State)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, fix);
     finding.witness(promise.made, made);
     finding.witness(answer, told);
     if let Some(persist) = promise.dropped {
-        finding.witness(persist, format!("{who} saves its state without this vote"));
-        finding.fix = "include the vote in the saved state, and reply only after it is written".into();
+        finding.witness(persist, format!("{who} {}", describe::raft::persisting(trace, persist)));
+        finding.fix =
+            "include votedFor in the persisted state, and reply only after it is written (Figure 2, State)".into();
     }
     if let Some((event, what)) = then {
         finding.witness(event, format!("{who} {what}"));
@@ -349,10 +351,10 @@ mod tests {
     fn a_vote_is_granted_before_it_is_on_the_disk() {
         in_this_order(
             [VOTE, GRANT, SAVE],
-            "error answer-before-persist: peer 2 grants its vote of term 3 to peer 0 before that is durable
+            "error answer-before-persist: peer 2 grants its vote in term 3 to peer 0 before persisting votedFor
                raft.rs:83 peer 2 votes for peer 0 in term 3
-               raft.rs:84 peer 2 grants it
-               raft.rs:85 peer 2 has it on its disk",
+               raft.rs:84 peer 2 replies voteGranted=true in term 3
+               raft.rs:85 peer 2 persists term 3, votedFor 0, last log index 7",
         );
     }
 
@@ -370,11 +372,11 @@ mod tests {
             {{"ts":40,"peer":2,"inc":1,"term":3,"kind":"vote","for":1,"src":"raft.rs:83"}}
             {END}
 
-            error answer-before-persist: peer 2 grants its vote of term 3 to peer 0 before that is durable
+            error answer-before-persist: peer 2 grants its vote in term 3 to peer 0 before persisting votedFor
               raft.rs:83 peer 2 votes for peer 0 in term 3
-              raft.rs:84 peer 2 grants it
-              raft.rs:1 peer 2 starts again without it
-            error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3, with a restart between
+              raft.rs:84 peer 2 replies voteGranted=true in term 3
+              raft.rs:1 peer 2 restarts without that state
+            error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3, across a restart
               raft.rs:83 peer 2 votes for peer 0 in term 3
               raft.rs:83 peer 2 votes for peer 1 in term 3
               because of answer-before-persist
@@ -387,9 +389,9 @@ mod tests {
     fn a_promise_that_never_comes_to_the_disk() {
         in_this_order(
             [&SAVE.replace(r#""vote":0"#, r#""vote":-1"#), VOTE, GRANT],
-            "error answer-before-persist: peer 2 grants its vote of term 3 to peer 0 before that is durable
+            "error answer-before-persist: peer 2 grants its vote in term 3 to peer 0 before persisting votedFor
                raft.rs:83 peer 2 votes for peer 0 in term 3
-               raft.rs:84 peer 2 grants it",
+               raft.rs:84 peer 2 replies voteGranted=true in term 3",
         );
     }
 
@@ -398,7 +400,7 @@ mod tests {
         let request = r#"{"ts":9,"peer":2,"term":3,"kind":"rpc.recv","rpc":1,"method":"Raft.RequestVote","from":0}"#;
         let answer = r#"{"ts":10,"peer":2,"term":3,"kind":"rpc.reply","rpc":1}"#;
         check(&format!(
-            "{request}\n{VOTE}\n{answer}\n{SAVE}\n{END}\n\ngap answer-before-persist: peer 2 answers requests without a word of what is granted (2)"
+            "{request}\n{VOTE}\n{answer}\n{SAVE}\n{END}\n\ngap answer-before-persist: peer 2 replies to requests without recording the outcome (2)"
         ));
     }
 
@@ -423,7 +425,7 @@ mod tests {
     fn a_disk_that_is_not_told_of_votes_says_nothing_of_them() {
         in_this_order(
             [VOTE, GRANT, r#"{"ts":10,"peer":2,"term":3,"kind":"persist","last_index":7}"#],
-            "gap answer-before-persist: peer 2 never says when its vote is durable (2)",
+            "gap answer-before-persist: peer 2 never records when its vote is persisted (2)",
         );
     }
 
@@ -458,10 +460,10 @@ mod tests {
     fn entries_are_confirmed_before_they_are_on_the_disk() {
         entries(
             false,
-            "error answer-before-persist: peer 2 confirms entries 5 to 7 before they are durable
-               raft.rs:91 peer 2 writes entries 5 to 7
-               raft.rs:95 peer 2 confirms them
-               raft.rs:85 peer 2 has it on its disk",
+            "error answer-before-persist: peer 2 acknowledges entries 5 to 7 before they are persisted
+               raft.rs:91 peer 2 appends entries 5 to 7
+               raft.rs:95 peer 2 acknowledges entries 5 to 7
+               raft.rs:85 peer 2 persists term 3, votedFor 0, last log index 7",
         );
         entries(true, "clean answer-before-persist");
     }
@@ -487,21 +489,21 @@ mod tests {
         let save = save.replace(r#""task":1"#, r#""task":2"#);
         in_this_order(
             [&vote, &grant, &save],
-            "gap answer-before-persist: peer 2 answers and persists in tasks between which the trace shows no order (2)",
+            "gap answer-before-persist: peer 2 replies and persists in tasks that are not causally ordered (2)",
         );
     }
 
     #[test]
     fn a_vote_of_a_term_that_began_before_the_trace_may_be_said_again() {
         check(&format!(
-            "{VOTE}\n{GRANT}\n{SAVE}\n{END}\n\ngap answer-before-persist: peer 2 promises what may have been durable before (2)"
+            "{VOTE}\n{GRANT}\n{SAVE}\n{END}\n\ngap answer-before-persist: peer 2 acknowledges state that may have been persisted earlier (2)"
         ));
     }
 
     #[test]
     fn what_came_after_the_cut_is_unknown() {
         check(&format!(
-            "{VOTE}\n{SAVE}\n{GRANT}\n\ngap answer-before-persist: the trace is cut off; what came after its end is unknown"
+            "{VOTE}\n{SAVE}\n{GRANT}\n\ngap answer-before-persist: the trace is truncated; later events are unknown"
         ));
     }
 }

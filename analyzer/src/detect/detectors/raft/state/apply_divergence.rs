@@ -20,17 +20,16 @@ pub const DETECTOR: Detector = Detector {
     summary: "two peers apply different entries at the same index",
     explain: Explain {
         what_it_is: "\
-Two peers hand different commands to their state machines as the entry of one index. This is what all of Raft exists \
-to prevent: State Machine Safety.",
+Two peers apply different commands at the same log index. This violates State Machine Safety (Figure 3).",
         why_it_matters: "\
-From here on the copies of the data differ, and what a client reads depends on whom it asks. All later commands work \
-on different states, so that the damage grows.",
+The replicas diverge, so the result of a read depends on which peer serves it. Every later command runs on different \
+states.",
         example: "  peer 0 applies entry 12: set x = 1
   peer 1 applies entry 12: set x = 2
-Both had been leaders of one term, and each had given index 12 to its own client.",
+Both were leader of the same term, and each assigned index 12 to a different command.",
         how_to_fix: "\
-The mistake is earlier than the symptom: look for what this finding names as its cause. If there is none, see whether \
-entries are applied only up to the commit index, and looked up by index and not by position.",
+This is usually a symptom, so start from the reported root cause. If there is none, check that entries are applied \
+only up to commitIndex (Figure 2, All Servers) and are addressed by log index, not by position in a compacted log.",
         trace: include_str!("examples/apply_divergence.txt"),
     },
     needs: &[Need::Order, Need::Advances],
@@ -106,11 +105,12 @@ fn tell(facts: &Facts<'_>, peers: Vec<PeerId>, index: u64, events: [EventId; 2],
     let trace = facts.trace();
     let words = Words(trace);
     let title = if peers.len() == 1 {
-        format!("{} applies entry {index} twice, and not the same one", words.peers(&peers))
+        format!("{} applies two different entries at index {index}", words.peers(&peers))
     } else {
         format!("{} apply different entries at index {index}", words.peers(&peers))
     };
-    let fix = "look for what made the logs differ; apply only what is committed, in the order of the log";
+    let fix = "find where the logs diverged; apply entries in log order and only up to commitIndex (Figure 2, \
+        All Servers)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, events[1], title, fix);
     for event in events {
         finding.witness(event, applying(trace.event(event)));
@@ -226,7 +226,7 @@ mod tests {
             {"ts":1,"peer":0,"term":2,"kind":"apply","index":4,"digest":"a"}
             {"ts":2,"peer":1,"term":2,"kind":"apply","index":4}
 
-            gap apply-divergence: the trace is cut off; what came after its end is unknown
+            gap apply-divergence: the trace is truncated; later events are unknown
             gap apply-divergence: peer 1 applies entries without a term, a digest or a request (1)
             "#,
         );

@@ -21,21 +21,20 @@ use crate::model::{Dense, PeerId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "apply-gap",
-    summary: "a peer leaves out an entry that others apply",
+    summary: "a peer skips an entry that other peers apply",
     explain: Explain {
         what_it_is: "\
-A peer applies an entry, and the next one that it applies is not the next one that there is: an entry between them, \
-which others have applied, never reaches its state machine. A snapshot that it takes over brings all that it covers, \
-and leaves nothing out (Figure 2 of the paper: apply log[last_applied] up to the commit index).",
+A peer applies entries out of sequence, so an entry that other peers have applied never reaches its state machine. \
+Entries covered by an installed snapshot count as applied.",
         why_it_matters: "\
-The peer's state lacks the effect of a command, for good. Nothing notices: indexes and terms agree, and the difference \
-shows only when a client asks this peer.",
-        example: "  peer 2 applies entry 4, and its applier lets go of the lock
-  the commit index moves on to 6, and another path sets last_applied = commit_index
+The peer's state permanently lacks the effect of a command. Indexes and terms still agree, so the bug appears only \
+when a client reads from this peer.",
+        example: "  peer 2 applies entry 4, and its applier releases the lock
+  commit_index advances to 6, and another path sets last_applied = commit_index
   peer 2 applies entry 7",
         how_to_fix: "\
-Apply in one place, in a loop that takes the entry behind the last applied one until the commit index is reached, and \
-move last_applied only there and where a snapshot is taken over.",
+Apply entries in one place: while commitIndex > lastApplied, increment lastApplied and apply log[lastApplied] (Figure \
+2, All Servers). Otherwise change lastApplied only when installing a snapshot.",
         trace: include_str!("examples/apply_gap.txt"),
     },
     needs: &[Need::Order, Need::Advances, Need::Logs],
@@ -83,11 +82,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(findings, protocol::gaps(facts, &[Kind::Apply]));
     outcome.gaps.extend(protocol::unordered(facts, unordered, protocol::INDEXES));
     let gap = gaps::of_peers(facts, unsure, |one| {
-        format!("{} over entries, and whether those are commands is unknown", if one { "passes" } else { "pass" })
+        format!("{} entries that may or may not be commands", if one { "skips" } else { "skip" })
     });
     outcome
         .gaps
-        .extend(gap.map(|gap| gap.advise("write `apply` for each entry, and `snapshot` where one is installed")));
+        .extend(gap.map(|gap| gap.advise("record `apply` for each entry, and `snapshot` where one is installed")));
     outcome
 }
 
@@ -163,13 +162,14 @@ fn tell(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Finding 
     let Mark { index: missing, event: by_another } = missing;
     let last = jump.to.index - 1;
     let left_out = if missing == last { format!("entry {missing}") } else { format!("entries {missing} to {last}") };
-    let title = format!("{peer} applies entry {} and leaves out {left_out}", jump.to.index);
-    let fix = "apply in one place, always the entry right behind the last one, up to the commit index";
+    let title = format!("{peer} applies entry {} and skips {left_out}", jump.to.index);
+    let fix = "apply entries in one place: while commitIndex > lastApplied, increment lastApplied and apply \
+        log[lastApplied] (Figure 2, All Servers)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, jump.to.event, title, fix);
     let before = match trace.event(jump.from.event).kind() {
         Some(Kind::Apply) => format!("{peer} applies entry {}", jump.from.index),
-        Some(Kind::Snapshot) => format!("{peer} takes over a snapshot up to entry {}", jump.from.index),
-        _ => format!("{peer} starts with nothing applied"),
+        Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", jump.from.index),
+        _ => format!("{peer} starts with lastApplied=0"),
     };
     finding.witness(jump.from.event, before);
     finding.witness(by_another, format!("{} applies entry {missing}", words.actor(by_another)));
@@ -218,7 +218,7 @@ mod tests {
             &[1, 2, 3, 4],
             &[1, 4],
             "",
-            "error apply-gap: peer 1 applies entry 4 and leaves out entries 2 to 3
+            "error apply-gap: peer 1 applies entry 4 and skips entries 2 to 3
                raft.rs:9 peer 0 applies entry 2
                raft.rs:9 peer 1 applies entry 1
                raft.rs:9 peer 1 applies entry 4 next",
@@ -241,7 +241,7 @@ mod tests {
             {{"ts":4,"peer":2,"term":1,"kind":"apply","index":3}}
             {END}
 
-            gap apply-gap: peer 2 passes over entries, and whether those are commands is unknown (2)
+            gap apply-gap: peer 2 skips entries that may or may not be commands (2)
             "#
         ));
     }
@@ -257,7 +257,7 @@ mod tests {
             {{"ts":5,"peer":1,"term":1,"kind":"snapshot","how":"taken","last_index":3,"last_term":1}}
             {END}
 
-            gap apply-gap: events of peer 1 were lost while recording; what they said is unknown (1)
+            gap apply-gap: events of peer 1 were lost while recording (1)
             "#
         ));
     }
@@ -298,7 +298,7 @@ mod tests {
             &[1, 3, 4],
             &[1, 4],
             "",
-            "error apply-gap: peer 1 applies entry 4 and leaves out entry 3
+            "error apply-gap: peer 1 applies entry 4 and skips entry 3
                raft.rs:9 peer 0 applies entry 3
                raft.rs:9 peer 1 applies entry 1
                raft.rs:9 peer 1 applies entry 4 next",
@@ -307,11 +307,6 @@ mod tests {
 
     #[test]
     fn what_nobody_else_came_to_may_be_no_command() {
-        apply(
-            &[1, 3],
-            &[1],
-            "",
-            "gap apply-gap: peer 0 passes over entries, and whether those are commands is unknown (0)",
-        );
+        apply(&[1, 3], &[1], "", "gap apply-gap: peer 0 skips entries that may or may not be commands (0)");
     }
 }

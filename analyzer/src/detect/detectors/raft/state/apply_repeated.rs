@@ -18,18 +18,18 @@ pub const DETECTOR: Detector = Detector {
     summary: "a peer applies an entry again, or after a later one",
     explain: Explain {
         what_it_is: "\
-In one incarnation, a peer hands an entry to its state machine that this has seen already, by itself or as part of a \
-snapshot. After a restart the log may be applied from the beginning: the state machine is a new one then.",
+Within one incarnation, a peer applies an entry that its state machine already contains, directly or through a \
+snapshot. Replaying the log into a fresh state machine after a restart is correct.",
         why_it_matters: "\
-A command that is done twice does its harm twice: a payment, an append. The peer's state differs from now on from that \
-of peers that applied the entry once.",
+A command that is not idempotent, such as an append, takes effect twice. The peer diverges from those that applied it \
+once.",
         example: "\
 Two threads apply, each with a copy of last_applied:
-  thread A copies last_applied = 4, lets go of the lock, and applies entry 5
+  thread A copies last_applied = 4, releases the lock, and applies entry 5
   thread B copies last_applied = 4 as well, and applies entry 5",
         how_to_fix: "\
-Let one thread apply, and move last_applied under the lock before the entry is handed on. Where a snapshot is taken \
-over, set last_applied to its last index, and never back.",
+Apply from one task, and increment lastApplied under the lock before delivering the entry (Figure 2, All Servers). \
+When installing a snapshot, set lastApplied = lastIncludedIndex, and never decrease it.",
         trace: include_str!("examples/apply_repeated.txt"),
     },
     needs: &[Need::Order, Need::Advances],
@@ -73,14 +73,15 @@ fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark, count: usize) -> Findi
     let (peer, index) = (Words(trace).peer(advance.peer), advance.to.index);
     let is_snapshot = trace.event(from.event).kind() == Some(Kind::Snapshot);
     let (title, before) = if is_snapshot {
-        let before = format!("{peer} takes over a snapshot up to entry {}", from.index);
-        (format!("{peer} applies entry {index}, which its snapshot has already"), before)
+        let before = format!("{peer} installs a snapshot up to entry {}", from.index);
+        (format!("{peer} applies entry {index}, which its snapshot already covers"), before)
     } else {
         let after = if from.index == index { String::new() } else { format!(" after entry {}", from.index) };
         let again = if has_applied(facts, advance) { " again" } else { "" };
         (format!("{peer} applies entry {index}{again}{after}"), format!("{peer} applies entry {}", from.index))
     };
-    let fix = "apply in one place, and move the index of the last applied entry forward before the entry is handed on";
+    let fix = "apply entries in one place, and increment lastApplied before delivering the entry (Figure 2, All \
+        Servers)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     finding.witness(from.event, before);
     finding.witness(advance.to.event, format!("{peer} applies entry {index}"));
@@ -124,8 +125,8 @@ mod tests {
         then(
             r#"{"ts":3,"peer":0,"term":1,"kind":"snapshot","how":"installed","last_index":7,"src":"raft.rs:8"}"#,
             5,
-            "error apply-repeated: peer 0 applies entry 5, which its snapshot has already
-               raft.rs:8 peer 0 takes over a snapshot up to entry 7
+            "error apply-repeated: peer 0 applies entry 5, which its snapshot already covers
+               raft.rs:8 peer 0 installs a snapshot up to entry 7
                raft.rs:9 peer 0 applies entry 5",
         );
     }
@@ -161,8 +162,8 @@ mod tests {
             {"ts":1,"peer":0,"task":1,"term":1,"kind":"apply","index":2}
             {"ts":2,"peer":0,"task":2,"term":1,"kind":"apply","index":1}
 
-            gap apply-repeated: the trace is cut off; what came after its end is unknown
-            gap apply-repeated: peer 0 moves its indexes in tasks between which the trace shows no order (0)
+            gap apply-repeated: the trace is truncated; later events are unknown
+            gap apply-repeated: peer 0 updates its indexes in tasks that are not causally ordered (0)
             "#,
         );
     }

@@ -18,22 +18,20 @@ use crate::model::{ClientId, Dense, EventId, PeerId, Trace};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "deposed-leader-serves",
-    summary: "a leader answers a client although another already leads a later term",
+    summary: "a deposed leader serves a client after another peer became leader of a later term",
     explain: Explain {
         what_it_is: "\
-A client calls an operation, and a peer that takes itself for the leader answers that it is done. But before the call \
-began, another peer led a later term already. The old leader was cut off and does not know; yet it answered without \
-asking anybody.",
+A peer completes a client operation as leader, although another peer was leader of a later term before the call \
+began. The old leader, usually partitioned, responded without confirming its leadership.",
         why_it_matters: "\
-The new leader may have changed the data meanwhile. So the client reads an old value after somebody else has written a \
-new one, or is told that a write is done which no majority will ever have.",
-        example: "  peer 0, leader of term 1, is cut off
+The new leader may have changed the data. The client reads a stale value, or receives an acknowledgment for a write \
+that will never be committed.",
+        example: "  peer 0, leader of term 1, is partitioned
   peer 1 leads term 2 and commits x = 2
   a client that still reaches peer 0 reads x = 1 from its memory",
         how_to_fix: "\
-Before answering a read, make sure to lead still: exchange heartbeats with a majority after the call came (section 8 \
-of the paper), put the read into the log, or hold a lease that ends before anybody else can be elected. Answer a write \
-when it is applied.",
+Before serving a read, exchange heartbeats with a majority (section 8), put the read into the log, or hold a lease \
+that expires before another leader can be elected. Respond to a write only after applying it (Figure 2, Leaders).",
         trace: include_str!("examples/deposed_leader_serves.txt"),
     },
     needs: &[Need::Order, Need::Roles],
@@ -41,7 +39,7 @@ when it is applied.",
     thresholds: &[],
     idle: |facts| {
         let mut served = facts.trace().events_saying(&[Kind::OpReturn], "server");
-        served.next().is_none().then_some("no operation says who served it")
+        served.next().is_none().then_some("no operation records its server")
     },
     run,
 };
@@ -106,13 +104,16 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(findings, gaps);
     if unknown > 0 {
         let gap = crate::detect::finding::Gap::everywhere(format!(
-            "{unknown} operations name a server that is no peer of their test and cluster"
+            "{unknown} operations name a server that is not a peer of their test and cluster"
         ));
-        outcome.gaps.push(gap.advise("give `op.*` the `cluster` of their server"));
+        outcome.gaps.push(gap.advise("record the server's `cluster` in `op.*` events"));
     }
     outcome.gaps.extend(gaps::of_peers(facts, roleless, |one| gaps::never(facts, one, "`role`")));
     outcome.gaps.extend(gaps::of_peers(facts, unordered, |one| {
-        format!("{} clients while another led; which was first is unknown", if one { "answers" } else { "answer" })
+        format!(
+            "{} clients concurrently with a leader change; the order is unknown",
+            if one { "serves" } else { "serve" }
+        )
     }));
     outcome.gaps.extend(gaps::silent(facts));
     outcome
@@ -179,15 +180,16 @@ fn tell(facts: &Facts<'_>, server: PeerId, old: (&Role, Term), newer: &Claim, [c
     let (who, other) = (words.peer(server), words.peer(newer.peer));
     let what = trace.event(call).typed::<OpCall<'_>>().and_then(|body| body.op).unwrap_or("an operation");
     let title = format!(
-        "{who} answers `{what}` as leader of term {term}, although {other} led term {} before the call",
+        "{who} serves `{what}` as leader of term {term}, although {other} led term {} before the call",
         newer.term
     );
-    let fix = "before a read is answered, have a majority confirm that the leader still leads; answer a write when it is applied";
+    let fix = "confirm leadership with a majority before serving a read (section 8); respond to a write only \
+        after applying it (Figure 2, Leaders)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, fix);
     finding.witness(role.begin, describe::raft::tell(trace, role.begin));
     finding.witness(newer.event, describe::raft::tell(trace, newer.event));
     finding.witness(call, format!("a client calls `{what}`"));
-    finding.witness(answer, format!("{who} answers"));
+    finding.witness(answer, format!("{who} responds to `{what}`"));
     finding.order_witnesses();
     finding.peers = vec![server, newer.peer];
     finding.term = Some(term);
@@ -228,11 +230,11 @@ mod tests {
             30,
             0,
             "ok",
-            "error deposed-leader-serves: peer 0 answers `get` as leader of term 1, although peer 1 led term 2 before the call
+            "error deposed-leader-serves: peer 0 serves `get` as leader of term 1, although peer 1 led term 2 before the call
                raft.rs:65 peer 0 becomes leader in term 1
                raft.rs:65 peer 1 becomes leader in term 2
                client.rs:7 a client calls `get`
-               client.rs:9 peer 0 answers",
+               client.rs:9 peer 0 responds to `get`",
         );
     }
 
@@ -256,7 +258,7 @@ mod tests {
             {"ts":20,"kind":"op.call","client":"c","op":"get"}
             {"ts":30,"kind":"op.return","client":"c","server":0}
 
-            gap deposed-leader-serves: the trace is cut off; what came after its end is unknown
+            gap deposed-leader-serves: the trace is truncated; later events are unknown
             "#,
         );
     }

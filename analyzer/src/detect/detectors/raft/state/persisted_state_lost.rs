@@ -5,6 +5,7 @@ use peerscope_format::vocabulary::{Body, Kind, PeerStart};
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
+use crate::describe::raft::{persistent_state, persisting};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
@@ -16,20 +17,19 @@ use crate::model::{Event, EventId, PeerId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "persisted-state-lost",
-    summary: "a peer restarts with less than was on its disk: an older term, no vote, fewer entries",
+    summary: "a peer restarts without the currentTerm, votedFor or log entries that it persisted",
     explain: Explain {
         what_it_is: "\
-Before it was stopped, a peer had made its term, its vote and its log durable; after the restart it goes on with an \
-older term, without that vote, or with a shorter log. What was never made durable may be lost (Figure 2 of the \
-paper: persistent state on all servers).",
+A peer persists currentTerm, votedFor and its log, but restarts with an older term, without the vote or with a \
+shorter log (Figure 2, State). Losing state that was never persisted is not reported.",
         why_it_matters: "\
-Others have built on it: a leader was elected with that vote, an entry was committed since this peer had it. A peer \
-that forgets can vote twice, and elect a leader that lacks committed entries.",
+Other peers rely on that state: the vote elected a leader, or the entry counted toward a commit. A peer that loses it \
+can vote twice or elect a leader that lacks committed entries.",
         example: "  peer 1 persists term 4, its vote for peer 0, and 7 entries
-  after the restart, the code reads the term and the log back, and forgets voted_for",
+  after the restart, the code restores the term and the log, but not voted_for",
         how_to_fix: "\
-Read term, vote and log back before the first request is handled, all of them from one record that was written as a \
-whole. Let a test compare what is read with what was written last.",
+Restore currentTerm, votedFor and the log from one atomically written record before handling requests (Figure 2, \
+State). Test that the restored state equals the last persisted state.",
         trace: include_str!("examples/persisted_state_lost.txt"),
     },
     needs: &[Need::Order, Need::Logs],
@@ -37,7 +37,7 @@ whole. Let a test compare what is read with what was written last.",
     thresholds: &[],
     idle: |facts| {
         if !gaps::written(facts, &[Kind::Persist]) {
-            return Some("no peer says what is durable");
+            return Some("no peer records `persist`");
         }
         let starts = facts.trace().events_of(&[Kind::PeerStart]);
         let mut starts = starts.filter_map(|start| start.typed::<PeerStart<'_>>());
@@ -127,15 +127,15 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     gaps.extend(
         gaps::of_peers(facts, silent.collect(), |one| {
             format!(
-                "{} and never {} what was read back",
+                "{} and never {} the restored state",
                 if one { "restarts" } else { "restart" },
-                if one { "says" } else { "say" }
+                if one { "records" } else { "record" }
             )
         })
-        .map(|gap| gap.advise("mark what is read from disk as `restored`")),
+        .map(|gap| gap.advise("mark state read from disk as `restored`")),
     );
     gaps.extend(gaps::of_peers(facts, walk.voteless, |one| {
-        format!("{} after a vote, and nothing says which vote was read back", if one { "restarts" } else { "restart" })
+        format!("{} after voting, and the restored vote is not recorded", if one { "restarts" } else { "restart" })
     }));
     let raced = gaps::of_peers(facts, walk.raced, |one| {
         format!("{} without a write that raced with the kill", if one { "restarts" } else { "restart" })
@@ -221,6 +221,11 @@ impl Walk<'_, '_> {
         }
     }
 
+    /// The last index of the restored log, if that is recorded.
+    fn last_restored(&self, peer: PeerId, read: &Read) -> Option<u64> {
+        self.facts.logs().at(peer, read.end).filter(|_| read.log)?.end().map(|(last, _)| last)
+    }
+
     /// What `disk` has and `read` lacks: a title, the `persist` that saved it, and what the loss affects.
     fn lost(&mut self, peer: PeerId, read: &Read, disk: &Disk) -> Vec<(String, EventId, Vec<Object>)> {
         let words = Words(self.facts.trace());
@@ -232,7 +237,7 @@ impl Walk<'_, '_> {
         {
             let again = (now.0..=durable.0).take(MOST_TERMS).map(Term);
             let objects = again.flat_map(|term| [Object::Term(peer, term), Object::Ballot(peer, term)]).collect();
-            lost.push((format!("{who} restarts in term {now}, although term {durable} was durable"), at, objects));
+            lost.push((format!("{who} restarts in term {now}, although it persisted term {durable}"), at, objects));
         }
         let durable = disk.vote.filter(|((term, _), _)| read.term == Some(*term));
         if durable.is_some() && read.vote.map_or(!says_votes, |vote| vote == Voted::Unrecorded) {
@@ -241,15 +246,14 @@ impl Walk<'_, '_> {
             && read.vote != Some(Voted::For(candidate))
         {
             let to = if candidate == peer { "itself".into() } else { words.peer(candidate) };
-            let title = format!("{who} restarts without its vote of term {term} for {to}, which was durable");
+            let title = format!("{who} restarts without its persisted vote for {to} in term {term}");
             lost.push((title, at, vec![Object::Ballot(peer, term)]));
         }
-        let end = self.facts.logs().at(peer, read.end).filter(|_| read.log).and_then(|log| log.end());
-        if let (Some((durable, at)), Some((last, _))) = (disk.last, end)
+        if let (Some((durable, at)), Some(last)) = (disk.last, self.last_restored(peer, read))
             && last < durable
         {
             let title =
-                format!("{who} restarts with a log up to entry {last}, although {durable} entries were durable");
+                format!("{who} restarts with a log up to entry {last}, although it persisted {durable} entries");
             lost.push((title, at, vec![Object::History(self.facts.trace().peers().scope(peer))]));
         }
         lost
@@ -269,14 +273,17 @@ impl Walk<'_, '_> {
         {
             return self.raced.push(peer);
         }
-        let who = Words(self.facts.trace()).peer(peer);
+        let trace = self.facts.trace();
+        let who = Words(trace).peer(peer);
+        let restored =
+            persistent_state(trace, read.term, read.vote.unwrap_or(Voted::Unrecorded), self.last_restored(peer, read));
         for (title, persist, objects) in lost {
-            let fix = "read back all that was persisted, before the first request is handled";
+            let fix = "restore currentTerm, votedFor and the log before handling requests (Figure 2, State)";
             let mut finding = Finding::new(Class::Happened, Nature::Violation, read.end, title, fix);
-            finding.witness(persist, format!("{who} has it on its disk"));
-            finding.witness(read.begin, format!("{who} starts again"));
-            finding.witness(read.end, format!("{who} has read its state back"));
-            finding.witness(deed, format!("{who} goes on with that"));
+            finding.witness(persist, format!("{who} {}", persisting(trace, persist)));
+            finding.witness(read.begin, format!("{who} restarts"));
+            finding.witness(read.end, format!("{who} restores {restored}"));
+            finding.witness(deed, format!("{who} resumes with {restored}"));
             finding.order_witnesses();
             finding.peers = vec![peer];
             finding.term = read.term;
@@ -390,31 +397,34 @@ mod tests {
 
     const ALL: &str = r#"{"term":1},{"term":1},{"term":4}"#;
 
-    const STORY: &str = "
-        disk.rs:7 peer 1 has it on its disk
-        raft.rs:1 peer 1 starts again
-        raft.rs:3 peer 1 has read its state back
-        raft.rs:4 peer 1 goes on with that";
+    fn verdict(title: &str, restored: &str) -> String {
+        format!(
+            "{title}
+            disk.rs:7 peer 1 persists term 4, votedFor 0, last log index 3
+            raft.rs:1 peer 1 restarts
+            raft.rs:3 peer 1 restores {restored}
+            raft.rs:4 peer 1 resumes with {restored}"
+        )
+    }
 
     #[test]
     fn a_vote_that_was_durable_is_forgotten() {
-        let title =
-            "error persisted-state-lost: peer 1 restarts without its vote of term 4 for peer 0, which was durable";
-        restart(4, None, ALL, &format!("{title}{STORY}"));
-        restart(4, Some(1), ALL, &format!("{title}{STORY}"));
+        let title = "error persisted-state-lost: peer 1 restarts without its persisted vote for peer 0 in term 4";
+        restart(4, None, ALL, &verdict(title, "term 4, last log index 3"));
+        restart(4, Some(1), ALL, &verdict(title, "term 4, votedFor 1, last log index 3"));
     }
 
     #[test]
     fn an_older_term_comes_back() {
-        let title = "error persisted-state-lost: peer 1 restarts in term 3, although term 4 was durable";
-        restart(3, None, ALL, &format!("{title}{STORY}"));
+        let title = "error persisted-state-lost: peer 1 restarts in term 3, although it persisted term 4";
+        restart(3, None, ALL, &verdict(title, "term 3, last log index 3"));
     }
 
     #[test]
     fn entries_that_were_durable_are_gone() {
         let title =
-            "error persisted-state-lost: peer 1 restarts with a log up to entry 1, although 3 entries were durable";
-        restart(4, Some(0), r#"{"term":1}"#, &format!("{title}{STORY}"));
+            "error persisted-state-lost: peer 1 restarts with a log up to entry 1, although it persisted 3 entries";
+        restart(4, Some(0), r#"{"term":1}"#, &verdict(title, "term 4, votedFor 0, last log index 1"));
     }
 
     #[test]
@@ -431,8 +441,8 @@ mod tests {
             {"ts":20,"peer":1,"inc":1,"kind":"peer.start","how":"restarted"}
             {"ts":24,"peer":1,"inc":1,"term":4,"kind":"role","role":"follower"}
 
-            gap persisted-state-lost: the trace is cut off; what came after its end is unknown
-            gap persisted-state-lost: peer 1 restarts and never says what was read back (1)
+            gap persisted-state-lost: the trace is truncated; later events are unknown
+            gap persisted-state-lost: peer 1 restarts and never records the restored state (1)
             "#,
         );
     }

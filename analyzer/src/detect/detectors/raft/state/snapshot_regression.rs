@@ -16,20 +16,20 @@ use crate::model::{EventId, PeerId};
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
     name: "snapshot-regression",
-    summary: "a peer takes over a snapshot that is older than what it has committed or applied",
+    summary: "a peer installs a snapshot that is older than its commitIndex or lastApplied",
     explain: Explain {
         what_it_is: "\
-A peer replaces its state by a leader's snapshot, and that ends before what the peer had committed or applied already; \
-or it compacts its log up to an index before that of its last snapshot. A snapshot may only take a peer forward.",
+A peer installs a snapshot whose lastIncludedIndex is below what it has committed or applied, or compacts its log to \
+an index below its previous snapshot. A snapshot must only move a peer forward.",
         why_it_matters: "\
-The state machine forgets commands that it had done, and of which clients may have read the effect. The entries that \
-would bring them back may be gone from the log.",
-        example: "  a leader sends peer 2 a snapshot up to entry 50; the network keeps it back
+The state machine rolls back commands whose effects clients may have seen. The entries needed to replay them may \
+already be compacted.",
+        example: "  a leader sends peer 2 a snapshot up to entry 50; the network delays it
   peer 2 gets the entries from elsewhere, and applies up to 60
   the snapshot arrives, and peer 2 installs it",
         how_to_fix: "\
-When a snapshot arrives, compare its last index with the commit index under the lock, and ignore it unless it is \
-larger. Look again right before the state machine is replaced, if that happens later.",
+While holding the lock, ignore a snapshot unless lastIncludedIndex > commitIndex (section 7; Figure 13, step 6). If \
+the state machine is replaced later, check again at that point.",
         trace: include_str!("examples/snapshot_regression.txt"),
     },
     needs: &[Need::Order, Need::Advances],
@@ -66,11 +66,11 @@ fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark, count: usize) -> Findi
         Some(Kind::Commit) => committing(facts, advance.peer, Mark { index, event }),
         Some(Kind::Apply) => format!("{peer} applies entry {index}"),
         _ if advance.step == Advanced::Compact => format!("{peer} compacts its log up to entry {index}"),
-        _ => format!("{peer} takes over a snapshot up to entry {index}"),
+        _ => format!("{peer} installs a snapshot up to entry {index}"),
     };
-    let had = if advance.step == Advanced::Compact { "its last snapshot reached" } else { "it had come to" };
+    let had = if advance.step == Advanced::Compact { "its last snapshot reached" } else { "it had already reached" };
     let title = format!("{}, although {had} entry {}", said(advance.to.event, advance.to.index), from.index);
-    let fix = "ignore a snapshot unless its last index is larger than the commit index";
+    let fix = "ignore a snapshot unless lastIncludedIndex > commitIndex (section 7; Figure 13, step 6)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     finding.witness(from.event, said(from.event, from.index));
     finding.witness(advance.to.event, said(advance.to.event, advance.to.index));
@@ -106,9 +106,9 @@ mod tests {
         snapshot(
             "installed",
             50,
-            "error snapshot-regression: peer 2 takes over a snapshot up to entry 50, although it had come to entry 60
+            "error snapshot-regression: peer 2 installs a snapshot up to entry 50, although it had already reached entry 60
                raft.rs:99 peer 2 applies entry 60
-               raft.rs:120 peer 2 takes over a snapshot up to entry 50",
+               raft.rs:120 peer 2 installs a snapshot up to entry 50",
         );
         snapshot(
             "taken",
@@ -132,7 +132,7 @@ mod tests {
             r#"
             {"ts":3,"peer":2,"term":2,"kind":"snapshot","how":"installed","last_index":7}
 
-            gap snapshot-regression: the trace is cut off; what came after its end is unknown
+            gap snapshot-regression: the trace is truncated; later events are unknown
             "#,
         );
     }

@@ -24,18 +24,17 @@ pub const DETECTOR: Detector = Detector {
     summary: "a peer applies an entry, or takes a snapshot of it, before it is committed",
     explain: Explain {
         what_it_is: "\
-A peer hands an entry to its state machine, or lets a snapshot take its place in the log, while its commit index is still \
-smaller. The last applied entry is never ahead of the commit index (Figure 2 of the paper), and a snapshot covers only what is \
-applied (Figure 13).",
+A peer applies an entry above its commitIndex, or includes it in a snapshot. lastApplied must never exceed \
+commitIndex (Figure 2, All Servers), and a snapshot covers only applied entries (section 7).",
         why_it_matters: "\
-An entry that is not committed may still be replaced by another leader's. A state machine cannot take a command back, and a \
-log cannot bring back what a snapshot swallowed.",
+Another leader may still overwrite an uncommitted entry, but neither applying a command nor compacting the log can be \
+undone.",
         example: "\
-  peer 0 leads, appends entry 2, and applies it at once, to answer the client sooner
-  before anybody else has the entry, peer 1 is elected, and puts another one there",
+peer 0 leads, appends entry 2, and applies it at once, to respond to the client sooner
+  before the entry is replicated, peer 1 is elected and overwrites it",
         how_to_fix: "\
-Apply in one place, in a loop that ends at the commit index. Take a snapshot up to the last applied entry, not up to the end of \
-the log.",
+Apply entries only while commitIndex > lastApplied (Figure 2, All Servers). Take snapshots up to lastApplied, not up \
+to the end of the log (section 7).",
         trace: include_str!("examples/uncommitted_entry_applied.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Advances],
@@ -127,13 +126,14 @@ fn tell(facts: &Facts<'_>, advance: &Advance, committed: Mark, count: usize) -> 
         Advanced::Apply => format!("{peer} applies entry {index}"),
         _ => format!("{peer} takes a snapshot up to entry {index}"),
     };
-    let title = format!("{deed}, and has committed no more than {}", committed.index);
-    let fix = "apply up to the commit index and no farther, and take snapshots of what is applied";
+    let title = format!("{deed} while commitIndex={}", committed.index);
+    let fix = "apply entries only up to commitIndex (Figure 2, All Servers), and take snapshots only up to \
+        lastApplied (section 7)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     let before = match trace.event(committed.event).kind() {
         Some(Kind::Commit) => committing(facts, advance.peer, committed),
-        Some(Kind::Snapshot) => format!("{peer} takes over a snapshot up to entry {}", committed.index),
-        _ => format!("{peer} starts with nothing committed"),
+        Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", committed.index),
+        _ => format!("{peer} starts with commitIndex=0"),
     };
     finding.witness(committed.event, before);
     finding.witness(advance.to.event, deed);
@@ -169,7 +169,7 @@ mod tests {
     fn an_entry_is_applied_before_it_is_committed() {
         then(
             r#"{"ts":3,"peer":0,"term":1,"kind":"apply","index":2,"src":"raft.rs:9"}"#,
-            "error uncommitted-entry-applied: peer 0 applies entry 2, and has committed no more than 1
+            "error uncommitted-entry-applied: peer 0 applies entry 2 while commitIndex=1
                raft.rs:95 peer 0 commits up to index 1 in term 1
                raft.rs:9 peer 0 applies entry 2",
         );
@@ -179,7 +179,7 @@ mod tests {
     fn a_snapshot_swallows_what_is_not_committed() {
         then(
             r#"{"ts":3,"peer":0,"term":1,"kind":"snapshot","how":"taken","last_index":2,"last_term":1,"src":"raft.rs:8"}"#,
-            "error uncommitted-entry-applied: peer 0 takes a snapshot up to entry 2, and has committed no more than 1
+            "error uncommitted-entry-applied: peer 0 takes a snapshot up to entry 2 while commitIndex=1
                raft.rs:95 peer 0 commits up to index 1 in term 1
                raft.rs:8 peer 0 takes a snapshot up to entry 2",
         );
@@ -230,7 +230,7 @@ mod tests {
             {"ts":1,"peer":0,"term":1,"kind":"commit","index":1}
             {"ts":2,"peer":0,"term":1,"kind":"apply","index":2}
 
-            gap uncommitted-entry-applied: the trace is cut off; what came after its end is unknown
+            gap uncommitted-entry-applied: the trace is truncated; later events are unknown
             "#,
         );
     }
