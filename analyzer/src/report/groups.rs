@@ -144,6 +144,7 @@ fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[us
 
 #[cfg(test)]
 mod tests {
+    use crate::read::{Problem, ProblemKind};
     use crate::report::{self, Options, Report};
     use crate::testing::trace_from_jsonl;
 
@@ -184,7 +185,8 @@ mod tests {
             r#"{"ts":1,"task":1,"kind":"chan.new","chan":"c","capacity":0}
             {"ts":2,"task":1,"kind":"chan.recv","chan":"c"}"#,
         );
-        let report = report::check(&trace, &[], &Options::default());
+        let cut = Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: "no end".into() };
+        let report = report::check(&trace, &[cut], &Options::default());
         let shown: Vec<_> = report.groups().iter().map(|it| (report.findings[it.shown].detector, it.count)).collect();
         assert_eq!(shown, [("channel-without-partner", 1)]);
     }
