@@ -72,7 +72,7 @@ mod tests {
             "event:-1",
             "event:4294967296",
             "time:",
-            "time:1h",
+            "time:1day",
             "time:1.2.3s",
             "time:-5",
             "time:4.5",
