@@ -1,4 +1,4 @@
-//! A drop-in replacement for [`parking_lot`](::parking_lot) that records waits, acquisitions and releases. The raw
+//! A drop-in replacement for [`parking_lot`] that records waits, acquisitions and releases. The raw
 //! locks do the recording; the guards are those of `lock_api`.
 //!
 //! # Differences from `parking_lot`
@@ -38,25 +38,25 @@ pub use once::Once;
 pub use raw_mutex::{RawFairMutex, RawMutex, TrackedMutex};
 pub use raw_rw_lock::RawRwLock;
 
-/// As [`parking_lot::MutexGuard`](::parking_lot::MutexGuard).
+/// As [`parking_lot::MutexGuard`].
 pub type MutexGuard<'a, T> = lock_api::MutexGuard<'a, RawMutex, T>;
-/// As [`parking_lot::MappedMutexGuard`](::parking_lot::MappedMutexGuard).
+/// As [`parking_lot::MappedMutexGuard`].
 pub type MappedMutexGuard<'a, T> = lock_api::MappedMutexGuard<'a, RawMutex, T>;
-/// As [`parking_lot::FairMutexGuard`](::parking_lot::FairMutexGuard).
+/// As [`parking_lot::FairMutexGuard`].
 pub type FairMutexGuard<'a, T> = lock_api::MutexGuard<'a, RawFairMutex, T>;
-/// As [`parking_lot::MappedFairMutexGuard`](::parking_lot::MappedFairMutexGuard).
+/// As [`parking_lot::MappedFairMutexGuard`].
 pub type MappedFairMutexGuard<'a, T> = lock_api::MappedMutexGuard<'a, RawFairMutex, T>;
-/// As [`parking_lot::ReentrantMutexGuard`](::parking_lot::ReentrantMutexGuard).
+/// As [`parking_lot::ReentrantMutexGuard`].
 pub type ReentrantMutexGuard<'a, T> = lock_api::ReentrantMutexGuard<'a, RawMutex, RawThreadId, T>;
-/// As [`parking_lot::MappedReentrantMutexGuard`](::parking_lot::MappedReentrantMutexGuard).
+/// As [`parking_lot::MappedReentrantMutexGuard`].
 pub type MappedReentrantMutexGuard<'a, T> = lock_api::MappedReentrantMutexGuard<'a, RawMutex, RawThreadId, T>;
-/// As [`parking_lot::RwLockReadGuard`](::parking_lot::RwLockReadGuard).
+/// As [`parking_lot::RwLockReadGuard`].
 pub type RwLockReadGuard<'a, T> = lock_api::RwLockReadGuard<'a, RawRwLock, T>;
-/// As [`parking_lot::MappedRwLockReadGuard`](::parking_lot::MappedRwLockReadGuard).
+/// As [`parking_lot::MappedRwLockReadGuard`].
 pub type MappedRwLockReadGuard<'a, T> = lock_api::MappedRwLockReadGuard<'a, RawRwLock, T>;
-/// As [`parking_lot::RwLockWriteGuard`](::parking_lot::RwLockWriteGuard).
+/// As [`parking_lot::RwLockWriteGuard`].
 pub type RwLockWriteGuard<'a, T> = lock_api::RwLockWriteGuard<'a, RawRwLock, T>;
-/// As [`parking_lot::MappedRwLockWriteGuard`](::parking_lot::MappedRwLockWriteGuard).
+/// As [`parking_lot::MappedRwLockWriteGuard`].
 pub type MappedRwLockWriteGuard<'a, T> = lock_api::MappedRwLockWriteGuard<'a, RawRwLock, T>;
-/// As [`parking_lot::RwLockUpgradableReadGuard`](::parking_lot::RwLockUpgradableReadGuard).
+/// As [`parking_lot::RwLockUpgradableReadGuard`].
 pub type RwLockUpgradableReadGuard<'a, T> = lock_api::RwLockUpgradableReadGuard<'a, RawRwLock, T>;

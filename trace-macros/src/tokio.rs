@@ -1,4 +1,4 @@
-//! A drop-in replacement for [`tokio`](::tokio) that records tasks and their waits on locks, channels, semaphores and
+//! A drop-in replacement for [`tokio`] that records tasks and their waits on locks, channels, semaphores and
 //! timers.
 //!
 //! ```

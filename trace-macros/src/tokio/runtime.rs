@@ -1,4 +1,4 @@
-//! A drop-in replacement for [`tokio::runtime`](::tokio::runtime) that tracks spawned tasks.
+//! A drop-in replacement for [`tokio::runtime`] that tracks spawned tasks.
 //!
 //! Runtimes and handles dereference to tokio's, and convert with `into`. Other items are re-exported unchanged.
 
@@ -164,7 +164,7 @@ macro_rules! runtimes {
 runtimes!(Runtime LocalRuntime);
 
 impl Runtime {
-    /// As [`Runtime::new`](original::Runtime::new).
+    /// As `Runtime::new`.
     ///
     /// # Errors
     /// If the system has no threads left, or whatever else a runtime needs.

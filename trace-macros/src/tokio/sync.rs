@@ -1,4 +1,4 @@
-//! Synchronisation, as in [`tokio::sync`](::tokio::sync), tracked.
+//! Synchronisation, as in [`tokio::sync`], tracked.
 //!
 //! Other items are re-exported unchanged. Create a lock or semaphore with `named` to give it a name in reports.
 

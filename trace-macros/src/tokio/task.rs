@@ -1,4 +1,4 @@
-//! Tasks, as in [`tokio::task`](::tokio::task), tracked.
+//! Tasks, as in [`tokio::task`], tracked.
 //!
 //! Other items are re-exported unchanged.
 
@@ -20,7 +20,7 @@ pub use local::{LocalSet, spawn_local};
 use self::child::Child;
 use super::run::{self, Blocking, Home};
 
-/// As [`tokio::spawn`](::tokio::spawn): the new task works in the name of the current one's peer and test.
+/// As [`tokio::spawn`]: the new task works in the name of the current one's peer and test.
 #[track_caller]
 pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
@@ -31,7 +31,7 @@ where
     JoinHandle::new(::tokio::spawn(future), child)
 }
 
-/// As [`tokio::task::spawn_blocking`](::tokio::task::spawn_blocking): the closure is a task, whatever thread runs it.
+/// As [`tokio::task::spawn_blocking`]: the closure is a task, whatever thread runs it.
 #[track_caller]
 pub fn spawn_blocking<F, R>(run: F) -> JoinHandle<R>
 where

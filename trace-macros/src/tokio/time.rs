@@ -1,4 +1,4 @@
-//! Time, as in [`tokio::time`](::tokio::time), tracked.
+//! Time, as in [`tokio::time`], tracked.
 //!
 //! [`Sleep`], [`Timeout`] and [`Interval`] are distinct from tokio's types. Other items are re-exported unchanged.
 
@@ -18,14 +18,14 @@ use super::wait::{Begun, Wait, watch};
 use crate::recording::site::Site;
 use crate::tracking::seen::Seen;
 
-/// As [`tokio::time::sleep`](::tokio::time::sleep).
+/// As [`tokio::time::sleep`].
 #[track_caller]
 pub fn sleep(duration: Duration) -> Sleep {
     let inner = ::tokio::time::sleep(duration);
     Sleep { begun: Begun::new(Seen::here(), Sleeping { after: Some(duration) }), inner }
 }
 
-/// As [`tokio::time::sleep_until`](::tokio::time::sleep_until).
+/// As [`tokio::time::sleep_until`].
 #[track_caller]
 pub fn sleep_until(deadline: Instant) -> Sleep {
     let inner = ::tokio::time::sleep_until(deadline);
@@ -69,7 +69,7 @@ fn nanos(duration: Duration) -> u64 {
 }
 
 pin_project! {
-    /// As [`tokio::time::Sleep`](::tokio::time::Sleep).
+    /// As [`tokio::time::Sleep`].
     #[derive(Debug)]
     #[must_use = "futures do nothing unless you `.await` or poll them"]
     pub struct Sleep {
@@ -113,7 +113,7 @@ impl Future for Sleep {
     }
 }
 
-/// As [`tokio::time::interval`](::tokio::time::interval).
+/// As [`tokio::time::interval`].
 ///
 /// # Panics
 /// If `period` is zero.
@@ -122,7 +122,7 @@ pub fn interval(period: Duration) -> Interval {
     Interval { inner: ::tokio::time::interval(period) }
 }
 
-/// As [`tokio::time::interval_at`](::tokio::time::interval_at).
+/// As [`tokio::time::interval_at`].
 ///
 /// # Panics
 /// If `period` is zero.
@@ -131,7 +131,7 @@ pub fn interval_at(start: Instant, period: Duration) -> Interval {
     Interval { inner: ::tokio::time::interval_at(start, period) }
 }
 
-/// As [`tokio::time::Interval`](::tokio::time::Interval). To wait for a tick is to sleep, for how long the trace does not say;
+/// As [`tokio::time::Interval`]. To wait for a tick is to sleep, for how long the trace does not say;
 /// `poll_tick` records nothing.
 #[derive(Debug)]
 pub struct Interval {

@@ -1,4 +1,4 @@
-//! The tracked multi-producer, single-consumer channel, as in [`tokio::sync::mpsc`](::tokio::sync::mpsc).
+//! The tracked multi-producer, single-consumer channel, as in [`tokio::sync::mpsc`].
 //!
 //! A send or receive records one event, or two if it waits. Each value carries an 8-byte id. Waiting to reserve
 //! capacity is recorded as a send without an item; using the permit is a second send. The error types are tokio's.

@@ -1,4 +1,4 @@
-//! The tracked channel for one value, as in [`tokio::sync::oneshot`](::tokio::sync::oneshot).
+//! The tracked channel for one value, as in [`tokio::sync::oneshot`].
 //!
 //! A task that stops awaiting `&mut receiver` appears to wait until the receiver is dropped.
 

@@ -1,4 +1,4 @@
-//! The tracked channel that keeps the latest value only, as in [`tokio::sync::watch`](::tokio::sync::watch).
+//! The tracked channel that keeps the latest value only, as in [`tokio::sync::watch`].
 //!
 //! Sends, waits for a change and each receiver's first read of a value are recorded; sequence numbers show skipped
 //! values. Repeated reads, reads by the sender and the initial value are not recorded.
