@@ -49,7 +49,7 @@ fn three_machines_have_one_time_and_it_is_said_how_sure_that_is() {
     assert!((1..=5).all(|id| sent(id).is_some() && sent(id) < received(id)), "{texts:?}");
     let own: Vec<Option<u64>> = events.iter().map(|event| event["own_ts"].as_u64()).collect();
     assert_eq!(own[..3], [None, Some(180_100_000), Some(181_000_000)], "the file's own times are not lost");
-    assert!(run.err.contains("fitted to the clock of") && run.err.contains("off by 0.1"), "{}", run.err);
+    assert!(run.err.contains("aligned to the clock of") && run.err.contains("accurate to 0.1"), "{}", run.err);
 
     let report = json(&peerscope(&["check", "--format", "json", &all]).out);
     let clock = |file: usize| &report["traces"][file]["clock"];
@@ -64,5 +64,9 @@ fn three_machines_have_one_time_and_it_is_said_how_sure_that_is() {
     let marked = |peer: &str| lines.lines().filter(|line| line.contains(peer)).all(|line| line.contains('~'));
     assert!(marked(" p1 ") && marked(" p2 ") && !marked(" p0 "), "{lines}");
     let info = peerscope(&["info", &all]).out;
-    assert_eq!(info.lines().filter(|line| line.contains("to be those of the run: off by 0.1")).count(), 2, "{info}");
+    assert_eq!(
+        info.lines().filter(|line| line.contains("to align with the run: accurate to 0.1")).count(),
+        2,
+        "{info}"
+    );
 }

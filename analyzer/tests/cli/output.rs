@@ -105,7 +105,7 @@ fn the_log_numbers_events_as_reports_do() {
     let (event, kind) = (witness["event"].to_string(), witness["kind"].as_str().expect("a kind"));
     let log = peerscope(&["log", &trace]).out;
     let title: Vec<&str> = log.lines().next().expect("a title").split_whitespace().collect();
-    assert_eq!(title, ["event", "time", "peer", "term", "task", "what"]);
+    assert_eq!(title, ["event", "time", "peer", "term", "task", "description"]);
     let line = log.lines().find(|line| line.trim_start().starts_with(&format!("#{event} "))).expect("its line");
     assert!(line.contains(kind), "{line}");
     assert!(log.contains("task 21") && !log.contains("#21 "), "a task is called one: {log}");
@@ -135,15 +135,15 @@ fn an_empty_log_says_what_there_is() {
     let folder = Folder::new();
     let trace = folder.file("run.jsonl", TWO_LEADERS);
     for (args, says) in [
-        (&["--peer", "7"][..], "there is no peer `7`; there are: 0, 1, 2"),
+        (&["--peer", "7"][..], "no peer `7` in the trace; available: 0, 1, 2"),
         (
             &["--topic", "vot"],
-            "there is no event of topic `vot`; there are: lock, process, reply, role, rpc, term, test, vote",
+            "no event with topic `vot` in the trace; available: lock, process, reply, role, rpc, term, test, vote",
         ),
-        (&["--task", "4"], "there is no task `4`; there are: 1, 2, 3, 11, 21"),
-        (&["--term", "9"], "there is no event of term `9`; there are: 1, 2"),
-        (&["--peer", "2", "--term", "2"], "no event is all of that at once"),
-        (&["--columns", "--peer", "7"], "there is no peer `7`"),
+        (&["--task", "4"], "no task `4` in the trace; available: 1, 2, 3, 11, 21"),
+        (&["--term", "9"], "no event in term `9` in the trace; available: 1, 2"),
+        (&["--peer", "2", "--term", "2"], "no event matches all filters"),
+        (&["--columns", "--peer", "7"], "no peer `7`"),
     ] {
         let mut all = vec!["log", &trace];
         all.extend(args);
@@ -172,7 +172,7 @@ fn info_counts_what_cannot_be_judged() {
     );
     let run = peerscope(&["info", &trace]);
     assert!(run.out.contains("1 RPC id sent more than once"), "{}", run.out);
-    assert!(run.out.contains("neither ended nor wait for anything that is tracked"), "{}", run.out);
+    assert!(run.out.contains("no recorded exit or tracked wait"), "{}", run.out);
     let info = json(&peerscope(&["info", "--format", "json", &trace]).out);
     assert_eq!(info["rpcs_sent_twice"], 1);
     assert!(info["open_without_wait"].as_u64().is_some_and(|tasks| (1..=3).contains(&tasks)), "{info}");

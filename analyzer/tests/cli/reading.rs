@@ -98,7 +98,7 @@ fn a_folder_is_read_without_what_is_no_trace_there() {
     let problems = problems(&run.out);
     assert_eq!(problems.len(), 2, "{problems:?}");
     for (name, (what, detail)) in ["empty.pscope", "junk.jsonl"].iter().zip(&problems) {
-        assert!(what == "unreadable" && detail.contains(name) && detail.contains("left out"), "{what}: {detail}");
+        assert!(what == "unreadable" && detail.contains(name) && detail.contains("file skipped"), "{what}: {detail}");
     }
     assert_eq!(peerscope(&["check", "--strict", &folder.path("")]).status, 3);
     // Named by somebody, it is an error; and so is a folder of nothing else.
@@ -107,7 +107,7 @@ fn a_folder_is_read_without_what_is_no_trace_there() {
     fs::remove_file(folder.path("a.jsonl")).expect("it is there");
     let run = peerscope(&["check", &folder.path("")]);
     assert_eq!((run.status, &run.out[..]), (2, ""));
-    assert!(run.err.contains("empty.pscope") && run.err.contains("1 more"), "{}", run.err);
+    assert!(run.err.contains("empty.pscope") && run.err.contains("1 similar"), "{}", run.err);
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn a_file_that_is_named_twice_is_read_once() {
         let files = report["traces"].as_array().expect("a list");
         assert_eq!((files.len(), &files[0]["events"]), (1, &17.into()), "{args:?}");
         assert_eq!(run.err.lines().count(), 1, "{args:?}: {}", run.err);
-        assert!(run.err.contains("read once"), "{args:?}: {}", run.err);
+        assert!(run.err.contains("read only once"), "{args:?}: {}", run.err);
     }
 }
 
@@ -168,7 +168,7 @@ fn two_runs_are_not_taken_for_one_in_silence() {
     let one = folder.file("one.jsonl", one_run("2026-01-31T12:00:00Z", "fresh", 0));
     let again = folder.file("again.jsonl", one_run("2026-01-31T12:00:01Z", "fresh", 0));
     let run = peerscope(&["check", "--format", "json", &one, &again]);
-    let detail = format!("peer 0 starts afresh in {one} and {again}: these look like two runs; use --each");
+    let detail = format!("peer 0 starts from scratch in {one} and {again}: these look like two runs; use --each");
     assert_eq!(problems(&run.out), [("unrelated".to_owned(), detail)]);
     assert_eq!(peerscope(&["check", "--strict", &one, &again]).status, 3);
     assert_eq!(problems(&peerscope(&["check", "--each", "--format", "json", &one, &again]).out), []);
@@ -178,7 +178,7 @@ fn two_runs_are_not_taken_for_one_in_silence() {
     assert_eq!(problems(&run.out), [], "it says itself that it goes on with a life");
     let unclear = folder.file("unclear.jsonl", one_run("2026-01-31T14:30:00+01:00", "", 0));
     let said = problems(&peerscope(&["check", "--format", "json", &one, &unclear]).out);
-    assert!(said.len() == 1 && said[0].1.contains("90 minutes lie between them"), "{said:?}");
+    assert!(said.len() == 1 && said[0].1.contains("90 minutes apart"), "{said:?}");
     // A restarted process is the same peer, next incarnation.
     let restarted = folder.file("restarted.jsonl", one_run("2026-01-31T12:30:00Z", "restarted", 1));
     assert_eq!(problems(&peerscope(&["check", "--format", "json", &one, &restarted]).out), []);
@@ -225,7 +225,7 @@ fn kinds_that_nobody_knows_are_noted_and_no_problem() {
     let trace = CLEAN
         .replace(r#"{"ts":40,"#, "{\"ts\":35,\"kind\":\"rolle\"}\n{\"ts\":35,\"kind\":\"\\u001b[2J\"}\n{\"ts\":40,");
     let trace = folder.file("foreign.jsonl", trace);
-    let says = "kind `rolle` is unknown (1 event); it is shown, not judged";
+    let says = "unknown event kind `rolle` (1 event); it is shown but not checked";
     for command in [&["check", "--strict"][..], &["stuck"], &["log"], &["info"]] {
         let mut args = command.to_vec();
         args.push(&trace);
@@ -339,7 +339,7 @@ fn a_peer_of_several_processes_has_as_many_lives() {
 
     let (said, lives) = together(&[process(55_000, &[2], mark), first]);
     assert!(
-        said.len() == 1 && said[0].contains("peer 2 starts in") && said[0].contains("while it still runs in"),
+        said.len() == 1 && said[0].contains("peer 2 starts in") && said[0].contains("while still running in"),
         "{said:?}"
     );
     assert_eq!(lives, [2]);

@@ -20,7 +20,7 @@ fn a_project_says_once_how_its_traces_are_judged() {
     let several = check(&[]);
     assert!(!several.out.contains("[two-leaders-in-term/1]"), "{}", several.out);
     assert!(several.out.contains("[stale-reply-acted-on/1]"), "{}", several.out);
-    assert!(several.err.contains("with the settings of") && several.err.contains("peerscope.toml"), "{}", several.err);
+    assert!(several.err.contains("using settings from") && several.err.contains("peerscope.toml"), "{}", several.err);
 
     // What is left out is told in the report itself, which may be read far from the file.
     folder.file("peerscope.toml", "skip = [\"two-leaders-in-term\", \"stale-reply-acted-on\"]\n");
@@ -41,7 +41,7 @@ fn settings_that_nobody_understands_are_not_passed_over() {
     folder.file("peerscope.toml", "skip = [\n  \"two-leader-in-term\",\n]\n");
     let run = peerscope_in(folder.0.path(), &["check", "run.jsonl"]);
     assert_eq!((run.status, &*run.out), (2, ""));
-    let told = "peerscope.toml:2: there is no detector `two-leader-in-term`; did you mean `two-leaders-in-term`?";
+    let told = "peerscope.toml:2: unknown detector `two-leader-in-term`; did you mean `two-leaders-in-term`?";
     assert!(run.err.contains(told), "{}", run.err);
 }
 
@@ -49,7 +49,7 @@ fn settings_that_nobody_understands_are_not_passed_over() {
 fn each_threshold_is_told_and_can_be_changed() {
     let folder = Folder::new();
     let all = peerscope_in(folder.0.path(), &["explain", "thresholds"]);
-    assert!(all.out.contains("busy-wait.looks = 100\n  how many looks in vain"), "{}", all.out);
+    assert!(all.out.contains("busy-wait.looks = 100\n  minimum number of"), "{}", all.out);
     folder.file("run.jsonl", TWO_LEADERS);
     for (threshold, told) in [
         ("busy-wait.look=3", "unknown threshold `busy-wait.look`"),

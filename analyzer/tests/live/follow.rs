@@ -55,11 +55,11 @@ fn who_waits_is_told_again_when_it_has_changed() {
     stage.shows_waits("run.pscope", 3);
     let mut stuck = Running::start_and_hear_stdout(stage.peerscope(&["stuck", "--follow", "run.pscope"]));
     let report = stuck.says(&marked("join"));
-    assert!(report.contains("circle: 2 tasks of peers 0 and 1 wait for each other"), "{report}");
+    assert!(report.contains("cycle: 2 tasks of peers 0 and 1 wait for each other"), "{report}");
     program.send(libc::SIGKILL);
     // The report on what is left has the words of one that is over.
     let last = stuck.says("problem: cut-off");
-    assert!(last.contains(", 0 not, at ") && last.contains(" since "), "{last}");
+    assert!(last.contains(", 0 not waiting, at ") && last.contains(" since "), "{last}");
     assert_eq!(stuck.ends().0, 1, "tasks waited when it ended");
 }
 

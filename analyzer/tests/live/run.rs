@@ -38,13 +38,13 @@ fn a_program_that_hangs_shows_on_sigquit_who_waits_for_whom() {
         format!(
             "\
 --- peerscope: running ---
-3 tasks wait, 0 not, TIME after the start
+3 tasks wait, 0 not waiting, TIME after the start
 
-circle: 2 tasks of peers 0 and 1 wait for each other, each for the next
+cycle: 2 tasks of peers 0 and 1 wait for each other
 {}
 {}
-behind the circle
-  task `programs::plays` (1) waits for the end of task `mover 0` (2), for TIME at {join}",
+blocked by the cycle
+  task `programs::plays` (1) waits to join task `mover 0` (2), for TIME at {join}",
             mover(first),
             mover(1 - first)
         )
@@ -91,8 +91,8 @@ fn who_handles_a_request_is_part_of_the_picture() {
     stage.shows_waits("traces", 2);
     run.send(libc::SIGQUIT);
     let report = run.says(&marked("handler"));
-    assert!(report.contains("circle: 2 tasks of peers 0 and 1"), "{report}");
-    assert!(report.contains("waits for the reply of Ask to peer 1, handled by task 2"), "{report}");
+    assert!(report.contains("cycle: 2 tasks of peers 0 and 1"), "{report}");
+    assert!(report.contains("waits for the Ask reply from peer 1, handled by task 2"), "{report}");
     assert!(report.contains("task `handler` (2) of peer 1 waits for lock `state`"), "{report}");
 }
 
@@ -267,7 +267,7 @@ fn a_stall_is_told_once_without_being_asked_for() {
     let mut run = Running::start(stage.run(&["-o", "traces", "--stall", "50ms"], "deadlock"));
     let said = run.says(&marked("join"));
     assert!(
-        said.contains("--- peerscope: stalled ---\n") && said.contains("circle: 2 tasks of peers 0 and 1"),
+        said.contains("--- peerscope: stalled ---\n") && said.contains("cycle: 2 tasks of peers 0 and 1"),
         "{said}"
     );
     // Asked for, it is told again; that nothing comes in between shows that it was told once.

@@ -99,7 +99,7 @@ fn a_key_shows_who_waits_and_another_ends_the_program() {
     terminal.types("\x1c");
     terminal.shows("--- peerscope: running ---");
     let report = terminal.shows(&marked("join"));
-    assert!(report.contains("circle: 2 tasks of peers 0 and 1 wait for each other"), "{report}");
+    assert!(report.contains("cycle: 2 tasks of peers 0 and 1 wait for each other"), "{report}");
     assert!(fits(&report), "{report}");
     terminal.types("\x03");
     terminal.shows("next: peerscope check traces");
