@@ -1,4 +1,4 @@
-//! Bugs of well-known programs, each as small as it can be, wrong and repaired: how many does the analyzer find?
+//! A regression suite of published concurrency bugs, each minimized and paired with its fix.
 //!
 //! They are the 103 bugs, 68 blocking and 35 others, that GoBench (Yuan et al., CGO 2021) chose from the histories of nine open-source
 //! programs in Go; its categories go back to Tu et al., "Understanding Real-World Concurrency Bugs in Go" (ASPLOS 2019). Four more,
@@ -9,24 +9,6 @@
 //! cargo test -p peerscope-samples --test recall -- --nocapture                         the figures
 //! cargo run -p peerscope-samples --features kernels -- kernel moby-4951 [--fixed]      one of them, recorded
 //! ```
-//!
-//! | category | kernels | found | without the promise |
-//! |---|---|---|---|
-//! | double lock | 15 | 15 | 15 |
-//! | AB-BA | 7 | 7 | 7 |
-//! | read-write-read | 4 | 4 | 3 |
-//! | channel | 18 | 18 | 0 |
-//! | channel and cancellation | 7 | 7 | 0 |
-//! | condition variable | 5 | 5 | 1 |
-//! | channel and lock | 13 | 13 | 0 |
-//! | wait group | 3 | 3 | 0 |
-//! | data race | 20 | 20 | 20 |
-//! | captured variable | 4 | 4 | 4 |
-//! | misuse | 11 | 11 | 11 |
-//! | all | 107 | 107 | 61 |
-//!
-//! One run each, in which the bug is made to show; repaired, none gives any finding. The promise is that the trace shows all
-//! threads of the program. Without it somebody else might still send or notify, and the other 46 are told as suspicions.
 
 mod ab_ba;
 mod cancellation;

@@ -1,6 +1,6 @@
 //! The native stacks of the programs that run, as a debugger sees them: where in the code each thread is, down to the libraries.
 //!
-//! No trace has them, since nothing that a program does to its own threads is harmless ("Decisions" in ARCHITECTURE.md). A debugger
+//! No trace has them, since nothing that a program does to its own threads is harmless (see `docs/design/analyzer.md`). A debugger
 //! stops the program from outside for as long as it looks, so it does that only for those who ask. Threads carry the names that
 //! the report gives to their tasks, as far as the system keeps those.
 
