@@ -42,7 +42,8 @@ fn raft_text(event: Event<'_>) -> Option<String> {
         Body::TermChange(_) => format!("moves to term {}", event.term()?),
         Body::Vote(body) => format!("votes for {}{}", named_peer(event, body.candidate), in_term(event)),
         Body::LogAppend(body) => match (body.first, body.entries.map(|entries| entries.len() as u64)) {
-            (Some(first), Some(0 | 1) | None) => format!("appends entry {first}"),
+            (_, Some(0)) => "appends no entries".into(),
+            (Some(first), Some(1) | None) => format!("appends entry {first}"),
             (Some(first), Some(count)) => format!("appends entries {first} to {}", first.0.saturating_add(count - 1)),
             (None, _) => "appends entries".into(),
         },

@@ -305,6 +305,7 @@ fn what_tasks_share_is_told_in_plain_words() {
         (r#""kind":"once.pass","once":1"#, "finds initialization 1 done"),
         (r#""kind":"task.wake","by":7"#, "is woken by task 7"),
         (r#""kind":"persist","durable_term":34,"vote":-1"#, "persists term 34, votedFor none"),
+        (r#""kind":"log.append","first":1,"entries":[]"#, "appends no entries"),
     ];
     let lines = told.iter().enumerate().map(|(ts, (event, _))| format!("{{\"ts\":{ts},\"task\":1,{event}}}\n"));
     let trace = trace_from_jsonl(&lines.collect::<String>());
