@@ -1,5 +1,6 @@
 //! Files that are torn, empty, hostile or not there: a message, never a panic, and what can be shown is shown.
 
+use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -21,6 +22,7 @@ fn walk(viewer: &mut Viewer) {
 fn every_97th_truncation_of_a_trace_is_shown_or_refused() {
     let folder = Folder::new();
     let mut opened = 0;
+    let mut walked = HashSet::new();
     for length in (0..TWO_LEADERS_PSCOPE.len()).step_by(97) {
         let torn = folder.file("torn.pscope", &TWO_LEADERS_PSCOPE[..length]);
         let mut viewer = Viewer::open(&[&torn], None);
@@ -33,7 +35,12 @@ fn every_97th_truncation_of_a_trace_is_shown_or_refused() {
             }
             None => assert!(viewer.app().message().is_some(), "{length} bytes"),
         }
-        walk(&mut viewer);
+        // Most lengths load the same events with the same problems, and one walk covers them all.
+        let run = viewer.app().loaded.as_ref().map(|loaded| &loaded.run);
+        let problems: Vec<_> = run.iter().flat_map(|run| run.problems()).map(|problem| problem.kind.name()).collect();
+        if walked.insert((run.map(|run| run.trace().len()), problems)) {
+            walk(&mut viewer);
+        }
     }
     assert!(opened > 0, "some truncations can be shown");
 }

@@ -334,7 +334,7 @@ fn one_line_leads_anywhere_by_its_name() {
     assert_eq!(finding.map(|finding| finding.id.as_str()), Some(FINDINGS[1]));
     assert!(!app.state.palette, "it is gone when it has led somewhere");
     viewer.press(Key::G);
-    viewer.0.get_by_role(Role::TextInput).type_text("keys");
+    viewer.0.get_by_role(Role::TextInput).type_text("shortcuts");
     viewer.0.run_ok();
     viewer.press(Key::Enter);
     assert!(viewer.app().state.help, "commands are called by their titles");
@@ -357,7 +357,7 @@ fn who_waits_for_whom_is_shown_at_the_moment_of_what_is_selected() {
     viewer.press(Key::Num4);
     viewer.press(Key::N);
     viewer.press(Key::N);
-    assert!(viewer.0.query_all_by_label_contains("in a circle: those can never go on").next().is_some());
+    assert!(viewer.0.query_all_by_label_contains("in a deadlock cycle").next().is_some());
     let waits: Vec<_> = viewer.0.query_all_by_label_contains("task 22").collect();
     assert!(!waits.is_empty(), "the task that waits for its own lock has a box");
     viewer.press(Key::Num4);

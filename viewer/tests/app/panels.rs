@@ -40,7 +40,7 @@ fn statistics_lead_to_what_they_count() {
     click(&mut viewer, "1 call of 20 µs to 50 µs");
     assert_eq!(selected(&viewer).as_deref(), Some("rpc.send of 0"));
     assert_eq!(viewer.app().state.found.len(), 1, "it is marked");
-    click(&mut viewer, "state  908 µs in 1 wait unfinished; the longest 908 µs, while task 22 of peer 2 had it");
+    click(&mut viewer, "state  908 µs in 1 wait (unfinished); the longest 908 µs, while task 22 of peer 2 held it");
     assert_eq!(selected(&viewer).as_deref(), Some("lock.wait of 2"));
     let (state, loaded) = (&viewer.app().state, viewer.app().loaded.as_ref().expect("it is open"));
     assert_eq!(state.lane.map(|lane| loaded.scene.lanes[lane].label.as_str()), Some("state"));
@@ -79,7 +79,10 @@ fn what_is_selected_is_copied_as_text() {
         copied(viewer).expect("something is copied")
     };
     let finding = copy(&mut viewer);
-    assert!(finding.starts_with("error [stale-reply-acted-on/1]\n") && finding.contains("fix: "), "{finding}");
+    assert!(
+        finding.starts_with("error [stale-reply-acted-on/1] raft.rs:60\n") && finding.contains("fix: "),
+        "{finding}"
+    );
     viewer.press(Key::Period);
     let event = copy(&mut viewer);
     assert!(event.starts_with('#') && event.contains("\n  peer: 0\n"), "{event}");
@@ -104,10 +107,10 @@ fn a_source_that_cannot_be_opened_is_copied_and_it_is_said_why() {
     };
     let (why, copied) = refused(Key::J, "vim");
     assert_eq!(copied, "src/lib.rs:1");
-    assert_eq!(why, "`vim` needs a terminal, which the viewer cannot provide; src/lib.rs:1 is copied");
+    assert_eq!(why, "`vim` needs a terminal, which the viewer cannot provide; copied src/lib.rs:1 to the clipboard");
     let (why, copied) = refused(Key::J, "code");
     assert_eq!(copied, "../Cargo.toml:1");
-    assert!(why.starts_with("there is no such file below the folder"), "{why}");
+    assert!(why.starts_with("source file not found"), "{why}");
 }
 
 #[test]

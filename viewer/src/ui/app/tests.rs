@@ -125,7 +125,7 @@ fn a_load_that_fails_after_its_outline_leaves_that_and_says_so() {
     harness.state_mut().attempt.again = true;
     harness.state_mut().take_in(whole());
     harness.run();
-    assert!(harness.query_by_label_contains("were not read").is_none());
+    assert!(harness.query_by_label_contains("were not loaded").is_none());
 }
 
 #[test]

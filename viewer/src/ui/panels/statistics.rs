@@ -253,7 +253,7 @@ fn text(ui: &Ui, lock: &Contended) -> LayoutJob {
     put(&format!("  {} in {waits}", length(lock.waited)), 12.0, palette.text());
     let endless = match lock.endless {
         0 => String::new(),
-        count if count == lock.waits => " unfinished".to_owned(),
+        count if count == lock.waits => " (unfinished)".to_owned(),
         count => format!(", {} unfinished", names::grouped(count)),
     };
     let holder = lock.holder.as_ref().map(|holder| format!(", while {holder} held it")).unwrap_or_default();
