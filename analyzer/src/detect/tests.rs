@@ -8,7 +8,7 @@ mod cut_short;
 mod etcd;
 mod examples;
 mod gaps;
-mod hangs;
+pub(super) mod hangs;
 mod limits;
 mod locks;
 mod losses;

@@ -122,7 +122,10 @@ impl Values {
             let name = match &expression[..] {
                 [TokenTree::Ident(variable)] if is_position(&name) => plain(&variable.to_string()).to_owned(),
                 _ if is_position(&name) => {
-                    return Err(Failure(span, format!("argument {name} is not used in the template; name it to record it as a field")));
+                    return Err(Failure(
+                        span,
+                        format!("argument {name} is not used in the template; name it to record it as a field"),
+                    ));
                 }
                 _ => name,
             };

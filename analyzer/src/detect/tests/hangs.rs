@@ -7,12 +7,12 @@ use crate::read::{Problem, ProblemKind};
 use crate::testing::trace_from_jsonl;
 
 /// The process was alive 5 s after it started.
-const LATER: &str = r#""stopped_at":5000000000,"stopped_why":"observed""#;
+pub(crate) const LATER: &str = r#""stopped_at":5000000000,"stopped_why":"observed""#;
 const TICKER: &str = "99 sleep; 99 sleep; 99 sleep";
 
 /// Checks the root errors of a killed run. Events are `TASK KIND FIELD=VALUE...`, separated by semicolons.
 #[track_caller]
-fn assert_roots(meta: &str, events: &str, expected: &[&str]) {
+pub(crate) fn assert_roots(meta: &str, events: &str, expected: &[&str]) {
     let mut lines = vec![format!(r#"{{"peerscope":1,"unit":"ns","meta":{{{meta}}}}}"#)];
     for (ts, event) in events.split(';').enumerate() {
         let words: Vec<_> = event.split_whitespace().collect();
@@ -110,4 +110,10 @@ fn a_task_that_is_no_ticker_may_be_a_sender_that_has_not_sent_yet() {
     assert_roots(LATER, &format!("{seeded}; 3 sleep"), &[]);
     assert_roots(LATER, &format!("{seeded}; 3 task.begin; {TICKER}"), &[]);
     assert_roots(r#""census_at":5000000000,"census_untracked":1"#, seeded, &[]);
+}
+
+#[test]
+fn a_broadcast_that_woke_others_is_lost_to_a_later_waiter() {
+    let woken = "1 sem.new sem=s permits=0; 2 sem.wait sem=s; 1 sem.release sem=s n=1; 1 sem.release sem=s n=0";
+    assert_roots(LATER, &format!("{woken}; 2 sem.acquire sem=s; 2 task.end; 1 sem.wait sem=s"), &["lost-wakeup"]);
 }

@@ -121,7 +121,12 @@ impl Notify {
     /// As [`Notify::notify_waiters`](::tokio::sync::Notify::notify_waiters).
     #[track_caller]
     pub fn notify_waiters(&self) {
-        self.gives(Seen::here(), self.waiters.now());
+        let waiters = self.waiters.now();
+        if waiters > 0 {
+            self.gives(Seen::here(), waiters);
+        }
+        // A release of no permits records that nothing is stored for later waiters.
+        self.gives(Seen::here(), 0);
         self.inner.notify_waiters();
     }
 

@@ -86,6 +86,7 @@ fn a_notify_that_comes_too_early_is_kept_and_one_to_all_is_not() {
             "sem.wait sem=1 n=1",
             "sem.acquire sem=1 n=1 outcome=cancelled",
             "sem.release sem=1 n=1",
+            "sem.release sem=1 n=0",
         ]
     );
     assert_eq!(sem(2), ["sem.wait sem=1 n=1", "sem.acquire sem=1 n=1"]);

@@ -76,7 +76,7 @@ fn unheard(facts: &Facts<'_>, wait: &Wait, notify: EventId) -> Finding {
     );
     let fix = "create the `notified()` future before checking the condition, or use `notify_one` or a `watch` channel, which store the signal";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, wait.begin, title, fix);
-    finding.witness(notify, format!("{} notifies while no task waits", words.author(notify)));
+    finding.witness(notify, format!("{} notifies only the tasks that already wait", words.author(notify)));
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
     finding.acts = vec![Object::Task(wait.task)];

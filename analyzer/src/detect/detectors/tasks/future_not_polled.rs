@@ -63,3 +63,14 @@ fn report(facts: &Facts<'_>, Unpolled { future, grant, instead, victim }: &Unpol
     finding.acts = vec![Object::Task(future.task), Object::Task(victim.task), Object::Hold(*grant)];
     finding
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::detect::tests::hangs::{LATER, assert_roots};
+
+    #[test]
+    fn two_futures_that_queue_for_a_busy_lock_are_not_hung() {
+        let queued = "1 lock.new lock=m awaited=true; 1 lock.acquire lock=m; 2 task.poll by=9; 2 lock.wait lock=m; 2 lock.wait lock=m";
+        assert_roots(LATER, &format!("{queued}; 2 task.pend; 1 sleep"), &[]);
+    }
+}

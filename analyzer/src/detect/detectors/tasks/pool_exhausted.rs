@@ -62,3 +62,19 @@ fn report(facts: &Facts<'_>, waits: &[Wait], holds: &[EventId]) -> Finding {
     finding.acts = waits.iter().map(|wait| Object::Task(wait.task)).collect();
     finding
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::detect::tests::hangs::{LATER, assert_roots};
+
+    #[test]
+    fn a_task_that_waits_for_the_result_of_an_exhausted_pool_is_a_consequence() {
+        let events = "1 sem.new sem=s permits=1; 1 sem.acquire sem=s; 2 chan.recv chan=c; 1 sem.wait sem=s";
+        assert_roots(LATER, events, &["pool-exhausted"]);
+    }
+
+    #[test]
+    fn a_pool_whose_holder_sleeps_is_only_busy() {
+        assert_roots(LATER, "1 sem.new sem=s permits=1; 1 sem.acquire sem=s; 2 sem.wait sem=s; 1 sleep", &[]);
+    }
+}

@@ -65,7 +65,9 @@ pub(super) fn collect(facts: &Facts<'_>) -> Rounds {
     }
     one_way(trace).into_iter().for_each(|exchange| collector.add(exchange));
     let mut rounds = collector.rounds;
-    let records_replies = trace.count_of(&[Kind::RpcReturn]) > 0 || trace.can_say(Kind::MsgRecv, "msg");
+    // If every call is still in its handler, as in a deadlock, no reply is missing.
+    let all_pending = trace.count_of(&[Kind::RpcReply]) == 0 && !facts.wait_graph().cycles().is_empty();
+    let records_replies = all_pending || trace.count_of(&[Kind::RpcReturn]) > 0 || trace.can_say(Kind::MsgRecv, "msg");
     for (senders, incomplete) in
         [(&mut rounds.leaders, &mut rounds.incomplete_appends), (&mut rounds.candidates, &mut rounds.incomplete_votes)]
     {

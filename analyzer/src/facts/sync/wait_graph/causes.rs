@@ -79,7 +79,12 @@ impl WaitGraph {
         let specific = self.stuck.iter().filter(has_reason).map(|stuck| stuck.wait);
         let specific =
             specific.chain(causes.knots.iter().map(|knot| knot[0])).chain(causes.missed.iter().map(|missed| missed.0));
-        for wait in specific.filter(|wait| is_hung(wait.task)) {
+        // A pool is a cause in itself if one of its holders waits for another permit.
+        let nested = causes.exhausted.iter().filter_map(|(waits, holds)| {
+            let holders: FxHashSet<_> = holds.iter().filter_map(|hold| facts.trace().event(*hold).task()).collect();
+            waits.iter().copied().find(|wait| holders.contains(&wait.task))
+        });
+        for wait in specific.chain(nested).filter(|wait| is_hung(wait.task)) {
             causes.culprits.entry(facts.trace().tasks().scope(wait.task)).or_insert(wait.task);
         }
         self.causes = causes;
