@@ -98,7 +98,14 @@ impl Settings {
     /// they name alone runs, whatever the file leaves out.
     pub fn under(mut self, mut options: Options) -> Settings {
         let mut file = std::mem::take(&mut self.options);
-        file.skip.retain(|name| !options.only.contains(name));
+        // Naming a detector or family overrides the file's skip of it, or of the family that contains it.
+        let contains = |skipped: &str, wanted: &str| {
+            registry::DETECTORS
+                .iter()
+                .filter(|detector| detector.matches(wanted))
+                .all(|detector| detector.matches(skipped))
+        };
+        file.skip.retain(|skipped| !options.only.iter().any(|wanted| contains(skipped, wanted)));
         options.skip.append(&mut file.skip);
         options.deny.append(&mut file.deny);
         options.predict |= file.predict;
@@ -236,6 +243,19 @@ mod tests {
         std::fs::write(folder.path().join(FILE), text).expect("a file");
         let error = Settings::nearest(folder.path()).expect_err(text).to_string();
         error.rsplit(std::path::MAIN_SEPARATOR).next().expect("a name").to_owned()
+    }
+
+    #[test]
+    fn only_overrides_the_skip_of_a_whole_family() {
+        let runs = |skip: &str, only: &str| {
+            let options = Options { skip: vec![skip.into()], ..Options::default() };
+            let asked = Options { only: vec![only.into()], ..Options::default() };
+            Settings { options, ..Settings::default() }
+                .under(asked)
+                .options
+                .selects(registry::find("double-vote").unwrap())
+        };
+        assert!(runs("raft", "double-vote") && !runs("double-vote", "raft"));
     }
 
     #[test]
