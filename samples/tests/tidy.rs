@@ -1,7 +1,10 @@
 //! The invariants of ARCHITECTURE.md that a test can see.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use peerscope_analyzer::detect::registry::DETECTORS;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace is above its member")
@@ -37,7 +40,11 @@ fn code(text: &str) -> impl Iterator<Item = (usize, &str)> {
 /// Says where one of `words` stands in the code of a file below `folder`.
 fn uses(folder: &str, but: &[&str], words: &[&str]) -> Vec<String> {
     let mut found = Vec::new();
-    for (name, text) in sources() {
+    let sources = sources();
+    for path in but.iter().chain([&folder]) {
+        assert!(sources.iter().any(|(name, _)| name.starts_with(path)), "a rule names {path}, which does not exist");
+    }
+    for (name, text) in sources {
         if !name.starts_with(folder) || but.iter().any(|other| name.starts_with(other)) {
             continue;
         }
@@ -63,6 +70,47 @@ fn imports_run_one_way() {
     assert_eq!(uses("analyzer/src/", &guard, &["use peerscope::", "peerscope::", "peerscope_samples"]), NOWHERE);
 }
 
+const LIBRARIES: [&str; 4] = ["trace-macros/src/", "trace-macros/format/src/", "analyzer/src/", "viewer/src/"];
+
+/// The names that follow `root` (`crate::` or a chain of `super::`) in `text`, outside comments, tests and macro bodies.
+fn imported(text: &str, root: &str) -> BTreeSet<String> {
+    let text = text.split("mod tests {").next().unwrap();
+    let text = code(text).map(|(_, line)| line).collect::<String>().replace("$crate::", "");
+    let paths = text.split(root).skip(1).flat_map(|rest| match rest.strip_prefix('{') {
+        Some(list) => list.split(';').next().unwrap().split(',').collect(),
+        None => vec![rest],
+    });
+    paths.map(|path| path.trim().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect()).collect()
+}
+
+#[test]
+fn top_level_modules_have_no_import_cycles() {
+    for library in LIBRARIES {
+        let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for (name, text) in sources() {
+            let Some(path) = name.strip_prefix(library).filter(|path| !path.contains("tests")) else { continue };
+            let module = path.split(['/', '.']).next().unwrap().trim_end_matches("_off");
+            let roots = ["crate::".to_owned(), "super::".repeat(path.split('/').count())];
+            let others = roots.iter().flat_map(|root| imported(&text, root)).filter(|other| other != module);
+            imports.entry(module.to_owned()).or_default().extend(others);
+        }
+        assert!(imports.values().flatten().any(|other| imports.contains_key(other)), "no imports found in {library}");
+        while let Some((leaf, _)) = imports.iter().find(|(_, all)| all.iter().all(|it| !imports.contains_key(it))) {
+            imports.remove(&leaf.clone());
+        }
+        assert!(imports.is_empty(), "{library} has a cycle among {imports:?}");
+    }
+}
+
+#[test]
+fn no_source_folder_has_more_than_25_files() {
+    let mut sizes: BTreeMap<String, usize> = BTreeMap::new();
+    for (name, _) in sources().iter().filter(|(name, _)| LIBRARIES.iter().any(|it| name.starts_with(it))) {
+        *sizes.entry(name.rsplit_once('/').unwrap().0.to_owned()).or_default() += 1;
+    }
+    assert!(sizes.values().max().is_some_and(|most| *most <= 25), "{sizes:#?}");
+}
+
 #[test]
 fn only_the_guard_of_tests_links_the_emitter() {
     let of = |package: &str| fs::read_to_string(root().join(package).join("Cargo.toml")).expect("a package");
@@ -71,7 +119,7 @@ fn only_the_guard_of_tests_links_the_emitter() {
     let emitter: Vec<_> =
         built.lines().filter(|line| line.contains("peerscope ") || line.contains(":peerscope\"")).collect();
     assert_eq!(emitter, ["testing = [\"dep:peerscope\"]", "peerscope = { workspace = true, optional = true }"]);
-    assert!(!viewer.contains("\"testing\"") && !analyzer.contains("default = ["), "nobody gets it unasked");
+    assert!(!viewer.contains("\"testing\"") && analyzer.contains("default = [\"cli\"]"), "nobody gets it unasked");
 }
 
 #[test]
@@ -88,7 +136,9 @@ fn detectors_and_facts_know_no_clock_and_no_other_detector() {
     for folder in ["analyzer/src/detect/", "analyzer/src/facts", "analyzer/src/order", "analyzer/src/model"] {
         assert_eq!(uses(folder, &[], &banned), NOWHERE);
     }
-    let others = ["detectors::", "use super::"];
+    let modules = DETECTORS.iter().map(|detector| detector.name.replace('-', "_"));
+    let others: Vec<String> = modules.flat_map(|module| [format!("{module}::"), format!("::{module};")]).collect();
+    let others: Vec<&str> = others.iter().map(String::as_str).collect();
     assert_eq!(uses("analyzer/src/detect/detectors/", &[], &others), NOWHERE);
 }
 
@@ -114,7 +164,7 @@ fn viewer_uses(but: &[&str], words: &[&str]) -> Vec<String> {
 #[test]
 fn one_file_of_the_viewer_names_colours() {
     // Who writes pictures into files takes the colours that others named.
-    let but = ["viewer/src/colors", "viewer/src/raster", "viewer/src/svg"];
+    let but = ["viewer/src/render/colors", "viewer/src/export/raster", "viewer/src/export/svg"];
     let named = ["Color32::", "Rgba::", "Hsva::", "hex_color!", "from_rgb"];
     assert_eq!(viewer_uses(&but, &named), NOWHERE);
 }
@@ -122,7 +172,7 @@ fn one_file_of_the_viewer_names_colours() {
 #[test]
 fn one_file_of_the_viewer_turns_time_into_pixels() {
     // Whoever divides by a span, or makes points of its ends, does what `TimeScale` is for.
-    let but = ["viewer/src/timescale", "viewer/benches/"];
+    let but = ["viewer/src/time/timescale", "viewer/benches/"];
     let by_hand = ["/ self.visible.length()", "visible.begin as f", "visible.end as f", ".begin as f32", "ts() as f32"];
     assert_eq!(viewer_uses(&but, &by_hand), NOWHERE);
 }
@@ -137,20 +187,21 @@ fn the_state_of_the_viewer_changes_by_commands() {
         field.starts_with("state.") && matches!(operator, "=" | "+=" | "-=" | "*=" | "|=" | "&=" | "^=")
     };
     let changed: Vec<_> =
-        viewer_uses(&["viewer/src/state"], &["state."]).into_iter().filter(|line| assigns(line)).collect();
+        viewer_uses(&["viewer/src/control/state"], &["state."]).into_iter().filter(|line| assigns(line)).collect();
     assert_eq!(changed, NOWHERE);
 }
 
 #[test]
 fn the_viewer_judges_without_a_clock() {
     // A bench has one, and what waits for another thread or program.
-    let but = ["viewer/benches/", "viewer/src/app/following.rs", "viewer/src/load", "viewer/src/window.rs"];
+    let but = ["viewer/benches/", "viewer/src/ui/app/following.rs", "viewer/src/input/load", "viewer/src/ui/window.rs"];
     assert_eq!(viewer_uses(&but, &["Instant::now", "SystemTime"]), NOWHERE);
 }
 
 #[test]
 fn every_lane_and_every_panel_has_its_row() {
-    for (list, below) in [("viewer/src/lanes.rs", "viewer/src/lanes/"), ("viewer/src/panels.rs", "viewer/src/panels/")]
+    for (list, below) in
+        [("viewer/src/data/lanes.rs", "viewer/src/data/lanes/"), ("viewer/src/ui/panels.rs", "viewer/src/ui/panels/")]
     {
         let rows = fs::read_to_string(root().join(list)).expect("a list");
         for (name, _) in sources() {
@@ -198,7 +249,10 @@ fn files_stay_short() {
 
 #[test]
 fn nothing_is_left_for_later() {
-    let banned = ["todo!", "unimplemented!", "FIXME", "XXX", "dbg!(", "#[ignore"];
+    for (name, text) in sources() {
+        assert!(!["FIXME", "TODO", "XXX"].iter().any(|marker| text.contains(marker)), "{name} has unfinished work");
+    }
+    let banned = ["todo!", "unimplemented!", "dbg!(", "#[ignore"];
     // CI runs this one.
     let in_ci = |line: &String| line.contains(r#"#[ignore = "needs a display; .ci/run gives it one"]"#);
     let left: Vec<_> = uses("", &[], &banned).into_iter().filter(|line| !in_ci(line)).collect();
@@ -209,9 +263,12 @@ fn nothing_is_left_for_later() {
 
 #[test]
 fn every_detector_and_every_sample_has_its_file() {
-    let detectors = peerscope_analyzer::detect::registry::DETECTORS;
-    for detector in detectors {
-        let file = root().join(format!("analyzer/src/detect/detectors/{}.rs", detector.name.replace('-', "_")));
+    for detector in DETECTORS {
+        let file = root().join(format!(
+            "analyzer/src/detect/detectors/{}/{}.rs",
+            detector.family(),
+            detector.name.replace('-', "_")
+        ));
         let text = fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
         assert!(text.contains("#[cfg(test)]"), "{} has no fixtures", detector.name);
     }

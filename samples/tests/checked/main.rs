@@ -39,7 +39,7 @@ fn a_deadlock_is_told_with_both_locks_and_both_places_and_ends_the_process() {
     for suite in ["hangs::deadlock", "tokio::deadlock"] {
         let ended = Stage::new().run(suite);
         assert!(ended.was_aborted(), "{ended}");
-        assert!(ended.text.contains(&format!("test `suites::{suite}` can never end")), "{ended}");
+        assert!(ended.text.contains(&format!("test `suites::{suite}` is blocked forever")), "{ended}");
         assert!(ended.text.contains("error [deadlock-cycle/1]"), "{ended}");
         for said in ["lock `alice`", "lock `bob`", &marked(suite, "then bob"), &marked(suite, "then alice")] {
             assert!(ended.text.contains(said), "{said} is missing: {ended}");
@@ -53,7 +53,10 @@ fn a_deadlock_is_told_with_both_locks_and_both_places_and_ends_the_process() {
 fn a_test_that_waits_for_itself_is_no_longer_waited_for() {
     let ended = Stage::new().run("hangs::alone");
     assert!(ended.was_aborted(), "{ended}");
-    assert!(ended.text.contains("can never end") && ended.text.contains(&marked("hangs::alone", "waits")), "{ended}");
+    assert!(
+        ended.text.contains("is blocked forever") && ended.text.contains(&marked("hangs::alone", "waits")),
+        "{ended}"
+    );
 }
 
 #[test]
@@ -66,7 +69,7 @@ fn a_panic_is_told_with_what_led_to_it_and_stays_the_only_one() {
 
     let ended = Stage::new().run("panics::for_another_reason");
     assert!(ended.has_failed_in_order(), "{ended}");
-    assert!(ended.text.contains("2 and 2 is 4") && ended.text.contains("nothing that explains it"), "{ended}");
+    assert!(ended.text.contains("2 and 2 is 4") && ended.text.contains("no finding explains"), "{ended}");
     assert_eq!(ended.errors_in(&ended.files[0]), ["test-failed/1"]);
 }
 
@@ -115,7 +118,7 @@ fn the_guard_aborts_only_hung_tests_and_records_why() {
         if !hangs {
             return assert!(ended.has_passed(), "{ended}");
         }
-        assert!(ended.was_aborted() && ended.text.contains("can never end"), "{ended}");
+        assert!(ended.was_aborted() && ended.text.contains("is blocked forever"), "{ended}");
         let stopped = ended.read(&ended.files[0]).sources()[0].header.stopped();
         assert_eq!(stopped.map(|stopped| stopped.why.name()), Some("hang"));
         let errors = ended.errors_in(&ended.files[0]);

@@ -58,9 +58,10 @@ fn errors(events: &str) -> Vec<(&'static str, String)> {
 #[test]
 fn a_truncated_trace_reports_what_a_whole_one_reports_up_to_that_point() {
     const END: &str = r#"{"ts":999999999999,"kind":"process.end","how":"exit 0"}"#;
-    let seeds = std::env::var("PEERSCOPE_PREFIX_SEEDS").map_or(1, |seeds| seeds.parse().expect("a number"));
     let (mut compared, mut missed) = (0, Vec::new());
-    for (seed, (fault, _)) in (0..seeds).flat_map(|seed| raft::Fault::ALL.map(|fault| (seed, fault))) {
+    for (seed, (fault, _)) in
+        (0..u64::from(cases(1).cases)).flat_map(|seed| raft::Fault::ALL.map(|fault| (seed, fault)))
+    {
         let story = raft::run(seed, Some(fault)).story;
         let lines: Vec<_> = story.lines().filter(|line| !line.contains("process.end")).collect();
         let (trace, problems) = trace_and_problems(&[&story]);

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use serde_json::Value;
 
 use crate::detect::detector::Thresholds;
@@ -104,13 +103,8 @@ fn choices() -> impl Strategy<Value = Vec<u8>> {
     proptest::collection::vec(any::<u8>(), 1..100)
 }
 
-/// So many cases, the same each time.
-fn fixed_cases(usual: u32) -> ProptestConfig {
-    ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..cases(usual) }
-}
-
 proptest! {
-    #![proptest_config(fixed_cases(500))]
+    #![proptest_config(cases(500))]
 
     #[test]
     fn of_programs(program in programs(), schedule in schedules(), choices in choices()) {
@@ -124,7 +118,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(fixed_cases(40))]
+    #![proptest_config(cases(40))]
 
     #[test]
     fn of_rafts_with_a_mistake(seed in any::<u16>(), fault in 0..Fault::ALL.len(), choices in choices()) {

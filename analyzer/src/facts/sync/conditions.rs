@@ -8,7 +8,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::facts::state::versions::value;
-use crate::facts::{Facts, Root, Wait, WaitOn};
+use crate::facts::{Facts, Outlook, Root, Wait, WaitOn};
 use crate::model::{ConditionId, Event, EventId, LineId, LockId, VariableId};
 
 /// One notify.
@@ -75,7 +75,7 @@ pub(crate) fn unfinished(facts: &Facts<'_>) -> impl Iterator<Item = (Wait, Condi
     let gives_up =
         |wait: &Wait| facts.wait_graph().of(wait.task).is_some_and(|stuck| stuck.root == Root::Sleeping(wait.task));
     let waits = facts.waits().unfinished().filter_map(|wait| Some((wait, condition(&wait)?)));
-    waits.filter(move |(wait, _)| !gives_up(wait) && !crate::detect::chains::is_idle(facts, wait.task))
+    waits.filter(move |(wait, _)| !gives_up(wait) && facts.outlook(facts.wait_graph(), wait.task) != Outlook::Idle)
 }
 
 /// A variable that a task looked at.

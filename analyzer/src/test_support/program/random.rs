@@ -156,11 +156,9 @@ fn programs_of(phrase: impl Strategy<Value = Vec<Deed>>) -> impl Strategy<Value 
 
 /// How many cases a test runs: the `usual` number, or what `PROPTEST_CASES` says.
 pub(crate) fn cases(usual: u32) -> ProptestConfig {
-    if std::env::var_os("PROPTEST_CASES").is_some() {
-        ProptestConfig::default()
-    } else {
-        ProptestConfig::with_cases(usual)
-    }
+    let default = ProptestConfig::default();
+    let cases = if std::env::var_os("PROPTEST_CASES").is_some() { default.cases } else { usual };
+    ProptestConfig { cases, rng_seed: proptest::test_runner::RngSeed::Fixed(1), failure_persistence: None, ..default }
 }
 
 /// Whom a run lets go on, one number a step; when they are used up, the first who can.

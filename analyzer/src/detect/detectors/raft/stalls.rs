@@ -1,8 +1,5 @@
 //! What the Raft liveness detectors share: counting rounds, the severity of a stall, witness text and coverage gaps.
 
-#[cfg(test)]
-pub(crate) mod script;
-
 use std::collections::BTreeMap;
 
 use peerscope_format::value::Term;

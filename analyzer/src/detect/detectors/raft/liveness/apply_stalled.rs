@@ -159,7 +159,7 @@ mod tests {
     use serde_json::json;
 
     use super::DETECTOR;
-    use crate::detect::detectors::raft::stalls::script::{Script, expect};
+    use crate::test_support::script::{Script, expect};
 
     fn apply_one_of_two(run: &mut Script) {
         run.elect(0, 1..=2);

@@ -241,7 +241,7 @@ mod tests {
     use serde_json::json;
 
     use super::DETECTOR;
-    use crate::detect::detectors::raft::stalls::script::{Script, expect};
+    use crate::test_support::script::{Script, expect};
 
     fn replicate(run: &mut Script) {
         run.elect(0, 1..=2);

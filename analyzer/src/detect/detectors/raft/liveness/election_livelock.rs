@@ -304,7 +304,7 @@ fn held_up(facts: &Facts<'_>, vote: EventId, terms: RangeInclusive<Term>) -> Vec
 mod tests {
     use serde_json::json;
 
-    use crate::detect::detectors::raft::stalls::script::expect;
+    use crate::test_support::script::expect;
     use crate::testing::verdict::check;
 
     const END: &str = r#"{"ts":99999,"kind":"process.end","how":"exit 0"}"#;

@@ -232,7 +232,7 @@ mod tests {
     use serde_json::json;
 
     use super::DETECTOR;
-    use crate::detect::detectors::raft::stalls::script::{Script, expect};
+    use crate::test_support::script::{Script, expect};
 
     fn snapshot(run: &mut Script) {
         run.call(0, 1, "InstallSnapshot", json!({"last_index": 3}), Some(json!({})));

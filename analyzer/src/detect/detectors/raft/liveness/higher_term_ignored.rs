@@ -76,7 +76,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::DETECTOR;
-    use crate::detect::detectors::raft::stalls::script::expect;
+    use crate::test_support::script::expect;
 
     #[test]
     fn the_leader_never_steps_down() {

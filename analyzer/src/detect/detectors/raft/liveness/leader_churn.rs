@@ -208,7 +208,7 @@ mod tests {
     use serde_json::json;
 
     use super::DETECTOR;
-    use crate::detect::detectors::raft::stalls::script::{Script, expect};
+    use crate::test_support::script::{Script, expect};
 
     /// Six leaders in a row send two heartbeats each.
     fn churn(run: &mut Script, then: impl Fn(&mut Script)) {

@@ -325,7 +325,7 @@ fn tell_row(facts: &Facts<'_>, peer: PeerId, row: &[(EventId, EventId)], count: 
 mod tests {
     use serde_json::json;
 
-    use crate::detect::detectors::raft::stalls::script::expect;
+    use crate::test_support::script::expect;
     use crate::testing::verdict::check;
 
     const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 0"}"#;

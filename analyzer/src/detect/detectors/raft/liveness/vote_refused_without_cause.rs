@@ -129,7 +129,7 @@ mod tests {
     use serde_json::json;
 
     use super::DETECTOR;
-    use crate::detect::detectors::raft::stalls::script::expect;
+    use crate::test_support::script::expect;
 
     #[test]
     fn voted_for_is_never_cleared() {

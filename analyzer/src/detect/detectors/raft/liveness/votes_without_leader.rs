@@ -125,7 +125,7 @@ mod tests {
     use serde_json::json;
 
     use super::DETECTOR;
-    use crate::detect::detectors::raft::stalls::script::expect;
+    use crate::test_support::script::expect;
 
     #[test]
     fn three_majorities_are_ignored() {

@@ -134,7 +134,7 @@ mod tests {
     use serde_json::json;
 
     use super::DETECTOR;
-    use crate::detect::detectors::raft::stalls::script::{Script, expect};
+    use crate::test_support::script::{Script, expect};
 
     fn start(run: &mut Script) {
         run.elect(0, 1..=1);

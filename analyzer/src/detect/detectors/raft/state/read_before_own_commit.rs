@@ -133,7 +133,7 @@ mod tests {
     use serde_json::json;
 
     use super::DETECTOR;
-    use crate::detect::detectors::raft::stalls::script::{Script, expect};
+    use crate::test_support::script::{Script, expect};
 
     /// Peer 1 inherits two entries, and serves a read when the old leader and it have these commit indexes.
     fn read(run: &mut Script, old: u64, new: u64) {
