@@ -132,7 +132,7 @@ fn a_wrong_call_says_what_would_be_right() {
         (&["run", "no-such-sample"][..], "peerscope-samples list"),
         (&["run", "raft-relock", "--variant", "odd"], "buggy, fixed"),
         (&["sing"], "--help"),
-        (&["list", "--format", "xml"], "text or json"),
+        (&["list", "--format", "xml"], "text, json"),
     ] {
         let call = Command::new(PROGRAM).args(arguments).output().expect("the samples' own program runs");
         let message = String::from_utf8_lossy(&call.stderr).into_owned();
