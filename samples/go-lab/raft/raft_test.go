@@ -1,0 +1,56 @@
+// Replication, persistence and snapshots.
+
+package raft
+
+import "testing"
+
+func TestReplication(t *testing.T) {
+	cfg := make_config(t, 3)
+	defer cfg.cleanup()
+	cfg.begin("a partitioned leader's entries are overwritten")
+	cfg.elect(0)
+	cfg.submit(0, "a")
+	cfg.expect("a")
+	cfg.disconnect(0)
+	cfg.submit(0, "xyz")
+	cfg.elect(1)
+	cfg.submit(1, "bc")
+	cfg.expect("abc")
+	cfg.connect(0)
+	cfg.expect("abc")
+}
+
+func TestPersistence(t *testing.T) {
+	cfg := make_config(t, 3)
+	defer cfg.cleanup()
+	cfg.begin("the log survives a restart of every peer")
+	cfg.elect(0)
+	cfg.submit(0, "ab")
+	cfg.expect("ab")
+	for i := 0; i < cfg.n; i++ {
+		cfg.crash1(i)
+		cfg.start1(i)
+		cfg.connect(i)
+	}
+	cfg.elect(2)
+	cfg.submit(2, "c")
+	cfg.expect("abc")
+}
+
+func TestSnapshot(t *testing.T) {
+	cfg := make_config(t, 3)
+	defer cfg.cleanup()
+	cfg.begin("a lagging follower installs a snapshot and restarts from it")
+	cfg.elect(0)
+	cfg.disconnect(2)
+	cfg.submit(0, "abcd")
+	cfg.expect("abcd")
+	cfg.rafts[0].Snapshot(3, []byte("abc"))
+	cfg.connect(2)
+	cfg.expect("abcd")
+	cfg.crash1(2)
+	cfg.start1(2)
+	cfg.connect(2)
+	cfg.submit(0, "e")
+	cfg.expect("abcde")
+}

@@ -1,0 +1,25 @@
+// Switches: the planted bug, and debug output.
+
+package raft
+
+import (
+	"log"
+	"os"
+)
+
+var bug = os.Getenv("LAB_BUG")
+
+func init() {
+	switch bug {
+	case "", "race", "relock", "lock-across-rpc", "stale-votes":
+	default:
+		log.Fatalf("invalid LAB_BUG `%s`: expected race, relock, lock-across-rpc or stale-votes", bug)
+	}
+}
+
+// DPrintf logs a line if LAB_DEBUG is set.
+func DPrintf(format string, a ...interface{}) {
+	if os.Getenv("LAB_DEBUG") != "" {
+		log.Printf(format, a...)
+	}
+}
