@@ -1,0 +1,3 @@
+module peerscope.local
+
+go 1.20

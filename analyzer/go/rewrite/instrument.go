@@ -1,0 +1,322 @@
+// Instrumentation of functions, go statements and calls.
+
+package main
+
+import (
+	"fmt"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// tracedMethods lists, for each type, the methods of its stand-in in the runtime.
+var tracedMethods = map[string]string{
+	"sync.Mutex":     "Lock Unlock TryLock",
+	"sync.RWMutex":   "Lock Unlock TryLock RLock RUnlock TryRLock",
+	"sync.Cond":      "Wait Signal Broadcast",
+	"sync.WaitGroup": "Add Done Wait Go",
+	"sync.Once":      "Do",
+	"time.Timer":     "Reset Stop",
+	"time.Ticker":    "Reset Stop",
+	"log.Logger":     "Print Printf Println Fatal Fatalf Fatalln",
+}
+
+var debugFunctionName = regexp.MustCompile(`(?i)^(d|debug|log)printf?\d*$|^(debug|dbg|trace|[d]?log|debuglog|logdebug)f?$`)
+
+func listed(words, word string) bool { return strings.Contains(" "+words+" ", " "+word+" ") }
+
+func stripParens(e ast.Expr) ast.Expr {
+	for {
+		paren, ok := e.(*ast.ParenExpr)
+		if !ok {
+			return e
+		}
+		e = paren.X
+	}
+}
+
+type instrumenter struct {
+	*File
+	pkg      *Package
+	isTraced func(*types.Package) bool
+	stack    []ast.Node
+	handled  map[ast.Node]bool // Operations that are cases of a select.
+	function string
+	inDebug  bool
+}
+
+func instrument(p *Package, isTraced func(*types.Package) bool) {
+	for _, f := range p.Files {
+		in := &instrumenter{File: f, pkg: p, isTraced: isTraced, handled: map[ast.Node]bool{}}
+		for _, decl := range f.AST.Decls {
+			in.function, in.inDebug = "init", false
+			ast.Inspect(decl, in.visit)
+		}
+	}
+}
+
+func (in *instrumenter) visit(node ast.Node) bool {
+	if node == nil {
+		in.stack = in.stack[:len(in.stack)-1]
+		return true
+	}
+	switch n := node.(type) {
+	case *ast.FuncDecl:
+		in.declaration(n)
+	case *ast.FuncLit:
+		in.testFunction(n.Type, n.Body)
+	case *ast.GoStmt:
+		in.goStatement(n)
+	case *ast.SelectorExpr:
+		if selection := in.pkg.Info.Selections[n]; selection == nil {
+			in.libraryFunction(n, n.Sel)
+			return false
+		} else if selection.Kind() == types.MethodVal {
+			in.method(n, selection)
+		}
+	case *ast.Ident:
+		in.libraryFunction(n, n)
+	case *ast.CallExpr:
+		if f, ok := in.callee(n).(*types.Func); ok && f.FullName() == "(*testing.M).Run" {
+			in.Wrap(n, "_ps.TestsRan(", ")")
+		}
+	}
+	if !in.pkg.Quiet && !in.handled[node] {
+		in.channelOperation(node)
+	}
+	in.stack = append(in.stack, node)
+	return true
+}
+
+func calleeIdent(call *ast.CallExpr) *ast.Ident {
+	switch fun := stripParens(call.Fun).(type) {
+	case *ast.Ident:
+		return fun
+	case *ast.SelectorExpr:
+		return fun.Sel
+	}
+	return nil
+}
+
+func (in *instrumenter) callee(call *ast.CallExpr) types.Object {
+	return in.pkg.Info.Uses[calleeIdent(call)]
+}
+
+// siteOf returns a site that is named after an expression.
+func (in *instrumenter) siteOf(e ast.Expr) string { return in.namedSite(e.Pos(), types.ExprString(e)) }
+
+func (in *instrumenter) declaration(d *ast.FuncDecl) {
+	in.function = d.Name.Name
+	if d.Body == nil {
+		return
+	}
+	if d.Recv == nil && (in.function == "main" && in.pkg.Name == "main" || in.function == "TestMain" && in.takesOnly(d.Type, "*testing.M")) {
+		in.prepend(d.Body.Lbrace+1, "defer _ps.Main();")
+	}
+	in.testFunction(d.Type, d.Body)
+	format, args := debugParameters(in.pkg.Info.Defs[d.Name])
+	if format == "" || in.pkg.Quiet {
+		return
+	}
+	forwards := false
+	ast.Inspect(d.Body, func(node ast.Node) bool {
+		if call, ok := node.(*ast.CallExpr); ok {
+			inner, _ := debugParameters(in.callee(call))
+			forwards = forwards || inner != "" && in.isTraced(in.callee(call).Pkg())
+		}
+		return true
+	})
+	if in.inDebug = !forwards; in.inDebug {
+		in.Insert(d.Body.Lbrace+1, fmt.Sprintf("_ps.DebugLine(%s, %s);", format, args))
+	}
+}
+
+// debugParameters returns the names of the format and the arguments of a function like DPrintf.
+func debugParameters(object types.Object) (format, args string) {
+	f, ok := object.(*types.Func)
+	if !ok || !debugFunctionName.MatchString(f.Name()) {
+		return "", ""
+	}
+	params := f.Type().(*types.Signature).Params()
+	if params.Len() < 2 {
+		return "", ""
+	}
+	first, rest := params.At(params.Len()-2), params.At(params.Len()-1)
+	if first.Type().String() != "string" || !listed("[]interface{} []any", rest.Type().String()) || first.Name() == "_" || rest.Name() == "_" {
+		return "", ""
+	}
+	return first.Name(), rest.Name()
+}
+
+func (in *instrumenter) takesOnly(t *ast.FuncType, parameter string) bool {
+	return t.Params.NumFields() == 1 && t.Results.NumFields() == 0 && fmt.Sprint(in.pkg.Info.TypeOf(t.Params.List[0].Type)) == parameter
+}
+
+func (in *instrumenter) testFunction(t *ast.FuncType, body *ast.BlockStmt) {
+	if !in.takesOnly(t, "*testing.T") {
+		return
+	}
+	name := "_psT"
+	switch param := t.Params.List[0]; {
+	case len(param.Names) == 0:
+		in.Insert(param.Pos(), name+" ")
+	case param.Names[0].Name == "_":
+		in.Replace(param.Pos(), param.Names[0].End(), name)
+	default:
+		name = param.Names[0].Name
+	}
+	in.prepend(body.Lbrace+1, fmt.Sprintf("defer _ps.Test(%s, %s).Return();", in.Site(t.Pos()), name))
+}
+
+// goStatement turns `go f(x)` into `helper(f)(x)`. The generic helper returns a function with f's
+// parameters, so the arguments are evaluated and converted as before.
+func (in *instrumenter) goStatement(s *ast.GoStmt) {
+	signature, ok := in.pkg.Info.TypeOf(s.Call.Fun).Underlying().(*types.Signature)
+	if _, builtin := in.callee(s.Call).(*types.Builtin); builtin || !ok {
+		return
+	}
+	name, typeArguments := in.function+".func", ""
+	if ident := calleeIdent(s.Call); ident != nil {
+		name = ident.Name
+		if typeArguments, ok = in.inferredTypeArguments(ident); !ok {
+			return // The runtime adopts the goroutine at its first event.
+		}
+	}
+	var typeParams, params, args, results []string
+	for i, n := 0, signature.Params().Len(); i < n; i++ {
+		dots := ""
+		if signature.Variadic() && i == n-1 {
+			dots = "..."
+		}
+		typeParams = append(typeParams, fmt.Sprintf("A%d", i))
+		params = append(params, fmt.Sprintf("a%d %sA%d", i, dots, i))
+		args = append(args, fmt.Sprintf("a%d%s", i, dots))
+	}
+	for i := 0; i < signature.Results().Len(); i++ {
+		results = append(results, fmt.Sprintf("R%d", i))
+	}
+	generic := strings.Join(append(typeParams, results...), ", ")
+	if generic != "" {
+		generic = "[" + generic + " interface{}]"
+	}
+	helper := fmt.Sprintf("_psGo%x_%d", uint32(hashText(in.relative)), len(in.appended))
+	site := in.namedSite(s.Pos(), fmt.Sprintf("%s@%s:%d", name, filepath.Base(in.Path), in.line(s.Pos())))
+	in.Append(fmt.Sprintf("//line %s:%d", in.Path, in.line(s.Pos())))
+	in.Append(fmt.Sprintf("func %s%s(f func(%s) (%s)) func(%[3]s) { return func(%[3]s) { go _ps.Go(%[5]s).Run(func() { f(%s) }) } }",
+		helper, generic, strings.Join(params, ", "), strings.Join(results, ", "), site, strings.Join(args, ", ")))
+	in.Replace(s.Go, s.Go+token.Pos(len("go")), "")
+	in.Wrap(s.Call.Fun, helper+"(", typeArguments+")")
+}
+
+// inferredTypeArguments spells out the type arguments of a generic function, if this file can name them.
+func (in *instrumenter) inferredTypeArguments(function *ast.Ident) (text string, ok bool) {
+	list := in.pkg.Info.Instances[function].TypeArgs
+	if list.Len() == 0 {
+		return "", true
+	}
+	for i := 0; i < list.Len(); i++ {
+		name := types.TypeString(list.At(i), types.RelativeTo(in.pkg.Types))
+		if named, err := types.Eval(in.pkg.Fset, in.pkg.Types, function.Pos(), name); err != nil || !types.Identical(named.Type, list.At(i)) {
+			return "", false
+		}
+		text += name + ","
+	}
+	return "[" + text + "]", true
+}
+
+// tracesLog reports whether a function or method of package log is replaced here.
+func (in *instrumenter) tracesLog(name string) bool {
+	return listed(tracedMethods["log.Logger"], name) && (strings.HasPrefix(name, "Fatal") || !in.inDebug && !in.pkg.Quiet)
+}
+
+// libraryFunction replaces a function of package time, log or os with a method of its site.
+func (in *instrumenter) libraryFunction(e ast.Expr, ident *ast.Ident) {
+	f, ok := in.pkg.Info.Uses[ident].(*types.Func)
+	if !ok || f.Pkg() == nil || f.Type().(*types.Signature).Recv() != nil {
+		return
+	}
+	receiver := in.siteOf(e)
+	switch path := f.Pkg().Path(); {
+	case path == "os" && f.Name() == "Exit", path == "time" && f.Name() == "AfterFunc":
+	case path == "time" && !in.pkg.Quiet && listed("Sleep After Tick NewTimer NewTicker", f.Name()):
+	case path == "log" && in.tracesLog(f.Name()):
+		receiver += ".DefaultLogger()"
+	default:
+		return
+	}
+	in.Replace(e.Pos(), ident.Pos(), receiver+".")
+	in.Append("var _ = " + types.ExprString(e)) // The import must stay in use.
+}
+
+// method wraps the receiver in its stand-in, which also covers defer, go and method values.
+func (in *instrumenter) method(e *ast.SelectorExpr, selection *types.Selection) {
+	name := e.Sel.Name
+	declared := selection.Obj().Type().(*types.Signature).Recv().Type()
+	owner := strings.TrimPrefix(declared.String(), "*")
+	_, standIn, _ := strings.Cut(owner, ".")
+	switch {
+	case listed("testing.common testing.TB", owner) && listed("Log Logf Error Errorf Fatal Fatalf", name):
+		standIn = "Testing"
+	case owner == "log.Logger":
+		if !in.tracesLog(name) {
+			return
+		}
+	case in.pkg.Quiet:
+		return
+	case types.IsInterface(declared) && listed("Lock Unlock", name):
+		standIn = "Locker"
+	case !listed(tracedMethods[owner], name):
+		return
+	}
+	path, receiver := in.embeddedPath(selection)
+	if receiver == nil {
+		in.pkg.Gap(e.Pos(), fmt.Sprintf("`%s` is not traced: its receiver is an unexported field of another package; call it through a method of that package", types.ExprString(e)))
+		return
+	}
+	if standIn == "Locker" && !isLocker(receiver) {
+		return
+	}
+	address := "&"
+	if _, pointer := receiver.Underlying().(*types.Pointer); pointer || types.IsInterface(receiver) {
+		address = ""
+	}
+	in.Wrap(e.X, fmt.Sprintf("%s.%s(%s", in.siteOf(e.X), standIn, address), path+")")
+}
+
+// embeddedPath returns the implicit field selectors that lead to a method's receiver, and its type.
+// The type is nil if this package cannot name the receiver.
+func (in *instrumenter) embeddedPath(selection *types.Selection) (path string, receiver types.Type) {
+	receiver = selection.Recv()
+	reachable := true
+	for _, index := range selection.Index()[:len(selection.Index())-1] {
+		outer := receiver.Underlying()
+		if pointer, ok := outer.(*types.Pointer); ok {
+			outer = pointer.Elem().Underlying()
+		}
+		field := outer.(*types.Struct).Field(index)
+		if field.Pkg().Path() == "testing" {
+			break
+		}
+		// An unexported field can be left out, because its own fields are promoted.
+		if reachable = field.Exported() || field.Pkg() == in.pkg.Types; reachable {
+			path += "." + field.Name()
+		}
+		receiver = field.Type()
+	}
+	if !reachable {
+		return "", nil
+	}
+	return path, receiver
+}
+
+func isLocker(t types.Type) bool {
+	for _, name := range []string{"Lock", "Unlock"} {
+		if method, _, _ := types.LookupFieldOrMethod(t, false, nil, name); method == nil || method.Type().String() != "func()" {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,192 @@
+// Listing, parsing and type checking of packages.
+
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/build"
+	"go/importer"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+)
+
+// listing is a package as `go list` describes it.
+type listing struct {
+	ImportPath, Name, Dir, Export                                string
+	GoFiles, CgoFiles, TestGoFiles, XTestGoFiles, IgnoredGoFiles []string
+	Imports, TestImports, XTestImports                           []string
+}
+
+func concat(lists ...[]string) (all []string) {
+	for _, list := range lists {
+		all = append(all, list...)
+	}
+	return all
+}
+
+func goCommand(dir string, args ...string) ([]byte, error) {
+	var stderr bytes.Buffer
+	command := exec.Command("go", args...)
+	command.Dir, command.Stderr = dir, &stderr
+	out, err := command.Output()
+	if err != nil {
+		return nil, fmt.Errorf("`go %s` failed in %s: %v\n%s", args[0], dir, err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return out, nil
+}
+
+func goList(dir string, args ...string) (all []*listing, err error) {
+	out, err := goCommand(dir, append([]string{"list", "-e"}, args...)...)
+	for decoder := json.NewDecoder(bytes.NewReader(out)); err == nil && decoder.More(); {
+		l := &listing{}
+		err = decoder.Decode(l)
+		all = append(all, l)
+	}
+	return all, err
+}
+
+// loader reads the user's packages and the runtime from source, and all others from export data.
+type loader struct {
+	*project
+	fset     *token.FileSet
+	packages []*listing
+	local    map[string]*listing // By import path and by directory.
+	compiled types.Importer
+}
+
+func newLoader(p *project) (*loader, error) {
+	packages, err := goList(p.root, "-json=ImportPath,Name,Dir,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles,Imports,TestImports,XTestImports", "./...")
+	if err != nil {
+		return nil, err
+	}
+	rt, err := build.ImportDir(p.runtimeDir(), 0)
+	if err != nil {
+		return nil, err
+	}
+	l := &loader{project: p, fset: token.NewFileSet(), packages: packages, local: map[string]*listing{}}
+	l.local[runtimePath] = &listing{ImportPath: runtimePath, Dir: rt.Dir, GoFiles: rt.GoFiles}
+	imports := append(rt.Imports, "testing")
+	for _, pkg := range packages {
+		l.local[pkg.ImportPath], l.local[pkg.Dir] = pkg, pkg
+		imports = append(imports, concat(pkg.Imports, pkg.TestImports, pkg.XTestImports)...)
+	}
+	args, exports := []string{"-export", "-json=ImportPath,Export", "--"}, map[string]string{"C": ""}
+	for _, path := range imports {
+		if _, seen := exports[path]; !seen && l.local[path] == nil && !build.IsLocalImport(path) {
+			args, exports[path] = append(args, path), ""
+		}
+	}
+	dependencies, err := goList(p.root, args...)
+	for _, pkg := range dependencies {
+		exports[pkg.ImportPath] = pkg.Export
+	}
+	l.compiled = importer.ForCompiler(l.fset, "gc", func(path string) (io.ReadCloser, error) {
+		if exports[path] == "" {
+			return nil, fmt.Errorf("it is missing or does not compile")
+		}
+		return os.Open(exports[path])
+	})
+	return l, err
+}
+
+func (l *loader) resolve(path, fromDir string) *listing {
+	if build.IsLocalImport(path) {
+		path = filepath.Join(fromDir, path)
+	}
+	return l.local[path]
+}
+
+// view is a consistent set of type-checked packages.
+type view struct {
+	*loader
+	replaced map[string][]byte // Contents that override those on disk.
+	tested   *listing          // This package is imported with its test files.
+	imported map[*listing]*importResult
+}
+
+type importResult struct {
+	types *types.Package
+	err   error
+}
+
+func (l *loader) newView(replaced map[string][]byte, tested *listing) *view {
+	return &view{l, replaced, tested, map[*listing]*importResult{}}
+}
+
+func (v *view) Import(path string) (*types.Package, error) { return v.ImportFrom(path, v.root, 0) }
+
+func (v *view) ImportFrom(path, dir string, _ types.ImportMode) (*types.Package, error) {
+	pkg := v.resolve(path, dir)
+	if pkg == nil {
+		return v.compiled.Import(path)
+	}
+	result := v.imported[pkg]
+	if result == nil {
+		result = &importResult{err: fmt.Errorf("import cycle")}
+		v.imported[pkg] = result
+		names := concat(pkg.GoFiles, pkg.CgoFiles)
+		if pkg == v.tested {
+			names = concat(names, pkg.TestGoFiles)
+		}
+		var p *Package
+		if p, result.err = v.check(unit{pkg, pkg.ImportPath, names}, nil); result.err == nil {
+			result.types = p.Types
+		}
+	}
+	return result.types, result.err
+}
+
+// unit is a set of files that are compiled together.
+type unit struct {
+	pkg   *listing
+	path  string
+	names []string
+}
+
+func newInfo() *types.Info {
+	return &types.Info{
+		Types:      map[ast.Expr]types.TypeAndValue{},
+		Instances:  map[*ast.Ident]types.Instance{},
+		Defs:       map[*ast.Ident]types.Object{},
+		Uses:       map[*ast.Ident]types.Object{},
+		Implicits:  map[ast.Node]types.Object{},
+		Selections: map[*ast.SelectorExpr]*types.Selection{},
+		Scopes:     map[ast.Node]*types.Scope{},
+	}
+}
+
+// check type-checks a unit, and its function bodies if info is set. The package is nil after a syntax error.
+func (v *view) check(u unit, info *types.Info) (p *Package, err error) {
+	p = &Package{Path: u.path, Dir: u.pkg.Dir, Fset: v.fset, Info: info, Map: v.overrides}
+	var trees []*ast.File
+	for _, name := range u.names {
+		f := &File{Path: filepath.Join(p.Dir, name)}
+		if f.Src = v.replaced[f.Path]; f.Src == nil {
+			if f.Src, err = os.ReadFile(f.Path); err != nil {
+				return nil, err
+			}
+		}
+		f.Src = bytes.TrimPrefix(f.Src, []byte("\uFEFF"))
+		if f.AST, err = parser.ParseFile(v.fset, f.Path, f.Src, parser.ParseComments|parser.SkipObjectResolution); err != nil {
+			return nil, err
+		}
+		f.tokens = v.fset.File(f.AST.Package)
+		f.relative, _ = filepath.Rel(v.dir, f.Path)
+		p.Name, p.Files, trees = f.AST.Name.Name, append(p.Files, f), append(trees, f.AST)
+	}
+	config := types.Config{Importer: v, IgnoreFuncBodies: info == nil, FakeImportC: true, Sizes: types.SizesFor("gc", runtime.GOARCH)}
+	if u.path != runtimePath {
+		config.GoVersion = fmt.Sprintf("go1.%d", v.language)
+	}
+	p.Types, err = config.Check(u.path, v.fset, trees, info)
+	return p, err
+}

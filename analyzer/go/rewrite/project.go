@@ -1,0 +1,163 @@
+// The user's source tree, and how the runtime is added to its build.
+
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+const runtimePath = "peerscope.local/rt"
+
+var (
+	goDirective    = regexp.MustCompile(`(?m)^\s*go\s+1\.(\d+)`)
+	functionStart  = regexp.MustCompile(`(?m)^func .*\{`)
+	relativeImport = regexp.MustCompile(`(?m)^\s*(?:import\s+)?(?:[\w.]+\s+)?"((?:\.\./)+)[^"]*"\s*$`)
+)
+
+type project struct {
+	dir       string // The working directory.
+	root, out string
+	language  int    // The minor version of the language.
+	goMod     []byte // Nil in GOPATH mode.
+	overrides map[string]string
+	env       struct{ GOMOD, GOFLAGS, GOPATH, GOVERSION, GOOS, GOARCH, CGO_ENABLED string }
+}
+
+func findProject(dir string) (*project, error) {
+	p := &project{dir: dir, language: 21}
+	out, err := goCommand(dir, "env", "-json", "GOMOD", "GOFLAGS", "GOPATH", "GOVERSION", "GOOS", "GOARCH", "CGO_ENABLED")
+	if err == nil {
+		err = json.Unmarshal(out, &p.env)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case !listed("linux darwin", p.env.GOOS) || !listed("amd64 arm64", p.env.GOARCH):
+		return nil, fmt.Errorf("cannot trace Go on %s/%s: expected Linux or macOS on amd64 or arm64", p.env.GOOS, p.env.GOARCH)
+	case strings.Contains(p.env.GOFLAGS, "-overlay"):
+		return nil, fmt.Errorf("GOFLAGS already has an -overlay, and Go accepts only one; remove it")
+	case p.env.GOMOD == "" || p.env.GOMOD == os.DevNull:
+		p.root = treeRoot(dir, p.env.GOPATH)
+		return p, os.Setenv("GO111MODULE", "off")
+	}
+	p.root, p.language = filepath.Dir(p.env.GOMOD), 16
+	p.goMod, err = os.ReadFile(p.env.GOMOD)
+	if match := goDirective.FindSubmatch(p.goMod); match != nil {
+		p.language, _ = strconv.Atoi(string(match[1]))
+	}
+	return p, err
+}
+
+// treeRoot returns the directory that holds dir and the packages it imports, if there is no module.
+func treeRoot(dir, gopath string) string {
+	for _, entry := range filepath.SplitList(gopath) {
+		if src := filepath.Join(entry, "src"); filepath.Dir(dir) == src {
+			return src
+		}
+	}
+	root := dir
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		if filepath.Ext(entry.Name()) != ".go" {
+			continue
+		}
+		src, _ := os.ReadFile(filepath.Join(dir, entry.Name()))
+		for _, match := range relativeImport.FindAllSubmatch(src, -1) {
+			if parent := filepath.Join(dir, string(match[1])); len(parent) < len(root) {
+				root = parent
+			}
+		}
+	}
+	return root
+}
+
+// gopath starts with an underscore, so that `./...` skips it if the output is inside the module.
+func (p *project) gopath() string      { return filepath.Join(p.out, "_gopath") }
+func (p *project) runtimeDir() string  { return filepath.Join(p.gopath(), "src", runtimePath) }
+func (p *project) overlayPath() string { return filepath.Join(p.out, "overlay.json") }
+
+// installRuntime copies the runtime and hides its functions from the race detector. The copy is a
+// real directory, because vet and the assembler cannot run in one that exists only in an overlay.
+func (p *project) installRuntime(source string) error {
+	files := map[string][]byte{
+		"go.mod":  []byte("module " + runtimePath + "\n\ngo 1.20\n"),
+		"root.go": []byte(fmt.Sprintf("package rt\n\nfunc init() { sourceRoot, workingDir = %q, %q }\n", p.root+"/", p.dir)),
+	}
+	entries, err := os.ReadDir(source)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if name := entry.Name(); !entry.IsDir() && !strings.HasSuffix(name, "_test.go") {
+			src, err := os.ReadFile(filepath.Join(source, name))
+			if err != nil {
+				return err
+			}
+			files[name] = functionStart.ReplaceAll(src, []byte("//go:norace\n//go:nocheckptr\n$0"))
+		}
+	}
+	installed, _ := os.ReadDir(p.runtimeDir())
+	for _, entry := range installed {
+		if files[entry.Name()] == nil && !strings.HasPrefix(entry.Name(), ".") {
+			os.Remove(filepath.Join(p.runtimeDir(), entry.Name()))
+		}
+	}
+	for name, content := range files {
+		if err := writeIfChanged(filepath.Join(p.runtimeDir(), name), content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *project) writeOverlay(files map[string][]byte) error {
+	if p.goMod != nil {
+		files[p.env.GOMOD] = []byte(fmt.Sprintf("%s\nrequire %s v0.0.0\n\nreplace %[2]s => %q\n", p.goMod, runtimePath, p.runtimeDir()))
+	}
+	replace := map[string]string{}
+	for path, content := range files {
+		if content != nil {
+			replace[path] = filepath.Join(p.out, "_src", strings.TrimPrefix(path, p.root))
+			if err := writeIfChanged(replace[path], content); err != nil {
+				return err
+			}
+		}
+	}
+	overlay, _ := json.Marshal(map[string]interface{}{"Replace": replace})
+	return writeIfChanged(p.overlayPath(), overlay)
+}
+
+// environment returns the variables that make the go command use the overlay.
+func (p *project) environment() []string {
+	flag := "-overlay=" + p.overlayPath()
+	if strings.ContainsAny(flag, " \t") {
+		flag = `"` + flag + `"`
+	}
+	env := []string{"GOFLAGS=" + strings.TrimSpace(p.env.GOFLAGS+" "+flag)}
+	if p.goMod == nil {
+		env = append(env, "GO111MODULE=off", "GOPATH="+strings.TrimPrefix(p.env.GOPATH+":"+p.gopath(), ":"))
+	}
+	return env
+}
+
+// writeIfChanged replaces a file atomically, because another run may be building from it.
+func writeIfChanged(path string, content []byte) error {
+	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, content) {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		return err
+	}
+	temporary := filepath.Join(filepath.Dir(path), fmt.Sprintf(".%d.tmp", os.Getpid()))
+	if err := os.WriteFile(temporary, content, 0o666); err != nil {
+		return err
+	}
+	return os.Rename(temporary, path)
+}

@@ -1,0 +1,289 @@
+// Channel operations and select. Go performs the operations; this file only records around them.
+
+package rt
+
+import (
+	"reflect"
+	"time"
+	"unsafe"
+)
+
+type channelState struct {
+	pairing
+	external, closed bool
+}
+
+var (
+	channelTable objectTable[channelState]
+
+	// nilChannel stands for all nil channels, on which operations block forever.
+	nilChannel = unsafe.Pointer(new(int))
+
+	chanBegin  = [2]*kind{newKind("chan.send", "chan", "select"), newKind("chan.recv", "chan", "select")}
+	chanEnd    = [2]*kind{newKind("chan.sent", "chan", "seq", "select"), newKind("chan.received", "chan", "seq", "select")}
+	chanClosed = [2]*kind{chanEnd[sending].with("outcome", "closed"), chanEnd[receiving].with("outcome", "closed")}
+	chanClose  = newKind("chan.close", "chan")
+)
+
+func (g *G) channel(site *Site, address unsafe.Pointer, capacity int, external bool) *object[channelState] {
+	name := site.Name
+	if address == nil {
+		address, name, external = nilChannel, "nil", false
+	}
+	o, isNew := channelTable.find(address)
+	if isNew {
+		o.state.capacity, o.state.external = uint64(capacity), external
+		g.emit(site, "chan.new", "chan", o.id, "name", name, "capacity", capacity, "external", external)
+	}
+	return o
+}
+
+// Make wraps the creation of a channel. A channel that is first seen elsewhere is external.
+func Make[C any](site *Site, ch C) C {
+	g, capacity := Current(), reflect.ValueOf(ch).Cap()
+	rec.Lock()
+	g.channel(site, dataWord(ch), capacity, false)
+	rec.Unlock()
+	return ch
+}
+
+// Escape wraps a channel that is passed to uninstrumented code, and marks it as external.
+func Escape[C any](site *Site, ch C) C {
+	g, capacity := Current(), reflect.ValueOf(ch).Cap()
+	rec.Lock()
+	if o := g.channel(site, dataWord(ch), capacity, true); !o.state.external && dataWord(ch) != nil {
+		o.state.external = true
+		g.emit(site, "chan.new", "chan", o.id, "capacity", capacity, "external", true)
+	}
+	rec.Unlock()
+	return ch
+}
+
+// Close replaces close.
+func Close[T any](site *Site, ch chan<- T) {
+	g := Current()
+	rec.Lock()
+	if o := g.channel(site, dataWord(ch), cap(ch), true); ch != nil && !o.state.closed {
+		o.state.closed = true
+		g.record(site, chanClose, o.id)
+	}
+	rec.Unlock()
+	close(ch)
+}
+
+// channelOp is a send, a receive or a case of a select.
+type channelOp struct {
+	ticket
+	site      *Site
+	direction direction
+	address   unsafe.Pointer
+	capacity  int
+	ofTime    bool
+	value     interface{}
+
+	// start sets one of these.
+	channel *object[channelState]
+	timer   *object[timerState]
+}
+
+func sendOp[T any](site *Site, ch chan<- T) channelOp {
+	return channelOp{site: site, direction: sending, address: dataWord(ch), capacity: cap(ch)}
+}
+
+func receiveOp[T any](site *Site, ch <-chan T) channelOp {
+	_, ofTime := interface{}(ch).(<-chan time.Time)
+	return channelOp{site: site, direction: receiving, address: dataWord(ch), capacity: cap(ch), ofTime: ofTime}
+}
+
+func (op *channelOp) start(g *G) {
+	if op.ofTime {
+		if o := timerTable.get(addressKey(op.address)); o != nil && o.owner.alive() {
+			op.timer = o
+			return
+		}
+	}
+	op.channel = g.channel(op.site, op.address, op.capacity, true)
+	op.channel.state.start(op.direction, &op.ticket)
+}
+
+func (op *channelOp) block(g *G, selectID uint64) pin {
+	if op.timer != nil {
+		return g.record(op.site, timerWait, op.timer.id, op.timer.state.remaining(), selectID)
+	}
+	return g.record(op.site, chanBegin[op.direction], op.channel.id, selectID)
+}
+
+func (op *channelOp) finish(g *G, selectID uint64, ok bool) {
+	switch {
+	case op.timer != nil:
+		g.record(op.site, timerFire, op.timer.id, selectID)
+	case !ok:
+		op.cancel()
+		g.record(op.site, chanClosed[op.direction], op.channel.id, 0, selectID)
+	case op.channel.state.external:
+		op.cancel()
+		g.record(op.site, chanEnd[op.direction], op.channel.id, 0, selectID)
+	default:
+		g.record(op.site, chanEnd[op.direction], op.channel.id, op.channel.state.finish(op.direction, &op.ticket), selectID)
+	}
+}
+
+func (op *channelOp) cancel() {
+	if op.channel != nil {
+		op.channel.state.cancel(op.direction, &op.ticket)
+	}
+}
+
+// singleOp is an operation outside a select.
+type singleOp struct {
+	channelOp
+	g        *G
+	selectID uint64
+	ok       bool
+}
+
+// begin returns with the recorder locked, so that an operation that does not block is recorded
+// before its partner. It is followed by end, with a blocking operation between wait and resume.
+func (op *singleOp) begin() {
+	rec.Lock()
+	op.start(op.g)
+}
+
+func (op *singleOp) wait() {
+	if op.timer != nil {
+		op.selectID = rec.nextID() // Only a timer in a select counts as a wait.
+	}
+	p := op.block(op.g, op.selectID)
+	op.g.waits = push(op.g.waits, p)
+	rec.Unlock()
+}
+
+func (op *singleOp) resume() { rec.Lock() }
+
+func (op *singleOp) end() {
+	op.finish(op.g, op.selectID, op.ok)
+	rec.Unlock()
+}
+
+// Sender is the left side of a send statement. The value is passed separately, so that it is
+// converted to the element type and takes no part in type inference.
+type Sender[T any] struct {
+	site *Site
+	ch   chan<- T
+}
+
+func Send[T any](site *Site, ch chan<- T) Sender[T] { return Sender[T]{site, ch} }
+
+func (s Sender[T]) Value(value T) {
+	op := &singleOp{channelOp: sendOp(s.site, s.ch), g: Current()}
+	if beforeSend != nil {
+		beforeSend(op.g, s.site, value)
+	}
+	op.begin()
+	defer op.end()
+	select {
+	case s.ch <- value:
+	default:
+		op.wait()
+		defer op.resume()
+		s.ch <- value
+	}
+	op.ok = true
+}
+
+// Recv replaces `<-ch`.
+func Recv[T any](site *Site, ch <-chan T) T {
+	value, _ := RecvOK(site, ch)
+	return value
+}
+
+// RecvOK replaces `<-ch` where it yields two values.
+func RecvOK[T any](site *Site, ch <-chan T) (value T, ok bool) {
+	op := &singleOp{channelOp: receiveOp(site, ch), g: Current()}
+	op.begin()
+	defer op.end()
+	select {
+	case value, op.ok = <-ch:
+	default:
+		op.wait()
+		defer op.resume()
+		value, op.ok = <-ch
+	}
+	return value, op.ok
+}
+
+// Range starts a range loop: it returns the channel and the result of the first receive.
+func Range[T any](site *Site, ch <-chan T) (<-chan T, T, bool) {
+	value, ok := RecvOK(site, ch)
+	return ch, value, ok
+}
+
+// Selection is one execution of a select statement.
+type Selection struct {
+	g     *G
+	id    uint64
+	cases []channelOp
+	ready bool // A case can proceed because of its buffer.
+}
+
+func Select(cases int) *Selection {
+	return &Selection{g: Current(), cases: make([]channelOp, 0, cases)}
+}
+
+func SendCase[T any](s *Selection, site *Site, ch chan<- T) chan<- T {
+	s.cases, s.ready = push(s.cases, sendOp(site, ch)), s.ready || len(ch) < cap(ch)
+	return ch
+}
+
+// CaseValue wraps the value of the latest SendCase.
+func CaseValue[T any](s *Selection, value T) T {
+	s.cases[len(s.cases)-1].value = value
+	return value
+}
+
+func RecvCase[T any](s *Selection, site *Site, ch <-chan T) <-chan T {
+	s.cases, s.ready = push(s.cases, receiveOp(site, ch)), s.ready || len(ch) > 0
+	return ch
+}
+
+// Start is the channel of an extra last case, so it runs after all operands have been evaluated.
+// It returns nil, so that case is never chosen.
+func (s *Selection) Start(blocking bool) <-chan struct{} {
+	rec.Lock()
+	defer rec.Unlock()
+	for i := range s.cases {
+		if op := &s.cases[i]; op.address != nil {
+			op.start(s.g)
+			s.ready = s.ready || op.channel != nil && op.channel.state.closed
+		}
+	}
+	if blocking && !s.ready {
+		s.id = rec.nextID()
+		waits := s.g.waits[:0]
+		for i := range s.cases {
+			if op := &s.cases[i]; op.address != nil {
+				waits = push(waits, op.block(s.g, s.id))
+			}
+		}
+		s.g.waits = waits
+	}
+	return nil
+}
+
+// Chose is the first statement of each case. The index of the default case is -1.
+func (s *Selection) Chose(index int) {
+	rec.Lock()
+	for i := range s.cases {
+		if op := &s.cases[i]; i != index {
+			op.cancel()
+		} else {
+			c := op.channel
+			closed := c != nil && op.direction == receiving && c.state.closed && c.state.drained(&op.ticket)
+			op.finish(s.g, s.id, !closed)
+		}
+	}
+	rec.Unlock()
+	if index >= 0 && s.cases[index].direction == sending && beforeSend != nil {
+		beforeSend(s.g, s.cases[index].site, s.cases[index].value)
+	}
+}

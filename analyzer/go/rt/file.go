@@ -1,0 +1,177 @@
+// The memory-mapped trace file. The grammar is in trace-macros/format/src/wire.rs.
+
+package rt
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+	"unsafe"
+)
+
+const (
+	fileHead    = 4096
+	chunkHead   = 64
+	chunkSize   = 256 << 10
+	maxFileSize = 4 << 30
+
+	lostEventsOffset = 24
+	newestOffset     = 44
+	censusOffset     = 3072
+
+	committedOffset  = 48
+	sealedOffset     = 52
+	payloadCRCOffset = 56
+
+	eventChunk      = 1
+	definitionChunk = 2
+	slotChunk       = 3
+)
+
+var (
+	littleEndian = binary.LittleEndian
+	emptyChunk   [chunkSize]byte
+)
+
+//go:linkname nanotime runtime.nanotime
+func nanotime() int64
+
+type traceFile struct {
+	fd      int
+	mapped  []byte
+	chunks  uint32
+	full    bool
+	started int64
+}
+
+type chunk struct {
+	bytes []byte
+	used  int
+}
+
+// tracePath expands the value of PEERSCOPE_TRACE.
+func tracePath(pattern string) string {
+	if info, err := os.Stat(pattern); strings.HasSuffix(pattern, "/") || err == nil && info.IsDir() {
+		pattern = filepath.Join(pattern, "%n.%p.pscope")
+	}
+	return strings.NewReplacer("%%", "%", "%p", strconv.Itoa(os.Getpid()), "%n", filepath.Base(os.Args[0])).Replace(pattern)
+}
+
+// create opens and locks the file. The lock shows readers that the process is alive.
+func (f *traceFile) create(path string) (err error) {
+	if err = os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		return err
+	}
+	if f.fd, err = syscall.Open(path, syscall.O_RDWR|syscall.O_CREAT|syscall.O_CLOEXEC, 0o666); err != nil {
+		return err
+	}
+	// A reader holds the lock briefly; another recorder holds it until it exits.
+	for tries := 0; syscall.Flock(f.fd, syscall.LOCK_EX|syscall.LOCK_NB) == syscall.EWOULDBLOCK; tries++ {
+		if tries == 20 {
+			syscall.Close(f.fd)
+			return f.create(fmt.Sprintf("%s.%d.pscope", strings.TrimSuffix(path, ".pscope"), os.Getpid()))
+		}
+		time.Sleep(time.Millisecond)
+	}
+	if err = syscall.Ftruncate(f.fd, 0); err != nil {
+		return err
+	}
+	f.started = nanotime()
+	if _, err = syscall.Pwrite(f.fd, encodeFileHead(), 0); err != nil {
+		return err
+	}
+	f.mapped, err = syscall.Mmap(f.fd, 0, maxFileSize, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+	return err
+}
+
+func encodeFileHead() []byte {
+	const bodyOffset = 128
+	host, _ := os.Hostname()
+	fields := Fields{"tick", "ns", "clock", "monotonic", "one_writer", true, "host", host, "pid", os.Getpid(),
+		"start", time.Now().UTC().Format(time.RFC3339Nano)}
+	if boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil {
+		fields = append(fields, "boot", strings.TrimSpace(string(boot)))
+	}
+	head := make([]byte, fileHead)
+	body := encoder{bytes: head[bodyOffset:censusOffset]}
+	body.value(fields)
+	copy(head, "\x89PScope\n")
+	littleEndian.PutUint32(head[8:], 3)
+	littleEndian.PutUint32(head[12:], chunkSize)
+	littleEndian.PutUint32(head[16:], uint32(body.n))
+	littleEndian.PutUint32(head[20:], checksum(head[8:20], body.bytes[:body.n]))
+	return head
+}
+
+func checksum(first, second []byte) uint32 {
+	raceDisable()
+	defer raceEnable()
+	return crc32.Update(crc32.ChecksumIEEE(first), crc32.IEEETable, second)
+}
+
+// publish stores a word after everything that was written before it.
+func publish(at []byte, value uint32) {
+	raceDisable()
+	atomic.StoreUint32((*uint32)(unsafe.Pointer(&at[0])), value)
+	raceEnable()
+}
+
+// grow adds a chunk. It writes zeros first, so that a full disk is an error here and not a SIGBUS later.
+func (f *traceFile) grow(role uint32, ts uint64) (chunk, bool) {
+	offset := fileHead + int(f.chunks)*chunkSize
+	if f.full = f.full || offset+chunkSize > len(f.mapped); f.full {
+		return chunk{}, false
+	}
+	raceDisable()
+	n, _ := syscall.Pwrite(f.fd, emptyChunk[:], int64(offset))
+	raceEnable()
+	if f.full = n != chunkSize; f.full {
+		return chunk{}, false
+	}
+	bytes := f.mapped[offset : offset+chunkSize]
+	littleEndian.PutUint32(bytes[4:], role)
+	littleEndian.PutUint32(bytes[8:], f.chunks)
+	littleEndian.PutUint64(bytes[16:], uint64(f.chunks))
+	littleEndian.PutUint64(bytes[24:], ts)
+	littleEndian.PutUint64(bytes[32:], ts)
+	if role != eventChunk {
+		copy(bytes[40:44], f.mapped[newestOffset:])
+	}
+	start := append([]byte("PSck"), bytes[4:12]...)
+	littleEndian.PutUint32(bytes[12:], checksum(start, bytes[16:committedOffset]))
+	publish(bytes, littleEndian.Uint32(start))
+	f.chunks++
+	if role != eventChunk {
+		publish(f.mapped[newestOffset:], f.chunks)
+	}
+	return chunk{bytes, chunkHead}, true
+}
+
+func (f *traceFile) countLost() {
+	counter := f.mapped[lostEventsOffset:]
+	littleEndian.PutUint64(counter, littleEndian.Uint64(counter)+1)
+}
+
+// renew seals c and replaces it with an empty chunk.
+func (f *traceFile) renew(c *chunk, role uint32, ts uint64) (ok bool) {
+	if c.bytes != nil {
+		littleEndian.PutUint32(c.bytes[payloadCRCOffset:], checksum(c.bytes[chunkHead:c.used], nil))
+		publish(c.bytes[sealedOffset:], 1)
+	}
+	*c, ok = f.grow(role, ts)
+	return ok
+}
+
+func (c *chunk) free() []byte { return c.bytes[c.used:] }
+
+func (c *chunk) commit(n int) {
+	c.used += n
+	publish(c.bytes[committedOffset:], uint32(c.used-chunkHead))
+}

@@ -1,0 +1,48 @@
+// The state of synchronization objects. It is kept by address, so the user's types are unchanged.
+
+package rt
+
+import "unsafe"
+
+type object[S any] struct {
+	id    uint64
+	owner reference
+	state S
+}
+
+type objectTable[S any] struct {
+	table[*object[S]]
+	sweepAt int
+}
+
+// find returns the object at an address, and whether this is its first use.
+func (t *objectTable[S]) find(address unsafe.Pointer) (o *object[S], isNew bool) {
+	if o = t.get(addressKey(address)); o != nil && o.owner.alive() {
+		return o, false
+	}
+	if t.size >= t.sweepAt {
+		for _, node := range t.nodes() {
+			if !node.value.owner.alive() {
+				t.del(node.key)
+			}
+		}
+		t.sweepAt = t.size + t.size/2 + 256
+	}
+	o = &object[S]{id: rec.nextID(), owner: refer(address)}
+	t.put(addressKey(address), o)
+	return o, true
+}
+
+// declare is find, and records the event k at the first use.
+func (t *objectTable[S]) declare(g *G, site *Site, k *kind, address unsafe.Pointer) *object[S] {
+	o, isNew := t.find(address)
+	if isNew {
+		g.record(site, k, o.id)
+	}
+	return o
+}
+
+// dataWord returns the pointer or channel in an interface, or the address of any other value in it.
+func dataWord(value interface{}) unsafe.Pointer {
+	return (*[2]unsafe.Pointer)(unsafe.Pointer(&value))[1]
+}

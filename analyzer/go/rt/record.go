@@ -1,0 +1,349 @@
+// Events, and the shapes and contexts that they refer to.
+
+package rt
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// Tags of definitions, control records and field encodings.
+const (
+	defineShape   = 2
+	defineContext = 3
+	defineMeta    = 4
+
+	controlContext = 1
+	controlTask    = 3
+	firstShape     = 4
+
+	fieldConstant = 0
+	fieldAny      = 7
+)
+
+// recorder writes all events of the process. Its lock also guards all tasks and objects.
+type recorder struct {
+	hiddenMutex
+	file                traceFile
+	open                bool
+	events, definitions chunk
+	shapes, contexts    uint32
+	ids                 uint64
+	last                stamp
+	sites               table[*Site]
+}
+
+// stamp is everything about an event but its values.
+type stamp struct {
+	ts, task, term uint64
+	context, shape uint32
+}
+
+var rec = newRecorder(os.Getenv("PEERSCOPE_TRACE"))
+
+func newRecorder(pattern string) *recorder {
+	r := &recorder{}
+	if pattern == "" {
+		return r
+	}
+	path := tracePath(pattern)
+	if err := r.file.create(path); err != nil {
+		fmt.Fprintf(os.Stderr, "peerscope: cannot record to %s: %v\n", path, err)
+		return r
+	}
+	r.open = true
+	r.meta("program", filepath.Base(os.Args[0]))
+	r.meta("language", "go")
+	r.meta("monotonic_start", r.file.started)
+	if run := os.Getenv("PEERSCOPE_RUN"); run != "" {
+		r.meta("run", run)
+	}
+	return r
+}
+
+// Enabled reports whether this process has a trace file.
+func Enabled() bool { return rec.file.mapped != nil }
+
+func now() uint64 { return uint64(nanotime() - rec.file.started) }
+
+// NextID returns a number that is unique in the process.
+func NextID() uint64 {
+	rec.Lock()
+	defer rec.Unlock()
+	return rec.nextID()
+}
+
+func (r *recorder) nextID() uint64 {
+	r.ids++
+	return r.ids
+}
+
+// beginDefinition returns an encoder for a definition's body. If the file is full, nothing fits in it.
+func (r *recorder) beginDefinition(tag byte) encoder {
+	if len(r.definitions.free()) < 8*maxText {
+		r.file.renew(&r.definitions, definitionChunk, r.last.ts)
+	}
+	e := encoder{r.definitions.free(), 8}
+	e.byte(tag)
+	return e
+}
+
+func (r *recorder) endDefinition(e encoder) {
+	if e.fits() {
+		littleEndian.PutUint32(e.bytes, uint32(e.n-8))
+		littleEndian.PutUint32(e.bytes[4:], checksum(e.bytes[8:e.n], nil))
+		r.definitions.commit(e.n)
+	}
+}
+
+func (r *recorder) meta(key string, value interface{}) {
+	e := r.beginDefinition(defineMeta)
+	e.text(key)
+	e.value(value)
+	r.endDefinition(e)
+}
+
+// Site is a place in the source. Name describes the object or goroutine that is used there.
+type Site struct {
+	Src, Name string
+	key       uint64
+	shapes    []*eventShape
+}
+
+var (
+	unknownSite Site
+	siteCache   [1 << 14]*Site
+)
+
+// At returns the site whose hash is key. Sites are not variables of the instrumented package,
+// because depending on them would change the order in which its own variables are initialized.
+func At(key uint64, src, name string) *Site {
+	cached := &siteCache[key%uint64(len(siteCache))]
+	if site := *cached; site != nil && site.key == key {
+		return site
+	}
+	rec.Lock()
+	defer rec.Unlock()
+	site := rec.sites.get(key)
+	*cached = site // Only a site from an earlier critical section is safe to read without the lock.
+	if site == nil {
+		site = &Site{Src: src, Name: name, key: key}
+		rec.sites.put(key, site)
+	}
+	return site
+}
+
+// kind is an event kind with its variable and constant fields.
+type kind struct {
+	name      string
+	keys      []string
+	constants Fields
+	named     bool // It has the site's name as a constant.
+}
+
+func newKind(name string, keys ...string) *kind { return &kind{name: name, keys: keys} }
+
+func (k kind) with(constants ...interface{}) *kind {
+	k.constants = constants
+	return &k
+}
+
+func (k kind) withName() *kind {
+	k.named = true
+	return &k
+}
+
+func (k *kind) matches(name string, pairs []interface{}) bool {
+	if k.name != name || len(k.keys) != len(pairs)/2 || k.constants != nil || k.named {
+		return false
+	}
+	for i, key := range k.keys {
+		if key != pairs[2*i].(string) {
+			return false
+		}
+	}
+	return true
+}
+
+type eventShape struct {
+	kind *kind
+	id   uint32
+}
+
+func (e *encoder) constant(key string, value interface{}) {
+	e.text(key)
+	e.byte(fieldConstant)
+	e.value(value)
+}
+
+func (s *Site) shape(k *kind) uint32 {
+	for _, shape := range s.shapes {
+		if shape.kind == k {
+			return shape.id
+		}
+	}
+	id := firstShape + rec.shapes
+	rec.shapes++
+	s.shapes = push(s.shapes, &eventShape{k, id})
+	e := rec.beginDefinition(defineShape)
+	e.varint(uint64(id))
+	e.text(k.name)
+	for _, key := range k.keys {
+		e.text(key)
+		e.byte(fieldAny)
+	}
+	for i := 0; i < len(k.constants); i += 2 {
+		e.constant(k.constants[i].(string), k.constants[i+1])
+	}
+	if k.named && s.Name != "" {
+		e.constant("name", s.Name)
+	}
+	if s.Src != "" {
+		e.constant("src", s.Src)
+	}
+	rec.endDefinition(e)
+	return id
+}
+
+func (s *Site) kindFor(name string, pairs []interface{}) *kind {
+	for _, shape := range s.shapes {
+		if shape.kind.matches(name, pairs) {
+			return shape.kind
+		}
+	}
+	k := newKind(name)
+	for i := 0; i+1 < len(pairs); i += 2 {
+		k.keys = push(k.keys, privateCopy(pairs[i].(string)))
+	}
+	return k
+}
+
+// Scope is the test and the peer incarnation that events belong to.
+type Scope struct {
+	Test          string
+	Cluster, Peer interface{}
+	Inc           int
+	Lab           interface{}
+	term          uint64 // The term plus one; 0 if unknown.
+	id            uint32
+}
+
+// NewScope returns a scope whose term is unknown. An empty test and a nil cluster or peer are unknown too.
+func NewScope(test string, cluster, peer interface{}, inc int) *Scope {
+	return &Scope{Test: test, Cluster: cluster, Peer: peer, Inc: inc}
+}
+
+// SetTerm sets the term of the scope's later events. A negative term is unknown.
+func (s *Scope) SetTerm(term int64) {
+	if term < 0 {
+		term = -1
+	}
+	s.term = uint64(term + 1)
+}
+
+func (s *Scope) context() uint32 {
+	if s.id == 0 {
+		rec.contexts++
+		s.id = rec.contexts
+		var test, inc interface{}
+		if s.Test != "" {
+			test = s.Test
+		}
+		if s.Peer != nil {
+			inc = s.Inc
+		}
+		e := rec.beginDefinition(defineContext)
+		e.varint(uint64(s.id))
+		for _, value := range [...]interface{}{test, s.Cluster, s.Peer, inc, nil} {
+			e.value(value)
+		}
+		rec.endDefinition(e)
+	}
+	return s.id
+}
+
+// write appends an event whose values are numbers, followed by the values of pairs.
+func (g *G) write(site *Site, k *kind, numbers []uint64, pairs []interface{}) stamp {
+	g.waits, g.joining, g.changed = g.waits[:0], nil, true
+	if !rec.open {
+		return stamp{}
+	}
+	scope := g.Scope
+	s := stamp{now(), g.ID, scope.term, scope.context(), site.shape(k)}
+	for !rec.file.full {
+		e := encoder{bytes: rec.events.free()}
+		switched := s.context != rec.last.context || s.term != rec.last.term
+		if switched {
+			e.tagged(controlContext, uint64(s.context))
+			e.varint(s.term)
+		}
+		if switched || s.task != rec.last.task {
+			e.tagged(controlTask, s.task)
+		}
+		e.varint(uint64(s.shape))
+		e.varint(s.ts - rec.last.ts)
+		e.numbers(numbers)
+		for i := 1; i < len(pairs); i += 2 {
+			e.value(pairs[i])
+		}
+		if e.fits() {
+			rec.events.commit(e.n)
+			rec.last = s
+			return s
+		}
+		if e.n > chunkSize-2*chunkHead {
+			break
+		}
+		rec.file.renew(&rec.events, eventChunk, s.ts)
+		rec.last = stamp{ts: s.ts}
+	}
+	rec.file.countLost()
+	return stamp{}
+}
+
+// numbers encodes ids, sequence numbers and durations. Zero means absent.
+func (e *encoder) numbers(numbers []uint64) {
+	for _, n := range numbers {
+		if n == 0 {
+			e.byte(tagNull)
+		} else {
+			e.tagged(tagUnsigned, n)
+		}
+	}
+}
+
+// record is the allocation-free form of emit, for at most three numbers.
+func (g *G) record(site *Site, k *kind, numbers ...uint64) pin {
+	p := pin{stamp: g.write(site, k, numbers, nil), count: len(numbers)}
+	for i, n := range numbers {
+		p.numbers[i] = n
+	}
+	return p
+}
+
+// recordWait records the start of a wait, which the task's next event ends.
+func (g *G) recordWait(site *Site, k *kind, numbers ...uint64) {
+	p := g.record(site, k, numbers...)
+	g.waits = push(g.waits, p)
+}
+
+// emit is Emit for callers that hold the recorder's lock.
+func (g *G) emit(site *Site, name string, pairs ...interface{}) {
+	if site == nil {
+		site = &unknownSite
+	}
+	g.write(site, site.kindFor(name, pairs), nil, pairs)
+}
+
+// Emit records an event with alternating field names and values. The site may be nil.
+func (g *G) Emit(site *Site, name string, pairs ...interface{}) {
+	rec.Lock()
+	g.emit(site, name, pairs...)
+	rec.Unlock()
+}
+
+// Gap records that a part of the program is not covered.
+func Gap(site *Site, text string) {
+	Current().Emit(site, "log", "msg", text, "topic", "coverage", "level", "warn")
+}

@@ -1,0 +1,193 @@
+// Cond, WaitGroup and Once.
+
+package rt
+
+import (
+	"sync"
+	"unsafe"
+)
+
+type conditionState struct {
+	seq     uint64
+	waiters []*G
+}
+
+// conditionWait is a call of Cond.Wait whose wake-up has not been recorded yet.
+type conditionWait struct {
+	cond            *object[conditionState]
+	lock            TracedLock
+	lockID          uint64
+	seq, notifiedAt uint64
+}
+
+var (
+	conditionTable objectTable[conditionState]
+	groupTable     objectTable[int]
+	onceTable      objectTable[struct{}]
+
+	condNew   = newKind("cond.new", "cond").withName()
+	condWait  = newKind("cond.wait", "cond", "lock")
+	condWake  = newKind("cond.wake", "cond", "lock", "seq")
+	groupNew  = newKind("group.new", "group").withName().with("n", 0)
+	groupWait = newKind("group.wait", "group", "now")
+)
+
+// TracedCond stands in for the receiver of one call on a sync.Cond.
+type TracedCond struct {
+	site *Site
+	cond *sync.Cond
+}
+
+func (s *Site) Cond(c *sync.Cond) TracedCond { return TracedCond{s, c} }
+
+func (c TracedCond) Wait() {
+	g := Current()
+	lock, traced := c.site.Locker(c.cond.L).(TracedLock)
+	if !traced {
+		// The methods of a custom Locker record their own events, which would end the wait.
+		c.cond.Wait()
+		return
+	}
+	lock.callHook(beforeRelease, g)
+	rec.Lock()
+	o := conditionTable.declare(g, c.site, condNew, unsafe.Pointer(c.cond))
+	o.state.waiters = push(o.state.waiters, g)
+	g.condition = conditionWait{cond: o, lock: lock, lockID: lock.object(g).id}
+	wait := g.record(c.site, condWait, o.id, g.condition.lockID)
+	lock.release(g)
+	g.waits = push(g.waits, wait)
+	rec.Unlock()
+
+	c.cond.Wait()
+
+	rec.Lock()
+	g.recordWakeup()
+	rec.Unlock()
+	lock.acquired(g, lock.mode.acquire)
+}
+
+func (g *G) recordWakeup() {
+	if w := g.condition; w.cond != nil {
+		w.cond.state.waiters = without(w.cond.state.waiters, g)
+		g.record(w.lock.site, condWake, w.cond.id, w.lockID, w.seq)
+		g.condition = conditionWait{}
+	}
+}
+
+// noteBlockedWakeup records that a notified goroutine is blocked on the mutex inside Cond.Wait.
+func (g *G) noteBlockedWakeup() {
+	w := g.condition
+	if w.seq != 0 && now()-w.notifiedAt > uint64(censusInterval) && len(w.lock.object(g).state.holders) > 0 {
+		g.recordWakeup()
+		g.recordWait(w.lock.site, w.lock.mode.wait, w.lockID)
+	}
+}
+
+func (c TracedCond) Signal() {
+	c.notify(false)
+	c.cond.Signal()
+}
+
+func (c TracedCond) Broadcast() {
+	c.notify(true)
+	c.cond.Broadcast()
+}
+
+func (c TracedCond) notify(all bool) {
+	g := Current()
+	rec.Lock()
+	defer rec.Unlock()
+	o := conditionTable.declare(g, c.site, condNew, unsafe.Pointer(c.cond))
+	o.state.seq++
+	woken := o.state.waiters
+	g.emit(c.site, "cond.notify", "cond", o.id, "all", all, "waiters", len(woken), "seq", o.state.seq)
+	if !all && len(woken) > 1 {
+		woken = woken[:1]
+	}
+	for _, waiter := range woken {
+		waiter.condition.seq, waiter.condition.notifiedAt = o.state.seq, rec.last.ts
+	}
+	o.state.waiters = o.state.waiters[len(woken):]
+}
+
+// TracedGroup stands in for the receiver of one call on a sync.WaitGroup.
+type TracedGroup struct {
+	site  *Site
+	group *sync.WaitGroup
+}
+
+func (s *Site) WaitGroup(w *sync.WaitGroup) TracedGroup { return TracedGroup{s, w} }
+
+func (w TracedGroup) Add(n int) {
+	g := Current()
+	rec.Lock()
+	o := groupTable.declare(g, w.site, groupNew, unsafe.Pointer(w.group))
+	switch o.state += n; {
+	case o.state < 0:
+		o.state = 0 // Either uninstrumented code has added to the group, or Add panics below.
+	case n > 0:
+		g.emit(w.site, "group.add", "group", o.id, "n", n, "now", o.state)
+	case n < 0:
+		g.emit(w.site, "group.done", "group", o.id, "n", -n, "now", o.state)
+	}
+	rec.Unlock()
+	w.group.Add(n)
+}
+
+func (w TracedGroup) Done() { w.Add(-1) }
+
+func (w TracedGroup) Go(body func()) {
+	w.Add(1)
+	go Go(w.site).Run(func() {
+		defer w.doneUnlessPanicking()
+		body()
+	})
+}
+
+func (w TracedGroup) doneUnlessPanicking() {
+	if value := recover(); value != nil {
+		panic(value)
+	}
+	w.Done()
+}
+
+func (w TracedGroup) Wait() {
+	g := Current()
+	rec.Lock()
+	o := groupTable.declare(g, w.site, groupNew, unsafe.Pointer(w.group))
+	if o.state > 0 {
+		g.recordWait(w.site, groupWait, o.id, uint64(o.state))
+	}
+	rec.Unlock()
+	w.group.Wait()
+	g.Emit(w.site, "group.pass", "group", o.id, "now", 0)
+}
+
+// TracedOnce stands in for the receiver of one call on a sync.Once.
+type TracedOnce struct {
+	site *Site
+	once *sync.Once
+}
+
+func (s *Site) Once(o *sync.Once) TracedOnce { return TracedOnce{s, o} }
+
+func (o TracedOnce) Do(body func()) {
+	ran := false
+	o.once.Do(func() {
+		ran = true
+		o.emit("once.begin")
+		defer o.emit("once.end")
+		body()
+	})
+	if !ran {
+		o.emit("once.pass")
+	}
+}
+
+func (o TracedOnce) emit(name string) {
+	g := Current()
+	rec.Lock()
+	defer rec.Unlock()
+	once, _ := onceTable.find(unsafe.Pointer(o.once))
+	g.emit(o.site, name, "once", once.id)
+}

@@ -1,0 +1,262 @@
+// Goroutines: their identity, start, end and panics.
+
+package rt
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"unsafe"
+)
+
+// getg returns the address of the running goroutine's descriptor, which Go reuses after it exits.
+func getg() uint64
+
+//go:linkname profilerLabel runtime/pprof.runtime_getProfLabel
+func profilerLabel() unsafe.Pointer
+
+//go:linkname setProfilerLabel runtime/pprof.runtime_setProfLabel
+func setProfilerLabel(unsafe.Pointer)
+
+// G is a goroutine. Its profiler label points here.
+type G struct {
+	_     [4]uintptr // The profiler reads this as an empty label set.
+	ID    uint64
+	Scope *Scope
+	Lab   interface{}
+
+	descriptor uint64
+	adopted    bool // Uninstrumented code started it, so its end is not seen.
+	site       *Site
+	test       *TestRun
+	joining    *G
+	condition  conditionWait
+
+	first   pin
+	waits   []pin
+	holds   []lockHold
+	slot    []byte
+	changed bool // The slot is out of date.
+}
+
+// Hooks for the lab support. They run without the recorder's lock.
+var (
+	beforeRelease, afterAcquire func(g *G, site *Site, lock unsafe.Pointer)
+	beforeSend                  func(g *G, site *Site, value interface{})
+	onSpawn                     func(parent, child *G)
+	onTestEnd                   func(g *G)
+)
+
+var (
+	tasksByDescriptor, tasksByLabel table[*G]
+	taskCache                       [1 << 12]*G
+	taskCount                       uint64
+
+	processScope = &Scope{}
+	adoptedSite  = &Site{Name: "goroutine of uninstrumented code"}
+
+	taskSpawn = newKind("task.spawn", "child").withName()
+	taskBegin = newKind("task.begin").withName()
+	taskEnd   = newKind("task.end").with("how", "ok")
+
+	mainTask = newTask(&Site{Name: "main"}, nil).attach()
+
+	// The rewriter sets the prefix of the user's files, and the directory that sites are relative to.
+	sourceRoot, workingDir string
+)
+
+func addressKey(p unsafe.Pointer) uint64 { return uint64(uintptr(p)) }
+
+func cachedTask(descriptor uint64) **G { return &taskCache[spread(descriptor)%uint64(len(taskCache))] }
+
+// Current returns the running goroutine.
+func Current() *G {
+	descriptor, label := getg(), profilerLabel()
+	if g := *cachedTask(descriptor); g != nil && unsafe.Pointer(g) == label && g.descriptor == descriptor {
+		return g
+	}
+	rec.Lock()
+	defer rec.Unlock()
+	g := knownTask()
+	if g == nil {
+		g = newTask(adoptedSite, creator()).attach()
+		g.adopted = true
+	}
+	*cachedTask(descriptor) = g
+	return g
+}
+
+func knownTask() *G {
+	if g := tasksByDescriptor.get(getg()); g != nil && (!g.adopted || unsafe.Pointer(g) == profilerLabel()) {
+		return g
+	}
+	return nil
+}
+
+// creator returns the live task whose label a new goroutine has inherited, if any.
+func creator() *G { return tasksByLabel.get(addressKey(profilerLabel())) }
+
+func newTask(site *Site, parent *G) *G {
+	taskCount++
+	g := &G{ID: taskCount, Scope: processScope, site: site}
+	if parent != nil {
+		g.Scope, g.test = parent.Scope, parent.test
+	}
+	return g
+}
+
+// attach makes g the task of the running goroutine.
+func (g *G) attach() *G {
+	g.descriptor = getg()
+	if exited := tasksByDescriptor.get(g.descriptor); exited != nil {
+		exited.detach()
+	}
+	tasksByDescriptor.put(g.descriptor, g)
+	tasksByLabel.put(addressKey(unsafe.Pointer(g)), g)
+	*cachedTask(g.descriptor) = g
+	setProfilerLabel(unsafe.Pointer(g))
+	g.first = g.record(g.site, taskBegin)
+	return g
+}
+
+func (g *G) detach() {
+	g.record(g.site, taskEnd)
+	tasksByDescriptor.del(g.descriptor)
+	tasksByLabel.del(addressKey(unsafe.Pointer(g)))
+	*cachedTask(g.descriptor) = nil
+	g.descriptor = 0
+	g.releaseSlot()
+}
+
+// Go records a go statement. The new goroutine must call Run on the result.
+func Go(site *Site) *G {
+	parent := Current()
+	rec.Lock()
+	child := newTask(site, parent)
+	rec.Unlock()
+	if onSpawn != nil {
+		onSpawn(parent, child)
+	}
+	rec.Lock()
+	parent.record(site, taskSpawn, child.ID)
+	rec.Unlock()
+	return child
+}
+
+// Run runs the body of a new goroutine.
+func (g *G) Run(body func()) {
+	rec.Lock()
+	g.attach()
+	rec.Unlock()
+	returned := false
+	defer g.finish(&returned)
+	body()
+	returned = true
+}
+
+func (g *G) finish(returned *bool) {
+	if !*returned {
+		if site := panicSite(); site != nil {
+			panic(g.crash(site, recover()))
+		}
+	}
+	rec.Lock()
+	g.detach()
+	rec.Unlock()
+}
+
+// callStack returns the frames above its caller's caller.
+func callStack() (stack []runtime.Frame) {
+	var pcs [64]uintptr
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(3, pcs[:])])
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		stack = append(stack, frame)
+	}
+	return stack
+}
+
+func frameSite(frame runtime.Frame) *Site {
+	if relative, err := filepath.Rel(workingDir, frame.File); err == nil {
+		frame.File = relative
+	}
+	src := frame.File + ":" + strconv.Itoa(frame.Line)
+	return At(hashString(src), src, "")
+}
+
+// panicSite returns the innermost line of the user's code in the panic that is running deferred
+// calls, or nil after a return or runtime.Goexit.
+func panicSite() (site *Site) {
+	for _, frame := range callStack() {
+		switch {
+		case site == nil && frame.Function == "runtime.Goexit":
+			return nil
+		case frame.Function == "runtime.gopanic":
+			site = &unknownSite
+		case site != nil && strings.HasPrefix(frame.File, sourceRoot) && !strings.HasPrefix(frame.Function, "peerscope.local/"):
+			return frameSite(frame)
+		}
+	}
+	return site
+}
+
+// crash records a panic that ends the process, and returns its value.
+func (g *G) crash(site *Site, value interface{}) interface{} {
+	how := "panic: " + fmt.Sprint(value)
+	rec.Lock()
+	defer rec.Unlock()
+	g.abortTest(site, how)
+	g.emit(site, "task.end", "how", how)
+	endProcess("panic")
+	return value
+}
+
+func endProcess(how string) {
+	mainTask.emit(nil, "process.end", "how", how)
+	rec.open = false
+}
+
+func recordExit(site *Site, code int, why string) {
+	g := Current()
+	rec.Lock()
+	defer rec.Unlock()
+	g.abortTest(site, why)
+	endProcess("exit " + strconv.Itoa(code))
+}
+
+// Exit replaces os.Exit.
+func (s *Site) Exit(code int) {
+	recordExit(s, code, "the test called os.Exit("+strconv.Itoa(code)+")")
+	os.Exit(code)
+}
+
+var exitStatus int
+
+// TestsRan wraps testing.M.Run, whose result is the exit status if TestMain returns.
+func TestsRan(code int) int {
+	exitStatus = code
+	return code
+}
+
+// Main is deferred by main and TestMain. It does nothing if the program has called them itself.
+func Main() {
+	mains := 0
+	for _, frame := range callStack() {
+		if frame.Function == "main.main" {
+			mains++
+		} else if frame.Function == "runtime.Goexit" {
+			return
+		}
+	}
+	if mains > 1 || Current() != mainTask {
+		return
+	}
+	if site := panicSite(); site != nil {
+		panic(mainTask.crash(site, recover()))
+	}
+	recordExit(nil, exitStatus, "")
+}

@@ -1,0 +1,190 @@
+// Tests, subtests and their failure messages.
+
+package rt
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// TB is the part of testing.TB that is needed here. Importing testing would link it into every program.
+type TB interface {
+	Name() string
+	Failed() bool
+	Helper()
+	Cleanup(func())
+	Log(...interface{})
+	Error(...interface{})
+	Fatal(...interface{})
+}
+
+// TestRun is one run of a top-level test, including its subtests.
+type TestRun struct {
+	name, why string
+	site      *Site // Of the first failure, or else of the function.
+	scope     *Scope
+	ended     bool
+}
+
+// TestTask is the goroutine of a test or subtest.
+type TestTask struct {
+	t         TB
+	g, parent *G
+	topLevel  bool
+}
+
+var (
+	runsOfTest table[int]
+	taskJoin   = newKind("task.join", "child")
+	taskJoined = newKind("task.joined", "child")
+)
+
+// Test is called on entry to each func(*testing.T). It returns nil unless package testing has just
+// started a goroutine for that function.
+func Test(site *Site, t TB) *TestTask {
+	rec.Lock()
+	known := knownTask() != nil
+	rec.Unlock()
+	if known || !onTestGoroutine() {
+		return nil
+	}
+	name := t.Name()
+	task := &TestTask{t: t}
+	t.Cleanup(task.cleanUp)
+
+	rec.Lock()
+	defer rec.Unlock()
+	task.parent = creator()
+	g := newTask(&Site{Src: site.Src, Name: name}, task.parent)
+	task.g, task.topLevel = g, g.test == nil
+	if task.topLevel {
+		id, run := name, runsOfTest.get(hashString(name))+1
+		runsOfTest.put(hashString(name), run)
+		if run > 1 {
+			id += "#" + strconv.Itoa(run)
+		}
+		g.Scope = NewScope(id, nil, nil, 0)
+		g.test = &TestRun{name: name, site: site, scope: g.Scope}
+	}
+	if parent := task.parent; parent != nil {
+		// The parent is blocked in package testing, and cannot record this itself.
+		parent.record(g.site, taskSpawn, g.ID)
+		parent.recordWait(site, taskJoin, g.ID)
+		parent.joining = g
+	}
+	g.attach()
+	if task.topLevel {
+		g.emit(site, "test.begin", "name", name)
+	}
+	return task
+}
+
+func onTestGoroutine() bool {
+	stack := callStack()
+	return len(stack) >= 2 && stack[len(stack)-2].Function == "testing.tRunner"
+}
+
+// Return is deferred by the test function.
+func (task *TestTask) Return() {
+	if task != nil {
+		if site := panicSite(); site != nil {
+			panic(task.g.crash(site, recover()))
+		}
+	}
+}
+
+// cleanUp runs after the test's subtests and its own cleanup functions.
+func (task *TestTask) cleanUp() {
+	g, failed := task.g, task.t.Failed()
+	if task.topLevel && onTestEnd != nil {
+		onTestEnd(g)
+	}
+	rec.Lock()
+	defer rec.Unlock()
+	if task.topLevel {
+		g.endTest(failed)
+	}
+	g.detach()
+	if task.parent != nil && task.parent.joining == g {
+		task.parent.record(g.site, taskJoined, g.ID)
+	}
+}
+
+func (g *G) endTest(failed bool) {
+	run, scope := g.test, g.Scope
+	run.ended, g.Scope = true, run.scope
+	switch {
+	case !failed:
+		g.emit(run.site, "test.end", "name", run.name, "verdict", "pass")
+	case run.why == "":
+		g.emit(run.site, "test.end", "name", run.name, "verdict", "fail")
+	default:
+		g.emit(run.site, "test.end", "name", run.name, "verdict", "fail", "why", run.why)
+	}
+	g.Scope = scope
+}
+
+func (g *G) noteFailure(site *Site, why string) {
+	if g.test != nil && g.test.why == "" {
+		g.test.site, g.test.why = site, why
+	}
+}
+
+// abortTest fails g's test, if it has one, because the process is about to end.
+func (g *G) abortTest(site *Site, why string) {
+	if g.test != nil && !g.test.ended {
+		g.noteFailure(site, why)
+		g.endTest(true)
+	}
+}
+
+// TracedTest stands in for the receiver of one call on a testing.TB.
+type TracedTest struct {
+	site *Site
+	t    TB
+}
+
+func (s *Site) Testing(t TB) TracedTest { return TracedTest{s, t} }
+
+func (t TracedTest) note(level, text string) string {
+	g := Current()
+	text = strings.TrimSuffix(text, "\n")
+	rec.Lock()
+	defer rec.Unlock()
+	g.emit(t.site, "log", "msg", text, "level", level, "topic", "test")
+	if level == "error" {
+		g.noteFailure(t.site, text)
+	}
+	return text
+}
+
+func (t TracedTest) Log(args ...interface{}) {
+	t.t.Helper()
+	t.t.Log(t.note("info", fmt.Sprintln(args...)))
+}
+
+func (t TracedTest) Logf(format string, args ...interface{}) {
+	t.t.Helper()
+	t.t.Log(t.note("info", fmt.Sprintf(format, args...)))
+}
+
+func (t TracedTest) Error(args ...interface{}) {
+	t.t.Helper()
+	t.t.Error(t.note("error", fmt.Sprintln(args...)))
+}
+
+func (t TracedTest) Errorf(format string, args ...interface{}) {
+	t.t.Helper()
+	t.t.Error(t.note("error", fmt.Sprintf(format, args...)))
+}
+
+func (t TracedTest) Fatal(args ...interface{}) {
+	t.t.Helper()
+	t.t.Fatal(t.note("error", fmt.Sprintln(args...)))
+}
+
+func (t TracedTest) Fatalf(format string, args ...interface{}) {
+	t.t.Helper()
+	t.t.Fatal(t.note("error", fmt.Sprintf(format, args...)))
+}

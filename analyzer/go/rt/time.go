@@ -1,0 +1,173 @@
+// Sleeps and timers. The methods of Site replace the functions of package time with the same names.
+
+package rt
+
+import (
+	"time"
+	"unsafe"
+)
+
+type timerState struct{ due, period uint64 }
+
+var (
+	// timerTable is keyed by the timer's channel, or by the timer itself if it has a callback.
+	timerTable objectTable[timerState]
+	// callbacksDue has the due times of AfterFunc timers, by id.
+	callbacksDue table[uint64]
+
+	sleepBegin = newKind("sleep", "for")
+	sleepEnd   = newKind("sleep.end")
+	timerSet   = newKind("timer.set", "timer", "after")
+	timerWait  = newKind("timer.set", "timer", "after", "select")
+	timerFire  = newKind("timer.fire", "timer", "select")
+	timerStop  = newKind("timer.stop", "timer")
+)
+
+// positiveNanos returns at least 1, because 0 is recorded as absent.
+func positiveNanos(d time.Duration) uint64 {
+	if d < 1 {
+		return 1
+	}
+	return uint64(d)
+}
+
+// remaining returns the time until the timer fires next, or 0 if that is unknown.
+func (t timerState) remaining() uint64 {
+	ts := now()
+	switch {
+	case t.due > ts:
+		return t.due - ts
+	case t.period > 0:
+		return t.period - (ts-t.due)%t.period
+	}
+	return 0
+}
+
+// pendingCallbacks counts the timers that will start a goroutine, which could end any wait.
+func pendingCallbacks() int {
+	for _, node := range callbacksDue.nodes() {
+		if node.value+uint64(time.Second) < now() {
+			callbacksDue.del(node.key)
+		}
+	}
+	return callbacksDue.size
+}
+
+func (s *Site) Sleep(d time.Duration) {
+	g := Current()
+	rec.Lock()
+	g.recordWait(s, sleepBegin, positiveNanos(d))
+	rec.Unlock()
+	time.Sleep(d)
+	rec.Lock()
+	g.record(s, sleepEnd)
+	rec.Unlock()
+}
+
+func (s *Site) setTimer(address unsafe.Pointer, d, period time.Duration, hasCallback bool) {
+	g := Current()
+	rec.Lock()
+	defer rec.Unlock()
+	o, _ := timerTable.find(address)
+	o.state = timerState{now() + positiveNanos(d), uint64(period)}
+	if hasCallback && Enabled() {
+		callbacksDue.put(o.id, o.state.due)
+	}
+	g.record(s, timerSet, o.id, positiveNanos(d))
+}
+
+func (s *Site) stopTimer(address unsafe.Pointer) {
+	g := Current()
+	rec.Lock()
+	defer rec.Unlock()
+	o, _ := timerTable.find(address)
+	o.state = timerState{}
+	callbacksDue.del(o.id)
+	g.record(s, timerStop, o.id)
+}
+
+func (s *Site) After(d time.Duration) <-chan time.Time { return s.NewTimer(d).C }
+
+func (s *Site) NewTimer(d time.Duration) *time.Timer {
+	t := time.NewTimer(d)
+	s.setTimer(dataWord(t.C), d, 0, false)
+	return t
+}
+
+func (s *Site) Tick(d time.Duration) <-chan time.Time {
+	if d <= 0 {
+		return nil
+	}
+	return s.NewTicker(d).C
+}
+
+func (s *Site) NewTicker(d time.Duration) *time.Ticker {
+	t := time.NewTicker(d)
+	s.setTimer(dataWord(t.C), d, d, false)
+	return t
+}
+
+type timerCallback struct {
+	site  *Site
+	scope *Scope
+	test  *TestRun
+	body  func()
+}
+
+func (c *timerCallback) run() {
+	rec.Lock()
+	g := newTask(c.site, nil)
+	g.Scope, g.test = c.scope, c.test
+	rec.Unlock()
+	g.Run(c.body)
+}
+
+func (s *Site) AfterFunc(d time.Duration, body func()) *time.Timer {
+	g := Current()
+	t := time.AfterFunc(d, (&timerCallback{s, g.Scope, g.test, body}).run)
+	s.setTimer(unsafe.Pointer(t), d, 0, true)
+	return t
+}
+
+// TracedTimer stands in for the receiver of one call on a time.Timer.
+type TracedTimer struct {
+	site  *Site
+	timer *time.Timer
+}
+
+func (s *Site) Timer(t *time.Timer) TracedTimer { return TracedTimer{s, t} }
+
+func (t TracedTimer) address() unsafe.Pointer {
+	if t.timer.C == nil {
+		return unsafe.Pointer(t.timer)
+	}
+	return dataWord(t.timer.C)
+}
+
+func (t TracedTimer) Reset(d time.Duration) bool {
+	t.site.setTimer(t.address(), d, 0, t.timer.C == nil)
+	return t.timer.Reset(d)
+}
+
+func (t TracedTimer) Stop() bool {
+	t.site.stopTimer(t.address())
+	return t.timer.Stop()
+}
+
+// TracedTicker stands in for the receiver of one call on a time.Ticker.
+type TracedTicker struct {
+	site   *Site
+	ticker *time.Ticker
+}
+
+func (s *Site) Ticker(t *time.Ticker) TracedTicker { return TracedTicker{s, t} }
+
+func (t TracedTicker) Reset(d time.Duration) {
+	t.ticker.Reset(d)
+	t.site.setTimer(dataWord(t.ticker.C), d, d, false)
+}
+
+func (t TracedTicker) Stop() {
+	t.ticker.Stop()
+	t.site.stopTimer(dataWord(t.ticker.C))
+}
