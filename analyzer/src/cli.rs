@@ -1,12 +1,19 @@
 //! The command line: parsing, dispatch and exit statuses. Each command has a module with its `Args` and `run`.
 
+mod analysis;
 mod args;
+#[cfg(unix)]
+mod cache;
+#[cfg(unix)]
+mod captured;
 mod check;
 mod convert;
 mod explain;
 mod export;
 mod follow;
 mod generate;
+#[cfg(unix)]
+mod go;
 mod info;
 mod input;
 mod live;
@@ -24,6 +31,8 @@ mod soak;
 mod stuck;
 #[cfg(unix)]
 mod supervisor;
+#[cfg(unix)]
+mod test;
 mod view;
 
 use std::ffi::OsString;
@@ -84,10 +93,11 @@ impl From<io::Error> for Failure {
 
 const HELP: &str = "\
 Examples:
+  peerscope test -- go test -run 3C
   peerscope run -o traces -- cargo test
   peerscope check traces
 
-Exit status (`run`, `soak`, `stuck` and `view` describe their own):
+Exit status (`test`, `run`, `soak`, `stuck` and `view` describe their own):
   0  no errors found
   1  errors found
   2  invalid arguments or unreadable input
@@ -107,6 +117,8 @@ struct Cli {
 
 #[derive(clap::Subcommand)]
 enum Command {
+    #[cfg(unix)]
+    Test(test::Args),
     Check(check::Args),
     View(view::Args),
     Stuck(stuck::Args),
@@ -151,6 +163,8 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
     let result = match cli.command {
         Command::View(args) if args.wants_help() => Ok(dispatch(&["peerscope", "help", "view"].map(OsString::from))),
         Command::View(args) => view::run(args),
+        #[cfg(unix)]
+        Command::Test(args) => test::run(args),
         Command::Check(args) => check::run(args),
         Command::Stuck(args) => stuck::run(args),
         Command::Log(args) => log::run(args),

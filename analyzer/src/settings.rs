@@ -10,6 +10,9 @@
 //!
 //! [raft]
 //! leader-id = "term,peer"         # a term may have several leaders; the default is "term"
+//!
+//! [go]                            # overrides the state mapping: peerscope test --print-mapping
+//! term = "rf.epoch"
 //! ```
 //!
 //! Command-line options and metadata in the trace override these settings.
@@ -44,6 +47,7 @@ pub struct Settings {
     pub options: Options,
     /// What makes a leader unique, as [`LEADER_ID`] has it.
     leader_id: Option<&'static str>,
+    go_mapping: Vec<(String, String)>,
 }
 
 /// Why settings cannot be used.
@@ -119,6 +123,11 @@ impl Settings {
         self.path.iter().map(|path| format!("using settings from {}", path.display())).collect()
     }
 
+    /// The `[go]` table: pairs of a part of the Raft state and the Go expression that reads it.
+    pub fn go_mapping(&self) -> &[(String, String)] {
+        &self.go_mapping
+    }
+
     /// Adds to `trace` what its program did not say of itself: what kind of Raft it runs.
     pub fn complete(&self, trace: &mut Trace) {
         if let Some(leader_id) = self.leader_id {
@@ -161,8 +170,9 @@ fn parse(text: &str) -> Result<Settings, Wrong> {
             "deny" => options.deny = names(value, &[WARNING])?,
             "thresholds" => thresholds(value, options)?,
             "raft" => settings.leader_id = raft(value)?,
+            "go" => settings.go_mapping = go(value)?,
             other => {
-                let known = "expected predict, skip, deny, [thresholds] or [raft]";
+                let known = "expected predict, skip, deny, [thresholds], [raft] or [go]";
                 return wrong(key.span(), format!("unknown setting `{other}`: {known}"));
             }
         }
@@ -229,6 +239,16 @@ fn raft(value: &Spanned<DeValue<'_>>) -> Result<Option<&'static str>, Wrong> {
         };
     }
     Ok(leader_id)
+}
+
+/// The Go rewriter validates the keys and expressions.
+fn go(value: &Spanned<DeValue<'_>>) -> Result<Vec<(String, String)>, Wrong> {
+    let Some(all) = value.get_ref().as_table() else { return wrong(value.span(), "invalid `go`: expected a table") };
+    let pairs = all.iter().map(|(key, value)| match value.get_ref().as_str() {
+        Some(expression) => Ok((key.get_ref().to_string(), expression.to_owned())),
+        None => wrong(value.span(), format!("invalid `{}` in [go]: expected a quoted Go expression", key.get_ref())),
+    });
+    pairs.collect()
 }
 
 #[cfg(test)]
@@ -301,7 +321,7 @@ mod tests {
     #[test]
     fn what_nobody_understands_is_told_with_its_line() {
         for (text, told) in [
-            ("\nskipp = []", "2: unknown setting `skipp`: expected predict, skip, deny, [thresholds] or [raft]"),
+            ("\nskipp = []", "2: unknown setting `skipp`: expected predict, skip, deny, [thresholds], [raft] or [go]"),
             ("skip = [\n\"busywait\"]", "2: unknown detector `busywait`; did you mean `busy-wait`?"),
             ("skip = \"busy-wait\"", "1: expected a list of names: [\"...\"]"),
             ("deny = [\"error\"]", "1: unknown detector `error`; run `peerscope explain` for a list"),
@@ -314,6 +334,7 @@ mod tests {
             ("[thresholds]\nbusy-wait.looks = \"3\"", "2: invalid `busy-wait.looks`: expected a non-negative integer"),
             ("[raft]\nleader-id = \"peer\"", "2: invalid `leader-id`: expected \"term\" or \"term,peer\""),
             ("[raft]\nleader = 1", "2: unknown setting `leader` in [raft]: expected leader-id"),
+            ("[go]\nterm = 1", "2: invalid `term` in [go]: expected a quoted Go expression"),
         ] {
             assert_eq!(error(text), format!("{FILE}:{told}"));
         }

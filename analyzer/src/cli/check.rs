@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use peerscope_analyzer::read::{self, Reading};
-use peerscope_analyzer::report::{self, Detail, FORMATS, Format, Report};
+use peerscope_analyzer::report::{Detail, FORMATS, Format, Report};
 use peerscope_analyzer::settings::Settings;
 
 use super::selection::Selection;
-use super::{Exit, Failure, input, output, progress};
+use super::{Exit, Failure, analysis, input, output, progress};
 
 const HELP: &str = "\
 Examples:
@@ -86,9 +86,9 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 /// The verdict on `paths` as one run.
 fn check(paths: &[PathBuf], settings: &Settings) -> Result<Report, Failure> {
     let Reading { mut trace, problems, .. } = input::open(paths)?;
-    settings.complete(&mut trace);
-    let say = || format!("checking {} events", trace.len());
-    Ok(progress::told(say, || report::check(&trace, &problems, &settings.options)))
+    let events = trace.len();
+    let say = || format!("checking {events} events");
+    Ok(progress::told(say, || analysis::check(&mut trace, &problems, settings)))
 }
 
 /// The verdicts on all files by themselves, and whether all could be read. What could not is told at once.

@@ -59,6 +59,12 @@ mod unix {
             }
         }
 
+        /// Lets the signals take effect again.
+        pub(crate) fn restore(self) {
+            // SAFETY: the set was initialised by `block`.
+            unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, &raw const self.before, std::ptr::null_mut()) };
+        }
+
         /// The next of them; `None` if none came within `timeout`.
         #[cfg(target_os = "linux")]
         pub(crate) fn wait(&self, timeout: Duration) -> Option<Caught> {

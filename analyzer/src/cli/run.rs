@@ -4,6 +4,7 @@ mod children;
 mod stacks;
 
 use std::ffi::OsString;
+use std::fs::File;
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,7 +14,7 @@ use self::children::{Ended, FETCHED, Family};
 use super::os::{self, Signals};
 use super::place::{self, Place};
 use super::supervisor::Supervisor;
-use super::{Exit, Failure, args, input, live};
+use super::{Exit, Failure, args, go, input, live, selection};
 
 const HELP: &str = "\
 Ctrl-\\ (SIGQUIT) prints the wait-for graph to stderr: what each task waits for, where and for how long, and which \
@@ -49,6 +50,8 @@ pub(super) struct Args {
     /// Add all threads' stacks to each report, using gdb or eu-stack (pauses the program)
     #[arg(long)]
     native_stacks: bool,
+    #[command(flatten)]
+    go: go::Args,
 }
 
 /// The exit status if the program could not be started because of ourselves, because of it, or since there is none.
@@ -58,11 +61,16 @@ const NOT_FOUND: Exit = Exit::Status(127);
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let path = Path::new(&args.command[0]);
+    let instrument = |project: go::Project| project.instrument(&selection::read_settings(None)?);
+    let overlay = args.go.project(&args.command).map(instrument).transpose()?;
     let place = Place::new(args.output.as_deref(), path).map_err(Failure::Input)?;
     let pattern = place.pattern().map_err(Failure::Input)?;
     let signals = Signals::block(FETCHED);
     let mut program = Command::new(path);
     program.args(&args.command[1..]).env("PEERSCOPE_TRACE", pattern).env("PEERSCOPE_RUN", place::mark());
+    if let Some(overlay) = &overlay {
+        overlay.apply(&mut program, &place);
+    }
     if args.native_stacks {
         program.env(stacks::DEBUGGER_VARIABLE, std::process::id().to_string());
     }
@@ -83,6 +91,13 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     }
     let id = family.id();
     let ended = watch(family, &signals, &place, &args);
+    if overlay.is_some() {
+        for races in go::races::convert(&place)? {
+            // Without us, Go would have printed the reports.
+            let _ = File::open(races.with_extension("txt")).and_then(|mut log| io::copy(&mut log, &mut io::stderr()));
+            say(&format!("data races recorded in {}", races.display()));
+        }
+    }
     summarize(&place, id, &ended, begin.elapsed());
     place.leave();
     Ok(Exit::Status(ended.status))

@@ -1,4 +1,4 @@
-//! The options that `check` and `soak` share: which detectors run, and which findings fail the check.
+//! The options that `check`, `test` and `soak` share: which detectors run, and which findings fail the check.
 
 use std::path::PathBuf;
 
@@ -55,7 +55,7 @@ impl Selection {
 }
 
 /// Those at `path`, or else the project's.
-fn read_settings(path: Option<PathBuf>) -> Result<Settings, Failure> {
+pub(super) fn read_settings(path: Option<PathBuf>) -> Result<Settings, Failure> {
     let settings = match path {
         Some(path) if path.as_os_str() == "none" => Ok(Settings::default()),
         Some(path) => Settings::read(&path),

@@ -11,7 +11,7 @@ use std::time::Duration;
 use self::runs::Plan;
 use super::args::{self, Format};
 use super::selection::Selection;
-use super::{Exit, Failure, os, output};
+use super::{Exit, Failure, go, os, output};
 
 const HELP: &str = "\
 Each run's number (1, 2, ...) replaces `{run}` in the program's arguments and is set as PEERSCOPE_SOAK_RUN. \
@@ -62,16 +62,21 @@ pub(super) struct Args {
     #[arg(long, value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
+    go: go::Args,
+    #[command(flatten)]
     selection: Selection,
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let Args { runs, until_failure, stall, time_limit, keep, command: mut arguments, .. } = args;
+    let project = args.go.project(&arguments);
     let program = arguments.remove(0);
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&program)));
     let at_once = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
     let settings = args.selection.settings()?;
-    let plan = Plan { runs, at_once, until_failure, stall, time_limit, folder, keep, settings, program, arguments };
+    let overlay = project.map(|project| project.instrument(&settings)).transpose()?;
+    let plan =
+        Plan { runs, at_once, until_failure, stall, time_limit, folder, keep, settings, overlay, program, arguments };
     let causes = runs::all(&plan)?;
     let exit = match causes.failed() {
         0 if causes.is_interrupted => Exit::Status(128 + os::SIGINT as u8),

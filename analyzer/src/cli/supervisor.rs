@@ -1,8 +1,10 @@
 //! Supervises a recorded command: detects hangs while it runs, and records in its traces when and why it was ended.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use peerscope_analyzer::report::stuck::{Stalls, StuckReport};
@@ -12,6 +14,46 @@ use peerscope_format::wire::{Image, ReadError};
 use super::os::{self, ProcessId};
 use super::place::Place;
 use super::{input, live};
+
+/// How a run ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum End {
+    /// By itself, with this status; as a shell gives it, where a signal ended it.
+    Status(i32),
+    /// We ended it, because a task had been hung for this long.
+    Hung(Duration),
+    /// We ended it after so long.
+    TookTooLong(Duration),
+    /// We ended it after Ctrl-C or another signal.
+    Interrupted,
+}
+
+impl End {
+    /// The value of `end` in JSON output. Scripts match on it, so it keeps its released wording.
+    pub(super) fn json(self) -> String {
+        match self {
+            End::Hung(time) => format!("stood still for {time:?}"),
+            other => other.to_string(),
+        }
+    }
+
+    pub(super) fn of(status: ExitStatus) -> End {
+        use std::os::unix::process::ExitStatusExt as _;
+        let by_signal = || status.signal().map(|signal| 128 + signal);
+        End::Status(status.code().or_else(by_signal).unwrap_or(1))
+    }
+}
+
+impl fmt::Display for End {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            End::Status(status) => write!(f, "exit status {status}"),
+            End::Hung(time) => write!(f, "hung for {time:?}"),
+            End::TookTooLong(time) => write!(f, "took longer than {time:?}"),
+            End::Interrupted => write!(f, "interrupted"),
+        }
+    }
+}
 
 /// Watches the traces of one run. Call [`Supervisor::poll`] regularly; it limits its own share of the CPU.
 pub(super) struct Supervisor {
@@ -47,13 +89,19 @@ impl Supervisor {
     }
 
     /// Kills the process group led by `leader` if the run hangs or has exceeded `time_limit`, and returns the reason.
-    pub(super) fn enforce(&mut self, place: &Place, leader: ProcessId, time_limit: Duration) -> Option<StopReason> {
-        let hang = self.poll(place).map(|_| StopReason::Hang);
-        let why = hang.or((self.begin.elapsed() >= time_limit).then_some(StopReason::TimeLimit))?;
+    pub(super) fn enforce(&mut self, place: &Place, leader: ProcessId, time_limit: Duration) -> Option<End> {
+        let hang = self.poll(place).and(self.stall).map(|stall| (StopReason::Hang, End::Hung(stall)));
+        let is_late = self.begin.elapsed() >= time_limit;
+        let (why, end) = hang.or(is_late.then_some((StopReason::TimeLimit, End::TookTooLong(time_limit))))?;
+        self.kill(place, leader, why);
+        Some(end)
+    }
+
+    /// Kills the process group led by `leader`, and records the reason in its traces.
+    pub(super) fn kill(&mut self, place: &Place, leader: ProcessId, why: StopReason) {
         let files = self.running(place);
         os::kill_group(leader);
         self.record(&files, why);
-        Some(why)
     }
 
     /// Records that a signal has just ended the run. The terminal signals the program and us at once, so this covers every

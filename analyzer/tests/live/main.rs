@@ -11,3 +11,4 @@ mod run;
 mod scenarios;
 mod soak;
 mod terminal;
+mod test_command;

@@ -12,11 +12,11 @@ fn failed_runs_are_grouped_by_their_causes_and_kept() {
     let options = ["-n", "6", "-j", "2", "--stall", "300ms", "-o", "runs", "--format", "json"];
     let done = stage.below("soak", &options, "fails now and then").output().expect("peerscope starts");
     let report: Value = serde_json::from_slice(&done.stdout).expect("JSON");
-    let (own, ended) = (marked("own"), |run: u32, end: &str| json!({"run": run, "end": end}));
+    let (blamed, ended) = (marked("other"), |run: u32, end: &str| json!({"run": run, "end": end}));
     assert_eq!(code(done.status), 1, "{report}");
     let causes = report["causes"].as_array().expect("a list");
     let detectors: Vec<_> = causes.iter().map(|cause| (cause["detector"].clone(), cause["src"].clone())).collect();
-    assert!(detectors.contains(&(json!("deadlock-cycle"), json!(own))), "{report}");
+    assert!(detectors.contains(&(json!("deadlock-cycle"), json!(blamed))), "{report}");
     let of = |detector: Value| &causes.iter().find(|cause| cause["detector"] == detector).expect("a cause")["runs"];
     let stood_still = "stood still for 300ms";
     assert_eq!(*of(json!("deadlock-cycle")), json!([ended(3, stood_still), ended(6, stood_still)]));

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::{self, Write};
 use std::path::PathBuf;
-use std::process::ExitStatus;
 use std::time::Duration;
 
 use peerscope_analyzer::detect::finding::Severity;
@@ -12,47 +11,8 @@ use peerscope_analyzer::report::escape::{Escaped, clip};
 use peerscope_analyzer::report::{self, FindingNote, Options, Report};
 use serde::Serialize;
 
-use super::runs::OUTPUT;
-
-/// How a run ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum End {
-    /// By itself, with this status; as a shell gives it, where a signal ended it.
-    Status(i32),
-    /// We ended it, because a task had been hung for this long.
-    Hung(Duration),
-    /// We ended it after so long.
-    TookTooLong(Duration),
-    /// Somebody wanted to see no more runs.
-    Interrupted,
-}
-
-impl End {
-    /// The value of `end` in JSON output. Scripts match on it, so it keeps its released wording.
-    fn json(self) -> String {
-        match self {
-            End::Hung(time) => format!("stood still for {time:?}"),
-            other => other.to_string(),
-        }
-    }
-
-    pub(super) fn of(status: ExitStatus) -> End {
-        use std::os::unix::process::ExitStatusExt as _;
-        let by_signal = || status.signal().map(|signal| 128 + signal);
-        End::Status(status.code().or_else(by_signal).unwrap_or(1))
-    }
-}
-
-impl fmt::Display for End {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            End::Status(status) => write!(f, "exit status {status}"),
-            End::Hung(time) => write!(f, "hung for {time:?}"),
-            End::TookTooLong(time) => write!(f, "took longer than {time:?}"),
-            End::Interrupted => write!(f, "interrupted"),
-        }
-    }
-}
+use crate::cli::captured::OUTPUT;
+use crate::cli::supervisor::End;
 
 /// What made a run fail, the same for all that fail in the same way.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -240,7 +200,7 @@ fn unfound(end: End) -> (Cause, String) {
 }
 
 fn named(finding: &FindingNote) -> (Cause, String) {
-    let src = finding.witnesses.iter().find_map(|witness| witness.src.clone());
+    let src = finding.src().map(str::to_owned);
     (Cause::Found { detector: finding.detector, src }, finding.title.clone())
 }
 

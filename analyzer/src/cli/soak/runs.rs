@@ -3,7 +3,7 @@
 //! One thread for each run that goes on at the same time starts a process, waits for it and judges its trace. Another one watches
 //! them all, and ends those that stand still. So that all of a run's processes can be ended, each is a process group.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io;
@@ -16,18 +16,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use peerscope_analyzer::read;
-use peerscope_analyzer::report::{self, Report};
+use peerscope_analyzer::report::Report;
 use peerscope_analyzer::settings::Settings;
-use peerscope_format::header::StopReason;
 
-use super::causes::{Causes, End};
+use super::causes::Causes;
+use crate::cli::captured::{OUTPUT, Tail};
+use crate::cli::go::{Overlay, races};
 use crate::cli::os::{self, ProcessId, Signals};
 use crate::cli::place::{self, Place};
-use crate::cli::supervisor::Supervisor;
-use crate::cli::{Failure, progress};
-
-/// What stands in a run's folder beside its traces.
-pub(super) const OUTPUT: &str = "output.txt";
+use crate::cli::supervisor::{End, Supervisor};
+use crate::cli::{Failure, analysis, input, progress};
 
 /// What to run, and how.
 pub(super) struct Plan {
@@ -39,6 +37,7 @@ pub(super) struct Plan {
     pub(super) folder: PathBuf,
     pub(super) keep: bool,
     pub(super) settings: Settings,
+    pub(super) overlay: Option<Overlay>,
     pub(super) program: OsString,
     pub(super) arguments: Vec<OsString>,
 }
@@ -61,6 +60,8 @@ struct Soak<'p> {
     enough: AtomicBool,
     running: Mutex<BTreeMap<usize, Running>>,
     causes: Mutex<Causes>,
+    /// What the Go instrumentation could not cover.
+    gaps: Mutex<BTreeSet<String>>,
 }
 
 /// Does all runs; fewer if somebody ends them.
@@ -78,10 +79,12 @@ pub(super) fn all(plan: &Plan) -> Result<Causes, Failure> {
         begun: AtomicUsize::new(0),
         enough: AtomicBool::new(false),
         running: Mutex::default(),
+        gaps: Mutex::default(),
         causes: Mutex::new(Causes::new(plan.folder.clone())),
     };
     let say = || lock(&soak.causes).so_far(plan.runs);
     let result = progress::told(say, || soak.run(&signals));
+    input::say(&lock(&soak.gaps).iter().map(|gap| format!("not checked: {gap}")).collect::<Vec<_>>());
     // It stays if anything is in it.
     let _ = fs::remove_dir(&plan.folder);
     let mut causes = soak.causes.into_inner().unwrap_or_else(PoisonError::into_inner);
@@ -133,6 +136,9 @@ impl Soak<'_> {
         command.env("PEERSCOPE_TRACE", place.pattern().map_err(Failure::Input)?);
         command.env("PEERSCOPE_RUN", place::mark()).env("PEERSCOPE_SOAK_RUN", number.to_string());
         command.stdin(Stdio::null()).stdout(output.try_clone().map_err(unusable)?).stderr(output);
+        if let Some(overlay) = &plan.overlay {
+            overlay.apply(&mut command, &place);
+        }
         os::prepare(&mut command, signals);
         command.process_group(0);
         let mut child = match command.spawn() {
@@ -156,7 +162,18 @@ impl Soak<'_> {
         if end == End::Interrupted {
             return fs::remove_dir_all(&folder).map_err(unusable);
         }
-        let has_failed = self.judge(number, end, &running.place);
+        if plan.overlay.is_some() && end != End::Status(0) && running.place.files().is_empty() {
+            let tail = Tail::read(&folder);
+            if tail.shows_build_failure() {
+                // Parallel runs fail with the same errors.
+                if !self.enough.swap(true, Relaxed) {
+                    let _ = tail.write(&mut io::stderr());
+                }
+                fs::remove_dir_all(&folder).map_err(unusable)?;
+                return Err(Failure::Input("the build failed; fix the errors above".into()));
+            }
+        }
+        let has_failed = self.judge(number, end, &running.place)?;
         if has_failed && plan.until_failure {
             self.enough.store(true, Relaxed);
         }
@@ -164,17 +181,24 @@ impl Soak<'_> {
     }
 
     /// Whether the run has failed.
-    fn judge(&self, number: usize, end: End, place: &Place) -> bool {
-        let files = place.files();
-        let report = if files.is_empty() { None } else { Some(self.check(&files)) };
-        lock(&self.causes).take(number, end, report, &self.plan.settings.options)
+    fn judge(&self, number: usize, end: End, place: &Place) -> Result<bool, Failure> {
+        let (files, races) = (place.files(), races::convert(place)?);
+        let is_recorded = !files.is_empty() || !races.is_empty();
+        let report = is_recorded.then(|| self.check(&files, &races).map_err(|error| error.to_string()));
+        Ok(lock(&self.causes).take(number, end, report, &self.plan.settings.options))
     }
 
     /// What its traces say; an error if they cannot be read.
-    fn check(&self, files: &[PathBuf]) -> Result<Report, String> {
-        let (mut trace, problems) = read::read(files).map_err(|error| error.to_string())?;
-        self.plan.settings.complete(&mut trace);
-        Ok(report::check(&trace, &problems, &self.plan.settings.options))
+    fn check(&self, files: &[PathBuf], races: &[PathBuf]) -> Result<Report, read::Error> {
+        if self.plan.overlay.is_none() {
+            let (mut trace, problems) = read::read(files)?;
+            return Ok(analysis::check(&mut trace, &problems, &self.plan.settings));
+        }
+        let mut all = Report::default();
+        analysis::check_tests(files, races, &self.plan.settings, &mut |_, report| all.append(report))?;
+        let gaps = all.gaps.iter().filter(|gap| gap.detector == analysis::INSTRUMENTATION);
+        lock(&self.gaps).extend(gaps.map(|gap| gap.why.clone()));
+        Ok(all)
     }
 
     /// Waits a moment, and ends what stands still, or all if somebody wants that.
@@ -192,10 +216,7 @@ impl Soak<'_> {
                 os::kill_group(running.process);
                 Some(End::Interrupted)
             } else {
-                running.supervisor.enforce(&running.place, running.process, self.plan.time_limit).map(|why| match why {
-                    StopReason::TimeLimit => End::TookTooLong(self.plan.time_limit),
-                    _ => End::Hung(self.plan.stall),
-                })
+                running.supervisor.enforce(&running.place, running.process, self.plan.time_limit)
             };
         }
     }

@@ -1,0 +1,45 @@
+//! A command's output, captured in a file beside its traces.
+
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::path::Path;
+
+use peerscope_analyzer::report::escape::{Escaped, clip};
+
+/// The file's name.
+pub(super) const OUTPUT: &str = "output.txt";
+
+/// The end of the output.
+pub(super) struct Tail(pub(super) String);
+
+impl Tail {
+    /// Reads the output in `directory`; empty if there is none.
+    pub(super) fn read(directory: &Path) -> Tail {
+        const MAX_BYTES: u64 = 64 << 10;
+        let mut bytes = Vec::new();
+        let _ = File::open(directory.join(OUTPUT)).and_then(|mut file| {
+            file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(MAX_BYTES)))?;
+            file.take(MAX_BYTES).read_to_end(&mut bytes)
+        });
+        Tail(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// Whether Go or Cargo reported a compile error.
+    pub(super) fn shows_build_failure(&self) -> bool {
+        let is_summary = |line: &str| {
+            line.starts_with("FAIL") && (line.ends_with("[build failed]") || line.ends_with("[setup failed]"))
+                || line.starts_with("error: could not compile")
+        };
+        // `go build` prints no summary, only the package and its errors.
+        let is_package_error = |(line, next): (&str, &str)| line.starts_with("# ") && next.contains(".go:");
+        self.0.lines().any(is_summary) || self.0.lines().zip(self.0.lines().skip(1)).any(is_package_error)
+    }
+
+    /// Writes the last screenful.
+    pub(super) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+        const MAX_LINES: usize = 40;
+        let skipped = self.0.lines().count().saturating_sub(MAX_LINES);
+        let mut lines = (skipped > 0).then_some("...").into_iter().chain(self.0.lines().skip(skipped));
+        lines.try_for_each(|line| writeln!(out, "{}", Escaped(clip(&line.replace('\t', "    "), 400))))
+    }
+}

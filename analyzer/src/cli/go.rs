@@ -1,0 +1,148 @@
+//! Go support for `test`, `run` and `soak`: recognizes Go commands and computes the environment that instruments them.
+
+pub(super) mod races;
+mod toolchain;
+
+use std::collections::BTreeMap;
+use std::ffi::{OsStr, OsString};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::{env, fs};
+
+use peerscope_analyzer::settings::Settings;
+
+use self::toolchain::Toolchain;
+use super::place::Place;
+use super::{Failure, cache};
+
+#[derive(Clone, Copy, Default, clap::ValueEnum)]
+enum When {
+    #[default]
+    Auto,
+    Always,
+    Never,
+}
+
+#[derive(clap::Args)]
+#[group(skip)]
+pub(super) struct Args {
+    /// Instrument the Go code that CMD builds; `auto` covers `go test`, `go run`, and `make` in a Go project
+    #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
+    go: When,
+}
+
+impl Args {
+    /// The Go project that `command` builds, if it is to be instrumented.
+    pub(super) fn project(&self, command: &[OsString]) -> Option<Project> {
+        let project = Project::of(command);
+        let wanted = match (self.go, program_name(command)) {
+            (When::Always, _) => true,
+            (When::Auto, "go") => command.iter().take(4).any(|word| word == "test" || word == "run"),
+            (When::Auto, "make" | "gmake") => project.has_go_sources(),
+            _ => false,
+        };
+        wanted.then_some(project)
+    }
+}
+
+fn program_name(command: &[OsString]) -> &str {
+    command.first().and_then(|program| Path::new(program).file_name()?.to_str()).unwrap_or_default()
+}
+
+/// Where a command builds Go code, and with which `go`.
+pub(super) struct Project {
+    directory: PathBuf,
+    go: PathBuf,
+}
+
+impl Project {
+    pub(super) fn of(command: &[OsString]) -> Project {
+        let name = program_name(command);
+        let mut directory = PathBuf::from(".");
+        if matches!(name, "go" | "make" | "gmake") {
+            let mut words = command.iter().map(|word| word.to_str().unwrap_or_default());
+            while let Some(word) = words.next() {
+                let changed = match word {
+                    "-C" | "--directory" => words.next(),
+                    _ => ["-C=", "--directory=", "-C"].iter().find_map(|flag| word.strip_prefix(flag)),
+                };
+                directory.extend(changed);
+                // Go takes `-C` only as its first flag; a later one belongs to the user's program.
+                if name == "go" && word != command[0] && !matches!(word, "test" | "run") {
+                    break;
+                }
+            }
+        }
+        let explicit = command.first().filter(|program| name == "go" && *program != "go");
+        let go = explicit.and_then(|go| std::path::absolute(go).ok()).unwrap_or_else(|| "go".into());
+        Project { directory: fs::canonicalize(&directory).unwrap_or(directory), go }
+    }
+
+    fn has_go_sources(&self) -> bool {
+        let mut files = fs::read_dir(&self.directory).into_iter().flatten().flatten();
+        self.directory.ancestors().any(|directory| directory.join("go.mod").is_file())
+            || files.any(|file| file.path().extension() == Some(OsStr::new("go")))
+    }
+
+    /// Rewrites the project into an overlay in the cache.
+    pub(super) fn instrument(&self, settings: &Settings) -> Result<Overlay, Failure> {
+        let printed = self.rewrite(settings, &[])?;
+        let mut variables: BTreeMap<_, _> = printed.lines().filter_map(variable).collect();
+        // Go does not run a test whose result is cached. The user's own `-count` comes later and wins.
+        variables.entry("GOFLAGS".into()).or_default().insert_str(0, "-count=1 ");
+        Ok(Overlay { variables })
+    }
+
+    /// The lines that describe the Raft state mapping.
+    pub(super) fn mapping(&self, settings: &Settings) -> Result<Vec<String>, Failure> {
+        let printed = self.rewrite(settings, &["-print-mapping"])?;
+        Ok(printed.lines().filter(|line| variable(line).is_none()).map(str::to_owned).collect())
+    }
+
+    /// Runs the rewriter and returns its standard output.
+    fn rewrite(&self, settings: &Settings, flags: &[&str]) -> Result<String, Failure> {
+        if !self.directory.is_dir() {
+            return Err(Failure::Input(format!("{}: no such directory", self.directory.display())));
+        }
+        let toolchain = Toolchain::prepare(&self.go)?;
+        let key = toolchain::hash((&toolchain.rewriter, &self.directory, settings.go_mapping()));
+        let out = cache::directory(&format!("overlays/{key}"))?;
+        let _lock = cache::lock(&out)?;
+        let mut command = Command::new(&toolchain.rewriter);
+        command.arg("-out").arg(&out).arg("-runtime").arg(&toolchain.runtime).args(flags);
+        for (key, expression) in settings.go_mapping() {
+            command.arg("-map").arg(format!("{key}={expression}"));
+        }
+        if let Some(bin) = self.go.parent().filter(|bin| bin.is_absolute()) {
+            let path = [bin.into(), env::var_os("PATH").unwrap_or_default()];
+            command.env("PATH", path.join(OsStr::new(":")));
+        }
+        let done = command.current_dir(&self.directory).stderr(Stdio::inherit()).output();
+        let done = done.map_err(|error| Failure::Input(format!("{}: {error}", toolchain.rewriter.display())))?;
+        if !done.status.success() {
+            return Err(Failure::Input(format!("cannot instrument the Go code in {}", self.directory.display())));
+        }
+        Ok(String::from_utf8_lossy(&done.stdout).into_owned())
+    }
+}
+
+/// Parses `NAME=VALUE`.
+fn variable(line: &str) -> Option<(String, String)> {
+    let (name, value) = line.split_once('=')?;
+    let is_name = !name.is_empty() && name.bytes().all(|byte| matches!(byte, b'A'..=b'Z' | b'0'..=b'9' | b'_'));
+    is_name.then(|| (name.to_owned(), value.to_owned()))
+}
+
+/// An instrumented project, usable for any number of runs.
+pub(super) struct Overlay {
+    variables: BTreeMap<String, String>,
+}
+
+impl Overlay {
+    /// Makes `command` build the instrumented code, and write its race reports to `place`.
+    pub(super) fn apply(&self, command: &mut Command, place: &Place) {
+        let options = self.variables.get("GORACE").cloned().or_else(|| env::var("GORACE").ok()).unwrap_or_default();
+        command.envs(&self.variables);
+        command.env("GORACE", format!("{options} log_path=\"{}\"", races::log_prefix(place).display()));
+    }
+}

@@ -1,0 +1,166 @@
+//! Converts the reports of Go's race detector into traces, in which `data-race` finds the same races.
+//!
+//! Each report becomes two unordered accesses to a variable of its own. Reports have no time, so the accesses are placed
+//! just before the end of the test that they failed.
+
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+use peerscope_analyzer::model::{Event, Trace};
+use peerscope_analyzer::read;
+use peerscope_analyzer::vocabulary::{Body, Kind};
+use serde_json::{Value, json};
+
+use crate::cli::Failure;
+use crate::cli::analysis::{RACE_TOPIC, process_of};
+use crate::cli::place::Place;
+
+/// How much of one process's reports is converted: thousands of races.
+const MAX_BYTES: u64 = 16 << 20;
+
+/// The race detector writes to this path with `.PID` appended.
+pub(super) fn log_prefix(place: &Place) -> PathBuf {
+    let prefix = match place {
+        Place::Folder { path, .. } => path.join("race"),
+        Place::File { path, .. } => path.with_extension("race"),
+    };
+    std::path::absolute(&prefix).unwrap_or(prefix)
+}
+
+/// Converts each `race.PID` of a finished run to `race.PID.jsonl`, and renames it to `race.PID.txt`. Returns the new traces.
+pub(crate) fn convert(place: &Place) -> Result<Vec<PathBuf>, Failure> {
+    let prefix = log_prefix(place);
+    let entries = prefix.parent().and_then(|directory| fs::read_dir(directory).ok()).into_iter().flatten().flatten();
+    let mut logs: Vec<_> = entries.map(|entry| entry.path()).filter(|path| path.with_extension("") == prefix).collect();
+    logs.sort();
+    let mut traces = Vec::new();
+    for log in logs {
+        let path = log.with_added_extension("jsonl");
+        let Some(process) = process_of(&path) else { continue };
+        let recorded = place.files().into_iter().find(|file| process_of(file) == Some(process));
+        convert_log(&log, recorded.as_deref().unwrap_or(place.path()), &path)
+            .map_err(|error| Failure::Input(format!("{}: {error}", log.display())))?;
+        traces.push(path);
+    }
+    Ok(traces)
+}
+
+fn convert_log(log: &Path, recorded: &Path, out: &Path) -> io::Result<()> {
+    let mut bytes = Vec::new();
+    File::open(log)?.take(MAX_BYTES).read_to_end(&mut bytes)?;
+    // The check reports an unreadable trace; the races are valid without it.
+    let trace = recorded.is_file().then(|| read::read(&[recorded.to_owned()]).ok()).flatten();
+    let (trace, _) = trace.unwrap_or_else(|| read::from_images([]));
+    let lines = [header(&trace)].into_iter().chain(events(&String::from_utf8_lossy(&bytes), &trace));
+    let lines = lines.map(|mut line| {
+        if let Some(fields) = line.as_object_mut() {
+            fields.retain(|_, value| !value.is_null());
+        }
+        line.to_string() + "\n"
+    });
+    fs::write(out, lines.collect::<String>())?;
+    fs::rename(log, log.with_added_extension("txt"))
+}
+
+/// A header with the clock of the process's own trace.
+fn header(trace: &Trace) -> Value {
+    let header = trace.sources().first().map(|source| source.header.clone()).unwrap_or_default();
+    json!({
+        "peerscope": 1, "unit": "ns", "start": header.start, "host": header.host, "boot": header.boot,
+        "clock": header.clock, "monotonic_start": header.monotonic_start(),
+    })
+}
+
+fn events(log: &str, trace: &Trace) -> Vec<Value> {
+    let end = trace.times().max().unwrap_or(0);
+    let failures = failures(trace);
+    let mut events = Vec::new();
+    for (number, report) in log.split("WARNING: DATA RACE").skip(1).enumerate() {
+        let failure = failure_of(report, number == 0, &failures);
+        let ts = failure.map_or(end, |event| event.own_ts().saturating_sub(1));
+        let only_test = trace.tests().ids().next().filter(|_| trace.tests().len() == 1);
+        let test = failure.and_then(Event::test).or(only_test).map(|test| trace.tests().id(test).to_string());
+        // The earlier access is reported second.
+        for (side, access) in report.rsplit("\n\n").filter_map(Access::parse).enumerate() {
+            let Access { kind, address, function, src } = access;
+            let task = 2 * number + side + 1;
+            events.extend([
+                json!({"ts": ts, "test": test, "task": task, "kind": "task.begin", "name": function}),
+                json!({
+                    "ts": ts, "test": test, "task": task, "kind": kind.name(), "var": number, "name": address,
+                    "src": src, "topic": RACE_TOPIC,
+                }),
+                json!({"ts": ts, "test": test, "task": task, "kind": "task.end", "how": "ok"}),
+            ]);
+        }
+    }
+    events.sort_by_key(|event| event["ts"].as_u64());
+    let end = events.last().map_or(json!(0), |last| last["ts"].clone());
+    events.push(json!({"ts": end, "kind": "process.end", "how": "exit 0"}));
+    events
+}
+
+/// The end of a failed test.
+struct FailedTest<'t> {
+    event: Event<'t>,
+    name: &'t str,
+    /// The test has no other reason to fail.
+    is_unexplained: bool,
+}
+
+fn failures(trace: &Trace) -> Vec<FailedTest<'_>> {
+    let failed = trace.events_of(&[Kind::TestEnd]).filter_map(|event| match event.body() {
+        Body::TestEnd(end) if end.verdict == Some("fail") => {
+            let is_unexplained = end.why.is_none_or(|why| why.is_empty() || why.contains("race"));
+            Some(FailedTest { event, name: end.name?, is_unexplained })
+        }
+        _ => None,
+    });
+    failed.collect()
+}
+
+/// Go fails the test during which it detects a race. That is the test in the report's stacks, or else the only candidate.
+fn failure_of<'t>(report: &str, is_first: bool, failures: &[FailedTest<'t>]) -> Option<Event<'t>> {
+    let is_named =
+        |test: &&FailedTest<'_>| ["(", "."].iter().any(|next| report.contains(&format!(".{}{next}", test.name)));
+    let only = failures.first().filter(|first| failures.len() == 1 || is_first && first.is_unexplained);
+    failures.iter().find(is_named).or(only).map(|test| test.event)
+}
+
+struct Access<'r> {
+    kind: Kind,
+    address: &'r str,
+    function: Option<&'r str>,
+    src: Option<String>,
+}
+
+impl<'r> Access<'r> {
+    /// Parses `Previous write at 0x1234 by goroutine 8:` and its stack, in which each frame has two lines.
+    fn parse(paragraph: &'r str) -> Option<Access<'r>> {
+        let lines: Vec<_> = paragraph.trim().lines().map(str::trim).collect();
+        let (what, rest) = lines.first()?.split_once(" at ")?;
+        let kind = match what.rsplit(' ').next()? {
+            "Read" | "read" => Kind::VarRead,
+            "Write" | "write" => Kind::VarWrite,
+            _ => return None,
+        };
+        let (frames, _) = lines[1..].as_chunks::<2>();
+        let directory = std::env::current_dir().unwrap_or_default();
+        let frame = frames.iter().find(|[function, src]| is_user_code(function, src)).or(frames.first());
+        let src = frame.map(|[_, src]| Path::new(src.rsplit_once(" +0x").map_or(*src, |(src, _)| src)));
+        Some(Access {
+            kind,
+            address: rest.split(' ').next()?,
+            function: frame.and_then(|[function, _]| function.trim_end_matches("()").rsplit('/').next()),
+            src: src.map(|src| src.strip_prefix(&directory).unwrap_or(src).display().to_string()),
+        })
+    }
+}
+
+/// Whether a frame is outside the standard library, the labs' RPC layer and the injected runtime, which exists only in the overlay.
+fn is_user_code(function: &str, src: &str) -> bool {
+    let file = Path::new(src.rsplit_once(':').map_or(src, |(file, _)| file));
+    let is_standard = || file.ancestors().any(|directory| directory.join("runtime/proc.go").is_file());
+    file.is_file() && !is_standard() && !["labrpc.", "labgob."].iter().any(|package| function.contains(package))
+}

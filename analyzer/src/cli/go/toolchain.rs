@@ -1,0 +1,93 @@
+//! Builds the embedded rewriter with the user's Go, once for each version of either.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::{env, fs, io};
+
+use crate::cli::{Failure, cache, input};
+
+/// The files of `analyzer/go`, by relative path.
+const SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/go_sources.rs"));
+
+/// The major and minor version of the oldest Go that builds them.
+const MIN_VERSION: (u32, u32) = (1, 21);
+
+pub(super) struct Toolchain {
+    /// The executable.
+    pub(super) rewriter: PathBuf,
+    /// The directory with the runtime's sources.
+    pub(super) runtime: PathBuf,
+}
+
+impl Toolchain {
+    pub(super) fn prepare(go: &Path) -> Result<Toolchain, Failure> {
+        let version = version(go)?;
+        let checkout = env::var_os("PEERSCOPE_GO_SOURCES").and_then(|path| std::path::absolute(path).ok());
+        let directory = cache::directory(&format!("go/{}", hash((SOURCES, &version, &checkout))))?;
+        let _lock = cache::lock(&directory)?;
+        let rewriter = directory.join("peerscope-rewrite");
+        if let Some(checkout) = &checkout {
+            build(go, checkout, &rewriter)?;
+        } else if !rewriter.is_file() {
+            input::say(&["building the Go instrumentation (first use only)"]);
+            unpack(&directory).map_err(|error| cache::unwritable(&directory, &error))?;
+            build(go, &directory, &rewriter)?;
+        }
+        Ok(Toolchain { rewriter, runtime: checkout.unwrap_or(directory).join("rt") })
+    }
+}
+
+/// A cache key.
+pub(super) fn hash(value: impl Hash) -> String {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    format!("{:016x}", hasher.finish())
+}
+
+/// The output of `go version`, if that version is supported.
+fn version(go: &Path) -> Result<String, Failure> {
+    let unusable = |why: String| {
+        let (major, minor) = MIN_VERSION;
+        Failure::Input(format!("{why}; install Go {major}.{minor} or later (https://go.dev/dl) and add it to PATH"))
+    };
+    let done = Command::new(go).arg("version").stderr(Stdio::inherit()).output();
+    let done = done.map_err(|error| match error.kind() {
+        io::ErrorKind::NotFound => unusable(format!("`{}` was not found", go.display())),
+        _ => unusable(format!("cannot run `{}`: {error}", go.display())),
+    })?;
+    if !done.status.success() {
+        return Err(unusable("`go version` failed".into()));
+    }
+    let text = String::from_utf8_lossy(&done.stdout).into_owned();
+    let number = text.split_whitespace().find_map(|word| {
+        let mut parts = word.strip_prefix("go")?.split(|c: char| !c.is_ascii_digit());
+        Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
+    });
+    match number {
+        Some((major, minor)) if (major, minor) < MIN_VERSION => Err(unusable(format!("Go {major}.{minor} is too old"))),
+        _ => Ok(text),
+    }
+}
+
+fn unpack(directory: &Path) -> io::Result<()> {
+    SOURCES.iter().try_for_each(|(name, content)| {
+        let path = directory.join(name);
+        fs::create_dir_all(path.parent().unwrap_or(directory))?;
+        fs::write(path, content)
+    })
+}
+
+fn build(go: &Path, sources: &Path, rewriter: &Path) -> Result<(), Failure> {
+    // An interrupted build must not look like a finished one.
+    let partial = rewriter.with_extension("partial");
+    let mut command = Command::new(go);
+    command.args(["build", "-o"]).arg(&partial).arg("./rewrite").current_dir(sources);
+    // The settings for the user's project do not apply to this module.
+    command.envs([("GOFLAGS", "-buildvcs=false"), ("GO111MODULE", "on"), ("GOWORK", "off")]);
+    command.env_remove("GOOS").env_remove("GOARCH").stderr(Stdio::inherit());
+    if !command.output().is_ok_and(|done| done.status.success()) {
+        return Err(Failure::Input(format!("cannot build Peerscope's Go instrumentation in {}", sources.display())));
+    }
+    fs::rename(partial, rewriter).map_err(|error| cache::unwritable(rewriter, &error))
+}

@@ -1,0 +1,122 @@
+//! `peerscope test`: runs a test command with tracing enabled, and checks each test.
+
+mod process;
+mod results;
+
+use std::ffi::OsString;
+use std::fs;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use peerscope_analyzer::read;
+use peerscope_analyzer::report::escape::Escaped;
+
+use self::results::Results;
+use super::captured::OUTPUT;
+use super::place::{self, Place};
+use super::selection::Selection;
+use super::{Exit, Failure, args, cache, go, output, progress};
+
+const HELP: &str = "\
+Go code is instrumented through a build overlay, so your files are not changed. Reports of `go test -race` become \
+`data-race` findings. Rust tests must record with the peerscope crate.
+
+If a test fails or has warnings, the traces and the command's output are kept in the cache directory, which holds the \
+last 20 such runs. Ctrl-C stops the command and checks what it has recorded.
+
+Examples:
+  peerscope test -- go test -race -run 3C
+  peerscope test -- make raft1
+  peerscope test --go always -- ./run-tests.sh
+  peerscope test -- cargo test
+
+Exit status:
+  0    the command passed, with no errors or denied findings
+  1    the command failed or hung, or there are errors or denied findings
+  2    invalid arguments, the tests could not be built or started, or nothing was recorded
+  130  interrupted before any error";
+
+/// Run Go or Rust tests with tracing enabled, and check each test
+#[derive(clap::Args)]
+#[command(after_help = HELP)]
+pub(super) struct Args {
+    /// The test command and its arguments; the `--` before them is optional
+    #[arg(value_name = "CMD", required_unless_present = "print_mapping", trailing_var_arg = true)]
+    #[arg(value_hint = clap::ValueHint::CommandWithArguments)]
+    command: Vec<OsString>,
+    /// Record to this new or empty directory; implies --keep
+    #[arg(short, long, value_name = "DIR")]
+    output: Option<PathBuf>,
+    /// Keep the traces even if all tests pass
+    #[arg(long)]
+    keep: bool,
+    /// Show the command's output while it runs, and all coverage gaps
+    #[arg(short, long)]
+    verbose: bool,
+    /// Kill the command when a task has been hung for this long; idle tasks are not hung
+    #[arg(long, value_name = "TIME", default_value = "2s", value_parser = args::duration)]
+    stall: Duration,
+    /// Kill the command if it takes longer than this
+    #[arg(long, value_name = "TIME", value_parser = args::duration)]
+    time_limit: Option<Duration>,
+    /// Print which Go fields are recorded as the Raft state, and exit without running CMD
+    #[arg(long)]
+    print_mapping: bool,
+    #[command(flatten)]
+    go: go::Args,
+    #[command(flatten)]
+    selection: Selection,
+}
+
+pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+    let settings = args.selection.settings()?;
+    if args.print_mapping {
+        let lines = go::Project::of(&args.command).mapping(&settings)?;
+        return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
+    }
+    let overlay = args.go.project(&args.command).map(|project| project.instrument(&settings)).transpose()?;
+    let directory = args.output.as_deref().map_or_else(directory_in_cache, empty_directory)?;
+    let place = Place::new(Some(&directory), Path::new(&args.command[0])).map_err(Failure::Input)?;
+    let mut command = Command::new(&args.command[0]);
+    command.args(&args.command[1..]);
+    command.env("PEERSCOPE_TRACE", place.pattern().map_err(Failure::Input)?).env("PEERSCOPE_RUN", place::mark());
+    if let Some(overlay) = overlay {
+        overlay.apply(&mut command, &place);
+    }
+    let options = process::Options { stall: args.stall, time_limit: args.time_limit, echo: args.verbose };
+    let end = process::run(command, &place, &options)?;
+    let results = progress::told(|| "checking".into(), || Results::check(&place, end, &settings))?;
+    let keep = args.keep || args.output.is_some() || results.need_attention();
+    if !keep {
+        // A later run removes what is left.
+        let _ = fs::remove_dir_all(&directory);
+    }
+    output::print(results.exit(), |out| results.write(out, keep.then_some(&directory), args.verbose))
+}
+
+/// Older traces in the directory would be checked as part of this run.
+fn empty_directory(path: &Path) -> Result<PathBuf, Failure> {
+    match fs::create_dir_all(path).and_then(|()| fs::read_dir(path)).map(Iterator::count) {
+        Ok(0) => Ok(path.to_owned()),
+        Ok(_) => Err(Failure::Input(format!("{} is not empty; remove it or choose another -o", path.display()))),
+        Err(error) => Err(Failure::Input(format!("cannot create {}: {error}", path.display()))),
+    }
+}
+
+/// Creates the next numbered directory in the cache, and removes the oldest finished runs.
+fn directory_in_cache() -> Result<PathBuf, Failure> {
+    const KEPT: usize = 20;
+    let runs = cache::directory("test-runs")?;
+    let _lock = cache::lock(&runs)?;
+    let entries = fs::read_dir(&runs).into_iter().flatten().flatten();
+    let mut numbers: Vec<u32> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
+    numbers.sort_unstable();
+    for old in numbers.iter().rev().skip(KEPT).map(|number| runs.join(number.to_string())) {
+        if !read::is_being_written(&old.join(OUTPUT)) {
+            let _ = fs::remove_dir_all(old);
+        }
+    }
+    empty_directory(&runs.join(numbers.last().map_or(1, |last| u64::from(*last) + 1).to_string()))
+}

@@ -1,0 +1,213 @@
+//! `peerscope test`, and the Go support that it shares with `run` and `soak`. A shell script stands in for Go.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::json;
+
+use crate::common::{Running, Stage, code, eventually, lives, marked, process_of};
+
+/// `peerscope` with the fake Go, whose `go test` runs `script`.
+fn with_go(stage: &Stage, args: &str, script: &str) -> Command {
+    let mut command = stage.peerscope(&args.split(' ').collect::<Vec<_>>());
+    let path = format!("{}/tests/live/fake-go:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH").unwrap());
+    command.env("PATH", path).env("PEERSCOPE_CACHE", stage.path("cache")).env_remove("PEERSCOPE_GO_SOURCES");
+    command.env("CALLS", stage.path("calls")).env("CLI", env!("CARGO_BIN_EXE_peerscope")).env("SCRIPT", script);
+    command
+}
+
+#[track_caller]
+fn expect(command: &mut Command, status: i32, parts: &[&str]) -> String {
+    let done = command.output().unwrap();
+    let text = String::from_utf8([done.stderr, done.stdout].concat()).unwrap();
+    assert_eq!(code(done.status), status, "{text}");
+    for part in parts {
+        assert!(text.contains(part), "`{part}` is missing from:\n{text}");
+    }
+    text
+}
+
+/// Writes a trace of tests, each given by its name, its verdict and the peers that lead term 1.
+fn write_trace(stage: &Stage, file: &str, tests: &[(&str, &str, &[u32])]) {
+    let mut events = vec![json!({"kind": "log", "topic": "coverage", "level": "warn", "msg": "cgo.go uses cgo"})];
+    for (test, verdict, leaders) in tests {
+        let leads = |peer| json!({"test": test, "peer": peer, "term": 1, "kind": "role", "role": "leader"});
+        events.push(json!({"test": test, "kind": "test.begin", "name": test}));
+        events.extend(leaders.iter().map(leads));
+        events.push(json!({"test": test, "kind": "test.end", "name": test, "verdict": verdict}));
+    }
+    events.push(json!({"kind": "process.end", "how": "exit 0"}));
+    let mut lines = vec![json!({"peerscope": 1, "unit": "ns", "boot": "b", "monotonic_start": 5}).to_string()];
+    for (number, mut event) in events.into_iter().enumerate() {
+        event["ts"] = json!(number * 1000);
+        lines.push(event.to_string());
+    }
+    fs::write(stage.path(file), lines.join("\n")).unwrap();
+}
+
+fn calls(stage: &Stage, prefix: &str) -> Vec<String> {
+    let log = fs::read_to_string(stage.path("calls")).unwrap_or_default();
+    log.lines().filter(|line| line.starts_with(prefix)).map(str::to_owned).collect()
+}
+
+#[test]
+fn a_passing_run_lists_tests_and_gaps_and_leaves_no_files() {
+    let stage = Stage::new();
+    write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[0]), ("TestB", "pass", &[1])]);
+    let parts = ["ok    TestA (", "ok    TestB (", "not checked: cgo.go uses cgo", "2 passed; no errors found"];
+    expect(&mut with_go(&stage, "test go test", "record a.jsonl 1"), 0, &parts);
+    assert_eq!(stage.files("."), ["a.jsonl", "cache", "calls"]);
+    assert_eq!(stage.files("cache/test-runs"), [".lock"]);
+}
+
+#[test]
+fn a_finding_fails_only_its_test_and_keeps_the_traces() {
+    let stage = Stage::new();
+    write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[0]), ("TestB", "pass", &[0, 1])]);
+    let parts = ["ok    TestA", "FAIL  TestB", "[two-leaders-in-term/1]", "open:   peerscope view "];
+    expect(&mut with_go(&stage, "test go test", "record a.jsonl 1"), 1, &parts);
+    expect(&mut stage.peerscope(&["check", "cache/test-runs/1"]), 1, &["two-leaders-in-term", "cgo.go uses cgo"]);
+    expect(&mut with_go(&stage, "test -o cache/test-runs/1 go test", ""), 2, &["is not empty"]);
+}
+
+#[test]
+fn packages_with_the_same_test_name_are_checked_separately() {
+    let stage = Stage::new();
+    write_trace(&stage, "a.jsonl", &[("TestBasic", "pass", &[0])]);
+    write_trace(&stage, "b.jsonl", &[("TestBasic", "pass", &[1])]);
+    let script = "record a.jsonl 1; record b.jsonl 2";
+    expect(&mut with_go(&stage, "test go test", script), 0, &["2 passed"]);
+    expect(&mut with_go(&stage, "soak -n 1 go test", script), 0, &["none failed", "cgo.go uses cgo"]);
+}
+
+#[test]
+fn a_failed_or_unchecked_command_never_exits_with_zero() {
+    let stage = Stage::new();
+    write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[])]);
+    let broken = "echo 'a.go:3: undefined: x'; echo 'FAIL lab [build failed]'; exit 1";
+    for (args, script, status, parts) in [
+        ("test go test", "record a.jsonl 1; echo oops; exit 3", 1, &["oops", "exit status 3"][..]),
+        ("test go test", "exit 3", 1, &["recorded nothing"]),
+        ("test go test", "", 2, &["nothing was checked"]),
+        ("test go test", "echo 'testing: warning: no tests to run'", 2, &["no test matches"]),
+        ("test go test", broken, 2, &["a.go:3: undefined: x", "the build failed"]),
+        ("soak go test", broken, 2, &["a.go:3: undefined: x", "the build failed"]),
+        ("test --time-limit 50ms go test", "sleep 600", 1, &["took longer than 50ms"]),
+        ("test ./missing", "", 2, &["cannot run `./missing`"]),
+    ] {
+        expect(&mut with_go(&stage, args, script), status, parts);
+    }
+}
+
+#[test]
+fn a_missing_or_old_go_is_explained() {
+    let stage = Stage::new();
+    expect(with_go(&stage, "test go test", "").env("PATH", stage.path(".")), 2, &["`go` was not found; install Go"]);
+    expect(with_go(&stage, "test go test", "").env("VERSION", "1.9.7"), 2, &["Go 1.9 is too old; install Go"]);
+}
+
+#[test]
+fn the_rewriter_is_built_once_and_runs_once_per_command() {
+    let stage = Stage::new();
+    fs::write(stage.path("peerscope.toml"), "[go]\nterm = \"rf.epoch\"").unwrap();
+    expect(&mut with_go(&stage, "run go test", "echo $GOFLAGS"), 0, &["-count=1 -overlay=/"]);
+    expect(&mut with_go(&stage, "soak -n 3 go test", "echo $GOFLAGS | grep overlay"), 0, &["3 runs"]);
+    let mapping = expect(&mut with_go(&stage, "test --print-mapping", ""), 0, &["term = \"rf.term\""]);
+    assert!(!mapping.contains("GOFLAGS"), "{mapping}");
+    let rewrites = calls(&stage, "-out");
+    assert_eq!((calls(&stage, "build").len(), rewrites.len()), (1, 3));
+    assert!(rewrites.iter().all(|call| call.ends_with("-map term=rf.epoch")), "{rewrites:?}");
+}
+
+#[test]
+fn only_commands_that_build_go_are_instrumented() {
+    let stage = Stage::new();
+    fs::create_dir(stage.path("lab")).unwrap();
+    fs::write(stage.path("lab/go.mod"), "module lab").unwrap();
+    std::os::unix::fs::symlink(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/live/fake-go/go"), stage.path("make"))
+        .unwrap();
+    for (args, rewrites) in [
+        ("run true", 0),
+        ("run go version", 0),
+        ("run --go never go test", 0),
+        ("run ./make", 0),
+        ("run ./make -C lab", 1),
+        ("run go -C lab test", 1),
+        ("run go run . -Cache", 1),
+        ("run --go always true", 1),
+    ] {
+        fs::write(stage.path("calls"), "").unwrap();
+        expect(&mut with_go(&stage, args, ""), 0, &[]);
+        assert_eq!(calls(&stage, "-out").len(), rewrites, "{args}");
+    }
+}
+
+#[test]
+fn race_reports_become_findings_in_every_command() {
+    const REPORT: &str = "\
+==================
+WARNING: DATA RACE
+Read at 0x00c0 by goroutine 7:
+  runtime.mapaccess1()
+      runtime/map.go:10 +0x1
+  lab.TestB()
+      lab.go:2 +0xf8
+
+Previous write at 0x00c0 by goroutine 8:
+  lab.(*Node).vote()
+      lab.go:1 +0x5c
+
+Goroutine 8 (finished) created at:
+  lab.TestB()
+      lab.go:3 +0xd9
+==================
+WARNING: DATA RACE
+Write at ";
+    let stage = Stage::new();
+    write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[]), ("TestB", "fail", &[])]);
+    fs::write(stage.path("lab.go"), "votes[1] = true\nprint(votes[1])\n").unwrap();
+    fs::write(stage.path("report"), REPORT).unwrap();
+    let script = r#"record a.jsonl 7; eval "$GORACE"; cp report "$log_path.7"; exit 1"#;
+    expect(&mut with_go(&stage, "run -o ran go test", script), 1, &["WARNING: DATA RACE"]);
+    expect(&mut with_go(&stage, "soak -n 1 go test", script), 1, &["1 run: data-race at lab.go:2"]);
+    for args in ["test -o kept go test", "check kept", "check ran"] {
+        let parts = ["2 errors; root cause: data-race at lab.go:2", "lab.go:1", "test `TestB` failed"];
+        let text = expect(&mut with_go(&stage, args, script), 1, &parts);
+        assert!(!text.contains("without a lock"), "{text}");
+    }
+}
+
+#[test]
+fn cargo_results_are_read_from_the_output() {
+    let stage = Stage::new();
+    let event = |test| json!({"ts": 1, "test": test, "kind": "log", "msg": "hello"});
+    let header = json!({"peerscope": 1, "unit": "ns"});
+    fs::write(stage.path("a.jsonl"), format!("{header}\n{}\n{}\n{}\n", event("a"), event("b"), event("c"))).unwrap();
+    let script = "record a.jsonl 1; printf 'test a ... ok\ntest b ... FAILED\nError: 7\n'; exit 101";
+    expect(&mut with_go(&stage, "test go test", script), 1, &["ok    a\n", "FAIL  b\n", "?     c\n", "Error: 7"]);
+}
+
+#[test]
+fn a_hang_is_reported_and_killed() {
+    let stage = Stage::new();
+    let mut command = stage.below("test", &["--stall", "300ms", "-o", "kept"], "deadlock");
+    expect(&mut command, 1, &["deadlock-cycle", &marked("other"), "hung for 300ms"]);
+}
+
+#[test]
+fn an_interrupt_stops_the_command() {
+    let stage = Stage::new();
+    let running = Running::start(stage.below("test", &["-o", "kept"], "ticks forever"));
+    eventually("an event", || peerscope_analyzer::read::read(&[stage.path("kept")]).ok().filter(|it| !it.0.is_empty()));
+    running.send(libc::SIGINT);
+    assert_eq!(running.ends().0, 130);
+    assert!(!lives(process_of(&stage.files("kept")[0])));
+}
+
+#[test]
+fn the_oldest_runs_are_removed_from_the_cache() {
+    let stage = Stage::new();
+    (1..=21).for_each(|run| fs::create_dir_all(stage.path(&format!("cache/test-runs/{run}"))).unwrap());
+    expect(&mut with_go(&stage, "test false", ""), 1, &["test-runs/22/output.txt"]);
+    assert!(!stage.path("cache/test-runs/1").exists() && stage.path("cache/test-runs/2").exists());
+}
