@@ -16,10 +16,19 @@ pub(super) const RACE_TOPIC: &str = "go-race";
 /// Stands for the detector in a gap that the program itself recorded.
 pub(super) const INSTRUMENTATION: &str = "instrumentation";
 
+/// The start of the gap that invalidates all recorded Raft state, including the events before it.
+const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
+
 pub(super) fn check(trace: &mut Trace, problems: &[read::Problem], settings: &Settings) -> Report {
     settings.complete(trace);
-    let mut report = report::check(trace, problems, &settings.options);
-    report.gaps.splice(..0, recorded_gaps(trace));
+    let mut gaps: Vec<_> = recorded_gaps(trace).collect();
+    gaps.sort_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING));
+    let mut options = settings.options.clone();
+    if gaps.iter().any(|gap| gap.why.starts_with(WRONG_MAPPING)) {
+        options.skip.push("raft".into());
+    }
+    let mut report = report::check(trace, problems, &options);
+    report.gaps.splice(..0, gaps);
     for finding in report.findings.iter_mut().filter(|finding| finding.detector == "data-race") {
         if finding.witnesses.iter().any(|witness| trace.event(EventId(witness.event)).topic() == Some(RACE_TOPIC)) {
             // A race report does not show which locks were held.

@@ -71,6 +71,16 @@ fn a_finding_fails_only_its_test_and_keeps_the_traces() {
 }
 
 #[test]
+fn a_wrong_state_mapping_is_a_gap_instead_of_raft_findings() {
+    let (stage, gap) = (Stage::new(), "the Raft state mapping failed verification: term");
+    write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[0, 1])]);
+    let trace = fs::read_to_string(stage.path("a.jsonl")).unwrap();
+    fs::write(stage.path("a.jsonl"), trace.replace("cgo.go uses cgo", gap)).unwrap();
+    expect(&mut with_go(&stage, "test go test", "record a.jsonl 1"), 0, &["ok    TestA", gap]);
+    expect(&mut stage.peerscope(&["check", "--strict", "a.jsonl"]), 3, &[gap]);
+}
+
+#[test]
 fn packages_with_the_same_test_name_are_checked_separately() {
     let stage = Stage::new();
     write_trace(&stage, "a.jsonl", &[("TestBasic", "pass", &[0])]);
