@@ -1,0 +1,306 @@
+// Infers which fields of a solution's Raft struct hold the state of Figure 2.
+
+package main
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"regexp"
+	"sort"
+	"strings"
+)
+
+var mappingKeys = []string{
+	"term", "role", "leader", "candidate", "vote", "log", "entry_term", "entry_command", "entry_index",
+	"snapshot_index", "commit", "next_index", "match_index",
+}
+
+// binding is a Go expression over `rf`, or over `entry` for the fields of a log entry.
+type binding struct {
+	expr string
+	typ  types.Type
+	path []types.Object // the fields and constants that it names, outermost first
+}
+
+func (b *binding) leaf() types.Object { return b.path[len(b.path)-1] }
+
+type objectSet map[types.Object]bool
+
+// stateMapping binds the keys that were inferred or configured.
+type stateMapping struct {
+	p        *Package
+	bodies   map[types.Object]*labFunc
+	keys     map[string]*binding
+	problems []string
+}
+
+func hasBasic(t types.Type, info types.BasicInfo) bool {
+	basic, ok := t.Underlying().(*types.Basic)
+	return ok && basic.Info()&info != 0
+}
+
+func isAtomicType(t types.Type) bool { return strings.HasPrefix(pointee(t).String(), "sync/atomic.") }
+
+func isCounter(t types.Type) bool {
+	return hasBasic(t, types.IsInteger) || isAtomicType(t) && strings.Contains(strings.ToLower(bareName(t)), "int")
+}
+
+func isVote(t types.Type) bool { return isCounter(pointee(t)) }
+
+func isEnum(t types.Type) bool {
+	return isAtomicType(t) || hasBasic(t, types.IsInteger|types.IsString|types.IsBoolean)
+}
+
+func isPerPeer(t types.Type) bool {
+	switch t := t.Underlying().(type) {
+	case *types.Slice:
+		return isCounter(t.Elem())
+	case *types.Array:
+		return isCounter(t.Elem())
+	case *types.Map:
+		return t.Key() == types.Typ[types.Int] && isCounter(t.Elem())
+	}
+	return false
+}
+
+func isLogSlice(t types.Type) bool {
+	slice, ok := t.Underlying().(*types.Slice)
+	if !ok || bareName(slice.Elem()) == "ApplyMsg" {
+		return false
+	}
+	return bestMatch(fieldsOf(nil, &binding{typ: slice.Elem()}), types.IsInterface, ".") != nil &&
+		bareName(slice.Elem()) != "ClientEnd"
+}
+
+// fieldsOf lists the fields under root, shallowest first. A package limits them to those that it can access.
+func fieldsOf(pkg *types.Package, root *binding) []*binding {
+	all := []*binding{root}
+	for at := 0; at < len(all); at++ {
+		outer := all[at]
+		fields, ok := pointee(outer.typ).Underlying().(*types.Struct)
+		if name := bareName(outer.typ); !ok || len(outer.path) > 2 || at > 0 && (name == "Raft" || name == "Persister") {
+			continue
+		}
+		for i := 0; i < fields.NumFields(); i++ {
+			if field := fields.Field(i); field.Name() != "_" && (pkg == nil || field.Pkg() == pkg || field.Exported()) {
+				path := append(append([]types.Object{}, outer.path...), field)
+				all = append(all, &binding{outer.expr + "." + field.Name(), field.Type(), path})
+			}
+		}
+	}
+	return all[1:]
+}
+
+// bestMatch returns the first candidate of a suitable type for the earliest pattern. Case and underscores are ignored.
+func bestMatch(candidates []*binding, suits func(types.Type) bool, patterns ...string) *binding {
+	for _, pattern := range patterns {
+		re := regexp.MustCompile(pattern)
+		for _, b := range candidates {
+			if re.MatchString(strings.ToLower(strings.ReplaceAll(b.expr, "_", ""))) && suits(b.typ) {
+				return b
+			}
+		}
+	}
+	return nil
+}
+
+func (set objectSet) filter(candidates []*binding) (kept []*binding) {
+	for _, b := range candidates {
+		if set[b.leaf()] {
+			kept = append(kept, b)
+		}
+	}
+	return kept
+}
+
+// reach visits the nodes of fn and of the package's functions that it uses, transitively.
+func (m *stateMapping) reach(fn *labFunc, seen map[*labFunc]bool, visit func(ast.Node)) {
+	if fn == nil || seen[fn] {
+		return
+	}
+	seen[fn] = true
+	eachNode(fn.Body, func(node ast.Node, _ ast.Stmt) {
+		visit(node)
+		if id, ok := node.(*ast.Ident); ok {
+			m.reach(m.bodies[m.p.Info.Uses[id]], seen, visit)
+		}
+	})
+}
+
+func (m *stateMapping) usedBy(fn *labFunc) objectSet {
+	used := objectSet{}
+	m.reach(fn, map[*labFunc]bool{}, func(node ast.Node) {
+		if id, ok := node.(*ast.Ident); ok {
+			used[m.p.Info.Uses[id]] = true
+		}
+	})
+	return used
+}
+
+// evaluate type-checks a configured expression.
+func (m *stateMapping) evaluate(text string) (*binding, error) {
+	if _, err := parser.ParseExpr(text); err != nil {
+		return nil, err
+	}
+	prelude := ""
+	if log := m.keys["log"]; log != nil {
+		prelude = "entry := " + log.expr + "[0]; _ = entry;"
+	}
+	fn, err := parser.ParseExprFrom(m.p.Fset, "", "func(rf *Raft) {"+prelude+"_ = "+text+"}", 0)
+	if err != nil {
+		return nil, err
+	}
+	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}
+	if err := types.CheckExpr(m.p.Fset, m.p.Types, token.NoPos, fn, info); err != nil {
+		return nil, err
+	}
+	body := fn.(*ast.FuncLit).Body.List
+	value := body[len(body)-1].(*ast.AssignStmt).Rhs[0]
+	b := &binding{expr: text, typ: info.TypeOf(value)}
+	ast.Inspect(value, func(node ast.Node) bool {
+		id, _ := node.(*ast.Ident)
+		switch used := info.Uses[id].(type) {
+		case *types.Func:
+			err = fmt.Errorf("expected fields, not a call of %s", used.Name())
+		case *types.Const:
+			b.path = append(b.path, used)
+		case *types.Var:
+			if used.IsField() {
+				b.path = append(b.path, used)
+			}
+		}
+		return true
+	})
+	return b, err
+}
+
+// bind sets key to its configured expression, or else to the best candidate.
+func (m *stateMapping) bind(key string, candidates []*binding, suits func(types.Type) bool, patterns ...string) {
+	text, configured := m.p.Map[key]
+	if !configured {
+		m.keys[key] = bestMatch(candidates, suits, patterns...)
+		return
+	}
+	if text == "none" {
+		return
+	}
+	b, err := m.evaluate(text)
+	switch {
+	case err != nil:
+	case !suits(b.typ):
+		err = fmt.Errorf("unsupported type %s", bareName(b.typ))
+	case b.path == nil && key != "leader" && key != "candidate":
+		err = fmt.Errorf("expected a field")
+	default:
+		m.keys[key] = b
+		return
+	}
+	m.reject(key, regexp.MustCompile(`^\d+:\d+: `).ReplaceAllString(err.Error(), ""))
+}
+
+func (m *stateMapping) reject(key, why string) {
+	m.keys[key] = nil
+	m.problems = append(m.problems, fmt.Sprintf("invalid `%s = %q` under [go] in peerscope.toml: %s", key, m.p.Map[key], why))
+}
+
+// roleValues lists the constants that are assigned to or compared with the role, then all others of the package.
+func (m *stateMapping) roleValues() (values []*binding) {
+	role := m.keys["role"]
+	pair := func(field, value ast.Expr) {
+		selector, ok := field.(*ast.SelectorExpr)
+		if ok && m.p.Info.Uses[selector.Sel] == role.leaf() {
+			if b, err := m.evaluate(types.ExprString(value)); err == nil && !strings.Contains(b.expr, "rf.") {
+				values = append(values, b)
+			}
+		}
+	}
+	for _, fn := range append([]*labFunc{findFunc(m.p, "Raft", "GetState")}, labFuncs(m.p)...) {
+		eachNode(fn.Body, func(node ast.Node, _ ast.Stmt) {
+			switch n := node.(type) {
+			case *ast.BinaryExpr:
+				pair(n.X, n.Y)
+				pair(n.Y, n.X)
+			case *ast.AssignStmt:
+				pair(n.Lhs[0], n.Rhs[0])
+			}
+		})
+	}
+	var constants []*binding
+	for _, name := range m.p.Types.Scope().Names() {
+		c, ok := m.p.Types.Scope().Lookup(name).(*types.Const)
+		if ok && (types.AssignableTo(c.Type(), role.typ) || isCounter(role.typ) && isCounter(c.Type())) {
+			constants = append(constants, &binding{name, c.Type(), []types.Object{c}})
+		}
+	}
+	return append(append(values, m.usedBy(findFunc(m.p, "Raft", "GetState")).filter(constants)...), constants...)
+}
+
+func (m *stateMapping) inferElection(fields []*binding) {
+	reported := m.usedBy(findFunc(m.p, "Raft", "GetState"))
+	likely := append(reported.filter(fields), fields...)
+	m.bind("term", likely, isCounter, `\.(cur\w*)?term(id|num)?$`, `term$`, `epoch`)
+	m.bind("role", reported.filter(fields), isEnum, `(role|state|status|identity|type|mode)$`, `isleader$`)
+	if _, configured := m.p.Map["role"]; m.keys["role"] == nil && !configured {
+		m.bind("role", fields, isEnum, `(role|state|status|identity)$`)
+	}
+	if role := m.keys["role"]; role != nil {
+		values := m.roleValues()
+		m.bind("leader", values, isEnum, `leader"?$`, `^true$`, `^"?l"?$`, `^\d+$`, `lead|master`)
+		m.bind("candidate", values, isEnum, `^"?(state|role|raft)?candidate`, `c[ao]nd`, `^"?c"?$`)
+	}
+	// A GetState that reads no integer, such as one that asks another goroutine, is checked at run time only.
+	for _, key := range []string{"term", "role", "leader"} {
+		b, direct := m.keys[key], bestMatch(reported.filter(fields), isCounter, "term") != nil
+		if direct && m.p.Map[key] != "" && b != nil && b.path != nil && b.leaf().Pkg() != nil && !reported[b.leaf()] {
+			m.reject(key, "GetState does not use "+b.leaf().Name())
+		}
+	}
+	m.bind("vote", fields, isVote, `voted?(for|to|4)\w*$`, `\.voted(id|peer)?$`)
+}
+
+func (m *stateMapping) inferLog(fields []*binding) {
+	started := m.usedBy(findFunc(m.p, "Raft", "Start"))
+	m.bind("log", append(started.filter(fields), fields...), isLogSlice, `\.(logs?|(log)?entries)$`, `log|entr`, ".")
+	if log := m.keys["log"]; log != nil {
+		entry := fieldsOf(m.p.Types, &binding{expr: "entry", typ: log.typ.Underlying().(*types.Slice).Elem()})
+		m.bind("entry_term", entry, isCounter, `\.term$`, `term|epoch`)
+		m.bind("entry_command", entry, types.IsInterface, `command|cmd`, ".")
+		m.bind("entry_index", entry, isCounter, `\.(log|entry)?(index|idx)$`, `index|idx`)
+	}
+	m.bind("snapshot_index", fields, isCounter, `rf\.last(includ|snap)\w*(index|idx)$`, `(includ|snap|compact).*(index|idx)$`,
+		`(base|offset)(index|idx)?$`, `(first|start|head)(log)?(index|idx)$|index0$|logstart$|lastincluded?$|\.x$`)
+	m.bind("commit", fields, isCounter, `\.commit+(ed)?(index|idx|id)?$`, `commit\w*(index|idx)$|lastcommit`)
+	m.bind("next_index", fields, isPerPeer, `next\w*$`)
+	m.bind("match_index", fields, isPerPeer, `match\w*$`)
+}
+
+func inferMapping(p *Package) *stateMapping {
+	m := &stateMapping{p: p, bodies: map[types.Object]*labFunc{}, keys: map[string]*binding{}}
+	for _, fn := range labFuncs(p) {
+		m.bodies[p.Info.Defs[fn.Name]] = fn
+	}
+	for key := range p.Map {
+		if known := strings.Join(mappingKeys, ", "); !strings.Contains(" "+known+",", " "+key+",") {
+			m.reject(key, "expected one of the keys "+known)
+		}
+	}
+	sort.Strings(m.problems)
+	fields := fieldsOf(p.Types, &binding{expr: "rf", typ: p.Types.Scope().Lookup("Raft").Type()})
+	m.inferElection(fields)
+	m.inferLog(fields)
+	for _, need := range [][2]string{
+		{"term", "rf.FIELD"}, {"role", "rf.FIELD"}, {"leader", "CONSTANT"}, {"vote", "rf.FIELD"}, {"log", "rf.SLICE"},
+		{"entry_term", "entry.FIELD"}, {"commit", "rf.FIELD"}, {"next_index", "rf.SLICE"}, {"match_index", "rf.SLICE"},
+	} {
+		key := need[0]
+		follows := key == "leader" && m.keys["role"] == nil || key == "entry_term" && m.keys["log"] == nil
+		if m.keys[key] == nil && p.Map[key] == "" && !follows {
+			m.problems = append(m.problems, fmt.Sprintf(
+				"Raft's `%s` was not found and is not recorded; add `%[1]s = %q` under [go] in peerscope.toml", key, need[1]))
+		}
+	}
+	return m
+}

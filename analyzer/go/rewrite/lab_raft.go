@@ -1,0 +1,344 @@
+// Instruments a Raft solution: its API, the assignments to its mapped state, and the code that reads that state.
+
+package main
+
+import (
+	"fmt"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"strings"
+)
+
+// stateParts pairs mapping keys with the runtime's constants.
+var stateParts = [][2]string{
+	{"term", "_ps.PartTerm"}, {"role", "_ps.PartRole"}, {"vote", "_ps.PartVote"}, {"log", "_ps.PartLog"},
+	{"snapshot_index", "_ps.PartOffset"}, {"commit", "_ps.PartCommit"}, {"next_index", "_ps.PartNext"},
+	{"match_index", "_ps.PartMatch"},
+}
+
+func instrumentRaft(p *Package) {
+	m, constructor := inferMapping(p), findFunc(p, "", "Make")
+	for _, key := range mappingKeys {
+		if b := m.keys[key]; b != nil {
+			p.Mapping(fmt.Sprintf("%s = %q", key, b.expr))
+		} else {
+			p.Mapping(key + ` = "none"`)
+		}
+	}
+	if m.keys["leader"] == nil {
+		m.keys["role"] = nil
+	}
+	if m.keys["entry_term"] == nil {
+		m.keys["log"] = nil
+	}
+	m.instrumentMake(constructor)
+	for _, fn := range labFuncs(p) {
+		if !fn.isTester() && fn.owner() != "Persister" {
+			instrumentAPI(fn)
+			m.instrumentBody(fn)
+		}
+	}
+	constructor.file.Append(m.accessors())
+	for _, problem := range m.problems {
+		p.Gap(p.Types.Scope().Lookup("Raft").Pos(), problem)
+	}
+}
+
+// parts returns the runtime's mask for the mapped keys that satisfy a condition.
+func (m *stateMapping) parts(include func(*binding) bool) string {
+	mask := "0"
+	for _, part := range stateParts {
+		if b := m.keys[part[0]]; b != nil && include(b) {
+			mask += "|" + part[1]
+		}
+	}
+	return mask
+}
+
+// instrumentMake binds the new Raft to its peer and marks where its initial state is complete.
+func (m *stateMapping) instrumentMake(fn *labFunc) {
+	var last ast.Stmt
+	variable, channel := "", append(append(fn.params("chan ApplyMsg"), fn.params("chan<- ApplyMsg")...), "nil")[0]
+	for _, stmt := range fn.Body.List {
+		switch stmt.(type) {
+		case *ast.GoStmt, *ast.ReturnStmt:
+			continue
+		}
+		ast.Inspect(stmt, func(node ast.Node) bool {
+			if id, ok := node.(*ast.Ident); ok {
+				if v, ok := m.p.Info.Defs[id].(*types.Var); ok && variable == "" && bareName(v.Type()) == "Raft" {
+					if variable, last = id.Name, stmt; pointee(v.Type()) == v.Type() {
+						variable = "&" + variable
+					}
+				}
+				m.reach(m.bodies[m.p.Info.Uses[id]], map[*labFunc]bool{}, func(node ast.Node) {
+					if calledName(m.p, node) == "Persister.ReadRaftState" {
+						last = stmt
+					}
+				})
+			}
+			if calledName(m.p, node) == "Persister.ReadRaftState" || m.written(node) != "0" && isSimpleStmt(stmt) {
+				last = stmt
+			}
+			_, spawns := node.(*ast.GoStmt)
+			return !spawns
+		})
+	}
+	if variable == "" {
+		m.problems = append(m.problems, "Raft's state is not recorded; assign the new Raft to a variable in Make")
+		return
+	}
+	fn.file.Insert(last.End(), fmt.Sprintf(";_ps.BindRaft(%s, _psState{%[1]s}, %s)", variable, channel))
+}
+
+// instrumentAPI attributes calls from the tester or a service to the peer, and checks the mapping against their results.
+func instrumentAPI(fn *labFunc) {
+	recv := fn.sig.Recv()
+	if fn.owner() != "Raft" || !fn.Name.IsExported() || recv.Name() == "" || recv.Name() == "_" || pointee(recv.Type()) == recv.Type() {
+		return
+	}
+	leave, indexes, results := "Leave()", fn.params("int"), fn.sig.Results().Len()
+	switch name := fn.Name.Name; {
+	case name == "GetState" && results == 2, name == "Start" && results == 3:
+		leave = "Leave" + name + "(&" + strings.Join(fn.results(), ", &") + ")"
+	case name == "Snapshot" && len(indexes) == 1, name == "CondInstallSnapshot" && len(indexes) == 2:
+		leave = "Compacting(" + indexes[len(indexes)-1] + ").Leave()"
+	case name == "Kill":
+		leave = "Kill().Leave()"
+	}
+	fn.prepend("defer _ps.EnterRaft(%s, %s).%s", fn.site(), recv.Name(), leave)
+}
+
+// targets lists the expressions that node may modify.
+func (m *stateMapping) targets(node ast.Node) []ast.Expr {
+	switch n := node.(type) {
+	case *ast.AssignStmt:
+		return n.Lhs
+	case *ast.IncDecStmt:
+		return []ast.Expr{n.X}
+	case *ast.CallExpr:
+		name := calledName(m.p, n)
+		if name == "copy" || name == "clear" || name == "delete" {
+			return n.Args[:1]
+		}
+		if strings.Contains(name, ".Load") {
+			return nil
+		}
+		var found []ast.Expr
+		if method, ok := n.Fun.(*ast.SelectorExpr); ok && m.p.Info.TypeOf(method.X) != nil && isAtomicType(m.p.Info.TypeOf(method.X)) {
+			found = append(found, method.X)
+		}
+		for _, arg := range n.Args {
+			if cast, ok := arg.(*ast.CallExpr); ok && m.p.Info.Types[cast.Fun].IsType() {
+				arg = cast.Args[0]
+			}
+			if address, ok := arg.(*ast.UnaryExpr); ok && address.Op == token.AND && !m.p.Info.Types[n.Fun].IsType() {
+				found = append(found, address.X)
+			}
+		}
+		return found
+	}
+	return nil
+}
+
+// overlaps reports whether target is b, a part of it, or (if whole) a struct that contains it.
+func (m *stateMapping) overlaps(target ast.Expr, b *binding, whole bool) bool {
+	switch e := target.(type) {
+	case *ast.ParenExpr:
+		return m.overlaps(e.X, b, whole)
+	case *ast.IndexExpr:
+		return m.overlaps(e.X, b, false)
+	case *ast.SliceExpr:
+		return m.overlaps(e.X, b, false)
+	case *ast.StarExpr:
+		for _, field := range b.path {
+			if _, named := pointee(field.Type()).(*types.Named); named && pointee(field.Type()) == m.p.Info.TypeOf(e) {
+				return true
+			}
+		}
+		return m.overlaps(e.X, b, whole)
+	case *ast.SelectorExpr:
+		for _, field := range b.path {
+			if m.p.Info.Uses[e.Sel] == field && (whole || field == b.leaf()) {
+				return true
+			}
+		}
+		return m.overlaps(e.X, b, false)
+	}
+	return false
+}
+
+func (m *stateMapping) written(node ast.Node) string {
+	targets := m.targets(node)
+	return m.parts(func(b *binding) bool {
+		for _, target := range targets {
+			if m.overlaps(target, b, true) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+func (m *stateMapping) instrumentBody(fn *labFunc) {
+	f := fn.file
+	eachNode(fn.Body, func(node ast.Node, in ast.Stmt) {
+		after := func(hook, args string) {
+			call := fmt.Sprintf("_ps.%s(%s, %s)", hook, f.Site(node.Pos()), args)
+			switch stmt := in.(type) {
+			case *ast.ReturnStmt, *ast.DeferStmt:
+				f.Insert(in.Pos(), "defer "+call+";")
+			case *ast.IfStmt:
+				f.Insert(stmt.Body.Lbrace+1, call+";")
+			case *ast.ForStmt:
+				f.Insert(stmt.Body.Lbrace+1, call+";")
+				if stmt.Cond != nil {
+					f.Insert(in.End(), ";"+call)
+				}
+			case *ast.AssignStmt, *ast.IncDecStmt, *ast.ExprStmt:
+				f.Insert(in.End(), ";"+call)
+			default:
+				f.Insert(in.Pos(), call+";")
+			}
+		}
+		if mask := m.written(node); mask != "0" {
+			after("WroteState", mask)
+		} else if m.countsVote(node) {
+			after("CountedVote", "")
+		}
+		name := calledName(m.p, node)
+		if strings.HasPrefix(name, "Persister.Save") && name != "Persister.SaveSnapshot" && !strings.Contains(f.Text(node), "ReadRaftState") {
+			after("Persisted", "")
+		}
+		if send, ok := node.(*ast.SendStmt); ok && bareName(m.p.Info.TypeOf(send.Value)) == "ApplyMsg" {
+			if channel := types.ExprString(send.Chan); !strings.ContainsAny(channel, "(<") {
+				f.Insert(in.Pos(), "_ps.Applying("+channel+");")
+			}
+		}
+	})
+}
+
+// countsVote recognizes `rf.votes++`. A local counter belongs to one election, so a late vote does no harm there.
+func (m *stateMapping) countsVote(node ast.Node) bool {
+	assign, _ := node.(*ast.AssignStmt)
+	if _, increments := node.(*ast.IncDecStmt); !increments && (assign == nil || assign.Tok != token.ADD_ASSIGN) {
+		return false
+	}
+	field, ok := m.targets(node)[0].(*ast.SelectorExpr)
+	return ok && bareName(m.p.Info.TypeOf(field.X)) == "Raft" && strings.Contains(strings.ToLower(field.Sel.Name), "vote")
+}
+
+// encoded returns the mask of the state that the solution's encoding functions read.
+func (m *stateMapping) encoded() string {
+	read, inner := objectSet{}, map[ast.Node]bool{}
+	for _, fn := range labFuncs(m.p) {
+		encodes := false
+		eachNode(fn.Body, func(node ast.Node, _ ast.Stmt) {
+			name := calledName(m.p, node)
+			encodes = encodes || strings.HasSuffix(name, ".Encode") || strings.Contains(name, ".Marshal")
+		})
+		if !encodes || fn.isTester() {
+			continue
+		}
+		var logged ast.Node
+		m.reach(fn, map[*labFunc]bool{}, func(node ast.Node) {
+			if logged != nil && logged.Pos() <= node.Pos() && node.End() <= logged.End() {
+				return
+			}
+			if name := calledName(m.p, node); strings.HasSuffix(name, "DPrintf") || name == "Debug" {
+				logged = node
+			} else if field, ok := node.(*ast.SelectorExpr); ok {
+				used := m.p.Info.Uses[field.Sel]
+				_, inner[field.X] = used.(*types.Var)
+				read[used] = read[used] || !inner[field]
+			}
+		})
+	}
+	return m.parts(func(b *binding) bool {
+		for _, field := range b.path {
+			if read[field] {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+func loadExpr(expr string, t types.Type) string {
+	if isAtomicType(t) {
+		return expr + ".Load()"
+	}
+	return "(" + expr + ")"
+}
+
+// number returns an int expression for a key, which is -1 if the key is not mapped.
+func (m *stateMapping) number(key string) string {
+	if b := m.keys[key]; b != nil {
+		return "int(" + loadExpr(b.expr, b.typ) + ")"
+	}
+	return "-1"
+}
+
+// reader returns the statements that read a mapped key in RaftState.Read.
+func (m *stateMapping) reader(key string) (code string) {
+	switch b := m.keys[key]; {
+	case key == "log":
+		return "return len(" + b.expr + ")"
+	case key == "role":
+		for _, role := range [][2]string{{"leader", "RoleLeader"}, {"candidate", "RoleCandidate"}} {
+			if value := m.keys[role[0]]; value != nil && isCounter(b.typ) {
+				code += fmt.Sprintf("if %s == %s { return _ps.%s };", m.number(key), m.number(role[0]), role[1])
+			} else if value != nil {
+				code += fmt.Sprintf("if %s == %s { return _ps.%s };", loadExpr(b.expr, b.typ), value.expr, role[1])
+			}
+		}
+		if m.keys["candidate"] == nil {
+			return code + "return _ps.RoleNotLeader"
+		}
+		return code + "return _ps.RoleFollower"
+	case isPerPeer(b.typ):
+		code = "return int(" + loadExpr(b.expr+"[_i]", b.typ.Underlying().(interface{ Elem() types.Type }).Elem()) + ")"
+		if _, isMap := b.typ.Underlying().(*types.Map); isMap {
+			return code
+		}
+		return "if _i < len(" + b.expr + ") {" + code + "}"
+	case !isCounter(b.typ):
+		return fmt.Sprintf("if %s != nil { return int(*%[1]s) }", b.expr)
+	}
+	return "return " + m.number(key)
+}
+
+// accessors generates the implementation of the runtime's RaftState.
+func (m *stateMapping) accessors() string {
+	cases, entry := "", ""
+	for _, part := range stateParts {
+		if m.keys[part[0]] != nil {
+			cases += "case " + part[1] + ": " + m.reader(part[0]) + "\n"
+		}
+	}
+	if log := m.keys["log"]; log != nil {
+		command, address := "nil", "&"
+		if b := m.keys["entry_command"]; b != nil {
+			command = b.expr
+		}
+		if element := log.typ.Underlying().(*types.Slice).Elem(); pointee(element) != element {
+			address = ""
+		}
+		entry = fmt.Sprintf("if entry := %s%s[_i]; entry != nil { return %s, %s, %s }",
+			address, log.expr, m.number("entry_term"), m.number("entry_index"), command)
+	}
+	conditional := findFunc(m.p, "Raft", "CondInstallSnapshot")
+	return fmt.Sprintf(`
+type _psState struct{ rf *Raft }
+
+func (_psState) Form() _ps.RaftForm { return _ps.RaftForm{Mapped: %s, Encoded: %s, Indexed: %t, Conditional: %t} }
+
+//go:norace
+func (_s _psState) Read(_part _ps.Parts, _i int) int { rf := _s.rf; _ = rf; switch _part { %s }; return -1 }
+
+//go:norace
+func (_s _psState) Entry(_i int) (int, int, interface{}) { rf := _s.rf; _ = rf; %s; return 0, 0, nil }
+`, m.parts(func(*binding) bool { return true }), m.encoded(), m.keys["entry_index"] != nil,
+		conditional != nil && len(conditional.Body.List) > 1, cases, entry)
+}

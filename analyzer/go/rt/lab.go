@@ -1,0 +1,441 @@
+// Peers, their incarnations and the tester's faults in the 6.824 / 6.5840 labs.
+
+package rt
+
+import (
+	"os"
+	"reflect"
+	"strconv"
+	"strings"
+)
+
+// labEnv prefixes the variables through which a tester informs peers that run as its child processes.
+const labEnv = "PEERSCOPE_LAB_"
+
+// labMu guards all lab state that goroutines share.
+var labMu hiddenMutex
+
+var (
+	labNets    table[*labNet] // by test
+	daemonTest = os.Getenv(labEnv + "TEST")
+)
+
+// labNet is the latest simulated network of a test.
+type labNet struct {
+	test                           string
+	number                         int
+	servers                        []*labServer
+	ends                           table[*labServer] // by the name of a ClientEnd
+	receivers                      table[*labPeer]   // by the address of a Raft or a service
+	lossy, reordering, partitioned bool
+	hasLongValues, failureReported bool
+	layout                         logLayout // as reported by peers in other processes
+}
+
+// labServer is a peer across its incarnations.
+type labServer struct {
+	net              *labNet
+	group            string
+	id, inc          int
+	up, disconnected bool
+	peer             *labPeer // nil if it runs in another process
+}
+
+// labPeer is one incarnation.
+type labPeer struct {
+	server  *labServer
+	scope   *Scope
+	site    *Site
+	ends    []uintptr
+	disk    interface{}
+	stopped bool
+	raftShadow
+}
+
+// labTask is the lab state of one goroutine.
+type labTask struct {
+	booted             *labPeer
+	callSite           *Site
+	firstLogSite       *Site // a truncation precedes the append that follows it
+	calling, handling  *RPC
+	reply              *RPC // the reply that the next critical section may act on
+	dirty              Parts
+	sites              [8]*Site // the latest assignment of each part
+	held               int      // the number of locks held at the latest assignment
+	appended, snapshot int      // the index of the entry or snapshot that the current call is about
+	applying, inClerk  bool
+}
+
+func labTaskOf(g *G) *labTask {
+	t, ok := g.Lab.(*labTask)
+	if !ok {
+		t = &labTask{}
+		g.Lab = t
+	}
+	return t
+}
+
+func labPeerOf(g *G) *labPeer {
+	p, _ := g.Scope.Lab.(*labPeer)
+	return p
+}
+
+func labTest(g *G) string {
+	if daemonTest != "" {
+		return daemonTest
+	}
+	return g.Scope.Test
+}
+
+// lockNet acquires labMu and returns the network of the running test, or of the test that it is a subtest of.
+func lockNet() (*G, *labNet) {
+	g := Current()
+	labMu.Lock()
+	if p := labPeerOf(g); p != nil {
+		return g, p.server.net
+	}
+	for test := labTest(g); ; test = test[:strings.LastIndexByte(test, '/')] {
+		if net := labNets.get(hashString(test)); net != nil {
+			return g, net
+		}
+		if !strings.Contains(test, "/") {
+			break
+		}
+	}
+	net := &labNet{test: labTest(g)}
+	labNets.put(hashString(net.test), net)
+	return g, net
+}
+
+func forgetNet(g *G) {
+	labMu.Lock()
+	defer labMu.Unlock()
+	labNets.del(hashString(g.Scope.Test))
+}
+
+func addressOf(v reflect.Value) uint64 {
+	if v.Kind() == reflect.Ptr || v.Kind() == reflect.Chan {
+		return uint64(v.Pointer())
+	}
+	return 0
+}
+
+// labName formats the name of a server or an end.
+func labName(v reflect.Value) string {
+	if v = indirect(v); v.CanInt() {
+		return strconv.Itoa(int(v.Int()))
+	}
+	return v.String()
+}
+
+func indirect(v reflect.Value) reflect.Value {
+	for v.Kind() == reflect.Ptr || v.Kind() == reflect.Interface {
+		v = v.Elem()
+	}
+	return v
+}
+
+// splitServerName parses names such as "2", "server-100-2" and "ctrler2".
+func splitServerName(name string) (group string, id int) {
+	prefix := strings.TrimRight(name, "0123456789")
+	id, _ = strconv.Atoi(name[len(prefix):])
+	if group = strings.Trim(strings.TrimPrefix(prefix, "server"), "-"); group == "" {
+		group = "0"
+	}
+	return group, id
+}
+
+func (net *labNet) server(group string, id int) *labServer {
+	for _, s := range net.servers {
+		if s.id == id && s.group == group {
+			return s
+		}
+	}
+	s := &labServer{net: net, group: group, id: id}
+	net.servers = push(net.servers, s)
+	return s
+}
+
+func (net *labNet) named(name interface{}) *labServer {
+	return net.server(splitServerName(labName(reflect.ValueOf(name))))
+}
+
+// target returns the server that a ClientEnd is connected to, or nil.
+func (net *labNet) target(end reflect.Value) *labServer {
+	if end.IsNil() {
+		return nil
+	}
+	return net.ends.get(hashString(labName(end.Elem().FieldByName("endname"))))
+}
+
+func (net *labNet) cluster(group string) interface{} {
+	if net.number > 1 {
+		return group + "." + strconv.Itoa(net.number)
+	}
+	if group == "0" {
+		return nil
+	}
+	return group
+}
+
+func emitIn(g *G, scope *Scope, site *Site, name string, fields ...interface{}) {
+	outer := g.Scope
+	g.Scope = scope
+	g.Emit(site, name, fields...)
+	g.Scope = outer
+}
+
+func (net *labNet) fault(g *G, group, what string, fields ...interface{}) {
+	emitIn(g, NewScope(net.test, net.cluster(group), nil, 0), nil, "fault", append([]interface{}{"what", what}, fields...)...)
+}
+
+func (s *labServer) envName() string { return labEnv + s.group + "_" + strconv.Itoa(s.id) }
+
+func (s *labServer) start(g *G) {
+	if !s.up && s.inc > 0 && daemonTest == "" {
+		s.net.fault(g, s.group, "restart", "peers", []int{s.id})
+	}
+	s.up = true
+}
+
+func (s *labServer) stop(g *G) {
+	if !s.up {
+		return
+	}
+	scope := NewScope(s.net.test, s.net.cluster(s.group), s.id, s.inc)
+	s.up = false
+	s.inc++
+	if s.peer != nil {
+		scope, s.peer.stopped = s.peer.scope, true
+	} else {
+		os.Setenv(s.envName(), strconv.Itoa(s.inc))
+	}
+	emitIn(g, scope, nil, "peer.stop", "how", "killed")
+}
+
+// NetMakeNetwork starts a new set of peers. Each Net function runs first in the labrpc function of the same name.
+func NetMakeNetwork() {
+	g, old := lockNet()
+	defer labMu.Unlock()
+	net := &labNet{test: labTest(g), number: old.number + 1}
+	labNets.put(hashString(net.test), net)
+	if daemonTest != "" {
+		net.number, _ = strconv.Atoi(os.Getenv(labEnv + "NET"))
+		return
+	}
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, labEnv) {
+			os.Unsetenv(name)
+		}
+	}
+	os.Setenv(labEnv+"TEST", net.test)
+	os.Setenv(labEnv+"NET", strconv.Itoa(net.number))
+}
+
+// NetMakeService assigns a service to the peer that was just started.
+func NetMakeService(receiver interface{}) {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	if p, key := labTaskOf(g).booted, addressOf(reflect.ValueOf(receiver)); p != nil && net.receivers.get(key) == nil {
+		net.receivers.put(key, p)
+	}
+}
+
+// NetConnect notes which server an end leads to.
+func NetConnect(end, server interface{}) {
+	_, net := lockNet()
+	defer labMu.Unlock()
+	net.ends.put(hashString(labName(reflect.ValueOf(end))), net.named(server))
+}
+
+// NetAddServer notes that a server runs, possibly in another process.
+func NetAddServer(name, _ interface{}) {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	labTaskOf(g).booted = nil
+	net.named(name).start(g)
+}
+
+// NetDeleteServer records a crash. Testers call it before they copy the peer's disk.
+func NetDeleteServer(name interface{}) {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	if s := net.named(name); s.up {
+		net.fault(g, s.group, "crash", "peers", []int{s.id})
+		s.disconnected = true
+		s.stop(g)
+	}
+}
+
+// NetCleanup stops the remaining peers.
+func NetCleanup() {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	for _, s := range net.servers {
+		s.stop(g)
+	}
+}
+
+// NetReliable records whether the network drops messages.
+func NetReliable(yes bool) {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	net.toggle(g, &net.lossy, !yes, "drop")
+}
+
+// NetLongReordering records whether the network reorders replies.
+func NetLongReordering(yes bool) {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	net.toggle(g, &net.reordering, yes, "reorder")
+}
+
+func (net *labNet) toggle(g *G, fault *bool, on bool, what string) {
+	if *fault == on {
+		return
+	}
+	if *fault = on; on {
+		net.fault(g, "0", what)
+	} else if !net.lossy && !net.reordering && !net.partitioned {
+		net.fault(g, "0", "heal", "peers", net.connected("0"))
+	}
+}
+
+func (net *labNet) connected(group string) (ids []int) {
+	for _, s := range net.servers {
+		if s.group == group && !s.disconnected {
+			ids = append(ids, s.id)
+		}
+	}
+	return ids
+}
+
+// TesterPhase records the description of a test's next part.
+func TesterPhase(name string) { Current().Emit(nil, "test.phase", "name", name) }
+
+// TesterLink records that a peer is connected or disconnected.
+func TesterLink(group, id int, connected bool) {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	net.server(strconv.Itoa(group), id).link(g, connected)
+}
+
+func (s *labServer) link(g *G, connected bool) {
+	if !s.up || s.disconnected != connected {
+		return
+	}
+	what := "connect"
+	if s.disconnected = !connected; s.disconnected {
+		what = "disconnect"
+	}
+	s.net.fault(g, s.group, what, "peers", []int{s.id})
+}
+
+// TesterPartition records a partition; its peers are those of the smaller side.
+func TesterPartition(group int, larger, smaller []int) {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	if len(larger) < len(smaller) {
+		larger, smaller = smaller, larger
+	}
+	if net.partitioned {
+		net.fault(g, strconv.Itoa(group), "connect", "peers", larger)
+	}
+	net.partitioned = true
+	net.fault(g, strconv.Itoa(group), "partition", "peers", smaller, "detail", []interface{}{larger, smaller})
+}
+
+// TesterHeal records that all peers of a group are connected.
+func TesterHeal(group int) {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	for _, s := range net.servers {
+		if s.group == strconv.Itoa(group) {
+			s.disconnected = s.disconnected || net.partitioned
+			s.link(g, true)
+		}
+	}
+	net.toggle(g, &net.partitioned, false, "partition")
+}
+
+// Visit is a call during which a goroutine acts for a peer.
+type Visit struct {
+	g          *G
+	outer      *Scope
+	peer       *labPeer
+	site       *Site
+	term, role int // at the start of the call
+	snapshot   int
+}
+
+func visit(g *G, p *labPeer, site *Site) Visit {
+	v := Visit{g: g, outer: g.Scope, peer: p, site: site, snapshot: labTaskOf(g).snapshot}
+	if p != nil {
+		g.Scope, v.term, v.role = p.scope, p.term, p.role
+	}
+	return v
+}
+
+// BootPeer starts an incarnation, unless the caller is the service that has just started it.
+func BootPeer(site *Site, clientEnds interface{}, group, me int, disk interface{}) Visit {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	ends := reflect.ValueOf(clientEnds)
+	if p := labPeerOf(g); p != nil && p.disk == disk || me < 0 || me >= ends.Len() || !Enabled() {
+		return visit(g, p, site)
+	}
+	if s := net.target(ends.Index(me)); s != nil {
+		return visit(g, net.server(s.group, me).boot(g, site, ends, disk), site)
+	}
+	return visit(g, net.server(strconv.Itoa(group), me).boot(g, site, ends, disk), site)
+}
+
+func (s *labServer) boot(g *G, site *Site, ends reflect.Value, disk interface{}) *labPeer {
+	if s.peer != nil && !s.peer.stopped {
+		s.stop(g)
+	} else if daemonTest != "" {
+		s.inc, _ = strconv.Atoi(os.Getenv(s.envName()))
+		known, _ := strconv.Atoi(os.Getenv(labEnv + "LAYOUT"))
+		layout |= logLayout(known)
+	}
+	s.start(g)
+	p := &labPeer{server: s, site: site, disk: disk, scope: NewScope(s.net.test, s.net.cluster(s.group), s.id, s.inc)}
+	p.scope.Lab, s.peer, labTaskOf(g).booted = p, p, p
+	members, how := make([]int, ends.Len()), "fresh"
+	for i := range members {
+		members[i], p.ends = i, append(p.ends, ends.Index(i).Pointer())
+	}
+	if s.inc > 0 {
+		how = "restarted"
+	}
+	emitIn(g, p.scope, site, "peer.start", "how", how, "members", members)
+	return p
+}
+
+// EnterRaft starts a call of an exported method of Raft.
+func EnterRaft(site *Site, raft interface{}) Visit {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	if call := labTaskOf(g).handling; call != nil && call.site == nil {
+		call.site = site
+	}
+	return visit(g, net.receivers.get(addressOf(reflect.ValueOf(raft))), site)
+}
+
+// Kill ends the incarnation.
+func (v Visit) Kill() Visit {
+	labMu.Lock()
+	defer labMu.Unlock()
+	if v.peer != nil && !v.peer.stopped {
+		v.peer.server.stop(v.g)
+	}
+	return v
+}
+
+// Leave ends the call.
+func (v Visit) Leave() {
+	if v.g.Scope != v.outer || v.g.Held() == 0 {
+		flushState(v.g, true)
+	}
+	v.g.Scope, labTaskOf(v.g).snapshot = v.outer, v.snapshot
+}

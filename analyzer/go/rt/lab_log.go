@@ -1,0 +1,318 @@
+// Records a solution's log, snapshots and applied entries under the paper's indexes.
+
+package rt
+
+import (
+	"reflect"
+	"strconv"
+	"unsafe"
+)
+
+// logLayout describes how a solution numbers its log. It is learned from a new peer and from the first snapshot.
+type logLayout uint8
+
+const (
+	zeroBased       logLayout = 1 << iota // the first entry has index 0
+	initialDummy                          // a new log has one placeholder
+	offsetIsNext                          // the offset is the first index after the snapshot
+	snapshotSeen                          // snapshotDummy is known
+	snapshotDummy                         // a compacted log starts with a placeholder
+	relativeIndexes                       // commitIndex, nextIndex and matchIndex count from the snapshot
+)
+
+var layout logLayout
+
+func (l logLayout) count(flag logLayout) int {
+	if l&flag != 0 {
+		return 1
+	}
+	return 0
+}
+
+type logEntry struct {
+	term    int
+	command interface{}
+	digest  interface{}
+}
+
+type logShadow struct {
+	base       int        // the last index of the snapshot
+	entries    []logEntry // from base+1
+	hadEntries bool
+	compaction *Site // a compaction that waits for commitIndex to reach it
+	baseTerm   int
+	delivered  int // the latest index sent to the service
+	covered    int // the service has, or will get, a snapshot up to here
+}
+
+func (l *logShadow) last() int { return l.base + len(l.entries) }
+
+func (l *logShadow) at(index int) *logEntry {
+	if index <= l.base || index > l.last() {
+		return nil
+	}
+	return &l.entries[index-l.base-1]
+}
+
+func (l *logShadow) absolute(index int) int {
+	return index + layout.count(zeroBased) + l.base*layout.count(relativeIndexes)
+}
+
+// commandDigest identifies a command by what survives gob encoding.
+func commandDigest(command interface{}) interface{} {
+	if n, ok := command.(int); ok && n >= 0 {
+		return n
+	}
+	return strconv.FormatUint(hashValue(reflect.ValueOf(command), 0)>>16, 36)
+}
+
+// hashValue is 0 for zero values, which gob omits. It skips maps and slices, which a service may be modifying.
+func hashValue(v reflect.Value, depth int) (hash uint64) {
+	const mix = 0x9e3779b97f4a7c15
+	switch v = indirect(v); {
+	case v.CanInt():
+		hash = uint64(v.Int())
+	case v.CanUint():
+		hash = v.Uint()
+	case v.Kind() == reflect.String && v.Len() > 0:
+		hash = hashString(v.String())
+	case v.Kind() == reflect.Struct && depth < 4:
+		for i := 0; i < v.NumField(); i++ {
+			if field := v.Field(i); field.CanInterface() {
+				hash = hash*mix + hashValue(field, depth+1)
+			}
+		}
+	}
+	return hash * mix
+}
+
+func sameObject(a, b interface{}) bool {
+	return *(*[2]uintptr)(unsafe.Pointer(&a)) == *(*[2]uintptr)(unsafe.Pointer(&b))
+}
+
+// readBase returns the last index of the solution's snapshot. Expected is that of the snapshot being handled, or 0.
+func (p *labPeer) readBase(length, expected int) (base int) {
+	if p.has(PartOffset) {
+		base = p.state.Read(PartOffset, 0)
+		if base > 0 {
+			base += layout.count(zeroBased)
+		}
+		if layout&snapshotSeen == 0 && expected > 0 && base == expected+1 {
+			layout |= offsetIsNext
+		}
+		base -= layout.count(offsetIsNext)
+	} else if p.Indexed && length > 0 {
+		if _, base, _ = p.state.Entry(0); base == 1 && layout&initialDummy == 0 {
+			return 0
+		}
+	}
+	if base < 0 {
+		return 0
+	}
+	return base
+}
+
+// placeholders returns the number of slots before the entry at base+1. Only 0 and 1 are plausible.
+func (p *labPeer) placeholders(base, length int) int {
+	if length == 0 {
+		if base > 0 {
+			layout |= snapshotSeen
+		}
+		return 0
+	}
+	term, _, command := p.state.Entry(0)
+	_, last, _ := p.state.Entry(length - 1)
+	count := length - (last + layout.count(zeroBased) - base)
+	switch {
+	case base == 0 && term <= 0 && command == nil:
+		return 1
+	case base == 0:
+		return layout.count(initialDummy)
+	case p.Indexed && (count == 0 || count == 1):
+	case layout&snapshotSeen != 0:
+		return layout.count(snapshotDummy)
+	case base < p.last() && length >= p.last()-base:
+		count = length - (p.last() - base)
+	case command == nil:
+		count = 1
+	default:
+		count = length
+	}
+	if layout |= snapshotSeen; count == 1 {
+		layout |= snapshotDummy
+	}
+	return count
+}
+
+// extend copies the solution's entries from a position on, and returns them as the field of an event.
+func (p *labPeer) extend(position, length int) []interface{} {
+	added := make([]interface{}, 0, length-position)
+	for ; position < length; position++ {
+		term, _, command := p.state.Entry(position)
+		entry := logEntry{term, command, commandDigest(command)}
+		p.entries, p.hadEntries = push(p.entries, entry), true
+		added = append(added, Fields{"term", term, "digest", entry.digest})
+	}
+	return added
+}
+
+func (p *labPeer) recordInitialLog(g *G, restored bool) {
+	length := p.state.Read(PartLog, 0)
+	if !restored {
+		if length == 1 {
+			layout |= initialDummy
+		} else if length > 1 {
+			p.fail(g, p.site, indexParts, "log", "a new peer's log has "+strconv.Itoa(length)+" entries")
+		} else if p.has(PartCommit) && p.state.Read(PartCommit, 0) == -1 {
+			layout |= zeroBased
+		}
+		if p.state.Read(PartOffset, 0) == 1 {
+			layout |= offsetIsNext
+		}
+		return
+	}
+	base := p.readBase(length, 0)
+	skip := p.placeholders(base, length)
+	if skip > 1 {
+		p.fail(g, p.site, indexParts, "snapshot_index", "the first index of the restored log is unknown")
+		return
+	}
+	if p.base, p.commit, p.covered, p.hadEntries = base, base, base, true; base > 0 {
+		g.Emit(p.site, "snapshot", "last_index", base, "how", "installed", "restored", true)
+	}
+	g.Emit(p.site, "log.append", "first", base+1, "entries", p.extend(skip, length), "restored", true)
+	if p.rawCommit = p.absolute(p.state.Read(PartCommit, 0)); p.has(PartCommit) && p.rawCommit > base {
+		p.commit = p.rawCommit
+		g.Emit(p.site, "commit", "index", p.commit, "restored", true)
+	}
+}
+
+func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
+	site, length := t.site(PartLog), p.state.Read(PartLog, 0)
+	if dirty&PartLog == 0 {
+		site = t.site(PartOffset)
+	}
+	base := p.readBase(length, t.snapshot)
+	skip, oldLast := p.placeholders(base, length), p.last()
+	if !p.verifyBase(g, t, site, base, skip, length) {
+		return
+	}
+	if base != p.base {
+		if dirty&PartCommit != 0 && t.handling == nil && p.state.Read(PartCommit, 0) == p.rawCommit-base {
+			layout |= relativeIndexes
+		}
+		p.moveBase(g, site, base)
+	}
+	same := 0
+	for ; same < len(p.entries) && skip+same < length; same++ {
+		term, _, command := p.state.Entry(skip + same)
+		old := &p.entries[same]
+		if term != old.term || !sameObject(command, old.command) && commandDigest(command) != old.digest {
+			break
+		}
+		old.command = command
+	}
+	if last := base + length - skip; same < len(p.entries) {
+		g.Emit(t.firstLogSite, "log.truncate", "from", base+same+1)
+	} else if last < oldLast {
+		g.Emit(site, "log.truncate", "from", last+1)
+	}
+	if p.entries = p.entries[:same]; skip+same < length {
+		g.Emit(site, "log.append", "first", base+same+1, "entries", p.extend(skip+same, length))
+		t.appended = p.last()
+	}
+}
+
+// moveBase records a snapshot. One that covers only committed entries is a compaction, wherever it came from.
+func (p *labPeer) moveBase(g *G, site *Site, base int) {
+	if entry := p.at(base); entry != nil && (base <= p.commit || base <= p.delivered || !p.has(PartCommit)) {
+		p.compaction, p.baseTerm = site, entry.term
+		p.entries, p.base = p.entries[base-p.base:], base
+		p.cover(g, site, base)
+		return
+	}
+	fields := []interface{}{"last_index", base, "how", "installed"}
+	if call := labTaskOf(g).handling; call != nil && call.snapshotTerm > 0 {
+		fields = append(fields, "last_term", call.snapshotTerm)
+	}
+	g.Emit(site, "snapshot", fields...)
+	p.entries, p.base, p.commit, p.covered, p.compaction, p.hadEntries = nil, base, base, base, nil, true
+}
+
+func (p *labPeer) recordCompaction(g *G) {
+	if p.compaction != nil && p.has(PartLog) && (p.base <= p.commit || !p.has(PartCommit)) {
+		g.Emit(p.compaction, "snapshot", "last_index", p.base, "last_term", p.baseTerm, "how", "taken")
+		p.compaction = nil
+	}
+}
+
+// cover records that the service reaches an index through a snapshot, with no change to commitIndex.
+func (p *labPeer) cover(g *G, site *Site, index int) {
+	if index > p.delivered && index > p.covered && p.has(partApply) {
+		p.covered = index
+		g.Emit(site, "apply", "index", index, "restored", true)
+	}
+}
+
+// Compacting notes the index that Snapshot or CondInstallSnapshot was called with.
+func (v Visit) Compacting(index int) Visit {
+	if unverified&partApply == 0 {
+		labTaskOf(v.g).snapshot = index
+	}
+	return v
+}
+
+// Applying precedes the send of an ApplyMsg, which counts only on the service's channel.
+func Applying(channel interface{}) {
+	g := Current()
+	p := labPeerOf(g)
+	labTaskOf(g).applying = p != nil && p.applyCh == addressOf(reflect.ValueOf(channel))
+}
+
+func labSend(g *G, site *Site, value interface{}) {
+	p := labPeerOf(g)
+	if p == nil {
+		return
+	}
+	flushState(g, false)
+	message := reflect.ValueOf(value)
+	if !labTaskOf(g).applying || !p.has(partApply) || message.Kind() != reflect.Struct || message.Type().Name() != "ApplyMsg" {
+		return
+	}
+	labMu.Lock()
+	defer labMu.Unlock()
+	if index, ok := validIndex(message, "CommandValid", "CommandIndex"); ok {
+		if command := message.FieldByName("Command"); command.IsValid() {
+			p.recordApply(g, site, index, commandDigest(command.Interface()))
+		}
+	} else if index, ok := validIndex(message, "SnapshotValid", "SnapshotIndex"); ok && !p.Conditional {
+		if index < p.delivered {
+			g.Emit(site, "snapshot", "last_index", index, "how", "installed")
+			g.Emit(site, "commit", "index", p.commit, "restored", true)
+			p.covered = index
+		}
+		p.cover(g, site, index)
+		p.delivered = index
+	}
+}
+
+func validIndex(message reflect.Value, validField, indexField string) (int, bool) {
+	valid, index := message.FieldByName(validField), message.FieldByName(indexField)
+	if valid.Kind() != reflect.Bool || !valid.Bool() || !index.CanInt() {
+		return 0, false
+	}
+	return int(index.Int()), index.Int() > 0
+}
+
+func (p *labPeer) recordApply(g *G, site *Site, index int, digest interface{}) {
+	// Entries that were on their way to the service when a snapshot arrived precede that snapshot.
+	inFlight := p.delivered < index && index <= p.covered
+	if p.delivered = index; inFlight || !p.verifyApply(g, site, index, digest) {
+		return
+	}
+	fields := []interface{}{"index", index, "digest", digest}
+	if entry := p.at(index); entry != nil && entry.digest == digest {
+		fields = append(fields, "entry_term", entry.term)
+	}
+	g.Emit(site, "apply", fields...)
+}

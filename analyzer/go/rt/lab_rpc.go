@@ -1,0 +1,283 @@
+// The labs' RPCs and key/value operations.
+
+package rt
+
+import (
+	"encoding/binary"
+	"os"
+	"reflect"
+	"strconv"
+	"strings"
+)
+
+// A request ends with a tag that gob ignores: the RPC's id, the sender plus one, its log layout, and tagMagic.
+const (
+	tagMagic = "\xf0ps\x01"
+	tagSize  = 8 + 2 + len(tagMagic)
+)
+
+// RPC is one end of a call.
+type RPC struct {
+	id           uint64
+	method       string
+	other        int // the peer at the other end, or -1
+	isRaft       bool
+	site         *Site
+	reply        reflect.Value
+	visit        Visit
+	snapshotTerm int
+}
+
+// messageFields caches, by message type, the event field for each struct field.
+var messageFields table[[]string]
+
+func eventField(name string, t reflect.Type) string {
+	name = strings.ReplaceAll(strings.ToLower(strings.ReplaceAll(name, "_", "")), "idx", "index")
+	switch {
+	case t.Kind() == reflect.Bool && (strings.Contains(name, "grant") || name == "vote" || name == "voted"):
+		return "granted"
+	case t.Kind() == reflect.Bool && (strings.Contains(name, "succ") || name == "ok"):
+		return "success"
+	case t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8 && (strings.Contains(name, "entr") || strings.Contains(name, "log")):
+		return "count"
+	case t.Kind() < reflect.Int || t.Kind() > reflect.Uint64:
+		return ""
+	}
+	switch strings.ReplaceAll(name, "log", "") {
+	case "term", "currentterm", "curterm", "leaderterm", "candidateterm", "followerterm", "replyterm":
+		return "msg_term"
+	case "previndex", "preindex":
+		return "prev_index"
+	case "prevterm", "preterm":
+		return "prev_term"
+	case "leadercommit", "leadercommitindex", "commitindex":
+		return "leader_commit"
+	case "lastindex", "lastincludedindex", "lastincludeindex", "snapshotindex":
+		return "last_index"
+	case "lastterm", "lastincludedterm", "lastincludeterm", "snapshotterm":
+		return "last_term"
+	}
+	return ""
+}
+
+// content appends the fields of a message: Raft's under their event names, and other scalars under their own.
+func (call *RPC) content(fields []interface{}, message reflect.Value) []interface{} {
+	if message = indirect(message); message.Kind() != reflect.Struct {
+		return fields
+	}
+	key := addressOf(reflect.ValueOf(message.Type()))
+	names := messageFields.get(key)
+	if names == nil {
+		names = make([]string, message.NumField())
+		for i := range names {
+			if field := message.Type().Field(i); field.IsExported() {
+				if names[i] = eventField(field.Name, field.Type); names[i] == "" || !call.isRaft {
+					names[i] = field.Name
+				}
+			}
+		}
+		messageFields.put(key, names)
+	}
+	for i, name := range names {
+		isIndex := name == "prev_index" || name == "last_index" || name == "leader_commit"
+		switch v := message.Field(i); {
+		case name == "" || isIndex && unverified&PartLog != 0:
+		case name == "count":
+			fields = append(fields, name, v.Len())
+		case v.Kind() == reflect.Bool:
+			fields = append(fields, name, v.Bool())
+		case v.Kind() == reflect.String && v.Len() <= 64:
+			fields = append(fields, name, v.String())
+		case v.CanInt() && isIndex:
+			fields = append(fields, name, int(v.Int())+layout.count(zeroBased))
+		case v.CanInt():
+			fields = append(fields, name, int(v.Int()))
+		case v.CanUint():
+			fields = append(fields, name, int(v.Uint()))
+		}
+	}
+	return fields
+}
+
+func intField(fields []interface{}, name string) (int, bool) {
+	for i := 0; i < len(fields); i += 2 {
+		if fields[i] == name {
+			n, ok := fields[i+1].(int)
+			return n, ok
+		}
+	}
+	return 0, false
+}
+
+func (call *RPC) fields(direction string, message reflect.Value) []interface{} {
+	fields := append(make([]interface{}, 0, 24), "rpc", call.id, "method", call.method)
+	if call.other >= 0 {
+		fields = append(fields, direction, call.other)
+	}
+	return call.content(fields, message)
+}
+
+func (call *RPC) isVote() bool { return strings.Contains(call.method, "Vote") }
+
+// CallFrom gives the line of the goroutine's next RPC.
+func CallFrom(site *Site) { labTaskOf(Current()).callSite = site }
+
+// CallRPC records a request.
+func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
+	flushState(Current(), false)
+	g, net := lockNet()
+	defer labMu.Unlock()
+	t, p := labTaskOf(g), labPeerOf(g)
+	call := &RPC{id: NextID(), method: method[strings.LastIndexByte(method, '.')+1:], other: -1, site: t.callSite}
+	call.isRaft, call.reply = p != nil && strings.HasPrefix(method, "Raft."), reflect.ValueOf(reply)
+	if daemonTest != "" {
+		call.id += uint64(os.Getpid()) * 1e9
+	}
+	if call.isRaft {
+		for i, address := range p.ends {
+			if address == reflect.ValueOf(end).Pointer() {
+				call.other = i
+			}
+		}
+	} else if s := net.target(reflect.ValueOf(end)); s != nil && net.cluster(s.group) == g.Scope.Cluster {
+		call.other = s.id
+	}
+	fields := call.fields("to", reflect.ValueOf(args))
+	if call.isRaft {
+		p.verifyRequest(g, call.site, fields)
+	}
+	t.calling, t.reply = call, nil
+	g.Emit(call.site, "rpc.send", fields...)
+	return call
+}
+
+// TagRequest appends the tag of the current call to its encoded arguments.
+func TagRequest(payload []byte) []byte {
+	g, from := Current(), 0
+	call := labTaskOf(g).calling
+	if call.isRaft {
+		from = labPeerOf(g).server.id + 1
+	}
+	return append(append(binary.LittleEndian.AppendUint64(payload, call.id), byte(from), byte(layout)), tagMagic...)
+}
+
+func requestTag(payload []byte) []byte {
+	if len(payload) < tagSize || string(payload[len(payload)-len(tagMagic):]) != tagMagic {
+		return nil
+	}
+	return payload[len(payload)-tagSize:]
+}
+
+// NetForward passes the log layout that one process has learned to those that the tester starts later.
+func NetForward(_ string, payload []byte) {
+	_, net := lockNet()
+	defer labMu.Unlock()
+	if tag := requestTag(payload); tag != nil && logLayout(tag[9])&^net.layout != 0 {
+		net.layout |= logLayout(tag[9])
+		os.Setenv(labEnv+"LAYOUT", strconv.Itoa(int(net.layout)))
+	}
+}
+
+// Return records the fate of a call.
+func (call *RPC) Return(ok *bool) {
+	g, _ := lockNet()
+	defer labMu.Unlock()
+	outcome, reply := "dropped", reflect.Value{}
+	if *ok {
+		outcome, reply = "ok", call.reply
+		labTaskOf(g).reply = call
+	}
+	g.Emit(call.site, "rpc.return", append(call.fields("from", reply), "outcome", outcome)...)
+}
+
+// HandleRPC records the start of a handler, and returns its receiver, arguments and reply unchanged.
+func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Value {
+	tag := requestTag(payload)
+	if tag == nil || len(in) != 3 {
+		return in
+	}
+	g, net := lockNet()
+	defer labMu.Unlock()
+	call := &RPC{id: binary.LittleEndian.Uint64(tag), method: method, other: int(tag[8]) - 1, isRaft: tag[8] > 0, reply: in[2]}
+	call.visit = visit(g, net.receivers.get(addressOf(in[0])), nil)
+	t, fields := labTaskOf(g), call.fields("from", in[1])
+	if t.handling = call; strings.Contains(method, "Snap") {
+		t.snapshot, _ = intField(fields, "last_index")
+		call.snapshotTerm, _ = intField(fields, "last_term")
+	}
+	g.Emit(nil, "rpc.recv", fields...)
+	return in
+}
+
+// ReplyRPC records the end of a handler.
+func ReplyRPC() {
+	g := Current()
+	t := labTaskOf(g)
+	if call := t.handling; call != nil {
+		flushState(g, true)
+		labMu.Lock()
+		g.Emit(call.site, "rpc.reply", call.fields("to", call.reply)...)
+		labMu.Unlock()
+		t.handling = nil
+		call.visit.Leave()
+	}
+}
+
+// longestValue is the size of the longest key/value string that is recorded.
+const longestValue = 1 << 15
+
+// ClerkOp is a client's operation; nil if it is not recorded.
+type ClerkOp struct{ site *Site }
+
+// CallClerk records the start of a get, put or append. Each goroutine is one client.
+func CallClerk(site *Site, op, key string, value ...string) *ClerkOp {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	t := labTaskOf(g)
+	if t.inClerk || net.hasLongValues || daemonTest != "" {
+		return nil
+	}
+	if net.number > 1 {
+		key += " (network " + strconv.Itoa(net.number) + ")"
+	}
+	fields := []interface{}{"client", g.ID, "model", "kv", "op", op, "key", key}
+	if len(value) > 0 {
+		if !net.accepts(site, value[0]) {
+			return nil
+		}
+		fields = append(fields, "args", value[0])
+	}
+	t.inClerk = true
+	g.Emit(site, "op.call", fields...)
+	return &ClerkOp{site}
+}
+
+func (net *labNet) accepts(site *Site, value string) bool {
+	if len(value) > longestValue && !net.hasLongValues {
+		net.hasLongValues = true
+		Gap(site, "later client operations of this test are not checked: a value exceeds "+strconv.Itoa(longestValue)+" bytes")
+	}
+	return !net.hasLongValues
+}
+
+// Return records the result of an operation. Either pointer may be nil.
+func (op *ClerkOp) Return(value *string, status interface{}) {
+	if op == nil {
+		return
+	}
+	g, net := lockNet()
+	defer labMu.Unlock()
+	labTaskOf(g).inClerk = false
+	outcome := "unknown"
+	switch err := labName(reflect.ValueOf(status)); {
+	case status == nil || err == "OK" || err == "ErrNoKey" && value != nil:
+		outcome = "ok"
+	case err == "ErrVersion" || err == "ErrNoKey":
+		outcome = "fail"
+	}
+	fields := []interface{}{"client", g.ID, "outcome", outcome}
+	if value != nil && outcome == "ok" && net.accepts(op.site, *value) {
+		fields = append(fields, "result", *value)
+	}
+	g.Emit(op.site, "op.return", fields...)
+}

@@ -1,0 +1,319 @@
+// Turns assignments to a solution's Raft state into events.
+//
+// An assignment only marks its part of the state. The same goroutine reads that part before others can see it: at an
+// unlock, a send, a `go` or a write to disk. Intermediate states are not recorded, and reads need no further lock.
+
+package rt
+
+import (
+	"math/bits"
+	"reflect"
+	"unsafe"
+)
+
+// Parts is a set of parts of Raft's state.
+type Parts uint16
+
+// The parts. PartOffset is the index of the snapshot.
+const (
+	PartTerm Parts = 1 << iota
+	PartRole
+	PartVote
+	PartLog
+	PartOffset
+	PartCommit
+	PartNext
+	PartMatch
+	partApply
+
+	electionParts = PartTerm | PartRole | PartVote
+	progressParts = PartNext | PartMatch
+	indexParts    = PartLog | PartOffset | PartCommit | progressParts | partApply
+	allParts      = electionParts | indexParts
+)
+
+// The values of PartRole. RoleNotLeader is for solutions with no known value for candidates.
+const (
+	RoleFollower = iota
+	RoleCandidate
+	RoleLeader
+	RoleNotLeader
+)
+
+var roleNames = [...]string{"follower", "candidate", "leader"}
+
+// RaftForm is what the rewriter found out about a solution.
+type RaftForm struct {
+	Mapped, Encoded Parts
+	Indexed         bool // entries store their index
+	Conditional     bool // CondInstallSnapshot can refuse a snapshot that was delivered
+}
+
+// RaftState reads a solution's state. The rewriter generates its implementation.
+type RaftState interface {
+	Form() RaftForm
+	// Read returns the value of a part: the length for the log, and that of follower i for nextIndex and matchIndex.
+	Read(part Parts, i int) int
+	Entry(position int) (term, index int, command interface{})
+}
+
+// raftShadow is the state of an incarnation as recorded so far.
+type raftShadow struct {
+	RaftForm
+	state                      RaftState
+	applyCh                    uint64
+	ready                      bool
+	term, role, vote, voteTerm int
+	commit, rawCommit          int
+	progress                   [][2]int
+	elected                    bool // progress was not yet recorded for this election
+	pendingChecks              int
+	logShadow
+}
+
+func init() {
+	beforeRelease, beforeSend, onSpawn, onTestEnd = labRelease, labSend, labSpawn, forgetNet
+}
+
+func labRelease(g *G, _ *Site, _ unsafe.Pointer) {
+	if t, ok := g.Lab.(*labTask); ok {
+		if t.dirty != 0 && g.Held() <= t.held {
+			flushState(g, true)
+		}
+		if g.Held() <= 1 {
+			t.reply = nil
+		}
+	}
+}
+
+func labSpawn(parent, _ *G) { flushState(parent, false) }
+
+func (p *labPeer) has(part Parts) bool { return p.Mapped&^unverified&part != 0 }
+
+func (t *labTask) site(part Parts) *Site { return t.sites[bits.TrailingZeros16(uint16(part))] }
+
+// BindRaft is called in Make once the persistent state has been read.
+func BindRaft(raft interface{}, state RaftState, applyCh interface{}) {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	p := labPeerOf(g)
+	if p == nil {
+		return
+	}
+	net.receivers.put(addressOf(reflect.ValueOf(raft)), p)
+	p.state, p.RaftForm, p.applyCh = state, state.Form(), addressOf(reflect.ValueOf(applyCh))
+	p.progress = make([][2]int, len(p.ends))
+	p.Mapped |= partApply
+	if !p.has(PartTerm) || !p.has(PartRole) {
+		unverified = allParts
+	} else if !p.has(PartLog) {
+		unverified |= indexParts
+	}
+	net.reportFailure(p.site)
+}
+
+// WroteState follows an assignment to mapped state.
+func WroteState(site *Site, parts Parts) {
+	g := Current()
+	p, t := labPeerOf(g), labTaskOf(g)
+	if p == nil || !p.ready {
+		return
+	}
+	if t.dirty&PartLog == 0 && parts&PartLog != 0 {
+		t.firstLogSite = site
+	}
+	for i := range t.sites {
+		if parts&(1<<i) != 0 {
+			t.sites[i] = site
+		}
+	}
+	t.dirty |= parts
+	if t.held = g.Held(); t.held == 0 && parts&(PartLog|PartOffset) == 0 {
+		flushState(g, false)
+	}
+}
+
+// flushState records what the goroutine has assigned. Final means that its critical section or call ends.
+func flushState(g *G, final bool) {
+	p := labPeerOf(g)
+	t, _ := g.Lab.(*labTask)
+	if p == nil || t == nil || p.state == nil || p.ready && t.dirty == 0 {
+		return
+	}
+	labMu.Lock()
+	defer labMu.Unlock()
+	defer p.recoverRead(g)
+	if !p.ready {
+		p.ready = true
+		p.recordInitial(g)
+		return
+	}
+	dirty := t.dirty
+	if !final && t.held > 0 && dirty&PartCommit == 0 {
+		dirty &^= progressParts
+	}
+	// The log and its offset change in separate statements.
+	if half := dirty & (PartLog | PartOffset); !final && (half == PartOffset || half == PartLog && t.snapshot > 0 && p.has(PartOffset)) ||
+		!final && half == 0 && t.snapshot > p.base {
+		dirty &= electionParts
+	}
+	t.dirty &^= dirty
+	if dirty&electionParts != 0 && p.has(PartTerm) {
+		p.recordElection(g, t, dirty)
+	}
+	if dirty&(PartLog|PartOffset) != 0 && p.has(PartLog) {
+		p.recordLog(g, t, dirty)
+	}
+	if dirty&progressParts != 0 && p.has(progressParts) {
+		p.recordProgress(g, t, dirty)
+	}
+	if dirty&PartCommit != 0 && p.has(PartCommit) {
+		p.recordCommit(g, t.site(PartCommit))
+	}
+	p.recordCompaction(g)
+}
+
+func (p *labPeer) readVote() int {
+	if vote := p.state.Read(PartVote, 0); vote >= 0 && vote < len(p.ends) {
+		return vote
+	}
+	return -1
+}
+
+func (p *labPeer) voteField() interface{} {
+	if p.vote < 0 {
+		return nil
+	}
+	return p.vote
+}
+
+func (p *labPeer) recordInitial(g *G) {
+	if !p.has(PartTerm) {
+		return
+	}
+	p.term, p.vote = p.state.Read(PartTerm, 0), -1
+	p.scope.SetTerm(int64(p.term))
+	restored := p.scope.Inc > 0
+	if !restored {
+		g.Emit(p.site, "term")
+	} else {
+		g.Emit(p.site, "term", "restored", true)
+		if p.has(PartVote) && p.term > 0 {
+			p.vote, p.voteTerm = p.readVote(), p.term
+			g.Emit(p.site, "vote", "for", p.voteField(), "restored", true)
+		}
+	}
+	if p.has(PartLog) {
+		p.recordInitialLog(g, restored)
+	}
+	g.Emit(p.site, "role", "role", roleNames[p.role])
+}
+
+func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
+	term, role, vote, roleSite := p.state.Read(PartTerm, 0), p.role, p.vote, t.site(PartTerm)
+	if dirty&PartVote != 0 {
+		vote = p.readVote()
+	}
+	if dirty&PartRole != 0 {
+		roleSite = t.site(PartRole)
+	}
+	if now := p.state.Read(PartRole, 0); now == RoleNotLeader {
+		if role = RoleFollower; vote == p.server.id && (p.role != RoleLeader || term != p.term) {
+			role = RoleCandidate
+		}
+	} else if dirty&PartRole != 0 {
+		role = now
+	}
+	newTerm := term != p.term
+	if newTerm {
+		p.term = term
+		p.scope.SetTerm(int64(term))
+		g.Emit(t.site(PartTerm), "term")
+	}
+	if role != p.role || newTerm && role == RoleCandidate {
+		if p.elected = role == RoleLeader; p.elected && t.reply != nil && t.reply.isVote() {
+			t.useReply(g, roleSite, "become leader")
+		}
+		p.role = role
+		g.Emit(roleSite, "role", "role", roleNames[role])
+	}
+	if dirty&PartVote != 0 && (vote != p.vote || term != p.voteTerm) {
+		if p.vote, p.voteTerm = vote, term; vote >= 0 && p.has(PartVote) {
+			g.Emit(t.site(PartVote), "vote", "for", vote)
+		}
+	}
+}
+
+func (t *labTask) useReply(g *G, site *Site, purpose string) {
+	g.Emit(site, "reply.used", "rpc", t.reply.id, "purpose", purpose)
+	t.reply = nil
+}
+
+// CountedVote follows an increment of a vote counter that outlives an election.
+func CountedVote(site *Site) {
+	g := Current()
+	flushState(g, false)
+	if p, t := labPeerOf(g), labTaskOf(g); p != nil && p.has(PartRole) && p.role == RoleCandidate && t.reply != nil && t.reply.isVote() {
+		t.useReply(g, site, "count the vote")
+	}
+}
+
+func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
+	all := p.elected && t.held > 0 && dirty&PartNext != 0
+	p.elected = false
+	for i, old := range p.progress {
+		now := [2]int{p.absolute(p.state.Read(PartNext, i)), p.absolute(p.state.Read(PartMatch, i))}
+		if p.progress[i] = now; i == p.server.id || p.role != RoleLeader || now == old && !all {
+			continue
+		}
+		site, fields := t.site(PartNext), []interface{}{"of", i}
+		if p.has(PartNext) && now[0] >= 0 {
+			fields = append(fields, "next", now[0])
+		}
+		// Where indexes are shifted, an initial matchIndex of 0 does not claim an entry.
+		if p.has(PartMatch) && (all || now[1] != old[1]) && now[1] >= 0 && (now[1] == 0 || now[1] > p.absolute(0)) {
+			if fields = append(fields, "match", now[1]); dirty&PartMatch != 0 {
+				site = t.site(PartMatch)
+			}
+		}
+		if t.reply != nil && t.reply.other == i && !t.reply.isVote() {
+			t.useReply(g, site, "update nextIndex and matchIndex")
+		}
+		g.Emit(site, "progress", fields...)
+	}
+}
+
+func (p *labPeer) recordCommit(g *G, site *Site) {
+	before := p.rawCommit
+	p.rawCommit = p.absolute(p.state.Read(PartCommit, 0))
+	// A snapshot commits its entries even if the solution's commitIndex catches up later.
+	if p.rawCommit > p.commit || p.rawCommit < before && p.rawCommit >= 0 {
+		p.commit = p.rawCommit
+		g.Emit(site, "commit", "index", p.commit)
+	}
+}
+
+// Persisted follows a write to the Persister. State that the solution never encodes is recorded as empty.
+func Persisted(site *Site) {
+	g := Current()
+	p := labPeerOf(g)
+	if p == nil || !p.ready || !p.has(PartTerm) || bits.OnesCount16(uint16(p.Encoded&(PartTerm|PartVote|PartLog))) < 2 {
+		return
+	}
+	flushState(g, false)
+	labMu.Lock()
+	defer labMu.Unlock()
+	var fields []interface{}
+	for _, field := range [...]struct {
+		part         Parts
+		name         string
+		value, empty interface{}
+	}{{PartTerm, "durable_term", p.term, 0}, {PartVote, "vote", p.voteField(), nil}, {PartLog, "last_index", p.last(), 0}} {
+		if p.has(field.part & p.Encoded) {
+			fields = append(fields, field.name, field.value)
+		} else if p.has(field.part) {
+			fields = append(fields, field.name, field.empty)
+		}
+	}
+	g.Emit(site, "persist", fields...)
+}

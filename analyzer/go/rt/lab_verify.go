@@ -1,0 +1,151 @@
+// Checks the state mapping against what a solution returns, sends and applies.
+
+package rt
+
+import "strconv"
+
+var (
+	unverified     Parts  // no longer recorded in this process
+	mappingFailure string // the gap that explains why
+	// indexesAgree holds whether Start or an ApplyMsg has confirmed the log's indexes, before and after a snapshot.
+	// From then on, a disagreement is the solution's bug and is left to the detectors.
+	indexesAgree [2]bool
+)
+
+// fail stops recording parts of the state, and marks the state of the running peers as unknown.
+func (p *labPeer) fail(g *G, site *Site, parts Parts, key, why string) {
+	if parts&^unverified == 0 {
+		return
+	}
+	unverified |= parts
+	mappingFailure = "the Raft state mapping failed verification: " + why + "; add `" + key +
+		" = \"rf.FIELD\"` under [go] in peerscope.toml"
+	net := p.server.net
+	net.failureReported = false
+	net.reportFailure(site)
+	for _, s := range net.servers {
+		if s.peer != nil {
+			if parts&PartTerm != 0 {
+				s.peer.scope.SetTerm(-1)
+			}
+			emitIn(g, s.peer.scope, site, "lost", "why", "unverified state mapping")
+		}
+	}
+}
+
+func (net *labNet) reportFailure(site *Site) {
+	if mappingFailure != "" && !net.failureReported {
+		net.failureReported = true
+		Gap(site, mappingFailure)
+	}
+}
+
+func (p *labPeer) recoverRead(g *G) {
+	if recover() != nil {
+		p.fail(g, p.site, allParts, "log", "reading a mapped field panicked")
+	}
+}
+
+func (p *labPeer) agreement() *bool {
+	if p.base > 0 {
+		return &indexesAgree[1]
+	}
+	return &indexesAgree[0]
+}
+
+// LeaveGetState compares the results of GetState with the recorded term and role.
+func (v Visit) LeaveGetState(term *int, isLeader *bool) {
+	defer v.Leave()
+	labMu.Lock()
+	defer labMu.Unlock()
+	p := v.peer
+	if p == nil || !p.ready || p.stopped || !p.has(PartTerm) || p.term != v.term || p.role != v.role {
+		return
+	}
+	// An assignment that is not recorded yet, seen by a GetState that takes no lock.
+	defer p.recoverRead(v.g)
+	if p.state.Read(PartTerm, 0) != p.term || (p.state.Read(PartRole, 0) == RoleLeader) != (p.role == RoleLeader) {
+		if p.pendingChecks++; p.pendingChecks < 5 {
+			return
+		}
+	}
+	p.pendingChecks = 0
+	if *term != p.term {
+		p.fail(v.g, v.site, allParts, "term", "GetState returned term "+strconv.Itoa(*term)+", not "+strconv.Itoa(p.term))
+	} else if *isLeader != (p.role == RoleLeader) {
+		p.fail(v.g, v.site, allParts, "role", "GetState returned "+strconv.FormatBool(*isLeader)+" for a "+roleNames[p.role])
+	}
+}
+
+// LeaveStart compares the index that Start returns with that of the entry that it appended.
+func (v Visit) LeaveStart(index, _ *int, isLeader *bool) {
+	defer v.Leave()
+	flushState(v.g, true)
+	labMu.Lock()
+	defer labMu.Unlock()
+	p, t := v.peer, labTaskOf(v.g)
+	appended := t.appended
+	if t.appended = 0; p == nil || !*isLeader || appended == 0 || !p.has(partApply) || *p.agreement() {
+		return
+	}
+	why := "Start returned index " + strconv.Itoa(*index) + " for log entry " + strconv.Itoa(appended)
+	switch previous := p.at(appended - 1); {
+	case *index == appended:
+		*p.agreement() = true
+	case *index < appended && p.base == 0 && previous != nil && previous.command == nil:
+		unverified |= partApply
+		mappingFailure = "applied entries are not recorded: " + why + ", so the service's indexes skip no-op entries"
+		p.server.net.reportFailure(v.site)
+	default:
+		p.fail(v.g, v.site, indexParts, p.indexKey(), why)
+	}
+}
+
+func (p *labPeer) indexKey() string {
+	if p.base > 0 {
+		return "snapshot_index"
+	}
+	return "log"
+}
+
+// verifyRequest checks the indexes that a peer sends while its log is still empty.
+func (p *labPeer) verifyRequest(g *G, site *Site, fields []interface{}) {
+	if !p.ready || p.hadEntries || !p.has(PartLog) || indexesAgree[0] {
+		return
+	}
+	for _, name := range [...]string{"last_index", "prev_index", "count"} {
+		if n, _ := intField(fields, name); n > 0 && name != "count" || n > 1 {
+			p.fail(g, site, indexParts, "log", "a peer with an empty log sent "+name+" "+strconv.Itoa(n))
+		}
+	}
+}
+
+// verifyBase checks that the mapped snapshot index explains a change of the log.
+func (p *labPeer) verifyBase(g *G, t *labTask, site *Site, base, skip, length int) bool {
+	shrinks, why := base == p.base && length-skip < len(p.entries), ""
+	switch {
+	case skip > 1:
+		why = "the log's length does not fit a snapshot up to " + strconv.Itoa(base)
+	case indexesAgree[1]:
+	case t.snapshot > p.base && base != t.snapshot && (shrinks || base != p.base):
+		why = "the log starts after " + strconv.Itoa(base) + " following a snapshot up to " + strconv.Itoa(t.snapshot)
+	case shrinks && t.handling == nil && base+length-skip < p.commit:
+		why = "the log was compacted, but its first index did not change"
+	}
+	if why != "" {
+		p.fail(g, site, indexParts, "snapshot_index", why)
+	}
+	return why == ""
+}
+
+func (p *labPeer) verifyApply(g *G, site *Site, index int, digest interface{}) bool {
+	if *p.agreement() || index <= p.base {
+		return true
+	}
+	if entry := p.at(index); entry == nil || entry.digest != digest {
+		p.fail(g, site, indexParts, p.indexKey(), "the ApplyMsg for index "+strconv.Itoa(index)+" differs from that log entry")
+		return false
+	}
+	*p.agreement() = true
+	return true
+}
