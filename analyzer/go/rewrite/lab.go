@@ -245,7 +245,8 @@ func instrumentNetwork(p *Package) {
 func requestPayloads(p *Package, call *labFunc) (found []ast.Node) {
 	if call != nil && len(call.params("")) == 3 && call.sig.Results().Len() == 1 {
 		eachNode(call.Body, func(node ast.Node, _ ast.Stmt) {
-			if name := calledName(p, node); name == "Marshall" || name == "Buffer.Bytes" {
+			value, ok := node.(*ast.CallExpr)
+			if ok && bareName(p.Info.TypeOf(value)) == "[]byte" && (len(value.Args) == 0 || call.file.Text(value.Args[0]) == call.params("")[1]) {
 				found = append(found, node)
 			}
 		})

@@ -223,9 +223,6 @@ func ReplyRPC() {
 	}
 }
 
-// longestValue is the size of the longest key/value string that is recorded.
-const longestValue = 1 << 15
-
 // ClerkOp is a client's operation; nil if it is not recorded.
 type ClerkOp struct{ site *Site }
 
@@ -253,9 +250,9 @@ func CallClerk(site *Site, op, key string, value ...string) *ClerkOp {
 }
 
 func (net *labNet) accepts(site *Site, value string) bool {
-	if len(value) > longestValue && !net.hasLongValues {
+	if len(value) > maxText && !net.hasLongValues {
 		net.hasLongValues = true
-		Gap(site, "later client operations of this test are not checked: a value exceeds "+strconv.Itoa(longestValue)+" bytes")
+		Gap(site, "later client operations of this test are not checked: a value exceeds "+strconv.Itoa(maxText)+" bytes")
 	}
 	return !net.hasLongValues
 }
