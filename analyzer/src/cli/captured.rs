@@ -1,7 +1,7 @@
 //! A command's output, captured in a file beside its traces.
 
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
 use peerscope_analyzer::report::escape::{Escaped, clip};
@@ -22,6 +22,17 @@ impl Tail {
             file.take(MAX_BYTES).read_to_end(&mut bytes)
         });
         Tail(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// Reads the message of a Go crash or time-out with its first stack; the dump of all other goroutines would bury it.
+    pub(super) fn of_crash(directory: &Path) -> Option<Tail> {
+        const MAX_BYTES: u64 = 256 << 20;
+        let lines = BufReader::new(File::open(directory.join(OUTPUT)).ok()?.take(MAX_BYTES)).split(b'\n');
+        let is_start = |line: &[u8]| line.starts_with(b"panic: ") || line.starts_with(b"fatal error: ");
+        let lines: Vec<_> = lines.map_while(Result::ok).skip_while(|line| !is_start(line)).take(30).collect();
+        let text = String::from_utf8_lossy(&lines.join(&b'\n')).into_owned();
+        let paragraphs: String = text.split_inclusive("\n\n").take(2).collect();
+        (!paragraphs.is_empty()).then_some(Tail(paragraphs))
     }
 
     /// Whether Go or Cargo reported a compile error.

@@ -97,6 +97,7 @@ fn a_failed_or_unchecked_command_never_exits_with_zero() {
     let broken = "echo 'a.go:3: undefined: x'; echo 'FAIL lab [build failed]'; exit 1";
     for (args, script, status, parts) in [
         ("test go test", "record a.jsonl 1; echo oops; exit 3", 1, &["oops", "exit status 3"][..]),
+        ("test go test", "echo 'panic: test timed out'; seq 50000; exit 1", 1, &["panic: test timed out"]),
         ("test go test", "exit 3", 1, &["recorded nothing"]),
         ("test go test", "", 2, &["nothing was checked"]),
         ("test go test", "echo 'testing: warning: no tests to run'", 2, &["no test matches"]),

@@ -158,9 +158,11 @@ impl<'r> Access<'r> {
     }
 }
 
-/// Whether a frame is outside the standard library, the labs' RPC layer and the injected runtime, which exists only in the overlay.
+/// Whether a frame is outside the standard library, the labs' RPC layer and the injected runtime.
 fn is_user_code(function: &str, src: &str) -> bool {
     let file = Path::new(src.rsplit_once(':').map_or(src, |(file, _)| file));
     let is_standard = || file.ancestors().any(|directory| directory.join("runtime/proc.go").is_file());
-    file.is_file() && !is_standard() && !["labrpc.", "labgob."].iter().any(|package| function.contains(package))
+    file.is_file()
+        && !is_standard()
+        && !["labrpc.", "labgob.", "peerscope.local/"].iter().any(|package| function.contains(package))
 }

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::Trace;
+use peerscope_analyzer::model::{EventId, Trace};
 use peerscope_analyzer::report::escape::{Escaped, clip};
 use peerscope_analyzer::report::{Options, Report, duration};
 use peerscope_analyzer::settings::Settings;
@@ -110,7 +110,7 @@ impl Results {
     pub(super) fn write(&self, out: &mut dyn Write, kept: Option<&Path>, verbose: bool) -> io::Result<()> {
         let is_explained = self.reports.iter().any(|report| report.worst() == Some(Severity::Error));
         if !verbose && (self.obstacle().is_some() || self.end != End::Status(0) && !is_explained) {
-            self.tail.write(out)?;
+            kept.and_then(Tail::of_crash).as_ref().unwrap_or(&self.tail).write(out)?;
         }
         for Test { name, verdict, notes } in &self.tests {
             let notes = if notes.is_empty() { String::new() } else { format!(" ({})", notes.join(", ")) };
@@ -205,9 +205,14 @@ fn tests_of(trace: &Trace, report: &Report, end: End, tail: &Tail, options: &Opt
             ends.entry(event.test()).and_modify(|worst| *worst = result.max(*worst)).or_insert(result);
         }
     }
-    let mut reports: BTreeMap<Option<&str>, Report> = BTreeMap::new();
+    let mut reports: BTreeMap<_, Report> = BTreeMap::new();
     for finding in &report.findings {
-        reports.entry(finding.test.as_deref()).or_default().findings.push(finding.clone());
+        // Repetitions of a test share its name, so the witnesses identify it.
+        let mut tests = finding.witnesses.iter().rev().filter_map(|witness| trace.event(EventId(witness.event)).test());
+        let name = finding.test.as_deref();
+        let is_named = |test: &_| Some(&*trace.tests().name(*test)) == name;
+        let test = tests.find(is_named).or_else(|| trace.tests().ids().find(is_named));
+        reports.entry(test).or_default().findings.push(finding.clone());
     }
     let printed = cargo_verdicts(tail);
     let mut ids: Vec<_> = trace.tests().ids().collect();
@@ -219,7 +224,7 @@ fn tests_of(trace: &Trace, report: &Report, end: End, tail: &Tail, options: &Opt
             None if end == End::Status(0) => (Verdict::Passed, Vec::new()),
             None => (printed.get(name.as_str()).copied().unwrap_or(Verdict::Unknown), Vec::new()),
         };
-        if let Some(own) = reports.get(&Some(name.as_str())) {
+        if let Some(own) = reports.get(&Some(id)) {
             if let Some(finding) = own.first_failure(options) {
                 let prefix = if verdict == Verdict::Passed { "its assertions passed, but found " } else { "" };
                 notes.push(format!("{prefix}{}", finding.detector));
