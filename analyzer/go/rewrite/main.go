@@ -31,7 +31,7 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	env, mapping, err := prepare(*out, *runtimeSource, overrides)
+	env, mapping, err := prepare(".", *out, *runtimeSource, overrides)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -46,9 +46,8 @@ func main() {
 }
 
 // prepare brings the overlay in out up to date.
-func prepare(out, runtimeSource string, overrides map[string]string) (env []string, mapping string, err error) {
-	dir, err := os.Getwd()
-	if err != nil {
+func prepare(dir, out, runtimeSource string, overrides map[string]string) (env []string, mapping string, err error) {
+	if dir, err = filepath.Abs(dir); err != nil {
 		return nil, "", err
 	}
 	p, err := findProject(dir)

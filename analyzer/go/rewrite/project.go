@@ -52,7 +52,18 @@ func findProject(dir string) (*project, error) {
 	if match := goDirective.FindSubmatch(p.goMod); match != nil {
 		p.language, _ = strconv.Atoi(string(match[1]))
 	}
+	if p.usesVendor() {
+		return nil, fmt.Errorf("cannot add the tracing runtime to a build from %s; set GOFLAGS=-mod=readonly to build from the module cache", filepath.Join(p.root, "vendor"))
+	}
 	return p, err
+}
+
+func (p *project) usesVendor() bool {
+	if strings.Contains(p.env.GOFLAGS, "-mod=") {
+		return strings.Contains(p.env.GOFLAGS, "-mod=vendor")
+	}
+	info, err := os.Stat(filepath.Join(p.root, "vendor"))
+	return err == nil && info.IsDir() && p.language >= 14
 }
 
 // treeRoot returns the directory that holds dir and the packages it imports, if there is no module.

@@ -206,11 +206,12 @@ func panicSite() (site *Site) {
 
 // crash records a panic that ends the process, and returns its value.
 func (g *G) crash(site *Site, value interface{}) interface{} {
-	how := "panic: " + fmt.Sprint(value)
+	message := fmt.Sprint(value)
 	rec.Lock()
 	defer rec.Unlock()
-	g.abortTest(site, how)
-	g.emit(site, "task.end", "how", how)
+	g.emit(site, "log", "msg", "panicked: {message}", "args", Fields{"message", message}, "level", "error", "topic", "panic")
+	g.abortTest(site, message)
+	g.emit(site, "task.end", "how", "panic: "+message)
 	endProcess("panic")
 	return value
 }

@@ -12,6 +12,7 @@ import (
 type TB interface {
 	Name() string
 	Failed() bool
+	Skipped() bool
 	Helper()
 	Cleanup(func())
 	Log(...interface{})
@@ -96,14 +97,19 @@ func (task *TestTask) Return() {
 
 // cleanUp runs after the test's subtests and its own cleanup functions.
 func (task *TestTask) cleanUp() {
-	g, failed := task.g, task.t.Failed()
+	g, verdict := task.g, "pass"
+	if task.t.Failed() {
+		verdict = "fail"
+	} else if task.t.Skipped() {
+		verdict = "skip"
+	}
 	if task.topLevel && onTestEnd != nil {
 		onTestEnd(g)
 	}
 	rec.Lock()
 	defer rec.Unlock()
 	if task.topLevel {
-		g.endTest(failed)
+		g.endTest(verdict)
 	}
 	g.detach()
 	if task.parent != nil && task.parent.joining == g {
@@ -111,17 +117,14 @@ func (task *TestTask) cleanUp() {
 	}
 }
 
-func (g *G) endTest(failed bool) {
+func (g *G) endTest(verdict string) {
 	run, scope := g.test, g.Scope
 	run.ended, g.Scope = true, run.scope
-	switch {
-	case !failed:
-		g.emit(run.site, "test.end", "name", run.name, "verdict", "pass")
-	case run.why == "":
-		g.emit(run.site, "test.end", "name", run.name, "verdict", "fail")
-	default:
-		g.emit(run.site, "test.end", "name", run.name, "verdict", "fail", "why", run.why)
+	var why interface{}
+	if verdict == "fail" && run.why != "" {
+		why = run.why
 	}
+	g.emit(run.site, "test.end", "name", run.name, "verdict", verdict, "why", why)
 	g.Scope = scope
 }
 
@@ -135,7 +138,7 @@ func (g *G) noteFailure(site *Site, why string) {
 func (g *G) abortTest(site *Site, why string) {
 	if g.test != nil && !g.test.ended {
 		g.noteFailure(site, why)
-		g.endTest(true)
+		g.endTest("fail")
 	}
 }
 
