@@ -1,0 +1,3 @@
+module fallback
+
+go 1.18

@@ -1,0 +1,104 @@
+// A reader for the subset of the trace format that the runtime writes.
+
+package main
+
+import (
+	"encoding/binary"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+type traceEvent map[string]string
+
+type traceCursor []byte
+
+func (c *traceCursor) take(n uint64) (bytes []byte) {
+	bytes, *c = (*c)[:n], (*c)[n:]
+	return bytes
+}
+
+func (c *traceCursor) varint() uint64 {
+	value, n := binary.Uvarint(*c)
+	c.take(uint64(n))
+	return value
+}
+
+func (c *traceCursor) text() string { return string(c.take(c.varint())) }
+
+func (c *traceCursor) value() string {
+	switch tag := c.varint(); tag {
+	case 3:
+		return fmt.Sprint(c.varint())
+	case 4:
+		return fmt.Sprint(^int64(c.varint() >> 1))
+	case 6:
+		return c.text()
+	case 8, 9:
+		items := make([]string, c.varint())
+		for i := range items {
+			if tag == 9 {
+				items[i] = c.text() + ":"
+			}
+			items[i] += c.value()
+		}
+		return strings.Join(items, ",")
+	default:
+		return []string{"", "false", "true"}[tag]
+	}
+}
+
+func readEvents(t *testing.T, path string) (events []traceEvent) {
+	file, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	word := binary.LittleEndian.Uint32
+	byRole := map[uint32]traceCursor{}
+	for chunk := file[4096:]; len(chunk) >= int(word(file[12:])); chunk = chunk[word(file[12:]):] {
+		byRole[word(chunk[4:])] = append(byRole[word(chunk[4:])], chunk[64:][:word(chunk[48:])]...)
+	}
+	shapes := map[uint64]traceCursor{}
+	for definitions := byRole[2]; len(definitions) > 0; {
+		if body := traceCursor(definitions.take(uint64(word(definitions.take(8))))); body.varint() == 2 {
+			id := body.varint()
+			shapes[id] = body
+		}
+	}
+	for records := byRole[1]; len(records) > 0; {
+		id, _ := records.varint(), records.varint()
+		if id == 1 {
+			records.varint()
+		}
+		if shape := shapes[id]; id >= 4 {
+			event := traceEvent{"kind": shape.text()}
+			for len(shape) > 0 {
+				if key := shape.text(); shape.varint() == 0 {
+					event[key] = shape.value()
+				} else {
+					event[key] = records.value()
+				}
+			}
+			events = append(events, event)
+		}
+	}
+	return events
+}
+
+func expectEvents(t *testing.T, events []traceEvent, count int, pattern traceEvent) {
+	t.Helper()
+	found := 0
+next:
+	for _, event := range events {
+		for key, value := range pattern {
+			if event[key] != value {
+				continue next
+			}
+		}
+		found++
+	}
+	if found != count {
+		t.Errorf("found %d events like %v, expected %d", found, pattern, count)
+	}
+}
