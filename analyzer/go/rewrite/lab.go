@@ -292,6 +292,8 @@ func instrumentTester(p *Package, fn *labFunc) {
 		fn.prepend("_ps.TesterLink(%s, %s, true)", group, args)
 	case (name == "disconnect" || name == "disconnectall") && takes(1, "int"):
 		fn.prepend("_ps.TesterLink(%s, %s, false)", group, args)
+	case name == "startserver" && takes(1, "int"):
+		fn.prepend("_ps.TesterStart(%s, %s)", group, args)
 	case name == "partition" && takes(2, "[]int"):
 		fn.prepend("_ps.TesterPartition(%s, %s)", group, args)
 	case name == "connectall" && fn.owner() != "Clnt":

@@ -313,6 +313,15 @@ func (net *labNet) connected(group string) (ids []int) {
 // TesterPhase records the description of a test's next part.
 func TesterPhase(name string) { Current().Emit(nil, "test.phase", "name", name) }
 
+// TesterStart records a restart before the peer's new process records anything.
+func TesterStart(group, id int) {
+	g, net := lockNet()
+	defer labMu.Unlock()
+	if s := net.server(strconv.Itoa(group), id); s.inc > 0 {
+		s.start(g)
+	}
+}
+
 // TesterLink records that a peer is connected or disconnected.
 func TesterLink(group, id int, connected bool) {
 	g, net := lockNet()

@@ -169,6 +169,10 @@ func (p *labPeer) recordInitialLog(g *G, restored bool) {
 		if p.state.Read(PartOffset, 0) == 1 {
 			layout |= offsetIsNext
 		}
+		if p.has(PartLog) {
+			// The log is known to be empty, even in a test that never appends.
+			g.Emit(p.site, "log.append", "first", 1, "entries", []interface{}{})
+		}
 		return
 	}
 	base := p.readBase(length, 0)

@@ -10,6 +10,7 @@ var (
 	// indexesAgree holds whether Start or an ApplyMsg has confirmed the log's indexes, before and after a snapshot.
 	// From then on, a disagreement is the solution's bug and is left to the detectors.
 	indexesAgree [2]bool
+	voteAgrees   bool
 )
 
 // fail stops recording parts of the state, and marks the state of the running peers as unknown.
@@ -108,8 +109,13 @@ func (p *labPeer) indexKey() string {
 	return "log"
 }
 
-// verifyRequest checks the indexes that a peer sends while its log is still empty.
+// verifyRequest checks the first candidate's own vote, and the indexes that a peer sends while its log is still empty.
 func (p *labPeer) verifyRequest(g *G, site *Site, fields []interface{}) {
+	if !voteAgrees && p.has(PartVote) && p.role == RoleCandidate && p.voteTerm == p.term {
+		if voteAgrees = p.vote == p.server.id; !voteAgrees {
+			p.fail(g, site, PartVote, "vote", "a candidate's vote is not its own index")
+		}
+	}
 	if !p.ready || p.hadEntries || !p.has(PartLog) || indexesAgree[0] {
 		return
 	}

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"fmt"
+	"go/token"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const plainRaft = `
+const ( Leader = iota; Follower; Candidate; LeaderTimeout = 9 )
+type Entry struct { Term int; Command interface{} }
+type Raft struct {
+	lastIncludedTerm, lastIncludedIndex, currentTerm, votes, votedFor, state, commitIndex, choice int
+	log []Entry
+	nextIndex, matchIndex []int
+}
+func (rf *Raft) last() int { return 0 }
+func (rf *Raft) GetState() (int, bool) { return rf.currentTerm, rf.state == Leader }`
+
+func mappingOf(t *testing.T, source string, overrides map[string]string) *stateMapping {
+	l := &loader{project: &project{overrides: overrides, language: 21}, fset: token.NewFileSet()}
+	files := map[string][]byte{"raft.go": []byte("package raft\n" + source)}
+	p, err := l.newView(files, nil).check(unit{&listing{}, "raft", []string{"raft.go"}}, newInfo())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return inferMapping(p)
+}
+
+func TestMappingIsInferred(t *testing.T) {
+	for source, want := range map[string]string{
+		plainRaft: "rf.currentTerm rf.state Leader Candidate rf.votedFor rf.log entry.Term entry.Command - " +
+			"rf.lastIncludedIndex rf.commitIndex rf.nextIndex rf.matchIndex",
+
+		`type E struct { CommandIndex, LogIndex, Term int; Cmd any }
+		type Log struct { Entries []*E; Base int }
+		type Hard struct { current_term_ int32; vote_for_ *int }
+		type Raft struct { Hard; l *Log; status string; committed int; next, match map[int]int }
+		func (rf *Raft) leads() bool { return "L" == rf.status }
+		func (rf *Raft) run() { rf.status = "C" }
+		func (rf *Raft) GetState() (int, bool) { return int(rf.current_term_), rf.leads() }`: `rf.Hard.current_term_ ` +
+			`rf.status "L" "C" rf.Hard.vote_for_ rf.l.Entries entry.Term entry.Cmd entry.LogIndex rf.l.Base rf.committed rf.next rf.match`,
+
+		`type Raft struct { term int; isLeader bool; log map[int]any }
+		func (rf *Raft) win() { rf.isLeader = true }
+		func (rf *Raft) GetState() (int, bool) { return rf.term, rf.isLeader }`: "rf.term rf.isLeader true - - - - - - - - - -",
+	} {
+		m, found := mappingOf(t, source, nil), []string{}
+		for i, key := range mappingKeys {
+			if found = append(found, "-"); m.keys[key] != nil {
+				found[i] = m.keys[key].expr
+			}
+		}
+		if got := strings.Join(found, " "); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+		if asks := strings.Contains(fmt.Sprint(m.problems), "add `log = "); asks != (m.keys["log"] == nil) {
+			t.Errorf("unexpected gaps: %q", m.problems)
+		}
+	}
+}
+
+func TestMappingOverrides(t *testing.T) {
+	m := mappingOf(t, plainRaft, map[string]string{"vote": "rf.choice - 1", "commit": "none"})
+	if m.keys["vote"].leaf().Name() != "choice" || m.keys["commit"] != nil || m.problems != nil {
+		t.Errorf("the overrides were not applied: %q", m.problems)
+	}
+	for _, bad := range [][3]string{
+		{"trem", "rf.choice", "expected one of"}, {"vote", "rf.absent", "undefined"}, {"vote", "rf.}", "expected"},
+		{"log", "rf.choice", "unsupported type"}, {"commit", "rf.last()", "not a call"}, {"commit", "3", "expected a field"},
+		{"term", "rf.choice", "GetState does not use"}, {"leader", "Candidate", "GetState does not use"},
+	} {
+		m := mappingOf(t, plainRaft, map[string]string{bad[0]: bad[1]})
+		if m.keys[bad[0]] != nil || len(m.problems) != 1 || !strings.Contains(m.problems[0], bad[2]) {
+			t.Errorf("%s = %s: got %q", bad[0], bad[1], m.problems)
+		}
+	}
+}
+
+func TestLabEvents(t *testing.T) {
+	f := newFixture(t, "testdata/lab")
+	binary := filepath.Join(t.TempDir(), "raft.test")
+	t.Log(f.output(f.env, "test", "-vet=off", "-c", "-o", binary, "./raft"))
+	run := func(args string) []traceEvent {
+		path := filepath.Join(t.TempDir(), "trace.pscope")
+		command := exec.Command(binary, strings.Fields("-test.run="+args)...)
+		command.Env = []string{"PEERSCOPE_TRACE=" + path, "DAEMON_TRACE=" + binary + ".pscope"}
+		if out, err := command.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %s", args, out)
+		}
+		t.Log(args)
+		return readEvents(t, path)
+	}
+	at := func(text string) string { return f.lineOf("raft/raft.go", text) }
+
+	// Every layout of the log gives the same events.
+	for form := 0; form < 8; form++ {
+		events := run(fmt.Sprintf("Steps -before=%d -after=%d -bias=%d", form&1, form>>1&1, form>>2))
+		expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+		expectEvents(t, events, 0, traceEvent{"kind": "log.truncate"})
+		expectEvents(t, events, 5, traceEvent{"kind": "apply"})
+		for _, pattern := range []traceEvent{
+			{"kind": "term", "src": at("rf.term++")},
+			{"kind": "rpc.return", "from": "2", "outcome": "dropped"},
+			{"kind": "rpc.recv", "from": "0", "msg_term": "1"},
+			{"kind": "rpc.reply", "granted": "true"},
+			{"kind": "vote", "for": "0"},
+			{"kind": "reply.used", "src": at(`rf.role = "leader"`)},
+			{"kind": "log.append", "first": "5", "src": at("rf.log = append")},
+			{"kind": "persist", "last_index": "5", "durable_term": "1"},
+			{"kind": "progress", "of": "1", "match": "5"},
+			{"kind": "commit", "index": "5", "src": at("rf.commitIndex++")},
+			{"kind": "snapshot", "last_index": "3", "how": "taken"},
+			{"kind": "fault", "what": "crash"},
+			{"kind": "log.append", "first": "4", "restored": "true"},
+			{"kind": "op.return", "result": "v"},
+		} {
+			expectEvents(t, events, 1, pattern)
+		}
+	}
+
+	// A mapping that fails verification gives a gap, and no later events.
+	for args, commits := range map[string]int{"-skew=1": 0, "-before=2": 0, "-bias=7": 4, "-after=2": 4} {
+		events := run("Steps " + args)
+		expectEvents(t, events, 1, traceEvent{"topic": "coverage"})
+		expectEvents(t, events, commits, traceEvent{"kind": "commit"})
+		expectEvents(t, events, 0, traceEvent{"kind": "snapshot"})
+	}
+
+	expectEvents(t, run("RestartAsProcess"), 1, traceEvent{"kind": "peer.stop"})
+	expectEvents(t, readEvents(t, binary+".pscope"), 1, traceEvent{"kind": "peer.start", "how": "restarted"})
+}

@@ -1,0 +1,43 @@
+// Package labrpc delivers each call synchronously.
+package labrpc
+
+import (
+	"bytes"
+	"encoding/gob"
+	"reflect"
+	"strings"
+)
+
+type Network struct{}
+
+func MakeNetwork() *Network                               { return &Network{} }
+func (n *Network) AddServer(name interface{}, s *Service) {}
+func (n *Network) DeleteServer(name interface{})          {}
+
+type ClientEnd struct{ To *Service }
+
+type request struct {
+	args  []byte
+	reply interface{}
+}
+
+func (e *ClientEnd) Call(method string, args, reply interface{}) bool {
+	if e.To == nil {
+		return false
+	}
+	var buffer bytes.Buffer
+	gob.NewEncoder(&buffer).Encode(args)
+	e.To.dispatch(strings.TrimPrefix(method, "Raft."), request{buffer.Bytes(), reply})
+	return true
+}
+
+type Service struct{ receiver reflect.Value }
+
+func MakeService(receiver interface{}) *Service { return &Service{reflect.ValueOf(receiver)} }
+
+func (s *Service) dispatch(name string, req request) {
+	method, _ := s.receiver.Type().MethodByName(name)
+	args := reflect.New(method.Type.In(1))
+	gob.NewDecoder(bytes.NewReader(req.args)).DecodeValue(args)
+	method.Func.Call([]reflect.Value{s.receiver, args.Elem(), reflect.ValueOf(req.reply)})
+}

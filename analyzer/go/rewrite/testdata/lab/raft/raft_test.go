@@ -1,0 +1,42 @@
+package raft
+
+import (
+	"lab/labrpc"
+	"os"
+	"os/exec"
+	"testing"
+)
+
+var ends = []*labrpc.ClientEnd{{}, {}, {}}
+
+func TestSteps(t *testing.T) {
+	net, disk := labrpc.MakeNetwork(), &Persister{}
+	rf := Make(ends, 0, disk, make(chan ApplyMsg, 9))
+	ends[1].To = labrpc.MakeService(Make(ends, 1, &Persister{}, nil))
+	rf.GetState()
+	rf.Elect()
+	rf.GetState()
+	for index := 1; index <= 4; index++ {
+		rf.Start(index)
+	}
+	rf.Snapshot(3, nil)
+	rf.Start(5)
+	net.DeleteServer(0)
+	Make(ends, 0, disk, nil)
+	clerk := &Clerk{}
+	clerk.Put("k", "v")
+	clerk.Get("k")
+}
+
+func TestRestartAsProcess(t *testing.T) {
+	net := labrpc.MakeNetwork()
+	net.AddServer("server-0-2", nil)
+	net.DeleteServer("server-0-2")
+	daemon := exec.Command(os.Args[0], "-test.run=Daemon")
+	daemon.Env = append(os.Environ(), "PEERSCOPE_TRACE="+os.Getenv("DAEMON_TRACE"))
+	if err := daemon.Run(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestDaemon(t *testing.T) { Make(ends, 2, &Persister{}, nil) }
