@@ -266,8 +266,12 @@ func handlerCall(p *Package, dispatch *labFunc) (found *ast.CallExpr) {
 	return found
 }
 
-// markCalls gives each RPC the line of its caller.
+// markCalls gives each RPC the lines of its caller and its handler.
 func markCalls(p *Package, fn *labFunc) {
+	if fn.Recv != nil && fn.Name.IsExported() && fn.sig.Params().Len() == 2 && fn.sig.Results().Len() == 0 {
+		receiver := types.TypeString(fn.sig.Recv().Type(), (*types.Package).Name)
+		fn.file.Append(fmt.Sprintf("func init() { _ps.DeclareHandler(%s, %q, %q) }", fn.site(), receiver, fn.Name.Name))
+	}
 	eachNode(fn.Body, func(node ast.Node, in ast.Stmt) {
 		if name := calledName(p, node); name == "ClientEnd.Call" || name == "Clnt.Call" {
 			fn.file.Insert(in.Pos(), "_ps.CallFrom("+fn.file.Site(node.Pos())+");")

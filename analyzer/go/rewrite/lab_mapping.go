@@ -68,7 +68,7 @@ func isPerPeer(t types.Type) bool {
 
 func isLogSlice(t types.Type) bool {
 	slice, ok := t.Underlying().(*types.Slice)
-	if !ok || bareName(slice.Elem()) == "ApplyMsg" {
+	if !ok {
 		return false
 	}
 	return bestMatch(fieldsOf(nil, &binding{typ: slice.Elem()}), types.IsInterface, ".") != nil &&
@@ -266,9 +266,9 @@ func (m *stateMapping) inferLog(fields []*binding) {
 	m.bind("log", append(started.filter(fields), fields...), isLogSlice, `\.(logs?|(log)?entries)$`, `log|entr`, ".")
 	if log := m.keys["log"]; log != nil {
 		entry := fieldsOf(m.p.Types, &binding{expr: "entry", typ: log.typ.Underlying().(*types.Slice).Elem()})
-		m.bind("entry_term", entry, isCounter, `\.term$`, `term|epoch`)
+		m.bind("entry_term", entry, isCounter, `\.term$`, `\.(command|log|entry)term$`, `term|epoch`)
 		m.bind("entry_command", entry, types.IsInterface, `command|cmd`, ".")
-		m.bind("entry_index", entry, isCounter, `\.(log|entry)?(index|idx)$`, `index|idx`)
+		m.bind("entry_index", entry, isCounter, `\.(log|entry)?(index|idx)$`, `commandindex`, `index|idx`)
 	}
 	m.bind("snapshot_index", fields, isCounter, `rf\.last(includ|snap)\w*(index|idx)$`, `(includ|snap|compact).*(index|idx)$`,
 		`(base|offset)(index|idx)?$`, `(first|start|head)(log)?(index|idx)$|index0$|logstart$|lastincluded?$|\.x$`)

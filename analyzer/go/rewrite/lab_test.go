@@ -105,7 +105,7 @@ func TestLabEvents(t *testing.T) {
 		for _, pattern := range []traceEvent{
 			{"kind": "term", "src": at("rf.term++")},
 			{"kind": "rpc.return", "from": "2", "outcome": "dropped"},
-			{"kind": "rpc.recv", "from": "0", "msg_term": "1"},
+			{"kind": "rpc.recv", "from": "0", "msg_term": "1", "src": at("RequestVote(args")},
 			{"kind": "rpc.reply", "granted": "true"},
 			{"kind": "vote", "for": "0"},
 			{"kind": "reply.used", "src": at(`rf.role = "leader"`)},

@@ -58,7 +58,7 @@ type labTask struct {
 	callSite           *Site
 	firstLogSite       *Site // a truncation precedes the append that follows it
 	calling, handling  *RPC
-	reply              *RPC // the reply that the next critical section may act on
+	reply              *RPC // the latest reply, until it is used
 	dirty              Parts
 	sites              [8]*Site // the latest assignment of each part
 	held               int      // the number of locks held at the latest assignment
@@ -425,9 +425,6 @@ func (s *labServer) boot(g *G, site *Site, ends reflect.Value, disk interface{})
 func EnterRaft(site *Site, raft interface{}) Visit {
 	g, net := lockNet()
 	defer labMu.Unlock()
-	if call := labTaskOf(g).handling; call != nil && call.site == nil {
-		call.site = site
-	}
 	return visit(g, net.receivers.get(addressOf(reflect.ValueOf(raft))), site)
 }
 

@@ -26,6 +26,7 @@ type RPC struct {
 	reply        reflect.Value
 	visit        Visit
 	snapshotTerm int
+	seen         bool // a critical section has ended since the reply
 }
 
 // messageFields caches, by message type, the event field for each struct field.
@@ -190,6 +191,13 @@ func (call *RPC) Return(ok *bool) {
 	g.Emit(call.site, "rpc.return", append(call.fields("from", reply), "outcome", outcome)...)
 }
 
+var handlerSites table[*Site]
+
+// DeclareHandler gives the line of a handler. It runs during package initialization.
+func DeclareHandler(site *Site, receiver, method string) {
+	handlerSites.put(hashString(receiver)+hashString(method), site)
+}
+
 // HandleRPC records the start of a handler, and returns its receiver, arguments and reply unchanged.
 func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Value {
 	tag := requestTag(payload)
@@ -205,7 +213,8 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 		t.snapshot, _ = intField(fields, "last_index")
 		call.snapshotTerm, _ = intField(fields, "last_term")
 	}
-	g.Emit(nil, "rpc.recv", fields...)
+	call.site = handlerSites.get(hashString(in[0].Type().String()) + hashString(method))
+	g.Emit(call.site, "rpc.recv", fields...)
 	return in
 }
 

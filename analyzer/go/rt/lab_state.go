@@ -80,8 +80,8 @@ func labRelease(g *G, _ *Site, _ unsafe.Pointer) {
 		if t.dirty != 0 && g.Held() <= t.held {
 			flushState(g, true)
 		}
-		if g.Held() <= 1 {
-			t.reply = nil
+		if g.Held() <= 1 && t.reply != nil {
+			t.reply.seen = true
 		}
 	}
 }
@@ -276,7 +276,8 @@ func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
 				site = t.site(PartMatch)
 			}
 		}
-		if t.reply != nil && t.reply.other == i && !t.reply.isVote() {
+		// In a later critical section, a change of nextIndex alone may prepare the next request.
+		if t.reply != nil && t.reply.other == i && !t.reply.isVote() && !all && (!t.reply.seen || now[1] > old[1]) {
 			t.useReply(g, site, "update nextIndex and matchIndex")
 		}
 		g.Emit(site, "progress", fields...)

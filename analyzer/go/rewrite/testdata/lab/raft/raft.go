@@ -81,6 +81,8 @@ func (rf *Raft) Elect() {
 	rf.mu.Unlock()
 	rf.peers[2].Call("Raft.RequestVote", &Ballot{Term: rf.term}, &Ballot{})
 	rf.peers[1].Call("Raft.RequestVote", &Ballot{Term: rf.term}, &Ballot{})
+	rf.mu.Lock()
+	rf.mu.Unlock()
 	rf.role = "leader"
 }
 
