@@ -101,6 +101,7 @@ func TestLabEvents(t *testing.T) {
 		events := run(fmt.Sprintf("Steps -before=%d -after=%d -bias=%d", form&1, form>>1&1, form>>2))
 		expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
 		expectEvents(t, events, 0, traceEvent{"kind": "log.truncate"})
+		expectEvents(t, events, 0, traceEvent{"of": "2", "match": "3"})
 		expectEvents(t, events, 5, traceEvent{"kind": "apply"})
 		for _, pattern := range []traceEvent{
 			{"kind": "term", "src": at("rf.term++")},

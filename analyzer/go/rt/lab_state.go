@@ -270,8 +270,9 @@ func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
 		if p.has(PartNext) && now[0] >= 0 {
 			fields = append(fields, "next", now[0])
 		}
-		// Where indexes are shifted, an initial matchIndex of 0 does not claim an entry.
-		if p.has(PartMatch) && (all || now[1] != old[1]) && now[1] >= 0 && (now[1] == 0 || now[1] > p.absolute(0)) {
+		// Some solutions start matchIndex at their snapshot or their first slot, which claims no acknowledgement.
+		isFloor := now[1] <= p.absolute(0) || now[1] <= p.commit && all || now[1] == p.base && (t.reply == nil || t.reply.isVote())
+		if p.has(PartMatch) && (all || now[1] != old[1]) && (now[1] == 0 || !isFloor) {
 			if fields = append(fields, "match", now[1]); dirty&PartMatch != 0 {
 				site = t.site(PartMatch)
 			}

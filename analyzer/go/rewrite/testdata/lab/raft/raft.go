@@ -103,6 +103,7 @@ func (rf *Raft) Start(command interface{}) (int, int, bool) {
 func (rf *Raft) Snapshot(index int, data []byte) {
 	rf.log = rf.log[len(rf.log)-1-*after:]
 	rf.offset = index + *bias
+	rf.matchIndex[2] = index
 	rf.persist()
 }
 
