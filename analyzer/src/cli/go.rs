@@ -6,14 +6,19 @@ mod toolchain;
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::{env, fs};
 
+use peerscope_analyzer::read;
 use peerscope_analyzer::settings::Settings;
+use peerscope_analyzer::vocabulary::Kind;
+use peerscope_format::header::{StopReason, Stopped};
 
 use self::toolchain::Toolchain;
+use super::captured::Tail;
 use super::place::Place;
-use super::{Failure, cache};
+use super::supervisor::End;
+use super::{Failure, cache, input};
 
 #[derive(Clone, Copy, Default, clap::ValueEnum)]
 enum When {
@@ -86,7 +91,7 @@ impl Project {
 
     /// Rewrites the project into an overlay in the cache.
     pub(super) fn instrument(&self, settings: &Settings) -> Result<Overlay, Failure> {
-        let printed = self.rewrite(settings, &[])?;
+        let printed = self.rewrite(settings, false)?;
         let mut variables: BTreeMap<_, _> = printed.lines().filter_map(variable).collect();
         // Go does not run a test whose result is cached. The user's own `-count` comes later and wins.
         variables.entry("GOFLAGS".into()).or_default().insert_str(0, "-count=1 ");
@@ -95,12 +100,12 @@ impl Project {
 
     /// The lines that describe the Raft state mapping.
     pub(super) fn mapping(&self, settings: &Settings) -> Result<Vec<String>, Failure> {
-        let printed = self.rewrite(settings, &["-print-mapping"])?;
+        let printed = self.rewrite(settings, true)?;
         Ok(printed.lines().filter(|line| variable(line).is_none()).map(str::to_owned).collect())
     }
 
-    /// Runs the rewriter and returns its standard output.
-    fn rewrite(&self, settings: &Settings, flags: &[&str]) -> Result<String, Failure> {
+    /// Runs the rewriter and returns its standard output, preceded by the mapping if that is requested.
+    fn rewrite(&self, settings: &Settings, print_mapping: bool) -> Result<String, Failure> {
         if !self.directory.is_dir() {
             return Err(Failure::Input(format!("{}: no such directory", self.directory.display())));
         }
@@ -109,7 +114,12 @@ impl Project {
         let out = cache::directory(&format!("overlays/{key}"))?;
         let _lock = cache::lock(&out)?;
         let mut command = Command::new(&toolchain.rewriter);
-        command.arg("-out").arg(&out).arg("-runtime").arg(&toolchain.runtime).args(flags);
+        command
+            .arg("-out")
+            .arg(&out)
+            .arg("-runtime")
+            .arg(&toolchain.runtime)
+            .args(print_mapping.then_some("-print-mapping"));
         for (key, expression) in settings.go_mapping() {
             command.arg("-map").arg(format!("{key}={expression}"));
         }
@@ -117,12 +127,37 @@ impl Project {
             let path = [bin.into(), env::var_os("PATH").unwrap_or_default()];
             command.env("PATH", path.join(OsStr::new(":")));
         }
-        let done = command.current_dir(&self.directory).stderr(Stdio::inherit()).output();
+        let done = command.current_dir(&self.directory).output();
         let done = done.map_err(|error| Failure::Input(format!("{}: {error}", toolchain.rewriter.display())))?;
+        let [out, notes] = [&done.stdout, &done.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
+        if print_mapping && done.status.success() {
+            return Ok(notes + &out);
+        }
+        input::say(
+            &notes.lines().map(|line| line.trim_start_matches("peerscope: ").replace('\t', "    ")).collect::<Vec<_>>(),
+        );
         if !done.status.success() {
             return Err(Failure::Input(format!("cannot instrument the Go code in {}", self.directory.display())));
         }
-        Ok(String::from_utf8_lossy(&done.stdout).into_owned())
+        Ok(out)
+    }
+}
+
+/// Marks the trace of a test that exceeded `go test -timeout`, which the runtime cannot observe.
+pub(super) fn record_timeout(place: &Place, end: End) {
+    let timed_out = || Tail::of_crash(place.path()).is_some_and(|crash| crash.0.starts_with("panic: test timed out"));
+    if end == End::Status(0) || !timed_out() {
+        return;
+    }
+    let unfinished = place.files().into_iter().filter_map(|file| {
+        let (trace, _) = read::read(std::slice::from_ref(&file)).ok()?;
+        (trace.count_of(&[Kind::TestBegin]) > trace.count_of(&[Kind::TestEnd])).then_some((file, trace.times().max()?))
+    });
+    // If several processes were cut off, or the mark cannot be written, the command's output still explains the failure.
+    if let [(path, at_ns)] = &unfinished.collect::<Vec<_>>()[..]
+        && let Ok(mut file) = fs::File::options().read(true).write(true).open(path)
+    {
+        let _ = Stopped::new(*at_ns, StopReason::TimeLimit).write_to(&mut file);
     }
 }
 

@@ -87,6 +87,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     }
     let options = process::Options { stall: args.stall, time_limit: args.time_limit, echo: args.verbose };
     let end = process::run(command, &place, &options)?;
+    go::record_timeout(&place, end);
     let results = progress::told(|| "checking".into(), || Results::check(&place, end, &settings))?;
     let keep = args.keep || args.output.is_some() || results.need_attention();
     if !keep {

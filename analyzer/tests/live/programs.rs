@@ -46,6 +46,11 @@ fn plays() {
                 _ => exit(0),
             }
         }
+        Ok("times out like Go") => {
+            let _test = peerscope::Test::begin("TestSlow");
+            eprintln!("\npanic: test timed out after 1s");
+            crate::common::send(std::process::id() as i32, libc::SIGKILL);
+        }
         Ok("silent") => exit(0),
         Ok("ticks forever") => loop {
             thread::sleep(Duration::from_millis(50));

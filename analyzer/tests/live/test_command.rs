@@ -202,7 +202,14 @@ fn cargo_results_are_read_from_the_output() {
 fn a_hang_is_reported_and_killed() {
     let stage = Stage::new();
     let mut command = stage.below("test", &["--stall", "300ms", "-o", "kept"], "deadlock");
-    expect(&mut command, 1, &["deadlock-cycle", &marked("other"), "hung for 300ms"]);
+    expect(&mut command, 1, &["(deadlock, deadlock-cycle)", &marked("other"), "hung for 300ms"]);
+}
+
+#[test]
+fn a_go_timeout_fails_the_unfinished_test() {
+    let stage = Stage::new();
+    expect(&mut stage.below("test", &["-o", "kept"], "times out like Go"), 1, &["FAIL  TestSlow", "time limit"]);
+    expect(&mut stage.peerscope(&["check", "kept"]), 1, &["test `TestSlow` failed"]);
 }
 
 #[test]

@@ -21,7 +21,7 @@ use peerscope_analyzer::settings::Settings;
 
 use super::causes::Causes;
 use crate::cli::captured::{OUTPUT, Tail};
-use crate::cli::go::{Overlay, races};
+use crate::cli::go::{self, Overlay, races};
 use crate::cli::os::{self, ProcessId, Signals};
 use crate::cli::place::{self, Place};
 use crate::cli::supervisor::{End, Supervisor};
@@ -173,6 +173,7 @@ impl Soak<'_> {
                 return Err(Failure::Input("the build failed; fix the errors above".into()));
             }
         }
+        go::record_timeout(&running.place, end);
         let has_failed = self.judge(number, end, &running.place)?;
         if has_failed && plan.until_failure {
             self.enough.store(true, Relaxed);

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::facts::WAITING_KINDS;
 use peerscope_analyzer::model::{EventId, Trace};
 use peerscope_analyzer::report::escape::{Escaped, clip};
 use peerscope_analyzer::report::{Options, Report, duration};
@@ -190,6 +191,14 @@ fn cargo_verdicts(tail: &Tail) -> BTreeMap<&str, Verdict> {
     verdicts.collect()
 }
 
+/// Whether an error involves a wait, as every hang does.
+fn shows_blocked_task(report: &Report) -> bool {
+    let errors = report.findings.iter().filter(|finding| finding.severity == Severity::Error);
+    errors
+        .flat_map(|error| &error.witnesses)
+        .any(|witness| WAITING_KINDS.iter().any(|kind| kind.name() == witness.kind))
+}
+
 fn tests_of(trace: &Trace, report: &Report, end: End, tail: &Tail, options: &Options) -> Vec<Test> {
     let (mut begins, mut ends) = (BTreeMap::new(), BTreeMap::new());
     for event in trace.events_of(&[Kind::TestBegin, Kind::TestEnd]) {
@@ -226,6 +235,9 @@ fn tests_of(trace: &Trace, report: &Report, end: End, tail: &Tail, options: &Opt
         };
         if let Some(own) = reports.get(&Some(id)) {
             if let Some(finding) = own.first_failure(options) {
+                if matches!(end, End::Hung(_)) && verdict == Verdict::Unknown && shows_blocked_task(own) {
+                    notes.push("deadlock".into());
+                }
                 let prefix = if verdict == Verdict::Passed { "its assertions passed, but found " } else { "" };
                 notes.push(format!("{prefix}{}", finding.detector));
                 verdict = Verdict::Failed;
