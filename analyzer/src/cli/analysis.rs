@@ -28,6 +28,10 @@ pub(super) fn check(trace: &mut Trace, problems: &[read::Problem], settings: &Se
         options.skip.push("raft".into());
     }
     let mut report = report::check(trace, problems, &options);
+    if trace.sources().iter().any(|source| source.header.meta("language") == Some(&"go".into())) {
+        // Advice to add Rust macros does not apply.
+        report.gaps.iter_mut().filter(|gap| gap.advice.contains('!')).for_each(|gap| gap.advice = "");
+    }
     report.gaps.splice(..0, gaps);
     for finding in report.findings.iter_mut().filter(|finding| finding.detector == "data-race") {
         if finding.witnesses.iter().any(|witness| trace.event(EventId(witness.event)).topic() == Some(RACE_TOPIC)) {

@@ -229,3 +229,18 @@ fn the_oldest_runs_are_removed_from_the_cache() {
     expect(&mut with_go(&stage, "test false", ""), 1, &["test-runs/22/output.txt"]);
     assert!(!stage.path("cache/test-runs/1").exists() && stage.path("cache/test-runs/2").exists());
 }
+
+#[test]
+fn gaps_in_go_traces_do_not_suggest_rust_macros() {
+    let stage = Stage::new();
+    let events = r#"{"ts":1,"peer":0,"term":1,"kind":"role","role":"leader"}
+{"ts":2,"peer":1,"term":1,"kind":"role","role":"follower"}
+{"ts":3,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+{"ts":4,"kind":"process.end","how":"exit 0"}"#;
+    for language in ["go", "rust"] {
+        let header = json!({"peerscope": 1, "unit": "ns", "language": language});
+        fs::write(stage.path("a.jsonl"), format!("{header}\n{events}\n")).unwrap();
+        let text = expect(&mut stage.peerscope(&["check", "-v", "a.jsonl"]), 0, &["never record"]);
+        assert_eq!(text.contains("log_append!"), language == "rust", "{text}");
+    }
+}
