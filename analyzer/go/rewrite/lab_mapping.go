@@ -18,7 +18,7 @@ var mappingKeys = []string{
 	"snapshot_index", "commit", "next_index", "match_index",
 }
 
-// binding is a Go expression over `rf`, or over `entry` for the fields of a log entry.
+// binding is a Go expression over `rf` and `peer`, or over `entry` for the fields of a log entry.
 type binding struct {
 	expr string
 	typ  types.Type
@@ -149,7 +149,7 @@ func (m *stateMapping) evaluate(text string) (*binding, error) {
 	if log := m.keys["log"]; log != nil {
 		prelude = "entry := " + log.expr + "[0]; _ = entry;"
 	}
-	fn, err := parser.ParseExprFrom(m.p.Fset, "", "func(rf *Raft) {"+prelude+"_ = "+text+"}", 0)
+	fn, err := parser.ParseExprFrom(m.p.Fset, "", "func(rf *Raft, peer int) {"+prelude+"_ = "+text+"}", 0)
 	if err != nil {
 		return nil, err
 	}
@@ -273,8 +273,25 @@ func (m *stateMapping) inferLog(fields []*binding) {
 	m.bind("snapshot_index", fields, isCounter, `rf\.last(includ|snap)\w*(index|idx)$`, `(includ|snap|compact).*(index|idx)$`,
 		`(base|offset)(index|idx)?$`, `(first|start|head)(log)?(index|idx)$|index0$|logstart$|lastincluded?$|\.x$`)
 	m.bind("commit", fields, isCounter, `\.commit+(ed)?(index|idx|id)?$`, `commit\w*(index|idx)$|lastcommit`)
-	m.bind("next_index", fields, isPerPeer, `next\w*$`)
-	m.bind("match_index", fields, isPerPeer, `match\w*$`)
+}
+
+// inferProgress accepts one integer per peer, either directly or in a slice of structs.
+func (m *stateMapping) inferProgress(fields []*binding) {
+	var candidates []*binding
+	for _, b := range fields {
+		if slice, ok := b.typ.Underlying().(*types.Slice); isPerPeer(b.typ) {
+			candidates = append(candidates, b)
+		} else if ok && pointee(slice.Elem()) == slice.Elem() {
+			candidates = append(candidates, fieldsOf(m.p.Types, &binding{b.expr + "[peer]", slice.Elem(), b.path})...)
+		}
+	}
+	for _, name := range []string{"next", "match"} {
+		key := name + "_index"
+		m.bind(key, candidates, func(t types.Type) bool { return isPerPeer(t) || isCounter(t) }, name+`\w*$`)
+		if b := m.keys[key]; b != nil && isPerPeer(b.typ) == strings.Contains(b.expr, "[peer]") {
+			m.reject(key, "expected rf.SLICE or rf.SLICE[peer].FIELD")
+		}
+	}
 }
 
 func inferMapping(p *Package) *stateMapping {
@@ -291,6 +308,7 @@ func inferMapping(p *Package) *stateMapping {
 	fields := fieldsOf(p.Types, &binding{expr: "rf", typ: p.Types.Scope().Lookup("Raft").Type()})
 	m.inferElection(fields)
 	m.inferLog(fields)
+	m.inferProgress(fields)
 	for _, need := range [][2]string{
 		{"term", "rf.FIELD"}, {"role", "rf.FIELD"}, {"leader", "CONSTANT"}, {"vote", "rf.FIELD"}, {"log", "rf.SLICE"},
 		{"entry_term", "entry.FIELD"}, {"commit", "rf.FIELD"}, {"next_index", "rf.SLICE"}, {"match_index", "rf.SLICE"},

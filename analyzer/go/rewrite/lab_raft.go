@@ -148,7 +148,7 @@ func (m *stateMapping) overlaps(target ast.Expr, b *binding, whole bool) bool {
 	case *ast.ParenExpr:
 		return m.overlaps(e.X, b, whole)
 	case *ast.IndexExpr:
-		return m.overlaps(e.X, b, false)
+		return m.overlaps(e.X, b, whole)
 	case *ast.SliceExpr:
 		return m.overlaps(e.X, b, false)
 	case *ast.StarExpr:
@@ -303,6 +303,9 @@ func (m *stateMapping) reader(key string) (code string) {
 			return code
 		}
 		return "if _i < len(" + b.expr + ") {" + code + "}"
+	case strings.Contains(b.expr, "[peer]"):
+		slice, _, _ := strings.Cut(b.expr, "[peer]")
+		return "if peer := _i; peer < len(" + slice + ") { return " + m.number(key) + " }"
 	case !isCounter(b.typ):
 		return fmt.Sprintf("if %s != nil { return int(*%[1]s) }", b.expr)
 	}

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"lab/labrpc"
 	"sync"
+	"sync/atomic"
 )
 
 var (
@@ -45,12 +46,14 @@ type Raft struct {
 	role                                string
 	term, votedFor, offset, commitIndex int
 	log                                 []Entry
-	nextIndex, matchIndex               [3]int
+	nextIndex                           [3]int
+	followers                           []struct{ match atomic.Int64 }
 }
 
 func Make(peers []*labrpc.ClientEnd, me int, disk *Persister, applyCh chan ApplyMsg) *Raft {
 	rf := &Raft{peers: peers, disk: disk, applyCh: applyCh, queue: make(chan ApplyMsg, 1), votedFor: -1}
 	rf.log = make([]Entry, *before)
+	rf.followers = make([]struct{ match atomic.Int64 }, len(peers))
 	d := gob.NewDecoder(bytes.NewReader(disk.ReadRaftState()))
 	d.Decode(&rf.term)
 	d.Decode(&rf.offset)
@@ -92,7 +95,7 @@ func (rf *Raft) Start(command interface{}) (int, int, bool) {
 	defer rf.mu.Unlock()
 	rf.log = append(rf.log, Entry{rf.term, command})
 	rf.persist()
-	rf.matchIndex[1] = command.(int)
+	rf.followers[1].match.Add(1)
 	rf.commitIndex++
 	rf.queue <- ApplyMsg{true, command, rf.commitIndex}
 	rf.applyCh <- <-rf.queue
@@ -103,7 +106,7 @@ func (rf *Raft) Start(command interface{}) (int, int, bool) {
 func (rf *Raft) Snapshot(index int, data []byte) {
 	rf.log = rf.log[len(rf.log)-1-*after:]
 	rf.offset = index + *bias
-	rf.matchIndex[2] = index
+	rf.followers[2].match.Store(int64(index))
 	rf.persist()
 }
 
