@@ -115,7 +115,7 @@ func TestTestsAreRecorded(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"how": "panic: boom", "src": f.lineOf("suite_test.go", "boom")})
 
 	_, events = f.trace("test", "-run", "Killed")
-	expectEvents(t, events, 1, traceEvent{"msg": "last line"})
+	expectEvents(t, events, 1, traceEvent{"kind": "test.end", "why": "last line"})
 	expectEvents(t, events, 0, traceEvent{"kind": "process.end"})
 }
 

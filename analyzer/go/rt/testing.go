@@ -25,6 +25,7 @@ type TestRun struct {
 	name, why string
 	site      *Site // Of the first failure, or else of the function.
 	scope     *Scope
+	task      *G
 	ended     bool
 }
 
@@ -66,7 +67,7 @@ func Test(site *Site, t TB) *TestTask {
 			id += "#" + strconv.Itoa(run)
 		}
 		g.Scope = NewScope(id, nil, nil, 0)
-		g.test = &TestRun{name: name, site: site, scope: g.Scope}
+		g.test = &TestRun{name: name, site: site, scope: g.Scope, task: g}
 	}
 	if parent := task.parent; parent != nil {
 		// The parent is blocked in package testing, and cannot record this itself.
@@ -108,7 +109,7 @@ func (task *TestTask) cleanUp() {
 	}
 	rec.Lock()
 	defer rec.Unlock()
-	if task.topLevel {
+	if task.topLevel && !g.test.ended {
 		g.endTest(verdict)
 	}
 	g.detach()
@@ -162,6 +163,18 @@ func (t TracedTest) note(level, text string) string {
 	return text
 }
 
+// fatal ends a top-level test at once, so that reports show the state before its deferred cleanup.
+func (t TracedTest) fatal(text string) string {
+	text = t.note("error", text)
+	g := Current()
+	rec.Lock()
+	defer rec.Unlock()
+	if g.test != nil && g.test.task == g {
+		g.abortTest(t.site, text)
+	}
+	return text
+}
+
 func (t TracedTest) Log(args ...interface{}) {
 	t.t.Helper()
 	t.t.Log(t.note("info", fmt.Sprintln(args...)))
@@ -184,10 +197,10 @@ func (t TracedTest) Errorf(format string, args ...interface{}) {
 
 func (t TracedTest) Fatal(args ...interface{}) {
 	t.t.Helper()
-	t.t.Fatal(t.note("error", fmt.Sprintln(args...)))
+	t.t.Fatal(t.fatal(fmt.Sprintln(args...)))
 }
 
 func (t TracedTest) Fatalf(format string, args ...interface{}) {
 	t.t.Helper()
-	t.t.Fatal(t.note("error", fmt.Sprintf(format, args...)))
+	t.t.Fatal(t.fatal(fmt.Sprintf(format, args...)))
 }

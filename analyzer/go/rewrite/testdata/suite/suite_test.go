@@ -85,7 +85,9 @@ func TestPanics(_ *testing.T) {
 }
 
 func TestKilled(t *testing.T) {
-	t.Log("last line")
-	syscall.Kill(os.Getpid(), syscall.SIGKILL)
-	select {}
+	defer func() {
+		syscall.Kill(os.Getpid(), syscall.SIGKILL)
+		select {}
+	}()
+	t.Fatal("last line")
 }
