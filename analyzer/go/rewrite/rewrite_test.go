@@ -114,6 +114,9 @@ func TestTestsAreRecorded(t *testing.T) {
 	_, events = f.trace("test", "-run", "Panics")
 	expectEvents(t, events, 1, traceEvent{"how": "panic: boom", "src": f.lineOf("suite_test.go", "boom")})
 
+	_, events = f.trace("test", "-cover", "-run", "Skips")
+	expectEvents(t, events, 1, traceEvent{"topic": "coverage"})
+
 	_, events = f.trace("test", "-run", "Killed")
 	expectEvents(t, events, 1, traceEvent{"kind": "test.end", "why": "last line"})
 	expectEvents(t, events, 0, traceEvent{"kind": "process.end"})

@@ -4,6 +4,7 @@ package rt
 
 import (
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 )
@@ -41,6 +42,14 @@ var (
 	taskJoin   = newKind("task.join", "child")
 	taskJoined = newKind("task.joined", "child")
 )
+
+func init() {
+	for _, arg := range os.Args {
+		if strings.HasPrefix(arg, "-test.gocoverdir=") {
+			Gap(nil, "files that -cover measures are not traced, because it ignores build overlays; run without -cover")
+		}
+	}
+}
 
 // Test is called on entry to each func(*testing.T). It returns nil unless package testing has just
 // started a goroutine for that function.
