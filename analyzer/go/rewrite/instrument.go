@@ -240,7 +240,11 @@ func (in *instrumenter) libraryFunction(e ast.Expr, ident *ast.Ident) {
 	}
 	receiver := in.siteOf(e)
 	switch path := f.Pkg().Path(); {
-	case path == "os" && f.Name() == "Exit", path == "time" && f.Name() == "AfterFunc":
+	case path == "os" && f.Name() == "Exit":
+	case path == "time" && f.Name() == "AfterFunc":
+		if in.pkg.Quiet {
+			receiver = `_ps.At(0, "", "time.AfterFunc")`
+		}
 	case path == "time" && !in.pkg.Quiet && listed("Sleep After Tick NewTimer NewTicker", f.Name()):
 	case path == "log" && in.tracesLog(f.Name()):
 		receiver += ".DefaultLogger()"

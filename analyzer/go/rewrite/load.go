@@ -17,6 +17,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 )
 
 // listing is a package as `go list` describes it.
@@ -54,6 +55,24 @@ func goList(dir string, args ...string) (all []*listing, err error) {
 	return all, err
 }
 
+// listPackages lists the whole tree or, if an unrelated package makes that fail, the package in the
+// working directory and those that it imports.
+func (p *project) listPackages() ([]*listing, error) {
+	const fields = "-json=ImportPath,Name,Dir,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles,Imports,TestImports,XTestImports"
+	packages, err := goList(p.root, fields, "./...")
+	if err == nil {
+		return packages, nil
+	}
+	needed, err := goList(p.dir, fields, "-deps", "-test", ".")
+	for _, pkg := range needed {
+		isTestVariant := strings.HasSuffix(pkg.ImportPath, ".test") || strings.HasSuffix(pkg.ImportPath, "]")
+		if !isTestVariant && strings.HasPrefix(pkg.Dir+"/", p.root+"/") {
+			packages = append(packages, pkg)
+		}
+	}
+	return packages, err
+}
+
 // loader reads the user's packages and the runtime from source, and all others from export data.
 type loader struct {
 	*project
@@ -64,7 +83,7 @@ type loader struct {
 }
 
 func newLoader(p *project) (*loader, error) {
-	packages, err := goList(p.root, "-json=ImportPath,Name,Dir,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles,Imports,TestImports,XTestImports", "./...")
+	packages, err := p.listPackages()
 	if err != nil {
 		return nil, err
 	}

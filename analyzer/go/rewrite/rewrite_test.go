@@ -166,6 +166,16 @@ func TestLayouts(t *testing.T) {
 	}
 }
 
+func TestGopathWithUnrelatedRelativeImports(t *testing.T) {
+	dir := writeSources(t, t.TempDir(), map[string]string{
+		"src/app/main.go":   "package main\nimport \"lib\"\nfunc main() { lib.F() }",
+		"src/lib/lib.go":    "package lib\nfunc F() { close(make(chan int)) }",
+		"src/other/main.go": "package main\nimport \"../lib\"\nfunc main() { lib.F() }",
+	})
+	t.Setenv("GOPATH", dir)
+	expectEvents(t, newFixture(t, filepath.Join(dir, "src/app")).sameOutput(), 1, traceEvent{"kind": "chan.close"})
+}
+
 func TestVendoredModuleIsRefusedWithRemedy(t *testing.T) {
 	dir := writeSources(t, t.TempDir(), map[string]string{"go.mod": "module m\ngo 1.21\n", "vendor/modules.txt": "", "m.go": "package main\nfunc main() {}"})
 	if _, err := findProject(dir); !strings.Contains(fmt.Sprint(err), "GOFLAGS=-mod=readonly") {

@@ -123,7 +123,7 @@ func (g *G) attach() *G {
 }
 
 func (g *G) detach() {
-	g.record(g.site, taskEnd)
+	g.record(&unknownSite, taskEnd)
 	tasksByDescriptor.del(g.descriptor)
 	tasksByLabel.del(addressKey(unsafe.Pointer(g)))
 	*cachedTask(g.descriptor) = nil

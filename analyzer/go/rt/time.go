@@ -73,7 +73,9 @@ func (s *Site) setTimer(address unsafe.Pointer, d, period time.Duration, hasCall
 	if hasCallback && Enabled() {
 		callbacksDue.put(o.id, o.state.due)
 	}
-	g.record(s, timerSet, o.id, positiveNanos(d))
+	if s.Src != "" { // The site of a quiet package has no source.
+		g.record(s, timerSet, o.id, positiveNanos(d))
+	}
 }
 
 func (s *Site) stopTimer(address unsafe.Pointer) {
