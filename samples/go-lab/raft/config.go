@@ -127,7 +127,10 @@ func (cfg *config) await(gates ...*labrpc.Gate) {
 }
 
 // timeout makes peer i start an election.
-func (cfg *config) timeout(i int) { cfg.rafts[i].timeouts <- struct{}{} }
+func (cfg *config) timeout(i int) {
+	cfg.rafts[i].ballots.Add(cfg.n - 1)
+	cfg.rafts[i].timeouts <- struct{}{}
+}
 
 // elect returns when peer i has won an election and processed all replies.
 func (cfg *config) elect(i int) {

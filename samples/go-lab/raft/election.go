@@ -46,7 +46,6 @@ func (rf *Raft) startElection() {
 	votes := 1
 	for peer := range rf.peers {
 		if peer != rf.me {
-			rf.ballots.Add(1)
 			go rf.collectVote(peer, args, &votes)
 		}
 	}

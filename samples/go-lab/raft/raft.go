@@ -48,7 +48,7 @@ type Raft struct {
 	persister *Persister
 	timeouts  chan struct{}  // election timeouts, from the tester
 	done      chan struct{}  // closed by Kill
-	ballots   sync.WaitGroup // vote requests whose replies are not yet processed
+	ballots   sync.WaitGroup // lets the tester wait until all votes are processed
 
 	mu                sync.Mutex
 	applicable        *sync.Cond
