@@ -104,6 +104,7 @@ func TestTestsAreRecorded(t *testing.T) {
 	f := newFixture(t, "testdata/suite")
 	out, events := f.trace("test", "-run", "Fails|Skips", "-count=2")
 	expectEvents(t, events, 2, traceEvent{"verdict": "skip"})
+	expectEvents(t, events, 2, traceEvent{"kind": "task.end", "src": f.lineOf("suite_test.go", "new(sync.Mutex)")})
 	line := f.lineOf("suite_test.go", "t.Fatalf")
 	expectEvents(t, events, 2, traceEvent{"kind": "test.end", "verdict": "fail", "why": "got 2", "src": line})
 	expectEvents(t, events, 1, traceEvent{"kind": "process.end", "how": "exit 1"})

@@ -15,6 +15,7 @@ type lockState struct {
 }
 
 type lockHold struct {
+	site     *Site
 	lock     *object[lockState]
 	address  unsafe.Pointer
 	mode     *lockMode
@@ -154,7 +155,7 @@ func (l TracedLock) acquired(g *G, k *kind) {
 	}
 	o.state.seq++
 	o.state.holders = push(o.state.holders, g)
-	g.holds = push(g.holds, lockHold{o, l.address, l.mode, o.state.seq, g.record(l.site, k, o.id, o.state.seq)})
+	g.holds = push(g.holds, lockHold{l.site, o, l.address, l.mode, o.state.seq, g.record(l.site, k, o.id, o.state.seq)})
 	rec.Unlock()
 	l.callHook(afterAcquire, g)
 }

@@ -123,7 +123,12 @@ func (g *G) attach() *G {
 }
 
 func (g *G) detach() {
-	g.record(&unknownSite, taskEnd)
+	// The line of the return is unknown. A lock that is still held is the best place to look.
+	site := g.site
+	if len(g.holds) > 0 {
+		site = g.holds[0].site
+	}
+	g.record(site, taskEnd)
 	tasksByDescriptor.del(g.descriptor)
 	tasksByLabel.del(addressKey(unsafe.Pointer(g)))
 	*cachedTask(g.descriptor) = nil

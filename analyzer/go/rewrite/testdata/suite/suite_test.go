@@ -77,7 +77,10 @@ func TestFails(t *testing.T) {
 	t.Run("bad", func(t *testing.T) { t.Parallel(); t.Fatalf("got %d", 2) })
 }
 
-func TestSkips(t *testing.T) { t.Skip() }
+func TestSkips(t *testing.T) {
+	new(sync.Mutex).Lock()
+	t.Skip()
+}
 
 func TestPanics(_ *testing.T) {
 	go func() { panic("boom") }()
