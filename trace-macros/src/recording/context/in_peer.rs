@@ -80,7 +80,8 @@ mod asked {
     /// In whose name `future` works, if it is an [`InPeer`](crate::InPeer): only those are asked. What a poll gave all the same, as of
     /// another version of this crate, stands beside it.
     pub(crate) fn ask<F: Future>(future: Pin<&mut F>) -> (Option<Arc<Scope>>, Poll<F::Output>) {
-        if !std::any::type_name::<F>().starts_with(concat!(env!("CARGO_PKG_NAME"), "::in_peer::InPeer<")) {
+        let prefix = std::any::type_name::<super::InPeer<()>>().trim_end_matches("()>");
+        if !std::any::type_name::<F>().starts_with(prefix) {
             return (None, Poll::Pending);
         }
         ASKS.set(true);
