@@ -10,6 +10,8 @@ mod excerpt;
 pub mod explain;
 mod groups;
 pub mod info;
+#[doc(hidden)]
+pub mod instrumentation;
 mod json;
 pub mod log;
 pub mod moment;
@@ -80,7 +82,7 @@ pub fn check_facts(facts: &Facts<'_>, options: &Options) -> Report {
 
 /// As [`check_facts`]; `None` if somebody stopped the read, or what follows it, by `progress` before this was done.
 pub fn check_facts_watched(facts: &Facts<'_>, options: &Options, progress: &Progress) -> Option<Report> {
-    build::report(facts, options, progress)
+    instrumentation::complete(facts.trace(), options, |options| build::report(facts, options, progress))
 }
 
 /// The line of a program that `src` ("file:line") names, without its indentation, if it stands below `root`.

@@ -1,59 +1,22 @@
-//! The check that `check`, `test` and `soak` share: the detectors' report, completed with what the Go instrumentation recorded.
+//! The check that `check`, `test` and `soak` share.
 
+#[cfg(unix)]
 use std::collections::BTreeSet;
 #[cfg(unix)]
 use std::path::{Path, PathBuf};
 
-use peerscope_analyzer::model::{EventId, Trace};
+use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::read;
-use peerscope_analyzer::report::{self, GapNote, Report, template};
+#[cfg(unix)]
+pub(super) use peerscope_analyzer::report::instrumentation::{INSTRUMENTATION, RACE_TOPIC};
+use peerscope_analyzer::report::{self, Report};
 use peerscope_analyzer::settings::Settings;
-use peerscope_analyzer::vocabulary::{Body, Kind};
-
-/// The topic of accesses that come from a report of Go's race detector.
-pub(super) const RACE_TOPIC: &str = "go-race";
-
-/// Stands for the detector in a gap that the program itself recorded.
-pub(super) const INSTRUMENTATION: &str = "instrumentation";
-
-/// The start of the gap that invalidates all recorded Raft state, including the events before it.
-const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
+#[cfg(unix)]
+use peerscope_analyzer::vocabulary::Kind;
 
 pub(super) fn check(trace: &mut Trace, problems: &[read::Problem], settings: &Settings) -> Report {
     settings.complete(trace);
-    let mut gaps: Vec<_> = recorded_gaps(trace).collect();
-    gaps.sort_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING));
-    let mut options = settings.options.clone();
-    if gaps.iter().any(|gap| gap.why.starts_with(WRONG_MAPPING)) {
-        options.skip.push("raft".into());
-    }
-    let mut report = report::check(trace, problems, &options);
-    if trace.sources().iter().any(|source| source.header.meta("language") == Some(&"go".into())) {
-        // Advice to add Rust macros does not apply.
-        report.gaps.iter_mut().filter(|gap| gap.advice.contains('!')).for_each(|gap| gap.advice = "");
-    }
-    report.gaps.splice(..0, gaps);
-    for finding in report.findings.iter_mut().filter(|finding| finding.detector == "data-race") {
-        if finding.witnesses.iter().any(|witness| trace.event(EventId(witness.event)).topic() == Some(RACE_TOPIC)) {
-            // A race report does not show which locks were held.
-            for text in finding.witnesses.iter_mut().map(|witness| &mut witness.text).chain([&mut finding.title]) {
-                *text = text.replace(" without a lock", "");
-            }
-            finding.fix = "hold the same lock at both lines, or copy the data before sharing it".into();
-        }
-    }
-    report
-}
-
-fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = GapNote> {
-    let logs = trace.events_of(&[Kind::Log]);
-    let gaps = logs.filter(|event| event.topic() == Some("coverage") && event.level() == Some("warn"));
-    let texts = gaps.filter_map(|event| match event.body() {
-        Body::Log(log) => Some(template::render(log.msg?, log.args)),
-        _ => None,
-    });
-    let note = |why| GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() };
-    texts.collect::<BTreeSet<_>>().into_iter().map(note)
+    report::check(trace, problems, &settings.options)
 }
 
 /// Checks the traces of one command and their race reports, and passes each result to `take`.

@@ -100,7 +100,10 @@ struct Walk<'f, 't> {
 }
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
-    let gaps = protocol::gaps(facts, &[Kind::TimerSet]);
+    let mut gaps = protocol::gaps(facts, &[Kind::TimerSet]);
+    // A timer outside any peer belongs to the tester or the network, and is not an election timer.
+    let peerless = crate::detect::gaps::peerless(facts, &[Kind::TimerSet]);
+    gaps.retain(|gap| Some(gap) != peerless.as_ref());
     if (DETECTOR.idle)(facts).is_some() {
         return Outcome::new(Vec::new(), gaps);
     }

@@ -1,0 +1,58 @@
+//! Completes a report with what automatic instrumentation recorded about its own limits.
+
+use std::collections::BTreeSet;
+
+use peerscope_format::vocabulary::{Body, Kind};
+
+use super::{GapNote, Options, Report, template};
+use crate::model::{EventId, Trace};
+
+/// The topic of accesses that come from a report of Go's race detector.
+pub const RACE_TOPIC: &str = "go-race";
+
+/// Stands for the detector in a gap that the program itself recorded.
+pub const INSTRUMENTATION: &str = "instrumentation";
+
+/// The start of the gap that invalidates all recorded Raft state, including the events before it.
+const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
+
+/// Runs `check` without the detectors whose input is known to be wrong, and adds the recorded gaps.
+pub(super) fn complete(
+    trace: &Trace,
+    options: &Options,
+    check: impl FnOnce(&Options) -> Option<Report>,
+) -> Option<Report> {
+    let mut gaps: Vec<_> = recorded_gaps(trace).collect();
+    gaps.sort_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING));
+    let mut options = options.clone();
+    if gaps.iter().any(|gap| gap.why.starts_with(WRONG_MAPPING)) {
+        options.skip.push("raft".into());
+    }
+    let mut report = check(&options)?;
+    if trace.sources().iter().any(|source| source.header.meta("language") == Some(&"go".into())) {
+        // Advice to add Rust macros does not apply.
+        report.gaps.iter_mut().filter(|gap| gap.advice.contains('!')).for_each(|gap| gap.advice = "");
+    }
+    report.gaps.splice(..0, gaps);
+    for finding in report.findings.iter_mut().filter(|finding| finding.detector == "data-race") {
+        if finding.witnesses.iter().any(|witness| trace.event(EventId(witness.event)).topic() == Some(RACE_TOPIC)) {
+            // A race report does not show which locks were held.
+            for text in finding.witnesses.iter_mut().map(|witness| &mut witness.text).chain([&mut finding.title]) {
+                *text = text.replace(" without a lock", "");
+            }
+            finding.fix = "hold the same lock at both lines, or copy the data before sharing it".into();
+        }
+    }
+    Some(report)
+}
+
+fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = GapNote> {
+    let logs = trace.events_of(&[Kind::Log]);
+    let gaps = logs.filter(|event| event.topic() == Some("coverage") && event.level() == Some("warn"));
+    let texts = gaps.filter_map(|event| match event.body() {
+        Body::Log(log) => Some(template::render(log.msg?, log.args)),
+        _ => None,
+    });
+    let note = |why| GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() };
+    texts.collect::<BTreeSet<_>>().into_iter().map(note)
+}
