@@ -9,7 +9,6 @@ mod captured;
 mod check;
 mod convert;
 mod explain;
-mod export;
 mod follow;
 mod generate;
 #[cfg(unix)]

@@ -1,12 +1,14 @@
 //! `peerscope convert`: from one form of a trace to another.
 
+mod export;
+
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::read;
 
-use super::export::{self, Exporter};
+use self::export::Exporter;
 #[cfg(unix)]
 use super::os::{SIGHUP, SIGINT, SIGTERM, Signals};
 use super::{Exit, Failure, input};

@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::BufWriter;
 use std::path::Path;
 
-use super::Failure;
+use crate::cli::Failure;
 
 /// A form of traces.
 pub(super) struct Exporter {
