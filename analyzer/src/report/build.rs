@@ -117,7 +117,9 @@ fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness, responsible
         src: event.src().map(str::to_owned),
         excerpt: event.src().and_then(|src| excerpts.line(src)),
         colour: event.peer().map_or(0, Dense::index),
-        is_responsible: witness.event == responsible,
+        // A finding that sums up several cases may show another case from the same line.
+        is_responsible: witness.event == responsible
+            || event.src().is_some_and(|src| Some(src) == trace.event(responsible).src()),
         run: 0,
     }
 }
