@@ -1,7 +1,7 @@
 //! One Raft peer, after the extended paper's Figure 2: what it consists of, how it starts and ends, what its disk keeps.
 //!
-//! How it comes to lead stands in [`election`], how commands get from its log into those of all others in [`replication`],
-//! and how the log stays short in [`snapshot`].
+//! How it comes to lead stands in `election`, how commands get from its log into those of all others in `replication`,
+//! and how the log stays short in `snapshot`.
 //!
 //! All of a peer's state stands behind one big lock, and no call is made while that lock is held: every other thread
 //! of the peer would have to wait for a stranger. The price is that the world may have changed when the answer is

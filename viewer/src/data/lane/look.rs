@@ -40,9 +40,9 @@ pub enum Look {
     HeldShared,
     /// A lock that excludes all others is had by several at once: a fault of the lock, or of the trace.
     HeldByTwo,
-    /// Tasks wait for a lock; [`Block::depth`] says how many.
+    /// Tasks wait for a lock; `Block::depth` says how many.
     Queue,
-    /// Values are in a channel; [`Block::depth`] says how many, and so does its height.
+    /// Values are in a channel; `Block::depth` says how many, and so does its height.
     Stored,
     /// Tasks wait to send on a channel.
     WaitToSend,

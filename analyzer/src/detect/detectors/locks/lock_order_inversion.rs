@@ -1,6 +1,6 @@
 //! Tasks take the same locks in opposite orders, and could have met.
 //!
-//! Nothing hung in this run. [`Reorder`] looks for another one, of the same deeds, in which each task has its first lock and asks for that
+//! Nothing hung in this run. `Reorder` looks for another one, of the same deeds, in which each task has its first lock and asks for that
 //! of the next. Where there is one if nothing matters that is written within the locks themselves, it is a prediction; if it takes
 //! that what is written within others does not matter either, no more than a suspicion.
 

@@ -5,7 +5,7 @@
 //! and the cost of an access does not grow with their number. What FastTrack asks of vector clocks, the trace's order answers here.
 //! Where a variable has a race, a second look tells all places that do, so that it does not matter which the run put last.
 //!
-//! Races that did not happen, as the tasks took their locks in a lucky order, [`predicted_races`] finds if it is asked to.
+//! Races that did not happen, as the tasks took their locks in a lucky order, `predicted_races` finds if it is asked to.
 
 use std::collections::BTreeMap;
 
