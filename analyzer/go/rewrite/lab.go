@@ -24,6 +24,9 @@ func instrumentLab(p *Package) {
 		return
 	}
 	switch {
+	case p.Name == "sockrpc" && usesLabRPC(p.Types, 1):
+		p.Quiet = true
+		instrumentSockets(p)
 	case p.Name == "labgob" || p.Name == "porcupine" || strings.Contains(p.Path, "tester1/"):
 		p.Quiet = true
 	case p.Name == "labrpc":
@@ -239,6 +242,18 @@ func instrumentNetwork(p *Package) {
 	}
 	dispatch.file.Wrap(handler.Args[0], fmt.Sprintf("_ps.HandleRPC(%s.args, ", strings.Join(dispatch.params(""), ", ")), ")")
 	dispatch.file.Insert(handler.End(), ";_ps.ReplyRPC()")
+}
+
+// instrumentSockets records the calls between a tester and its daemons.
+func instrumentSockets(p *Package) {
+	for _, fn := range labFuncs(p) {
+		texts, payloads, results := fn.params("string"), fn.params("[]byte"), fn.sig.Results()
+		if listed("RPC Call", fn.Name.Name) && len(texts) > 0 && len(payloads) == 1 && results.Len() == 2 && bareName(results.At(1).Type()) == "bool" {
+			fn.prepend("defer _ps.CallControl(%s, &%s).Return(&%s)", texts[len(texts)-1], payloads[0], fn.results()[1])
+			return
+		}
+	}
+	p.Gap(p.Files[0].AST.Pos(), "the tester's calls to its daemons order no events: this sockrpc is not recognized; restore the course's tester1/sockrpc")
 }
 
 // requestPayloads finds the expressions for the encoded arguments in ClientEnd.Call.

@@ -59,7 +59,8 @@ type labTask struct {
 	callSite           *Site
 	firstLogSite       *Site // a truncation precedes the append that follows it
 	calling, handling  *RPC
-	reply              *RPC // the latest reply, until it is used
+	control            *ControlCall // the one that it handles
+	reply              *RPC         // the latest reply, until it is used
 	dirty              Parts
 	sites              [8]*Site // the latest assignment of each part
 	held               int      // the number of locks held at the latest assignment

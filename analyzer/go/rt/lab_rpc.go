@@ -181,7 +181,11 @@ func TagRequest(payload []byte) []byte {
 	if call.isRaft {
 		from = labPeerOf(g).server.id + 1
 	}
-	return append(append(binary.LittleEndian.AppendUint64(payload, call.id), byte(from), byte(layout)), tagMagic...)
+	return appendTag(payload, call.id, byte(from), byte(layout))
+}
+
+func appendTag(payload []byte, id uint64, sender, layout byte) []byte {
+	return append(append(binary.LittleEndian.AppendUint64(payload, id), sender, layout), tagMagic...)
 }
 
 func requestTag(payload []byte) []byte {
@@ -226,6 +230,12 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 	if tag == nil || len(in) != 3 {
 		return in
 	}
+	if tag[8] == controlSender {
+		call := &ControlCall{binary.LittleEndian.Uint64(tag), method}
+		labTaskOf(Current()).control = call
+		call.request("msg.recv")
+		return in
+	}
 	g, net := lockNet()
 	defer labMu.Unlock()
 	call := &RPC{id: binary.LittleEndian.Uint64(tag), method: method, other: int(tag[8]) - 1, isRaft: tag[8] > 0, reply: in[2]}
@@ -251,6 +261,9 @@ func ReplyRPC() {
 		labMu.Unlock()
 		t.handling = nil
 		call.visit.Leave()
+	} else if t.control != nil {
+		t.control.reply("msg.send")
+		t.control = nil
 	}
 }
 

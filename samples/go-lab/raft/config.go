@@ -144,7 +144,7 @@ func (cfg *config) await(gates ...*labrpc.Gate) {
 // timeout makes peer i start an election.
 func (cfg *config) timeout(i int) { cfg.call(i, "Timeout", "") }
 
-// awaitVotes returns when peer i has processed the replies to the vote requests of one election.
+// awaitVotes returns when peer i has processed the replies to all its vote requests.
 func (cfg *config) awaitVotes(i int) { cfg.call(i, "AwaitVotes", "") }
 
 func (cfg *config) applied(i int) string { return cfg.call(i, "Applied", "").Applied }

@@ -72,7 +72,7 @@ func (rf *Raft) sendRequestVote(peer int, args *RequestVoteArgs, reply *RequestV
 }
 
 func (rf *Raft) collectVote(peer int, args RequestVoteArgs, votes *int) {
-	defer func() { rf.ballots <- peer }()
+	defer rf.ballots.Done()
 	var reply RequestVoteReply
 	if !rf.sendRequestVote(peer, &args, &reply) {
 		return

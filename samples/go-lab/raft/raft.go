@@ -47,9 +47,9 @@ type Raft struct {
 	peers     []*labrpc.ClientEnd
 	me        int
 	persister *tester.Persister
-	timeouts  chan struct{} // election timeouts, from the tester
-	done      chan struct{} // closed by Kill
-	ballots   chan int      // reports each processed vote request to the tester
+	timeouts  chan struct{}  // election timeouts, from the tester
+	done      chan struct{}  // closed by Kill
+	ballots   sync.WaitGroup // lets the tester wait until all votes are processed
 
 	mu                sync.Mutex
 	applicable        *sync.Cond
@@ -69,7 +69,7 @@ type Raft struct {
 func Make(peers []*labrpc.ClientEnd, me int, persister *tester.Persister, applyCh chan ApplyMsg) *Raft {
 	rf := &Raft{
 		peers: peers, me: me, persister: persister,
-		timeouts: make(chan struct{}), done: make(chan struct{}), ballots: make(chan int, 64),
+		timeouts: make(chan struct{}), done: make(chan struct{}),
 		votedFor: noVote, log: []Entry{{}}, snapshot: persister.ReadSnapshot(),
 	}
 	rf.applicable = sync.NewCond(&rf.mu)

@@ -51,13 +51,12 @@ func (rs *rfsrv) Snapshot(text *string, _ *Status) { rs.raft.Snapshot(len(*text)
 
 func (rs *rfsrv) Applied(_ *string, s *Status) { s.Applied, _ = rs.applied.Load().(string) }
 
-func (rs *rfsrv) Timeout(*string, *Status) { rs.raft.timeouts <- struct{}{} }
-
-func (rs *rfsrv) AwaitVotes(*string, *Status) {
-	for range rs.raft.peers[1:] {
-		<-rs.raft.ballots
-	}
+func (rs *rfsrv) Timeout(*string, *Status) {
+	rs.raft.ballots.Add(len(rs.raft.peers) - 1)
+	rs.raft.timeouts <- struct{}{}
 }
+
+func (rs *rfsrv) AwaitVotes(*string, *Status) { rs.raft.ballots.Wait() }
 
 func (rs *rfsrv) Checkpoint(_ *string, s *Status) {
 	disk := rs.disk.Copy()
