@@ -43,7 +43,7 @@ type instrumenter struct {
 	pkg      *Package
 	isTraced func(*types.Package) bool
 	stack    []ast.Node
-	handled  map[ast.Node]bool // Operations that are cases of a select.
+	handled  map[ast.Node]bool // Operations that their select or go statement has rewritten.
 	function string
 	inDebug  bool
 }
@@ -175,7 +175,10 @@ func (in *instrumenter) testFunction(t *ast.FuncType, body *ast.BlockStmt) {
 // parameters, so the arguments are evaluated and converted as before.
 func (in *instrumenter) goStatement(s *ast.GoStmt) {
 	signature, ok := in.pkg.Info.TypeOf(s.Call.Fun).Underlying().(*types.Signature)
-	if _, builtin := in.callee(s.Call).(*types.Builtin); builtin || !ok {
+	if _, builtin := in.callee(s.Call).(*types.Builtin); builtin {
+		in.goBuiltin(s)
+		return
+	} else if !ok {
 		return
 	}
 	name, typeArguments := in.function+".func", ""
@@ -203,12 +206,33 @@ func (in *instrumenter) goStatement(s *ast.GoStmt) {
 		generic = "[" + generic + " interface{}]"
 	}
 	helper := fmt.Sprintf("_psGo%x_%d", uint32(hashText(in.relative)), len(in.appended))
-	site := in.namedSite(s.Pos(), fmt.Sprintf("%s@%s:%d", name, filepath.Base(in.Path), in.line(s.Pos())))
+	site := in.goSite(s, name)
 	in.Append(fmt.Sprintf("//line %s:%d", in.Path, in.line(s.Pos())))
 	in.Append(fmt.Sprintf("func %s%s(f func(%s) (%s)) func(%[3]s) { return func(%[3]s) { go _ps.Go(%[5]s).Run(func() { f(%s) }) } }",
 		helper, generic, strings.Join(params, ", "), strings.Join(results, ", "), site, strings.Join(args, ", ")))
 	in.Replace(s.Go, s.Go+token.Pos(len("go")), "")
 	in.Wrap(s.Call.Fun, helper+"(", typeArguments+")")
+}
+
+func (in *instrumenter) goSite(s *ast.GoStmt, name string) string {
+	return in.namedSite(s.Pos(), fmt.Sprintf("%s@%s:%d", name, filepath.Base(in.Path), in.line(s.Pos())))
+}
+
+// goBuiltin rewrites a go statement that calls panic or close. The other built-in functions record nothing.
+func (in *instrumenter) goBuiltin(s *ast.GoStmt) {
+	name := calleeIdent(s.Call).Name
+	var argument, body string
+	switch {
+	case name == "panic":
+		argument, body = "interface{}(", "panic(_psArg)"
+	case name == "close" && !in.pkg.Quiet:
+		argument, body = "_ps.Identity(", "_ps.Close("+in.siteOf(s.Call.Args[0])+", _psArg)"
+	default:
+		return
+	}
+	in.handled[s.Call] = true
+	in.Replace(s.Go, s.Call.Lparen+1, "{ _psArg := "+argument)
+	in.Replace(s.Call.Rparen, s.End(), fmt.Sprintf("); go _ps.Go(%s).Run(func() { %s }) }", in.goSite(s, name), body))
 }
 
 // inferredTypeArguments spells out the type arguments of a generic function, if this file can name them.

@@ -176,6 +176,9 @@ func Go(site *Site) *G {
 	return child
 }
 
+// Identity returns its argument. Unlike parentheses, it allows a trailing comma.
+func Identity[T any](value T) T { return value }
+
 // Run runs the body of a new goroutine.
 func (g *G) Run(body func()) {
 	rec.Lock()
