@@ -109,7 +109,7 @@ func (f *File) Text(node ast.Node) string {
 
 func (f *File) line(pos token.Pos) int { return f.tokens.PositionFor(pos, false).Line }
 
-// Src0 returns "file:line", with the file relative to the working directory.
+// Src0 returns "file:line", with the file relative to the -base directory.
 func (f *File) Src0(pos token.Pos) string { return fmt.Sprintf("%s:%d", f.relative, f.line(pos)) }
 
 // Site returns an expression of type *_ps.Site.

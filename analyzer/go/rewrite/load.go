@@ -199,7 +199,7 @@ func (v *view) check(u unit, info *types.Info) (p *Package, err error) {
 			return nil, err
 		}
 		f.tokens = v.fset.File(f.AST.Package)
-		f.relative, _ = filepath.Rel(v.dir, f.Path)
+		f.relative, _ = filepath.Rel(v.project.base, f.Path)
 		p.Name, p.Files, trees = f.AST.Name.Name, append(p.Files, f), append(trees, f.AST)
 	}
 	config := types.Config{Importer: v, IgnoreFuncBodies: info == nil, FakeImportC: true, Sizes: types.SizesFor("gc", runtime.GOARCH)}

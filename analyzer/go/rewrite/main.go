@@ -17,6 +17,7 @@ func main() {
 	overrides := map[string]string{}
 	out := flag.String("out", "", "write the overlay to this `directory`")
 	runtimeSource := flag.String("runtime", "", "read the runtime from this `directory`")
+	base := flag.String("base", ".", "record source paths relative to this `directory`")
 	printMapping := flag.Bool("print-mapping", false, "print the inferred state mapping on stderr")
 	flag.Func("map", "override a part of the state mapping with `KEY=EXPR`", func(option string) error {
 		key, expr, ok := strings.Cut(option, "=")
@@ -31,7 +32,7 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	env, mapping, err := prepare(".", *out, *runtimeSource, overrides)
+	env, mapping, err := prepare(".", *base, *out, *runtimeSource, overrides)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -46,7 +47,7 @@ func main() {
 }
 
 // prepare brings the overlay in out up to date.
-func prepare(dir, out, runtimeSource string, overrides map[string]string) (env []string, mapping string, err error) {
+func prepare(dir, base, out, runtimeSource string, overrides map[string]string) (env []string, mapping string, err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return nil, "", err
 	}
@@ -55,6 +56,9 @@ func prepare(dir, out, runtimeSource string, overrides map[string]string) (env [
 		return nil, "", err
 	}
 	p.overrides = overrides
+	if p.base, err = filepath.Abs(base); err != nil {
+		return nil, "", err
+	}
 	if p.out, err = filepath.Abs(out); err != nil {
 		return nil, "", err
 	}

@@ -25,6 +25,7 @@ var (
 
 type project struct {
 	dir       string // The working directory.
+	base      string // Recorded paths are relative to it.
 	root, out string
 	language  int    // The minor version of the language.
 	goMod     []byte // Nil in GOPATH mode.
@@ -94,7 +95,7 @@ func (p *project) overlayPath() string { return filepath.Join(p.out, "overlay.js
 func (p *project) installRuntime(source string) error {
 	files := map[string][]byte{
 		"go.mod":  []byte("module " + runtimePath + "\n\ngo 1.20\n"),
-		"root.go": []byte(fmt.Sprintf("package rt\n\nfunc init() { sourceRoot, workingDir = %q, %q }\n", p.root+"/", p.dir)),
+		"root.go": []byte(fmt.Sprintf("package rt\n\nfunc init() { sourceRoot, workingDir = %q, %q }\n", p.root+"/", p.base)),
 	}
 	entries, err := os.ReadDir(source)
 	if err != nil {

@@ -25,7 +25,7 @@ func newFixture(t testing.TB, dir string) *fixture {
 func (f *fixture) rewrite() {
 	f.t.Setenv("GO111MODULE", "")
 	var err error
-	if f.env, _, err = prepare(f.dir, f.out, "../rt", nil); err != nil {
+	if f.env, _, err = prepare(f.dir, f.dir, f.out, "../rt", nil); err != nil {
 		f.t.Fatal(err)
 	}
 }
@@ -157,6 +157,17 @@ func TestRaceDetectorIsUnaffected(t *testing.T) {
 			t.Errorf("value %s of channel %s is unpaired", value[1], value[0])
 		}
 	}
+}
+
+func TestGoStatementsWithBuiltins(t *testing.T) {
+	_, events := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
+		"go.mod": "module m\ngo 1.15\n",
+		"m.go":   "package main\nfunc main() { c := make(chan int); go println()\ngo close(\nc,\n)\ngo (panic)(<-c + 7)\nselect {} }",
+	})).trace("run", ".")
+	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 1, traceEvent{"kind": "task.spawn", "name": "close@m.go:3"})
+	expectEvents(t, events, 1, traceEvent{"kind": "chan.close"})
+	expectEvents(t, events, 1, traceEvent{"kind": "task.end", "how": "panic: 7", "src": "m.go:6"})
 }
 
 func TestLayouts(t *testing.T) {

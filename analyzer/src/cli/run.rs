@@ -98,7 +98,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let ended = watch(family, &signals, &place, &args);
     let recorded = place.traces().len();
     if overlay.is_some() {
-        for races in go::races::convert(&place)? {
+        for races in go::races::convert(&place, Some(&go::Project::of(&args.command).source_root()))? {
             // Without us, Go would have printed the reports.
             let _ = File::open(races.with_extension("txt")).and_then(|mut log| io::copy(&mut log, &mut io::stderr()));
             say(&format!("data races recorded in {}", races.display()));

@@ -113,7 +113,10 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     let program = arguments.remove(0);
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&program)));
     let at_once = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
-    let settings = args.selection.settings()?;
+    let mut settings = args.selection.settings()?;
+    if let Some(project) = &project {
+        settings.options.source_root = Some(project.source_root());
+    }
     let overlay = project.map(|project| project.instrument(&settings)).transpose()?;
     let prebuilt = overlay.as_ref().and_then(|overlay| Prebuilt::build(overlay, &first_command));
     if let Some(prebuilt) = &prebuilt {

@@ -72,12 +72,16 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let settings = args.selection.settings()?;
+    let mut settings = args.selection.settings()?;
     if args.print_mapping {
         let lines = go::Project::of(&args.command).mapping(&settings)?;
         return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
     }
-    let overlay = args.go.project(&args.command).map(|project| project.instrument(&settings)).transpose()?;
+    let project = args.go.project(&args.command);
+    if let Some(project) = &project {
+        settings.options.source_root = Some(project.source_root());
+    }
+    let overlay = project.map(|project| project.instrument(&settings)).transpose()?;
     let directory = args.output.as_deref().map_or_else(directory_in_cache, empty_directory)?;
     let place = Place::new(Some(&directory), Path::new(&args.command[0])).map_err(Failure::Input)?;
     let mut command = Command::new(&args.command[0]);

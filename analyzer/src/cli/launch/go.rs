@@ -89,6 +89,12 @@ impl Project {
         Project { directory: fs::canonicalize(&directory).unwrap_or(directory), go, flags }
     }
 
+    /// The directory that recorded paths are relative to: the working directory, unless `-C` leaves it.
+    pub(crate) fn source_root(&self) -> PathBuf {
+        let current = fs::canonicalize(".").ok().filter(|current| self.directory.starts_with(current));
+        current.unwrap_or_else(|| self.directory.clone())
+    }
+
     fn has_go_sources(&self) -> bool {
         let mut files = fs::read_dir(&self.directory).into_iter().flatten().flatten();
         self.directory.ancestors().any(|directory| directory.join("go.mod").is_file())
@@ -116,7 +122,8 @@ impl Project {
             return Err(Failure::Input(format!("{}: no such directory", self.directory.display())));
         }
         let toolchain = Toolchain::prepare(&self.go)?;
-        let key = toolchain::hash((&toolchain.rewriter, &self.directory, &self.flags, settings.go_mapping()));
+        let base = self.source_root();
+        let key = toolchain::hash((&toolchain.rewriter, &self.directory, &base, &self.flags, settings.go_mapping()));
         let out = cache::directory(&format!("overlays/{key}"))?;
         let _lock = cache::lock(&out)?;
         let mut command = Command::new(&toolchain.rewriter);
@@ -126,6 +133,9 @@ impl Project {
             .arg("-runtime")
             .arg(&toolchain.runtime)
             .args(print_mapping.then_some("-print-mapping"));
+        if base != self.directory {
+            command.arg("-base").arg(base);
+        }
         for (key, expression) in settings.go_mapping() {
             command.arg("-map").arg(format!("{key}={expression}"));
         }

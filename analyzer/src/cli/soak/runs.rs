@@ -231,7 +231,8 @@ impl Soak<'_> {
     }
 
     fn evaluate(&self, run: usize, end: End, place: &Place) -> Result<Record, Failure> {
-        let (files, races) = (layout::traces(place.path()), races::convert(place)?);
+        let root = self.plan.settings.options.source_root.as_deref();
+        let (files, races) = (layout::traces(place.path()), races::convert(place, root)?);
         let recorded = !files.is_empty() || !races.is_empty();
         // A record must stay valid when its run is moved to another directory or machine.
         let relative = |error: read::Error| error.to_string().replacen(&format!("{}/", place.path().display()), "", 1);

@@ -57,7 +57,7 @@ pub(super) struct Results {
 
 impl Results {
     pub(super) fn check(place: &Place, end: End, settings: &Settings) -> Result<Results, Failure> {
-        let (traces, races) = (place.traces(), races::convert(place)?);
+        let (traces, races) = (place.traces(), races::convert(place, settings.options.source_root.as_deref())?);
         let tail = Tail::read(place.path());
         let (mut tests, mut reports) = (Vec::new(), Vec::new());
         if !traces.is_empty() || !races.is_empty() {

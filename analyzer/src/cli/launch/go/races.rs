@@ -30,7 +30,9 @@ pub(super) fn log_prefix(place: &Place) -> PathBuf {
 }
 
 /// Converts each `race.PID` of a finished run to `race.PID.jsonl`, and renames it to `race.PID.txt`. Returns the new traces.
-pub(crate) fn convert(place: &Place) -> Result<Vec<PathBuf>, Failure> {
+/// Their source paths are relative to `root`.
+pub(crate) fn convert(place: &Place, root: Option<&Path>) -> Result<Vec<PathBuf>, Failure> {
+    let root = root.and_then(|root| fs::canonicalize(root).ok()).unwrap_or_default();
     let prefix = log_prefix(place);
     let entries = prefix.parent().and_then(|directory| fs::read_dir(directory).ok()).into_iter().flatten().flatten();
     let mut logs: Vec<_> = entries.map(|entry| entry.path()).filter(|path| path.with_extension("") == prefix).collect();
@@ -40,20 +42,20 @@ pub(crate) fn convert(place: &Place) -> Result<Vec<PathBuf>, Failure> {
         let path = log.with_added_extension("jsonl");
         let Some(process) = process_of(&path) else { continue };
         let recorded = place.files().into_iter().find(|file| process_of(file) == Some(process));
-        convert_log(&log, recorded.as_deref().unwrap_or(place.path()), &path)
+        convert_log(&log, recorded.as_deref().unwrap_or(place.path()), &root, &path)
             .map_err(|error| Failure::Input(format!("{}: {error}", log.display())))?;
         traces.push(path);
     }
     Ok(traces)
 }
 
-fn convert_log(log: &Path, recorded: &Path, out: &Path) -> io::Result<()> {
+fn convert_log(log: &Path, recorded: &Path, root: &Path, out: &Path) -> io::Result<()> {
     let mut bytes = Vec::new();
     File::open(log)?.take(MAX_BYTES).read_to_end(&mut bytes)?;
     // The check reports an unreadable trace; the races are valid without it.
     let trace = recorded.is_file().then(|| read::read(&[recorded.to_owned()]).ok()).flatten();
     let (trace, _) = trace.unwrap_or_else(|| read::from_images([]));
-    let lines = [header(&trace)].into_iter().chain(events(&String::from_utf8_lossy(&bytes), &trace));
+    let lines = [header(&trace)].into_iter().chain(events(&String::from_utf8_lossy(&bytes), &trace, root));
     let lines = lines.map(|mut line| {
         if let Some(fields) = line.as_object_mut() {
             fields.retain(|_, value| !value.is_null());
@@ -73,10 +75,9 @@ fn header(trace: &Trace) -> Value {
     })
 }
 
-fn events(log: &str, trace: &Trace) -> Vec<Value> {
+fn events(log: &str, trace: &Trace, root: &Path) -> Vec<Value> {
     let end = trace.times().max().unwrap_or(0);
     let failures = failures(trace);
-    let directory = std::env::current_dir().unwrap_or_default();
     let mut events = Vec::new();
     for (number, report) in log.split("WARNING: DATA RACE").skip(1).enumerate() {
         let failure = failure_of(report, number == 0, &failures);
@@ -85,7 +86,7 @@ fn events(log: &str, trace: &Trace) -> Vec<Value> {
         let test = failure.and_then(Event::test).or(only_test).map(|test| trace.tests().id(test).to_string());
         // Files that the overlay injects do not exist on disk.
         for mut event in race_events(report, number as u64, |file| Path::new(file).is_file()) {
-            if let Some(src) = event["src"].as_str().and_then(|src| Path::new(src).strip_prefix(&directory).ok()) {
+            if let Some(src) = event["src"].as_str().and_then(|src| Path::new(src).strip_prefix(root).ok()) {
                 event["src"] = src.display().to_string().into();
             }
             (event["ts"], event["test"]) = (json!(ts), json!(test));
