@@ -97,8 +97,7 @@ func receiveOp[T any](site *Site, ch <-chan T) channelOp {
 
 func (op *channelOp) start(g *G) {
 	if op.ofTime {
-		if o := timerTable.get(addressKey(op.address)); o != nil && o.owner.alive(addressKey(op.address)) {
-			op.timer = o
+		if op.timer = timerTable.lookup(op.address); op.timer != nil {
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -37,7 +38,7 @@ const (
 
 var (
 	littleEndian = binary.LittleEndian
-	emptyChunk   [chunkSize]byte
+	zeros        [chunkSize / 8]byte // Each page of it costs a page fault.
 )
 
 //go:linkname nanotime runtime.nanotime
@@ -80,8 +81,11 @@ func (f *traceFile) create(path string) (err error) {
 		}
 		time.Sleep(time.Millisecond)
 	}
-	if err = syscall.Ftruncate(f.fd, 0); err != nil {
-		return err
+	// ext4 writes a truncated file to disk when it is closed, even one that was empty.
+	if size, _ := syscall.Seek(f.fd, 0, io.SeekEnd); size != 0 {
+		if err = syscall.Ftruncate(f.fd, 0); err != nil {
+			return err
+		}
 	}
 	f.started = nanotime()
 	if _, err = syscall.Pwrite(f.fd, encodeFileHead(), 0); err != nil {
@@ -130,9 +134,12 @@ func (f *traceFile) grow(role uint32, ts uint64) (chunk, bool) {
 		return chunk{}, false
 	}
 	raceDisable()
-	n, _ := syscall.Pwrite(f.fd, emptyChunk[:], int64(offset))
+	for at := offset; at < offset+chunkSize && !f.full; at += len(zeros) {
+		n, _ := syscall.Pwrite(f.fd, zeros[:], int64(at))
+		f.full = n != len(zeros)
+	}
 	raceEnable()
-	if f.full = n != chunkSize; f.full {
+	if f.full {
 		return chunk{}, false
 	}
 	bytes := f.mapped[offset : offset+chunkSize]

@@ -12,6 +12,7 @@ import (
 type lockState struct {
 	seq     uint64
 	holders []*G
+	inline  [1]*G // The initial storage of holders.
 }
 
 type lockHold struct {
@@ -152,6 +153,9 @@ func (l TracedLock) acquired(g *G, k *kind) {
 	// Any holder that is left has released the lock in uninstrumented code, or overwritten it.
 	for l.mode != readMode && len(o.state.holders) > 0 {
 		g.releaseHold(&unknownSite, o.state.holders[0], o)
+	}
+	if o.state.holders == nil {
+		o.state.holders = o.state.inline[:0]
 	}
 	o.state.seq++
 	o.state.holders = push(o.state.holders, g)

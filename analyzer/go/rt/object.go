@@ -13,11 +13,33 @@ type object[S any] struct {
 type objectTable[S any] struct {
 	table[*object[S]]
 	sweepAt int
+	recent  [64]recentObject[S]
+}
+
+// recentObject saves the dependent loads of a table lookup, which all miss the CPU's cache after a sleep.
+type recentObject[S any] struct {
+	address uint64
+	owner   reference
+	object  *object[S]
+}
+
+// lookup returns the object at an address, or nil.
+func (t *objectTable[S]) lookup(address unsafe.Pointer) *object[S] {
+	key := addressKey(address)
+	recent := &t.recent[spread(key)%uint64(len(t.recent))]
+	if recent.object == nil || recent.address != key || !recent.owner.alive(key) {
+		o := t.get(key)
+		if o == nil || !o.owner.alive(key) {
+			return nil
+		}
+		*recent = recentObject[S]{key, o.owner, o}
+	}
+	return recent.object
 }
 
 // find returns the object at an address, and whether this is its first use.
 func (t *objectTable[S]) find(address unsafe.Pointer) (o *object[S], isNew bool) {
-	if o = t.get(addressKey(address)); o != nil && o.owner.alive(addressKey(address)) {
+	if o = t.lookup(address); o != nil {
 		return o, false
 	}
 	if t.size >= t.sweepAt {

@@ -110,6 +110,7 @@ type Site struct {
 	key       uint64
 	shapes    []eventShape
 	inline    [2]eventShape // The initial storage of shapes.
+	stackSize uintptr       // The final stack size of the latest goroutine that started here.
 	Src, Name string
 }
 
@@ -209,10 +210,15 @@ func (s *Site) define(key uint64, k *kind) uint32 {
 	return id
 }
 
+// constantKey identifies a string in the program's read-only data without reading it.
+func constantKey(text string) uint64 {
+	return addressKey(unsafe.Pointer(unsafe.StringData(text))) ^ uint64(len(text))<<48
+}
+
 func (s *Site) shapeFor(name string, pairs []interface{}) uint32 {
-	key := hashString(name)
+	key := constantKey(name)
 	for i := 0; i+1 < len(pairs); i += 2 {
-		key = key*31 + hashString(pairs[i].(string))
+		key = (key^key>>32)*0x9e3779b97f4a7c15 + constantKey(pairs[i].(string))
 	}
 	if id := s.shape(key); id != 0 {
 		return id
@@ -348,6 +354,7 @@ func (g *G) emit(site *Site, name string, pairs ...interface{}) {
 }
 
 // Emit records an event with alternating field names and values. The site may be nil.
+// All names must be constants or the names of struct fields, because they are compared by address.
 func (g *G) Emit(site *Site, name string, pairs ...interface{}) {
 	rec.Lock()
 	g.emit(site, name, pairs...)

@@ -41,6 +41,8 @@ type G struct {
 type taskState struct {
 	waits     []pin
 	holds     []lockHold
+	firstWait [1]pin // The initial storage of waits and holds, which saves cache misses.
+	firstHold [1]lockHold
 	slot      taskSlot
 	first     stamp
 	condition conditionWait
@@ -137,6 +139,7 @@ func (g *G) attach() *G {
 	tasksByDescriptor.put(g.descriptor, g)
 	if g.taskState = pop(&spareStates); g.taskState == nil {
 		g.taskState = &taskState{}
+		g.waits, g.holds = g.firstWait[:0], g.firstHold[:0]
 	}
 	trackedTasks++
 	*cachedTask(g.descriptor) = g
@@ -179,8 +182,16 @@ func Go(site *Site) *G {
 // Identity returns its argument. Unlike parentheses, it allows a trailing comma.
 func Identity[T any](value T) T { return value }
 
-// Run runs the body of a new goroutine.
+// Run runs the body of a new goroutine. Go adjusts every frame each time that it doubles a stack, and
+// recording makes stacks deeper, so Run grows the stack once, while it is almost empty.
 func (g *G) Run(body func()) {
+	if reserve := g.stackReserver(); reserve != nil {
+		reserve(false)
+	}
+	g.run(body)
+}
+
+func (g *G) run(body func()) {
 	rec.Lock()
 	g.attach()
 	rec.Unlock()
@@ -197,12 +208,62 @@ func (g *G) finish(returned *bool) {
 		}
 	}
 	rec.Lock()
+	g.site.stackSize = stackSize()
 	g.detach()
 	if len(g.holds) == 0 && g.condition.cond == nil {
 		spareStates, g.taskState = push(spareStates, g.taskState), nil
 	}
 	rec.Unlock()
 }
+
+const (
+	maxReservingTasks = 1000 // Bounds the memory that is reserved but never used.
+	stackProbeRate    = 32   // One goroutine in this many reserves nothing, so that an estimate can fall.
+)
+
+// stackSize reads the bounds at the start of the running goroutine's descriptor, where cgo expects them too.
+func stackSize() uintptr {
+	descriptor := getg()
+	bounds := *(**[2]uintptr)(unsafe.Pointer(&descriptor))
+	return bounds[1] - bounds[0]
+}
+
+// stackReserver returns a function whose call grows the stack to the size that the previous goroutine
+// of the same go statement ended with, up to 16 KiB. It returns nil if the stack should stay as it is.
+func (g *G) stackReserver() func(use bool) {
+	switch size := g.site.stackSize; {
+	case size <= stackSize() || trackedTasks > maxReservingTasks || spread(g.ID)%stackProbeRate == 0:
+		return nil
+	case size <= 4<<10:
+		return frame2K
+	case size <= 8<<10:
+		return frame4K
+	}
+	return frame8K
+}
+
+// These functions only have large frames. They are called with false, which leaves the memory untouched.
+
+func frame2K(use bool) {
+	if use {
+		keepBuffer(make([]byte, 2<<10))
+	}
+}
+
+func frame4K(use bool) {
+	if use {
+		keepBuffer(make([]byte, 4<<10))
+	}
+}
+
+func frame8K(use bool) {
+	if use {
+		keepBuffer(make([]byte, 8<<10))
+	}
+}
+
+//go:noinline
+func keepBuffer([]byte) {}
 
 // callStack returns the frames above its caller's caller.
 func callStack() (stack []runtime.Frame) {
