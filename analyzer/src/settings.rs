@@ -111,10 +111,11 @@ impl Settings {
         let mut file = std::mem::take(&mut self.options);
         // Naming a detector or family overrides the file's skip of it, or of the family that contains it.
         let contains = |skipped: &str, wanted: &str| {
-            registry::DETECTORS
-                .iter()
-                .filter(|detector| detector.matches(wanted))
-                .all(|detector| detector.matches(skipped))
+            registry::is_known(wanted)
+                && registry::DETECTORS
+                    .iter()
+                    .filter(|detector| detector.matches(wanted))
+                    .all(|detector| detector.matches(skipped))
         };
         file.skip.retain(|skipped| !options.only.iter().any(|wanted| contains(skipped, wanted)));
         options.skip.append(&mut file.skip);

@@ -82,7 +82,7 @@ pub struct Wish {
 #[command(name = "peerscope-viewer", version, no_binary_name = true, args_override_self = true, max_term_width = 100)]
 #[command(group(ArgGroup::new("image").multiple(true).requires("traces")))]
 struct Options {
-    /// Open these .pscope files, .jsonl files or folders as one run
+    /// Open these traces, logs or folders as one run; NAME.findings.json adds custom findings
     #[arg(value_name = "TRACE")]
     traces: Vec<PathBuf>,
     /// Start at finding:ID, event:N or time:T (12.5us, 3ms, 1.5s; ns without a unit)

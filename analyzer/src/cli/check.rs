@@ -8,7 +8,7 @@ use peerscope_analyzer::read::{self, Reading};
 use peerscope_analyzer::report::{FORMATS, Format, Invocation, Report, custom};
 use peerscope_analyzer::settings::Settings;
 
-use super::selection::Selection;
+use super::selection::{self, Selection};
 use super::{Exit, Failure, analysis, input, output, progress};
 
 const HELP: &str = "\
@@ -62,17 +62,21 @@ fn formats() -> impl TypedValueParser<Value = &'static Format> {
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let mut settings = args.selection.settings()?;
+    let (findings, traces): (Vec<_>, Vec<_>) = args.traces.into_iter().partition(|path| custom::is_findings_file(path));
+    let mut settings = if findings.is_empty() { args.selection.settings()? } else { args.selection.unvalidated()? };
     settings.options.simulated = args.sim;
     settings.options.source_root = Some(args.source_root.into());
-    let (findings, traces): (Vec<_>, Vec<_>) = args.traces.into_iter().partition(|path| custom::is_findings_file(path));
     if traces.is_empty() || args.each && !findings.is_empty() {
         return Err(Failure::Usage(
             "a findings file belongs to one run; pass that run's traces, without `--each`".into(),
         ));
     }
-    let (report, unreadable) =
-        if args.each { check_each(&traces, &settings)? } else { (check(&traces, &findings, &settings)?, Vec::new()) };
+    let mut invocation = Invocation::new(settings.options.clone());
+    let (report, unreadable) = if args.each {
+        check_each(&traces, &settings, &mut invocation)?
+    } else {
+        (check(&traces, &findings, &settings, &mut invocation)?, Vec::new())
+    };
     let mut empty: Vec<_> = report.traces.iter().filter(|trace| trace.events == 0).collect();
     if !args.each && empty.len() < report.traces.len() {
         empty.clear();
@@ -92,26 +96,40 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     if report.traces.is_empty() {
         return Ok(exit);
     }
-    let mut invocation = Invocation::new(settings.options);
     (invocation.detail.all, invocation.detail.verbose) = (args.all, args.verbose);
     (invocation.strict, invocation.unreadable) = (args.strict, unreadable);
     output::print(exit, |out| args.format.write_for(&report, out, output::style(), &invocation))
 }
 
 /// The verdict on `paths` as one run.
-fn check(paths: &[PathBuf], findings: &[PathBuf], settings: &Settings) -> Result<Report, Failure> {
+fn check(
+    paths: &[PathBuf],
+    findings: &[PathBuf],
+    settings: &Settings,
+    invocation: &mut Invocation,
+) -> Result<Report, Failure> {
     let Reading { mut trace, problems, .. } = input::open_even_if_empty(paths, settings)?;
+    let invalid = |error: custom::Error| Failure::Input(error.to_string());
+    let mut invariants = Vec::new();
+    for file in findings {
+        invariants.extend(custom::load(file, &trace).map_err(invalid)?);
+    }
+    selection::validate(&settings.options, &invariants)?;
+    invariants.retain(|invariant| selection::selects(&settings.options, invariant));
+    invocation.add_passed_tests(&trace);
     let events = trace.len();
     let say = || format!("checking {events} events");
     let mut report = progress::told(say, || analysis::check(&mut trace, &problems, settings));
-    report
-        .add_findings_files(&trace, findings, &settings.options)
-        .map_err(|error| Failure::Input(error.to_string()))?;
+    report.add_invariants(&trace, &invariants, &settings.options).map_err(invalid)?;
     Ok(report)
 }
 
 /// Checks each file as a separate run. Errors for unreadable files are printed at once and also returned.
-fn check_each(paths: &[PathBuf], settings: &Settings) -> Result<(Report, Vec<String>), Failure> {
+fn check_each(
+    paths: &[PathBuf],
+    settings: &Settings,
+    invocation: &mut Invocation,
+) -> Result<(Report, Vec<String>), Failure> {
     let mut unreadable = Vec::new();
     let mut told = |failure: &Failure| {
         super::complain(failure);
@@ -131,7 +149,7 @@ fn check_each(paths: &[PathBuf], settings: &Settings) -> Result<(Report, Vec<Str
     input::say(&notes);
     let mut all = Report { simulated: settings.options.simulated, ..Report::default() };
     for file in files {
-        match check(std::slice::from_ref(&file), &[], settings) {
+        match check(std::slice::from_ref(&file), &[], settings, invocation) {
             Ok(report) => all.append(report),
             Err(failure) => told(&failure),
         }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use peerscope_analyzer::detect::registry::{self, DETECTORS, Threshold};
+use peerscope_analyzer::report::custom::Invariant;
 use peerscope_analyzer::report::{Options, WARNING};
 use peerscope_analyzer::settings::Settings;
 
@@ -13,10 +14,10 @@ use super::{Failure, input};
 #[command(next_help_heading = "Detectors")]
 pub(super) struct Selection {
     /// Run only these detectors or families, such as `raft,data-race` or `raft/election` (list: `peerscope explain`)
-    #[arg(long, value_name = "NAMES", value_parser = detectors)]
+    #[arg(long, value_name = "NAMES", value_parser = args::names)]
     only: Vec<Names>,
     /// Skip these detectors or families
-    #[arg(long, value_name = "NAMES", value_parser = detectors)]
+    #[arg(long, value_name = "NAMES", value_parser = args::names)]
     skip: Vec<Names>,
     /// Also fail on any finding of these detectors or families; `warning` fails on all warnings
     #[arg(long, value_name = "NAMES", value_parser = denied)]
@@ -37,8 +38,15 @@ impl Selection {
     /// The project's settings, overridden by these options.
     ///
     /// # Errors
-    /// If the settings cannot be read, or no detector is left to run.
+    /// If a name is unknown, the settings cannot be read, or no detector is left to run.
     pub(super) fn settings(self) -> Result<Settings, Failure> {
+        let settings = self.unvalidated()?;
+        validate(&settings.options, &[])?;
+        Ok(settings)
+    }
+
+    /// Like [`Self::settings`], for a caller that calls [`validate`] once it has loaded the custom invariants.
+    pub(super) fn unvalidated(self) -> Result<Settings, Failure> {
         let (only, skip, deny) = (self.only.concat(), self.skip.concat(), self.deny.concat());
         let source_root = Some(PathBuf::from("."));
         let mut options = Options { only, skip, deny, predict: self.predict, source_root, ..Options::default() };
@@ -46,9 +54,6 @@ impl Selection {
             options.thresholds.set(threshold, value);
         }
         let settings = read_settings(self.settings)?.under(options);
-        if !DETECTORS.iter().any(|detector| settings.options.selects(detector)) {
-            return Err(Failure::Usage("`--only` and `--skip` leave no detector to run".into()));
-        }
         input::say(&settings.notes());
         Ok(settings)
     }
@@ -65,20 +70,27 @@ pub(super) fn read_settings(path: Option<PathBuf>) -> Result<Settings, Failure> 
     settings.map_err(|error| Failure::Input(error.to_string()))
 }
 
-fn known(name: String) -> Result<String, String> {
-    if registry::is_known(&name) { Ok(name) } else { Err(registry::unknown(&name)) }
+/// Checks that every name is a detector, a family or one of `invariants`, and that something is left to run.
+pub(super) fn validate(options: &Options, invariants: &[Invariant]) -> Result<(), Failure> {
+    let is_known = |name: &str| registry::is_known(name) || invariants.iter().any(|it| it.name == name);
+    if let Some(name) = options.only.iter().chain(&options.skip).find(|name| !is_known(name)) {
+        return Err(Failure::Usage(registry::unknown(name)));
+    }
+    if let Some(name) = options.deny.iter().find(|name| *name != WARNING && !is_known(name)) {
+        return Err(Failure::Usage(format!("{} (`--deny warning` denies all warnings)", registry::unknown(name))));
+    }
+    if !DETECTORS.iter().any(|it| options.selects(it)) && !invariants.iter().any(|it| selects(options, it)) {
+        return Err(Failure::Usage("`--only` and `--skip` leave no detector to run".into()));
+    }
+    Ok(())
 }
 
-fn detectors(text: &str) -> Result<Names, String> {
-    args::names(text)?.into_iter().map(known).collect()
+pub(super) fn selects(options: &Options, Invariant { name, .. }: &Invariant) -> bool {
+    (options.only.is_empty() || options.only.contains(name)) && !options.skip.contains(name)
 }
 
 fn denied(text: &str) -> Result<Names, String> {
-    let one = |name: String| match &name[..] {
-        WARNING | "warnings" => Ok(WARNING.into()),
-        _ => known(name).map_err(|unknown| format!("{unknown} (`--deny warning` denies all warnings)")),
-    };
-    args::names(text)?.into_iter().map(one).collect()
+    Ok(args::names(text)?.into_iter().map(|name| if name == "warnings" { WARNING.into() } else { name }).collect())
 }
 
 fn threshold(text: &str) -> Result<(&'static Threshold, u64), String> {

@@ -9,7 +9,7 @@ use super::{Error, content};
 pub(super) const EXTENSIONS: &[&str] = &["pscope", "jsonl", "ndjson"];
 
 /// The journal of `soak`, which is not a trace.
-const JOURNAL: &str = "journal.ndjson";
+pub(super) const JOURNAL: &str = "journal.ndjson";
 
 /// A file to read.
 #[derive(Clone, Debug, PartialEq, Eq)]

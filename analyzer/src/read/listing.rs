@@ -26,6 +26,7 @@ pub struct RunFiles {
 ///
 /// A file is one run. In a folder and in each of its subfolders (as `soak` writes them), the files that one `peerscope run`, `test`
 /// or `soak` execution recorded are one run. Any other file is a run of its own, unless the files hold different peers of one cluster.
+/// A soak's `interrupted` folder is skipped.
 ///
 /// # Errors
 /// If `path` cannot be read or contains no trace file. The message names the path.
@@ -67,7 +68,8 @@ fn search(folder: &Path, depth: usize, visited: &mut BTreeSet<PathBuf>) -> io::R
     let entries: io::Result<BTreeSet<_>> = fs::read_dir(folder).and_then(|all| all.map(|it| Ok(it?.path())).collect());
     for path in entries.map_err(|error| at(folder, &error))? {
         let is_hidden = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
-        if depth > 0 && !is_hidden && path.is_dir() {
+        let is_unfinished = path.ends_with("interrupted") && folder.join(files::JOURNAL).is_file();
+        if depth > 0 && !is_hidden && !is_unfinished && path.is_dir() {
             runs.extend(search(&path, depth - 1, visited)?);
         }
     }
@@ -196,6 +198,20 @@ mod tests {
         let [x, y] = [zero, one].map(|text| text.replace("[0,1]", "[]"));
         assert_eq!(listed(&[("x", &x), ("y", &y)]), ["x.jsonl 1", "y.jsonl 1"]);
         assert_eq!(listed(&[("x", &both), ("y", &both), ("z", "damaged")]), ["x.jsonl 1", "y.jsonl 1", "z.jsonl 1"]);
+    }
+
+    #[test]
+    fn interrupted_runs_of_a_soak_are_listed_only_on_request() {
+        let root = tempfile::tempdir().unwrap();
+        for run in ["1", "interrupted/2"] {
+            fs::create_dir_all(root.path().join(run)).unwrap();
+            fs::write(root.path().join(run).join("x.jsonl"), marked(run, 1)).unwrap();
+        }
+        let names = |path: &Path| Vec::from_iter(list_runs(path).unwrap().into_iter().map(|run| run.name));
+        assert_eq!(names(root.path()).len(), 2);
+        fs::write(root.path().join(files::JOURNAL), "").unwrap();
+        assert_eq!(names(root.path()), ["1"]);
+        assert_eq!(names(&root.path().join("interrupted")), ["2"]);
     }
 
     #[test]

@@ -5,11 +5,15 @@ pub(super) mod junit;
 mod paths;
 pub(super) mod sarif;
 
+use std::collections::BTreeSet;
 use std::io;
+
+use peerscope_format::vocabulary::{Body, Kind};
 
 use super::escape::{clip, escape};
 use super::{Detail, Group, Options, Report, text};
 use crate::detect::finding::Severity;
+use crate::model::Trace;
 use crate::read::ProblemKind;
 use crate::text::count;
 
@@ -29,12 +33,25 @@ pub struct Invocation {
     pub strict: bool,
     /// One error message for each input that could not be read.
     pub unreadable: Vec<String>,
+    pub(super) passed_tests: BTreeSet<String>,
 }
 
 impl Invocation {
     /// A check with these options.
     pub fn new(options: Options) -> Self {
         Invocation { options, ..Invocation::default() }
+    }
+
+    /// Records the tests that passed in `trace`, which JUnit output lists.
+    pub fn add_passed_tests(&mut self, trace: &Trace) {
+        for end in trace.events_of(&[Kind::TestEnd]) {
+            if let Body::TestEnd(body) = end.body()
+                && body.verdict == Some("pass")
+            {
+                let name = end.test().map(|test| trace.tests().name(test).into_owned());
+                self.passed_tests.extend(name.or(body.name.map(str::to_owned)));
+            }
+        }
     }
 
     fn groups(&self, report: &Report) -> Vec<Group> {

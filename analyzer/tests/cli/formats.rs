@@ -104,3 +104,13 @@ fn paths_are_relative_to_the_repository() {
         assert_eq!(location["artifactLocation"]["uri"], expected, "{recorded} in {directory}");
     }
 }
+
+#[test]
+fn junit_lists_passing_tests_and_fails_flaky_ones() {
+    let folder = Folder::new();
+    let runs = [("Good", "PASS"), ("Bad", "FAIL"), ("Flaky", "FAIL"), ("Flaky", "PASS")];
+    let log = runs.map(|(name, verdict)| format!("=== RUN {name}\n--- {verdict}: {name} (0.1s)\n")).concat();
+    let xml = peerscope(&["check", &folder.file("go.log", log), "--format", "junit"]).out;
+    assert!(xml.contains(r#"classname="peerscope.tests" name="Good"></testcase>"#), "{xml}");
+    assert_eq!(cases_with(&xml, "failure"), ["Bad", "Flaky"]);
+}

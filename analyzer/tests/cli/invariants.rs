@@ -93,3 +93,18 @@ fn a_violation_explains_a_later_test_failure() {
     assert_eq!(report["findings"][0]["witnesses"][0]["text"], "moves   5 coins");
     assert_eq!(report["findings"][1]["caused_by"], json!(["mine/1"]));
 }
+
+#[test]
+fn invariants_are_selected_and_denied_by_name() {
+    let folder = Folder::new();
+    for (severity, option, status) in [
+        ("warning", "--deny=mine", 1),
+        ("error", "--only=mine", 1),
+        ("error", "--only=raft", 0),
+        ("error", "--skip=mine", 0),
+        ("error", "--skip=yours", 2),
+    ] {
+        let findings = file(&folder, "mine", severity, json!([{"event": 0}]));
+        assert_eq!(peerscope(&["check", GOOD, &findings, option]).status, status, "{option}");
+    }
+}

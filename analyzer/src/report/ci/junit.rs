@@ -1,4 +1,4 @@
-//! JUnit XML: one test case for each detector and each failed test. It has a failure or an error exactly if the check fails.
+//! JUnit XML: one test case for each detector and each test. It has a failure or an error exactly if the check fails.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -47,7 +47,7 @@ fn detector(name: &str) -> (&'static str, &str) {
     (registry::find(name).map_or("custom", |detector| detector.family()), name)
 }
 
-fn cases<'r>(report: &'r Report, invocation: &Invocation) -> io::Result<Cases<'r>> {
+fn cases<'r>(report: &'r Report, invocation: &'r Invocation) -> io::Result<Cases<'r>> {
     let (mut cases, mut paths) = (Cases::default(), Paths::new(&invocation.options));
     for group in &invocation.groups(report) {
         let finding = &report.findings[group.shown];
@@ -57,6 +57,15 @@ fn cases<'r>(report: &'r Report, invocation: &Invocation) -> io::Result<Cases<'r
         let location = paths.of_finding(finding).map_or_else(String::new, |(file, line)| format!("{file}:{line}: "));
         let outcome = if fails { Outcome::Failure } else { Outcome::Passed };
         cases.record(key, outcome, &format!("{location}{}", finding.title)).details.push(details(report, group)?);
+    }
+    // A group shows only one of the tests that failed in the same way.
+    for finding in report.findings.iter().filter(|it| it.detector == TEST_FAILED && invocation.options.fails_on(it)) {
+        if let Some(test) = &finding.test {
+            cases.record(("tests", test), Outcome::Failure, &finding.title);
+        }
+    }
+    for test in &invocation.passed_tests {
+        cases.record(("tests", test), Outcome::Passed, "");
     }
     for name in &report.clean {
         cases.record(detector(name), Outcome::Passed, "");
