@@ -62,7 +62,7 @@ pub fn run_unless(
     let allowed = Allowed::of(facts.trace());
     for (detector, mut outcome) in detectors.into_iter().zip(outcomes) {
         outcome.gaps.extend(filtered::gaps(facts, detector.judges_by));
-        outcome.gaps.extend(ambiguous::gaps(facts, detector.judges_by));
+        ambiguous::apply(facts, detector, &mut outcome);
         if outcome.findings.is_empty() && outcome.gaps.is_empty() {
             match (detector.idle)(facts) {
                 _ if outcome.told_elsewhere => verdict.told_elsewhere.push(detector.name),

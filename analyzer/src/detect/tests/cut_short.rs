@@ -57,8 +57,9 @@ fn errors(events: &str) -> Vec<(&'static str, String)> {
 fn a_truncated_trace_reports_what_a_whole_one_reports_up_to_that_point() {
     const END: &str = r#"{"ts":999999999999,"kind":"process.end","how":"exit 0"}"#;
     let (mut compared, mut missed) = (0, Vec::new());
-    for (seed, (fault, _)) in
-        (0..u64::from(cases(1).cases)).flat_map(|seed| raft::Fault::ALL.map(|fault| (seed, fault)))
+    for (seed, fault) in (0..u64::from(cases(1).cases))
+        .flat_map(|seed| raft::Fault::ALL.map(|(fault, _)| (seed, fault)))
+        .chain([(2, raft::Fault::CommittedEntryLost)])
     {
         let story = raft::run(seed, Some(fault)).story;
         let lines: Vec<_> = story.lines().filter(|line| !line.contains("process.end")).collect();
@@ -74,7 +75,10 @@ fn a_truncated_trace_reports_what_a_whole_one_reports_up_to_that_point() {
             for (detector, title) in errors(&format!("{prefix}\n{END}")) {
                 compared += 1;
                 let is_confirmed = whole.iter().any(|linked| linked.detector == detector);
-                if is_confirmed && truncated.iter().all(|(found, _)| *found != detector) {
+                // The peer's next event may append the same entries again.
+                let is_undecided = title.contains(" removes ")
+                    && prefix.lines().last().is_some_and(|line| line.contains("log.truncate"));
+                if is_confirmed && !is_undecided && truncated.iter().all(|(found, _)| *found != detector) {
                     missed.push(format!("{fault:?}, seed {seed}, {end} events: {detector}: {title}"));
                 }
             }

@@ -63,7 +63,6 @@ fn a_strange_word_for_a_role_may_mean_leader() {
         {"ts":3,"peer":0,"term":1,"kind":"role","role":"Chief"}
         {"ts":4,"peer":1,"term":1,"kind":"role","role":"Follower"}
 
-        gap two-leaders-in-term: peer 0 records the unknown role `Chief` (0)
         gap two-leaders-in-term: line 2: invalid `role` "Chief" in `role`; expected one of follower, candidate, leader, precandidate, learner
         "#,
     );

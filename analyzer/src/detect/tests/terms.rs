@@ -70,10 +70,8 @@ fn a_term_that_cannot_be_read_is_a_gap() {
         {"ts":3,"task":4,"term":3,"kind":"role","role":"leader"}
 
         gap term-regression: peers 0 and 1 record `term`, `role` or `vote` without a readable term (0, 1)
-        gap term-regression: 1 event (`role`, `term`, `vote`) names no peer
         gap term-regression: line 4: missing `peer` in `role`; write it even if it is 0 or false (in Go, remove `omitempty`)
         gap two-leaders-in-term: peer 0 records `term`, `role` or `vote` without a readable term (0)
-        gap two-leaders-in-term: 1 event (`role`) names no peer
         gap two-leaders-in-term: line 4: missing `peer` in `role`; write it even if it is 0 or false (in Go, remove `omitempty`)
         "#,
     );

@@ -339,8 +339,6 @@ mod tests {
             {{"ts":50,"kind":"op.call","client":1,"model":"counter","op":"add","key":"x"}}
             {END}
 
-            gap not-linearizable: invalid operation `double` for model `register`
-            gap not-linearizable: unknown model `counter`
             gap not-linearizable: line 5: invalid `model` "counter" in `op.call`; expected one of register, kv, lock, queue
             gap not-linearizable: line 2 and 1 more: invalid `op` "double" in `op.call`; expected one of read, write, cas, get, put, append, txn, lock, unlock, enqueue, dequeue
             "#
