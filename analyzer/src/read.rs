@@ -5,6 +5,7 @@
 
 mod align;
 mod clocks;
+mod clusters;
 mod content;
 mod decode;
 mod files;
@@ -153,6 +154,7 @@ pub fn open_with(
         }
         !is_captured_output
     });
+    notes.extend(clusters::separate(files.iter_mut().map(|(_, file)| file)));
     let starts: Vec<_> = files.iter().map(|(_, file)| clocks::moment(&file.image.header)).collect();
     let unread: Vec<_> = std::iter::zip(files, clocks::begins_of(&starts))
         .map(|((input, file), begin_ns)| {

@@ -1,5 +1,7 @@
 //! Collects the events and notes that a parser produces.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use crate::rules::Rule;
@@ -22,6 +24,8 @@ pub struct Summary {
     pub notes: Vec<String>,
     /// Reasons why the file could not be checked completely.
     pub gaps: Vec<String>,
+    /// The cluster ids or member ids in a server's log. Logs that share one belong to the same cluster.
+    pub cluster_ids: BTreeSet<String>,
 }
 
 /// A problem, with the line of its first occurrence and the number of occurrences.
@@ -97,6 +101,11 @@ impl Output {
         } else if self.skipped.len() < MAX_NOTES {
             self.skipped.push(Tally { reason: reason.to_owned(), first: self.line(), count: 1 });
         }
+    }
+
+    /// Adds to [`Summary::cluster_ids`].
+    pub(crate) fn cluster_id(&mut self, id: &str) {
+        self.summary.cluster_ids.insert(id.to_owned());
     }
 
     pub(crate) fn next_line(&mut self) {

@@ -1,5 +1,6 @@
 //! Chooses the reader for a file by its content, not its name.
 
+use std::collections::BTreeSet;
 use std::io::BufReader;
 use std::path::Path;
 
@@ -18,6 +19,7 @@ pub(super) struct Imported {
     pub(super) notes: Vec<String>,
     /// The file is a log or another tool's output.
     pub(super) is_foreign: bool,
+    pub(super) cluster_ids: BTreeSet<String>,
 }
 
 /// Reads one file; `progress` counts its bytes.
@@ -31,7 +33,7 @@ fn read(opened: Opened, rules: &[Rule], progress: &Progress) -> Result<Imported,
     let mut file = Watched { inner: content, progress };
     let buffered = |file| BufReader::with_capacity(1 << 20, file);
     let problem = |kind, detail| Problem { kind, offset: 0, detail };
-    let (mut notes, mut is_foreign) = (Vec::new(), false);
+    let (mut notes, mut cluster_ids, mut is_foreign) = (Vec::new(), BTreeSet::new(), false);
     let (image, mut problems) = if head.is_empty() {
         return Err("is empty; expected a trace file".into());
     } else if head.starts_with(MARK) {
@@ -42,7 +44,7 @@ fn read(opened: Opened, rules: &[Rule], progress: &Progress) -> Result<Imported,
             json::read(&mut reader).map_err(|error| format!("{}: {error}", format.description))?;
         let summary = reader.finish();
         problems.extend(summary.gaps.into_iter().map(|gap| problem(ProblemKind::Unexpected, gap)));
-        (notes, is_foreign) = (summary.notes, true);
+        (notes, cluster_ids, is_foreign) = (summary.notes, summary.cluster_ids, true);
         (image, problems)
     } else {
         // Events may start after any amount of other output.
@@ -54,7 +56,7 @@ fn read(opened: Opened, rules: &[Rule], progress: &Progress) -> Result<Imported,
     let dropped = problems.iter().find(|problem| problem.kind == ProblemKind::Corrupt || is_foreign);
     match dropped.filter(|_| image.chunks.is_empty() && !head.starts_with(MARK)) {
         Some(problem) => Err(format!("contains no usable event: {}", problem.detail)),
-        None => Ok(Imported { image, problems, notes, is_foreign }),
+        None => Ok(Imported { image, problems, notes, is_foreign, cluster_ids }),
     }
 }
 

@@ -24,12 +24,23 @@ fn recognizes(head: &str) -> bool {
     .is_match(head)
 }
 
+fn cluster_id<'a>(line: &'a Line<'_>) -> Option<&'a str> {
+    match pattern!(r"starting member [0-9a-f]+ in cluster ([0-9a-f]+)").captures(&line.text) {
+        Some(found) => Some(found.extract::<1>().1[0]),
+        // PD logs another id under the same name, without a member.
+        None => line.field("local-member-id").and_then(|_| line.field("cluster-id")).filter(|id| *id != "0"),
+    }
+}
+
 #[derive(Default)]
 struct Etcd(Peers);
 
 impl Parser for Etcd {
     fn line(&mut self, line: &str, out: &mut Output) {
         let line = Line::parse(line);
+        if let Some(id) = cluster_id(&line) {
+            out.cluster_id(id);
+        }
         let subject = pattern!(
             r#"(?:newRaft|raft\.node:) ([0-9a-f]+) |(?:^|[ \t"])([0-9a-f]+) (?:became (?:fol|pre-|cand|lead)"#
             r"|\[(?:logterm|term|commit|quorum)|is starting a new|received Msg|has received|switched to conf|stepped down)"

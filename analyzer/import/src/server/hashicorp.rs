@@ -97,6 +97,9 @@ impl Parser for Hashicorp {
         } else if let Some(index) = capture(pattern!(r"[Ii]nitial configuration.*[ (]index=([0-9]+)")) {
             self.starts.push_back(index == "0");
         }
+        for member in pattern!(r"Suffrage:[A-Za-z]+ ID:([^ ]+) ").captures_iter(&line.text) {
+            out.cluster_id(&member[1]);
+        }
         self.peers.log(&line, out);
     }
 

@@ -35,6 +35,11 @@ fn subject<'a>(line: &'a Line<'_>) -> Option<[&'a str; 2]> {
 impl Parser for Tikv {
     fn line(&mut self, line: &str, out: &mut Output) {
         let line = Line::parse(line);
+        if line.text.contains("connect to PD cluster")
+            && let Some(id) = line.field("cluster_id")
+        {
+            out.cluster_id(id);
+        }
         let change = pattern!(
             r"(?:became (?<role>[a-z-]+)|cast [A-Za-z]+ for (?<vote>[0-9]+) \[[^\]]*\]) at term ?(?<term>[0-9]*)"
             r"|newRaft.*(?:\[term=|, term: | term=)(?<start>[0-9]+)"
