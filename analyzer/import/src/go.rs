@@ -12,19 +12,20 @@ pub use self::race::{RACE_TOPIC, race_events};
 pub(crate) use self::test_json::TEST_JSON;
 use crate::format::{Format, Parser};
 use crate::output::Output;
+use crate::prefix;
 use crate::print::PrintLog;
 
 pub(crate) const DUMP: Format = Format {
     name: "go-dump",
     description: "Go goroutine dumps and panics",
-    recognizes: |head| head.lines().any(dump::is_header),
+    recognizes: |head| head.lines().map(prefix::strip).any(dump::is_header),
     parser: || with_reports(PrintLog::default()),
 };
 
 pub(crate) const RACE: Format = Format {
     name: "go-race",
     description: "Go race reports",
-    recognizes: |head| head.lines().any(race::is_header),
+    recognizes: |head| head.lines().map(prefix::strip).any(race::is_header),
     ..DUMP
 };
 
@@ -44,6 +45,7 @@ impl Reports {
         if line.contains('\u{a0}') {
             return self.line(&line.replace('\u{a0}', " "), out);
         }
+        let line = prefix::strip(line);
         self.races.line(line, self.test.as_deref(), out) || self.dumps.line(line, self.test.as_deref(), out)
     }
 
@@ -75,7 +77,8 @@ impl<P: Parser> Parser for WithReports<P> {
         self.reports.test = (self.test)(&self.log);
         let is_consumed = self.reports.line(line, out);
         // The package's summary line repeats the failure that a dump has reported.
-        let is_repeated = line.starts_with("FAIL\t") && std::mem::take(&mut self.reports.dumps.has_failed);
+        let is_repeated = self.reports.dumps.has_failed && prefix::strip(line).starts_with("FAIL\t");
+        self.reports.dumps.has_failed &= !is_repeated;
         if !is_consumed && !is_repeated {
             self.log.line(line, out);
         }

@@ -7,6 +7,7 @@ mod format;
 pub mod go;
 mod jepsen;
 mod output;
+mod prefix;
 mod print;
 mod reader;
 mod rules;

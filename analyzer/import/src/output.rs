@@ -38,6 +38,8 @@ struct Tally {
 /// The destination of a parser.
 pub(crate) struct Output {
     pub(crate) rules: Vec<Rule>,
+    /// The program's exit status, if the lines so far show that it ended. A later timestamp clears it.
+    pub(crate) exit: Option<u8>,
     /// Serialized events that the reader has not taken yet.
     bytes: Vec<u8>,
     /// `None` once it is written.
@@ -52,6 +54,7 @@ impl Output {
     pub(crate) fn new(format: &str, rules: &[Rule]) -> Self {
         Self {
             rules: rules.to_vec(),
+            exit: None,
             bytes: Vec::new(),
             header: Some(json!({"peerscope": 1, "unit": "ns", "meta": {"imported": format}})),
             origin: None,
@@ -70,6 +73,7 @@ impl Output {
     pub(crate) fn set_time(&mut self, nanos: u64) {
         let origin = *self.origin.get_or_insert(if time::is_date(nanos) { nanos } else { 0 });
         self.ts = nanos.saturating_sub(origin);
+        self.exit = None;
     }
 
     /// Writes an event, a JSON object. Adds `ts` and `line` unless it has them.
@@ -103,6 +107,12 @@ impl Output {
         }
     }
 
+    /// Like [`Self::skip`], for a line that may have been an event: no detector is then clean.
+    pub(crate) fn lose(&mut self, reason: &str) {
+        self.skip(reason);
+        self.event(json!({"kind": "lost", "events": 1, "why": "invalid record"}));
+    }
+
     /// Adds to [`Summary::cluster_ids`].
     pub(crate) fn cluster_id(&mut self, id: &str) {
         self.summary.cluster_ids.insert(id.to_owned());
@@ -114,6 +124,9 @@ impl Output {
 
     /// Moves the output that is ready to `buffer`.
     pub(crate) fn drain(&mut self, buffer: &mut Vec<u8>, at_end: bool) {
+        if let Some(status) = self.exit.take_if(|_| at_end) {
+            self.event(json!({"kind": "process.end", "how": format!("exit {status}")}));
+        }
         let ready = at_end || self.origin.is_some() || self.bytes.len() > MAX_UNTIMED;
         if let Some(mut header) = self.header.take_if(|_| ready) {
             if let Some(origin) = self.origin.filter(|&origin| time::is_date(origin)) {

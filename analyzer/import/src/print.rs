@@ -136,7 +136,7 @@ impl PrintLog {
     }
 
     /// The events that rules or structured fields derive from a line.
-    fn events(&mut self, line: &str, record: &Record<'_>, out: &Output) -> Vec<Fields> {
+    fn events(&mut self, line: &str, record: &Record<'_>, out: &mut Output) -> Vec<Fields> {
         let mut events = Vec::new();
         self.matches.resize(out.rules.len(), 0);
         for (rule, count) in out.rules.iter().zip(&mut self.matches) {
@@ -146,7 +146,7 @@ impl PrintLog {
             }
         }
         if events.is_empty() {
-            events = fields::events(record);
+            events = fields::events(record, out);
             self.structured_lines += u64::from(!events.is_empty());
         }
         for event in &mut events {
@@ -156,7 +156,7 @@ impl PrintLog {
             if event.get("kind").is_some_and(|kind| kind == "log") {
                 *event = record.to_log_event().into_iter().chain(std::mem::take(event)).collect();
             } else {
-                self.has_events = true;
+                (self.has_events, out.exit) = (true, None);
                 set_default(event, "text", Some(&*record.message));
             }
         }
@@ -174,8 +174,10 @@ impl Parser for PrintLog {
         if let Some(time) = record.time.filter(|_| !self.embedded) {
             self.advance(time, out);
         }
-        if record.level.is_none() && line.starts_with("{\"timestamp\"") {
-            out.skip("invalid JSON log record; kept as text");
+        if record.level.is_none()
+            && (line.starts_with("{\"timestamp\"") || line.starts_with('{') && line.contains("\"fields\""))
+        {
+            out.lose("invalid JSON log record; kept as text");
         }
         // Between two tests, the peers of both print under the same ids.
         let mut events = if self.harness.is_between_tests() { Vec::new() } else { self.events(line, &record, out) };

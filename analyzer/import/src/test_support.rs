@@ -9,7 +9,7 @@ use crate::output::Summary;
 use crate::reader::Reader;
 use crate::rules::Rule;
 
-/// Imports `text` and returns its events, without the header.
+/// Imports `text` and returns its events, without the header and `process.end`.
 pub(crate) fn import(format: &Format, text: &str) -> (Vec<Value>, Summary) {
     import_with(format, text, &[])
 }
@@ -17,6 +17,7 @@ pub(crate) fn import(format: &Format, text: &str) -> (Vec<Value>, Summary) {
 /// Like [`import`], with rules.
 pub(crate) fn import_with(format: &Format, text: &str, rules: &[Rule]) -> (Vec<Value>, Summary) {
     let mut reader = Reader::new(format, text.as_bytes(), rules);
-    let events = (&mut reader).lines().skip(1).map(|line| serde_json::from_str(&line.unwrap()).unwrap()).collect();
+    let events = (&mut reader).lines().skip(1).map(|line| serde_json::from_str(&line.unwrap()).unwrap());
+    let events = events.filter(|event: &Value| event["kind"] != "process.end").collect();
     (events, reader.finish())
 }

@@ -39,7 +39,12 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
         gaps.push(Gap::of(peers, why));
     }
     if coverage.ends_early {
-        gaps.push(Gap::everywhere(CUT_OFF));
+        let are_logs = facts.trace().sources().iter().all(|source| source.header.meta("imported").is_some());
+        gaps.push(Gap::everywhere(if are_logs {
+            "anything after the log's last line, which shows no exit"
+        } else {
+            CUT_OFF
+        }));
     }
     gaps
 }

@@ -64,6 +64,10 @@ fn unknown_format(head: &[u8], json_error: &str) -> String {
     let head = String::from_utf8_lossy(head);
     let cause = match head.trim_start_matches('\u{feff}').trim_start().starts_with(['{', '[']) {
         true if head.contains("\"peerscope\"") => return format!("invalid .jsonl file: {json_error}"),
+        true if head.contains("\"fields\"") && head.contains("\"level\"") => {
+            return "a JSON log needs one record per line; convert it with `jq -c .`, or an array with `jq -c '.[]'`"
+                .into();
+        }
         true => format!("invalid .jsonl file: {json_error}"),
         false => "not a Peerscope trace or a known log format".into(),
     };

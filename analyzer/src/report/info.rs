@@ -14,7 +14,7 @@ use crate::facts::{Facts, Hold, WaitOn};
 use crate::model::{Dense, PeerId, TaskId, Trace};
 use crate::read::Problem;
 use crate::text::count;
-use crate::text::duration::ms;
+use crate::text::duration::{is_unix_time, ms};
 
 /// A summary of a trace.
 #[derive(Clone, Debug)]
@@ -65,10 +65,11 @@ impl Info {
     pub fn new(trace: &Trace, problems: &[Problem], notes: Vec<String>) -> Info {
         let facts = Facts::new(trace, problems);
         let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
-        let mut ns = 0;
+        let (mut ns, mut unix_start) = (0, None);
         for event in trace.events() {
             *kinds.entry(event.kind_name()).or_insert(0) += 1;
             ns = ns.max(event.ts());
+            unix_start = unix_start.or(Some(event.ts()).filter(|ts| is_unix_time(*ts)));
         }
         let mut kinds: Vec<_> = kinds.into_iter().map(|(kind, count)| (kind.to_owned(), count)).collect();
         kinds.sort_by(|one, other| other.1.cmp(&one.1).then_with(|| one.0.cmp(&other.0)));
@@ -76,7 +77,7 @@ impl Info {
             traces: build::traces(trace, problems),
             headers: trace.sources().iter().map(|source| header(&source.header)).collect(),
             events: trace.len(),
-            ns,
+            ns: ns - unix_start.unwrap_or(0),
             peers: peers(trace),
             tests: trace.tests().ids().map(|test| trace.tests().name(test).into_owned()).collect(),
             locks: locks(trace, &facts),

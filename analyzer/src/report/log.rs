@@ -20,7 +20,7 @@ use super::template;
 use crate::describe::Words;
 use crate::facts::Guesses;
 use crate::model::{Accuracy, Dense, Event, EventId, PeerId, Table, TaskId, Trace};
-use crate::text::duration::ms;
+use crate::text::duration::timestamp;
 use crate::text::wrap;
 
 /// Which events, and in what form.
@@ -94,11 +94,11 @@ impl Options {
     /// The time that was asked for; nothing where an event has none. One that was corrected, and can be off, is marked.
     fn stamp(&self, event: Event<'_>) -> String {
         if self.simulated {
-            return event.sim().map_or_else(String::new, ms);
+            return event.sim().map_or_else(String::new, timestamp);
         }
         let clock = &event.trace().source(event.source()).clock;
         let is_sure = clock.is_none() || clock.accuracy() == Accuracy::Reference;
-        format!("{}{}", if is_sure { "" } else { "~" }, ms(event.ts()))
+        format!("{}{}", if is_sure { "" } else { "~" }, timestamp(event.ts()))
     }
 
     fn selects(&self, trace: &Trace, event: Event<'_>) -> bool {

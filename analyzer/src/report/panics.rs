@@ -11,7 +11,7 @@ use super::style::{Ink, Pen};
 use crate::describe::Words;
 use crate::facts::Facts;
 use crate::model::EventId;
-use crate::text::duration::ms;
+use crate::text::duration::timestamp;
 use crate::text::enumerate;
 
 /// How many are told in text; the rest is counted.
@@ -59,7 +59,7 @@ pub(super) fn write(pen: &mut Pen<'_>, panics: &[PanicNote], width: usize) -> io
     for PanicNote { ts, src, message, holds, who, .. } in panics.iter().take(MAX_TOLD) {
         let place = src.as_ref().map_or_else(String::new, |src| format!(" ({src})"));
         let held = if holds.is_empty() { String::new() } else { format!(", holding {}", enumerate(holds)) };
-        let text = format!("{who} panicked at {}{place}{held}: {message}", ms(*ts));
+        let text = format!("{who} panicked at {}{place}{held}: {message}", timestamp(*ts));
         pen.hanging(Ink::Plain, 2, width, &text)?;
     }
     match panics.len().saturating_sub(MAX_TOLD) {

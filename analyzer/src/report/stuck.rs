@@ -29,7 +29,7 @@ use crate::detect::gaps::filtered;
 use crate::facts::{Facts, Hold, Outlook, Root, Stuck, WAITING_KINDS, WaitGraph};
 use crate::model::{Dense, Event, EventId, PeerId, Source, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
-use crate::text::duration::{self, ms};
+use crate::text::duration::{self, timestamp};
 use crate::text::{count, enumerate};
 
 /// Where lines of text are broken, unless somebody knows better.
@@ -257,7 +257,7 @@ impl StuckReport {
         let when = if self.live.is_some() {
             format!("{} after the start", duration::format(self.ts))
         } else {
-            format!("at {}{event}", ms(self.ts))
+            format!("at {}{event}", timestamp(self.ts))
         };
         self.dumps.iter().try_for_each(|dump| dump.write(&mut pen, width))?;
         if self.dumps.is_empty() || !self.waiting.is_empty() {
@@ -295,7 +295,7 @@ impl StuckReport {
             let seen = if self.live.is_some() {
                 format!("{} ago", duration::format(note.for_ns))
             } else {
-                format!("at {}", ms(note.since_ts))
+                format!("at {}", timestamp(note.since_ts))
             };
             let last = match self.live {
                 // When it spoke last is not kept.
@@ -357,7 +357,7 @@ impl StuckReport {
         if self.live.is_some() {
             format!("for {}", duration::format(for_ns))
         } else {
-            format!("since {}", ms(since_ts))
+            format!("since {}", timestamp(since_ts))
         }
     }
 

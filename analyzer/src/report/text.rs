@@ -71,6 +71,9 @@ pub(super) fn group(report: &Report, group: &Group, out: &mut dyn Write, style: 
 
 /// The first line: `2 errors, 1 warning; first: double-vote at raft.rs:88`.
 fn verdict(pen: &mut Pen<'_>, report: &Report, groups: &[Group]) -> io::Result<()> {
+    if groups.is_empty() && !report.traces.is_empty() && report.traces.iter().all(|trace| trace.events == 0) {
+        return pen.line(Ink::Of(Severity::Error), "nothing was checked: no usable event");
+    }
     let mut parts = Vec::new();
     for severity in [Severity::Error, Severity::Warning, Severity::Info] {
         let number = groups.iter().filter(|group| report.findings[group.shown].severity == severity).count();

@@ -46,6 +46,22 @@ pub(crate) fn ms(ns: u64) -> String {
     format!("{}.{:03} ms", ns / 1_000_000, ns / 1_000 % 1_000)
 }
 
+/// Whether `ns` counts from the Unix epoch: it is then between 2001 and 2128.
+pub(crate) fn is_unix_time(ns: u64) -> bool {
+    (1_000_000_000..5_000_000_000).contains(&(ns / 1_000_000_000))
+}
+
+/// The time of an event: milliseconds since the start of the run, or the time of day if it is a Unix time.
+pub(crate) fn timestamp(ns: u64) -> String {
+    match ns / 1_000_000_000 {
+        seconds if is_unix_time(ns) => {
+            let (hour, minute, second) = (seconds / 3600 % 24, seconds / 60 % 60, seconds % 60);
+            format!("{hour:02}:{minute:02}:{second:02}.{:06}Z", ns / 1_000 % 1_000_000)
+        }
+        _ => ms(ns),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

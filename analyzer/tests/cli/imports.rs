@@ -37,3 +37,78 @@ fn only_leaders_of_the_same_cluster_conflict() {
         }
     }
 }
+
+#[test]
+fn test_output_is_complete_only_with_its_summary() {
+    let action = |action, test| format!("{}\n", json!({"Action": action, "Package": "lab", "Test": test}));
+    for (tests, summary) in [
+        ("=== RUN   TestA\n--- PASS: TestA (0.1s)\n", "PASS\nok  \tlab\t0.1s\n"),
+        ("=== RUN   TestA\n--- FAIL: TestA (0.1s)\n", "FAIL\tlab\t0.1s\n"),
+        ("test a ... ok\n", "test result: ok. 1 passed\n"),
+        (&(action("run", "TestA") + &action("pass", "TestA")), &action("pass", "")),
+    ] {
+        let logs = [tests.to_owned(), [tests, summary].concat(), [tests, summary, tests].concat()];
+        assert_eq!(
+            logs.map(|log| run("check -v", &[&log]).out.contains("shows no exit")),
+            [true, false, true],
+            "{tests}"
+        );
+    }
+}
+
+#[test]
+fn a_line_prefix_does_not_hide_a_dump() {
+    let dump =
+        "=== RUN   TestA\nSIGQUIT: quit\n\ngoroutine 7 [chan receive]:\nlab.tick()\n\traft.go:12 +0x2\nFAIL\tlab\t1.0s";
+    for prefix in [
+        "",
+        "2026-01-02T10:00:00.1234567Z ",
+        "test\tRun go test\t2026-01-02T10:00:00.1234567Z ",
+        "raft-1  | ",
+        "raft-1  | 2026-01-02T10:00:00.123456789Z ",
+        "Jan 02 10:00:00 host raft[81]: ",
+        "2026-01-02T10:00:00+0100 host raft[81]: ",
+    ] {
+        let log: String = dump.lines().flat_map(|line| [prefix, line, "\n"]).collect();
+        let (check, stuck) = (run("check", &[&log]).out, run("stuck", &[&log]).out);
+        assert!(
+            check.starts_with("1 error") && check.contains("TestA") && check.contains("SIGQUIT"),
+            "{prefix}{check}"
+        );
+        assert!(stuck.contains(" raft.go:12"), "{prefix}{stuck}");
+    }
+}
+
+#[test]
+fn a_damaged_tracing_record_is_read_or_reported() {
+    let first = r#"{"timestamp":"2026-01-02T10:00:00Z","level":"INFO","fields":{"node":1,"term":2,"role":"leader"}}"#;
+    let second = first.replace(":1,", ":3,");
+    for (from, to, expected) in [
+        ("INFO", "NOTICE", "1 error"),
+        ("leader", " Leader ", "1 error"),
+        ("leader", "chief", "line 2: invalid `role`"),
+        (":3,", ":null,", "line 2: invalid peer or term"),
+        (":3,", ":NaN,", "line 2: invalid JSON"),
+    ] {
+        let out = run("check", &[&format!("{first}\n{}\ntest result: ok.\n", second.replace(from, to))]).out;
+        assert!(
+            out.contains(expected) && (expected == "1 error" || out.contains("; 0 detectors clean")),
+            "{to}: {out}"
+        );
+    }
+    assert!(run("check", &[&format!("[{first},{second}]")]).err.contains("one record per line"));
+}
+
+#[test]
+fn a_unix_time_is_printed_as_the_time_of_day() {
+    let trace = [r#"{"ts":1767348001250,"kind":"log","msg":"hello"}"#];
+    assert!(run("info", &trace).out.contains(" in 0.000 ms"));
+    let out = run("log", &trace).out;
+    assert!(out.contains("10:00:01.250000Z"), "{out}");
+}
+
+#[test]
+fn a_file_without_events_gets_no_verdict() {
+    let run = run("check", &["{\"peerscope\":1,\"unit\":\"ns\"}\n{\"ts\":1,\"ki"]);
+    assert!(run.status == 2 && run.out.starts_with("nothing was checked"), "{}", run.out);
+}

@@ -100,6 +100,9 @@ impl Dumps {
                 self.finish(out);
                 self.dump = new(None);
             }
+            if self.dump.cause.is_some() {
+                out.exit = Some(2);
+            }
             self.goroutine = Some((goroutine, number));
         } else if ["panic: ", "fatal error: ", "SIGQUIT: ", "SIGABRT: ", "SIGSEGV: "]
             .iter()

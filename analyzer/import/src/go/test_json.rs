@@ -15,7 +15,9 @@ pub(crate) const TEST_JSON: Format = Format {
     name: "go-test-json",
     description: "go test -json",
     recognizes: |head| head.lines().any(|line| line.contains("\"Action\"") && record(line).is_some()),
-    parser: || Box::new(TestJson { packages: BTreeMap::new(), runs: HashMap::new(), log: PrintLog::embedded() }),
+    parser: || {
+        Box::new(TestJson { packages: BTreeMap::new(), runs: HashMap::new(), log: PrintLog::embedded(), exit: None })
+    },
 };
 
 fn record(line: &str) -> Option<Value> {
@@ -31,6 +33,8 @@ struct TestJson {
     /// How often each test name has started.
     runs: HashMap<String, u64>,
     log: PrintLog,
+    /// The worst status of the packages that have ended.
+    exit: Option<u8>,
 }
 
 #[derive(Default)]
@@ -92,6 +96,8 @@ impl Parser for TestJson {
                     build => format!("{build} does not build"),
                 };
                 std::mem::take(package).end((action == "fail").then_some(&why), out);
+                self.packages.remove(text("Package"));
+                self.exit = self.exit.max(Some((action == "fail").into()));
             }
             _ => {}
         }
@@ -104,6 +110,8 @@ impl Parser for TestJson {
             std::mem::take(package).end_unfinished(out);
         }
         self.log.finish(out);
+        // Build output belongs to no package.
+        out.exit = self.exit.filter(|_| self.packages.keys().all(String::is_empty));
     }
 }
 

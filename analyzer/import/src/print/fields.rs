@@ -4,11 +4,13 @@ use peerscope_format::vocabulary::Kind;
 use serde_json::Value;
 
 use super::{Fields, Record, set_default};
+use crate::output::Output;
 use crate::rules::scalar;
 
 /// Names for the peer that logs. `peer` comes late because next to `node` it means the remote one.
 const PEER: &[&str] = &["me", "node_id", "node", "raft_id", "server_id", "peer", "peer_id"];
 const CLUSTER: &[&str] = &["cluster", "cluster_id", "group_id", "gid", "shard", "shard_id", "region_id"];
+const TERM: &[&str] = &["current_term", "term"];
 const ROLES: &[&str] = &["follower", "candidate", "precandidate", "leader", "learner"];
 
 /// Parses the `key=value` pairs that end `text`. Values may contain spaces inside quotes or brackets.
@@ -56,7 +58,7 @@ pub(super) fn scope(record: &Record<'_>) -> Fields {
 }
 
 /// The events that a line's own fields describe. A span's role or term may be out of date, and is not used.
-pub(super) fn events(record: &Record<'_>) -> Vec<Fields> {
+pub(super) fn events(record: &Record<'_>, out: &mut Output) -> Vec<Fields> {
     let fields = &record.fields;
     let has_peer = || scope(record).contains_key("peer");
     if let Some(kind) = fields.get("kind").and_then(Value::as_str).and_then(Kind::from_name)
@@ -64,11 +66,21 @@ pub(super) fn events(record: &Record<'_>) -> Vec<Fields> {
     {
         return vec![fields.clone()];
     }
-    let Some(term) = find(fields, &["current_term", "term"]).filter(|_| has_peer()) else { return Vec::new() };
-    let role = find(fields, &["new_role", "new_state", "role", "state"])
-        .and_then(Value::as_str)
-        .and_then(|role| ROLES.iter().find(|known| known.eq_ignore_ascii_case(role)).map(|&known| Value::from(known)));
+    let role = find(fields, &["new_role", "new_state", "role", "state"]).and_then(Value::as_str).and_then(|role| {
+        ROLES.iter().find(|known| known.eq_ignore_ascii_case(role.trim())).map(|&known| Value::from(known))
+    });
     let vote = find(fields, &["voted_for"]).map(|vote| vote.as_str().map_or_else(|| vote.clone(), scalar));
+    let Some(term) = find(fields, TERM).filter(|_| has_peer()) else {
+        let has =
+            |names: &[&str]| names.iter().any(|&name| fields.contains_key(name) || record.context.contains_key(name));
+        if (role.is_some() || vote.is_some()) && has(PEER) && TERM.iter().any(|&name| fields.contains_key(name)) {
+            out.lose("invalid peer or term of a role or vote; expected a number or a string");
+        }
+        return Vec::new();
+    };
+    if role.is_none() && find(fields, &["new_role", "role"]).is_some() {
+        out.lose(&format!("invalid `role`; expected one of {}", ROLES.join(", ")));
+    }
     [("role", "role", role), ("vote", "for", vote.filter(|vote| vote != "None"))]
         .into_iter()
         .filter_map(|(kind, name, value)| Some([("kind", kind.into()), ("term", term.clone()), (name, value?)]))

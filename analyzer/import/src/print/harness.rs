@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::{location, word};
 use crate::output::Output;
+use crate::prefix;
 
 /// Longer names are not those of tests. Every event repeats the name of its test.
 const MAX_NAME: usize = 300;
@@ -39,7 +40,9 @@ fn marker(line: &str) -> Option<Marker<'_>> {
         ("test", "result:", "ok." | "FAILED.") => Marker::SuiteEnd(third == "ok."),
         ("test", name, "...") => Marker::Cargo(name, rest.trim()),
         ("error:", "test", "failed,") => Marker::SuiteEnd(false),
-        ("ok" | "FAIL", _, time) if time == "[build" || time.strip_suffix('s')?.parse::<f64>().is_ok() => {
+        ("ok" | "FAIL", _, time)
+            if matches!(time, "[build" | "(cached)") || time.strip_suffix('s')?.parse::<f64>().is_ok() =>
+        {
             Marker::SuiteEnd(first == "ok")
         }
         _ => return None,
@@ -47,7 +50,7 @@ fn marker(line: &str) -> Option<Marker<'_>> {
 }
 
 pub(super) fn is_marker(line: &str) -> bool {
-    marker(line).is_some()
+    marker(prefix::strip(line)).is_some()
 }
 
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -79,13 +82,22 @@ impl Harness {
     }
 
     /// Updates `test`, and returns the part of the line that the program printed.
-    pub(super) fn line<'a>(&mut self, line: &'a str, test: &mut Option<String>, out: &mut Output) -> &'a str {
+    pub(super) fn line<'a>(&mut self, raw: &'a str, test: &mut Option<String>, out: &mut Output) -> &'a str {
+        let line = prefix::strip(raw);
         let is_assertion = line.starts_with([' ', '\t']) && location(word(line).0).is_some();
         if is_assertion || ["panic: ", "fatal error: ", "Fatal: ", "apply error: "].iter().any(|&s| line.contains(s)) {
             self.reason = Some(line.trim().to_owned());
         }
         self.flush(out);
-        match marker(line) {
+        let marker = marker(line);
+        match marker {
+            Some(Marker::SuiteEnd(passed)) => out.exit = Some((self.failed || !passed).into()),
+            // A Go test binary that is run directly prints no summary for its package.
+            None if line == "PASS" || line == "FAIL" && self.failed => out.exit = Some(self.failed.into()),
+            Some(_) => out.exit = None,
+            None => {}
+        }
+        match marker {
             Some(Marker::Run(name)) => self.begin(name, State::Running, test, out),
             Some(Marker::Resume(name)) => (*test, self.state) = (Some(self.scope(name)), State::Running),
             Some(Marker::Banner(name)) if self.state != State::Running => self.begin(name, State::InBanner, test, out),
@@ -115,7 +127,7 @@ impl Harness {
             None if self.state == State::Running && matches!(line.trim(), "ok" | "FAILED") => {
                 self.end(test.clone(), None, line.trim() == "ok", out);
             }
-            _ => return line,
+            _ => return raw,
         }
         ""
     }

@@ -18,9 +18,11 @@ pub(super) fn parse(line: &str) -> Option<Record<'_>> {
     if !["fields", "message", "target"].iter().any(|&name| object.contains_key(name)) {
         return None;
     }
+    // The level is optional, but without it only the nested form is distinctive.
+    let is_nested = object.get("fields").is_some_and(Value::is_object) && object.contains_key("timestamp");
     let mut take = |name| object.remove(name).map(|value| text(&value));
     let mut record = Record {
-        level: Some(level(&take("level")?)?),
+        level: Some(take("level").and_then(|text| level(text.trim())).or(is_nested.then_some("info"))?),
         time: take("timestamp").and_then(|text| Some(time::parse(&text).or_else(|| time::seconds(text.trim()))?.0)),
         topic: take("target"),
         src: take("filename").zip(take("line_number")).map(|(file, line)| format!("{file}:{line}")),

@@ -112,8 +112,7 @@ impl Parser for Trace {
             _ => return,
         };
         if converted.is_none() {
-            out.skip("invalid trace record: expected a JSON object with `name`, `nid`, `role` and `state`");
-            out.event(json!({"kind": "lost", "events": 1, "why": "invalid trace record"}));
+            out.lose("invalid trace record: expected a JSON object with `name`, `nid`, `role` and `state`");
         }
     }
 }

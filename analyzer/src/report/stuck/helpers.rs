@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::facts::{WaitGraph, WaitOn};
 use crate::model::{Event, EventId, Trace};
-use crate::text::duration::ms;
+use crate::text::duration::timestamp;
 
 /// By what is waited for: the last deed that ended such a wait, or would have.
 pub(super) struct LastDeeds(FxHashMap<WaitOn, Option<EventId>>);
@@ -47,7 +47,7 @@ impl LastDeeds {
         // A condition variable remembers nothing.
         let early = if matches!(on, WaitOn::Condition(_)) && last < begin { ", before the wait began" } else { "" };
         let place = event.src().map_or_else(String::new, |src| format!(" at {src}"));
-        Some(format!("{}{ended} last {did} at {}{place}{early}", Words(trace).author(last), ms(event.ts())))
+        Some(format!("{}{ended} last {did} at {}{place}{early}", Words(trace).author(last), timestamp(event.ts())))
     }
 }
 

@@ -8,7 +8,7 @@ use super::{MAX_TITLE, WIDTH};
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};
 use crate::report::{FindingNote, Group, Report, WitnessNote};
-use crate::text::duration::ms;
+use crate::text::duration::timestamp;
 use crate::text::wrap;
 
 /// Where witnesses end, with their source lines.
@@ -62,7 +62,7 @@ pub(super) fn fix(pen: &mut Pen<'_>, note: &FindingNote, indent: usize) -> io::R
 
 /// The time that was asked for; simulated time says so where it is missing.
 pub(super) fn stamp(report: &Report, ts: u64, sim: Option<u64>) -> String {
-    if report.simulated { sim.map_or_else(|| "no sim".into(), ms) } else { ms(ts) }
+    if report.simulated { sim.map_or_else(|| "no sim".into(), timestamp) } else { timestamp(ts) }
 }
 
 fn witnesses(
