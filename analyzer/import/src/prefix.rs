@@ -10,8 +10,8 @@ static PREFIX: LazyLock<Regex> = LazyLock::new(|| {
     let journal =
         format!(r"(?:[A-Z][a-z]{{2}} [ 0-9][0-9] [0-9:.]{{8,15}}|{time}) [^ ]+ [^ ]+\[[0-9]+\]:(?: #011| |$)");
     // `gh run view --log` adds the job and the step.
-    let ci = format!(r"(?:[^\t]+\t[^\t]+\t)?\[?{time}\]?(?: std(?:out|err) F)?(?: |$)");
-    let compose = r"[A-Za-z0-9_.-]+ +\|(?: |$)";
+    let ci = format!(r"(?:[^\t]+\t[^\t]+\t)?(?:\[{time}\]|{time})(?: std(?:out|err) F)?(?: |$)");
+    let compose = r"[A-Za-z0-9_.@-]+ +\|(?: |$)";
     Regex::new(&format!("^(?:{journal}|{ci}|{compose})+")).expect("the pattern is valid")
 });
 

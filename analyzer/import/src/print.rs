@@ -174,9 +174,7 @@ impl Parser for PrintLog {
         if let Some(time) = record.time.filter(|_| !self.embedded) {
             self.advance(time, out);
         }
-        if record.level.is_none()
-            && (line.starts_with("{\"timestamp\"") || line.starts_with('{') && line.contains("\"fields\""))
-        {
+        if record.level.is_none() && tracing_json::resembles(line) {
             out.lose("invalid JSON log record; kept as text");
         }
         // Between two tests, the peers of both print under the same ids.

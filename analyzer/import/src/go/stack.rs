@@ -24,7 +24,7 @@ pub(super) struct Frame {
 
 /// Whether a trimmed line is the first line of a frame.
 pub(super) fn is_call(line: &str) -> bool {
-    let is_function = |name: &str| !name.is_empty() && !name.contains(' ');
+    let is_function = |name: &str| name.starts_with(|c: char| c.is_alphanumeric() || c == '_') && !name.contains(' ');
     line.starts_with("created by ")
         || line.ends_with(')') && line.split_once('(').is_some_and(|(name, _)| is_function(name))
 }

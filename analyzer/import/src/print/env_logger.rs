@@ -2,7 +2,7 @@
 
 use super::{Record, fields, level, location, parser, word};
 use crate::format::Format;
-use crate::time;
+use crate::{prefix, time};
 
 pub(crate) const FORMAT: Format = Format {
     name: "env-logger",
@@ -12,7 +12,7 @@ pub(crate) const FORMAT: Format = Format {
 };
 
 pub(super) fn parse(line: &str) -> Option<Record<'_>> {
-    let (header, message) = line.strip_prefix('[')?.split_once(']')?;
+    let (header, message) = prefix::strip(line).strip_prefix('[')?.split_once(']')?;
     let (time, header) = time::parse(header).map_or((None, header), |(time, rest)| (Some(time), rest));
     let (first, names) = word(header);
     // A bare `[INFO]` is more often the prefix of a Go logger.

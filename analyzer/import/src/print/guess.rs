@@ -30,12 +30,24 @@ fn numbers(text: &str) -> impl Iterator<Item = (&str, &str, u64)> {
         rest = after;
         Some((before, digits, after))
     });
-    runs.filter_map(|(before, digits, after)| {
+    runs.filter_map(move |(before, digits, after)| {
         let continues = matches!(after.as_bytes(), [b'.' | b'/', b'0'..=b'9', ..] | [b'a'..=b'z', ..]);
         let (words, separator) = before.split_at(before.trim_end_matches(|c| " :=[({<#-_".contains(c)).len());
         let start = words.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '_').len();
-        Some((&words[start..], separator, digits.parse().ok().filter(|_| !continues)?))
+        Some((
+            &words[start..],
+            separator,
+            digits.parse().ok().filter(|_| !continues && !is_in_hash(text, text.len() - after.len()))?,
+        ))
     })
+}
+
+/// Whether byte `at` is in a long run of base64 characters.
+fn is_in_hash(text: &str, at: usize) -> bool {
+    const MIN_LENGTH: usize = 16;
+    let is_base64 = |byte: &u8| byte.is_ascii_alphanumeric() || b"+/".contains(byte);
+    let before = text[..at].bytes().rev().take_while(is_base64);
+    before.chain(text[at..].bytes().take_while(is_base64)).nth(MIN_LENGTH - 1).is_some()
 }
 
 /// The first small number that is labeled as a peer or starts the message. Large ones are client ids or ports.

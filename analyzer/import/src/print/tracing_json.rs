@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::{Fields, Record, level, parser};
 use crate::format::Format;
-use crate::time;
+use crate::{prefix, time};
 
 pub(crate) const FORMAT: Format = Format {
     name: "tracing-json",
@@ -14,6 +14,7 @@ pub(crate) const FORMAT: Format = Format {
 };
 
 pub(super) fn parse(line: &str) -> Option<Record<'_>> {
+    let line = prefix::strip(line);
     let mut object: Fields = line.starts_with('{').then(|| serde_json::from_str(line).ok())??;
     if !["fields", "message", "target"].iter().any(|&name| object.contains_key(name)) {
         return None;
@@ -36,10 +37,20 @@ pub(super) fn parse(line: &str) -> Option<Record<'_>> {
         Some(Value::Object(fields)) => fields,
         _ => object,
     };
-    let message = record.fields.remove("message").map(|message| text(&message));
+    // Records of the `log` crate carry their origin as fields.
+    let [message, target, file, line, _] = ["message", "log.target", "log.file", "log.line", "log.module_path"]
+        .map(|name| record.fields.remove(name).map(|value| text(&value)));
+    record.topic = target.or(record.topic);
+    record.src = file.zip(line).map(|(file, line)| format!("{file}:{line}")).or(record.src);
     let pairs = record.fields.iter().map(|(name, value)| format!("{name}={}", text(value)));
     record.message = message.into_iter().chain(pairs).collect::<Vec<_>>().join(" ").into();
     Some(record)
+}
+
+/// Whether a line that cannot be parsed was meant to be a record.
+pub(super) fn resembles(line: &str) -> bool {
+    let line = prefix::strip(line);
+    line.starts_with("{\"timestamp\"") || line.starts_with('{') && line.contains("\"fields\"")
 }
 
 fn text(value: &Value) -> String {

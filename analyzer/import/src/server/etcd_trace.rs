@@ -100,12 +100,25 @@ fn message_event(message: &Value, is_send: bool) -> Option<Value> {
     Some(event)
 }
 
+/// Early versions of the tracer write ids as numbers.
+fn quote_ids(value: &mut Value) {
+    match value {
+        Value::Number(id) => *value = id.to_string().into(),
+        Value::Array(ids) => ids.iter_mut().for_each(quote_ids),
+        _ => {}
+    }
+}
+
 impl Parser for Trace {
     fn line(&mut self, line: &str, out: &mut Output) {
         let converted = match object(line) {
             Some(mut fields) if fields.contains_key("event") || fields.contains_key("nid") => {
                 let time = take_time(&mut fields);
-                self.record(&fields.remove("event").unwrap_or(fields.into()), time, out)
+                let mut record = fields.remove("event").unwrap_or(fields.into());
+                for path in ["/nid", "/state/vote", "/conf", "/msg/from", "/msg/to"] {
+                    record.pointer_mut(path).into_iter().for_each(quote_ids);
+                }
+                self.record(&record, time, out)
             }
             None if line.starts_with('{') || line.contains("\"nid\"") => None,
             // The trace may share a file with the server's log.
