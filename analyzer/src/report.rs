@@ -28,6 +28,7 @@ mod unseen;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+pub use self::build::unexpected_problems;
 pub use self::ci::Invocation;
 pub use self::groups::Group;
 pub use self::json::write as write_json;

@@ -8,6 +8,7 @@ use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::read::{self, Problem, ProblemKind, Progress, Reading};
 use peerscope_analyzer::report::escape::Escaped;
+use peerscope_analyzer::report::unexpected_problems;
 use peerscope_analyzer::settings::Settings;
 
 use super::{Failure, progress, selection};
@@ -60,6 +61,7 @@ pub(crate) fn say<T: Display>(notes: &[T]) {
 
 /// Says on stderr what keeps the trace from being whole, for commands whose output has no place for it.
 pub(crate) fn mention(trace: &Trace, problems: &[Problem]) {
+    let problems = unexpected_problems(trace, problems);
     let words = |problem: &Problem| {
         let file = problem.source.map_or_else(String::new, |source| format!("{}: ", trace.source(source).name));
         format!("{file}{}: {}", problem.kind.name(), problem.detail)
@@ -69,7 +71,7 @@ pub(crate) fn mention(trace: &Trace, problems: &[Problem]) {
     let truncated = problems.iter().filter(|problem| problem.kind == ProblemKind::CutOff).count();
     let total = (truncated > MAX_TRUNCATED)
         .then(|| format!("{truncated} files are truncated: their processes were killed or are still running"));
-    let listed = problems.iter().filter(|problem| total.is_none() || problem.kind != ProblemKind::CutOff);
+    let listed = problems.into_iter().filter(|problem| total.is_none() || problem.kind != ProblemKind::CutOff);
     say(&listed.map(words).chain(total.clone()).collect::<Vec<_>>());
 }
 

@@ -12,8 +12,9 @@ use crate::detect::linker::Linked;
 use crate::detect::registry::DETECTORS;
 use crate::detect::{self, Verdict};
 use crate::facts::Facts;
+use crate::facts::trace::stops::killed_processes;
 use crate::model::{Dense, EventId, PeerId, Source, TestId, Trace};
-use crate::read::{Problem, Progress};
+use crate::read::{Problem, ProblemKind, Progress};
 
 pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) -> Option<Report> {
     let (trace, problems) = (facts.trace(), facts.problems());
@@ -127,6 +128,13 @@ fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness, responsible
     }
 }
 
+/// Omits the missing end of each Go process that its tester killed on purpose. Go's recorder has no buffer, so nothing is lost.
+pub fn unexpected_problems<'p>(trace: &Trace, problems: &'p [Problem]) -> Vec<&'p Problem> {
+    let killed = killed_processes(trace);
+    let is_whole = |source| killed.contains(&source) && trace.source(source).is_go();
+    problems.iter().filter(|it| it.kind != ProblemKind::CutOff || !it.source.is_some_and(is_whole)).collect()
+}
+
 /// What there is to say of each file.
 pub(super) fn traces(trace: &Trace, problems: &[Problem]) -> Vec<TraceNote> {
     let note = |source: &Source| TraceNote {
@@ -146,7 +154,7 @@ pub(super) fn traces(trace: &Trace, problems: &[Problem]) -> Vec<TraceNote> {
     for (note, peers) in notes.iter_mut().zip(&peers) {
         note.peers = peers.len();
     }
-    for problem in problems {
+    for problem in unexpected_problems(trace, problems) {
         let at = problem.offset.map_or_else(String::new, |offset| format!("at byte {offset}: "));
         let detail = format!("{at}{}", problem.detail);
         if let Some(note) = notes.get_mut(problem.source.map_or(0, Dense::index)) {

@@ -213,7 +213,9 @@ impl StuckReport {
         let circles = graph.cycles().iter();
         let circles = circles.map(|cycle| cycle.steps.iter().map(|step| words.waiter(&step.wait)).collect()).collect();
         let filtered = filtered::gaps(&facts, WAITING_KINDS).into_iter().map(|gap| ("filtered", gap.why));
-        let problems = problems.iter().filter(|problem| (live.is_none() && dumps.is_empty()) || !is_cut_off(problem));
+        let problems = super::unexpected_problems(trace, problems)
+            .into_iter()
+            .filter(|problem| (live.is_none() && dumps.is_empty()) || !is_cut_off(problem));
         let problems = problems.map(|problem| (problem.kind.name(), problem.detail.clone()));
         let problems = problems.chain(filtered).collect();
         let clock = now.iter().flatten().copied().max().filter(|_| live.is_some());

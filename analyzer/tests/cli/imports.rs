@@ -112,3 +112,59 @@ fn a_file_without_events_gets_no_verdict() {
     let run = run("check", &["{\"peerscope\":1,\"unit\":\"ns\"}\n{\"ts\":1,\"ki"]);
     assert!(run.status == 2 && run.out.starts_with("nothing was checked"), "{}", run.out);
 }
+
+#[test]
+fn a_line_prefix_does_not_hide_a_rust_log() {
+    for record in [
+        r#"{"level":"INFO","fields":{"node":NODE,"term":2,"role":"leader","log.file":"raft.rs","log.line":7}}"#,
+        "[2026-01-02T10:00:00Z INFO  lab raft.rs:7] elected node=NODE term=2 role=leader",
+    ] {
+        for prefix in ["", "lab_raft.1.x7@host    | ", "[2026-01-02T10:00:00.123Z] "] {
+            let log = ["1", "2"].map(|node| format!("{prefix}{}\n", record.replace("NODE", node))).concat();
+            let out = run("check", &[&log]).out;
+            assert!(out.contains("two-leaders-in-term at raft.rs:7"), "{log}{out}");
+        }
+    }
+}
+
+#[test]
+fn a_daemon_that_its_tester_killed_is_not_truncated() {
+    let daemon = r#"{"peerscope":1,"unit":"ns","meta":{"language":"go"}}
+        {"ts":2,"test":"A","peer":0,"kind":"peer.start"}"#;
+    for (event, is_truncated) in [(r#""peer.stop","how":"killed""#, false), (r#""log","msg":"alive""#, true)] {
+        let tester = format!(
+            r#"{{"peerscope":1,"unit":"ns","meta":{{"language":"go"}}}}
+            {{"ts":1,"test":"A","kind":"test.begin","name":"A"}}
+            {{"ts":3,"test":"A","peer":0,"kind":{event}}}
+            {{"ts":4,"kind":"process.end","how":"exit 0"}}"#
+        );
+        for command in ["check -v", "check --format github", "log", "stuck"] {
+            let run = run(command, &[&tester, daemon]);
+            let text = run.out + &run.err;
+            assert_eq!(text.contains("no process.end"), is_truncated, "{command}: {text}");
+        }
+    }
+}
+
+#[test]
+fn an_etcd_trace_may_have_numeric_ids() {
+    let records = [1, u64::MAX].map(|id| {
+        let state = json!({"term": 2, "vote": id, "commit": 0});
+        format!("{}\n", json!({"event": {"name": "BecomeLeader", "nid": id, "role": "StateLeader", "state": state}}))
+    });
+    let out = run("check", &[&records.concat()]).out;
+    assert!(out.contains("[two-leaders-in-term/1]"), "{out}");
+}
+
+#[test]
+fn a_link_after_a_dump_is_not_a_frame() {
+    let out =
+        run("stuck", &["goroutine 2 [select]:\nruntime.gopark()\n\tproc.go:4 +0x1\n\n[fix](url)\nmain.go:5\n"]).out;
+    assert!(out.contains("1 only in the standard library"), "{out}");
+}
+
+#[test]
+fn a_hash_names_no_peer() {
+    let out = run("check", &["[INFO  lab] stored S7Qx+abcdEFGHijk\n[INFO  lab] S1 voted\n"]).out;
+    assert!(out.contains(" 1 peer,"), "{out}");
+}

@@ -292,20 +292,19 @@ fn members_unseen(facts: &Facts<'_>) -> Option<Gap> {
 /// Words for roles that the vocabulary does not know: whether they mean a leader is unknown.
 fn strange_roles(facts: &Facts<'_>) -> Option<Gap> {
     const MOST: usize = 4;
-    let words = Words(facts.trace());
     let strange = facts.roles().unknown_words();
-    let named = strange.iter().take(MOST);
-    let mut named: Vec<_> =
-        named.map(|(peer, word, _)| format!("{} records the unknown role `{word}`", words.peer(*peer))).collect();
-    if strange.len() > MOST {
-        named.push(format!("{} more unknown roles", strange.len() - MOST));
+    let mut names: Vec<_> = strange.iter().map(|(_, word, _)| format!("{word:?}")).collect();
+    names.sort_unstable();
+    names.dedup();
+    let roles = if names.len() == 1 { "role" } else { "roles" };
+    if names.len() > MOST {
+        let more = names.split_off(MOST).len();
+        names.push(format!("{more} more"));
     }
-    let mut peers: Vec<_> = strange.iter().map(|(peer, ..)| *peer).collect();
-    peers.sort_unstable();
-    peers.dedup();
-    (!strange.is_empty()).then(|| {
-        Gap::of(peers, enumerate(&named)).advise("expected follower, candidate, leader, precandidate or learner")
-    })
+    let gap = gaps::of_peers(facts, strange.iter().map(|(peer, ..)| *peer).collect(), |one| {
+        format!("{} the unknown {roles} {}", if one { "records" } else { "record" }, enumerate(&names))
+    })?;
+    Some(gap.advise("expected follower, candidate, leader, precandidate or learner"))
 }
 
 #[cfg(test)]
