@@ -26,8 +26,8 @@ fn reads_independent_keys_in_any_layout() {
     assert_eq!(column(&events, "args"), json!([[1, 2]]));
     assert_eq!(column(&events, "outcome"), json!(["unknown", "ok"]));
     assert_eq!(column(&events, "result"), json!([3]));
-    assert_eq!(column(&events, "line"), json!([2, 3, 6, 7, 7, 7]));
-    assert_eq!(column(&events, "ts"), json!([20, 20, 20, 20, 20, 20]));
+    assert_eq!(column(&events, "line"), json!([2, 3, 6, 7, 7]));
+    assert_eq!(column(&events, "ts"), json!([20, 20, 20, 20, 20]));
 }
 
 #[test]

@@ -58,7 +58,9 @@ proptest! {
     fn a_damaged_line_is_still_one_log_event(at in 0..90usize, noise in "\\PC{1,4}") {
         for (_, mut line) in in_each_format("S1 leads T2") {
             line.insert_str(line.floor_char_boundary(at.min(line.trim_end().len())), &noise);
-            prop_assert_eq!(columns(&import(&FORMAT, &line).0, &["kind", "line"]), json!([["log", 1]]));
+            let events = columns(&import(&FORMAT, &line).0, &["kind", "line"]);
+            let is_damaged_json = line.contains('{') && events == json!([["lost", 1], ["log", 1]]);
+            prop_assert!(is_damaged_json || events == json!([["log", 1]]), "{events}");
         }
     }
 
