@@ -42,11 +42,11 @@ fn numbers(text: &str) -> impl Iterator<Item = (&str, &str, u64)> {
     })
 }
 
-/// Whether byte `at` is in a long run of base64 characters.
+/// Whether the number that ends at byte `at` is surrounded by many base64 characters.
 fn is_in_hash(text: &str, at: usize) -> bool {
-    const MIN_LENGTH: usize = 16;
+    const MIN_LENGTH: usize = 14;
     let is_base64 = |byte: &u8| byte.is_ascii_alphanumeric() || b"+/".contains(byte);
-    let before = text[..at].bytes().rev().take_while(is_base64);
+    let before = text[..at].bytes().rev().skip_while(u8::is_ascii_digit).take_while(is_base64);
     before.chain(text[at..].bytes().take_while(is_base64)).nth(MIN_LENGTH - 1).is_some()
 }
 
