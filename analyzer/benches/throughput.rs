@@ -131,11 +131,11 @@ fn to_json(image: &Image) -> Vec<u8> {
     for chunk in &image.chunks {
         for record in image.records(chunk) {
             let record = record.expect("a whole record");
-            let context = record.context.and_then(|id| image.tables.contexts.get(u64::from(id))).expect("a context");
+            let context = image.tables.whose(record.context, record.task);
             let shape = image.tables.shapes.get(u64::from(record.shape)).expect("its shape");
             let fields = Record::new(shape, &chunk.payload[record.values], &image.tables.strings);
             writer
-                .event(clock.ns(record.ticks), record.simulated, context, record.term, &fields)
+                .event(clock.ns(record.ticks), record.simulated, &context, record.term, &fields)
                 .expect("memory takes all");
         }
     }

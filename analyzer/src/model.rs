@@ -69,7 +69,8 @@ pub struct Trace {
     lines: OnceLock<EventLists>,
     has_terms: OnceLock<bool>,
     tables: Tables,
-    tasks: Vec<Task>,
+    /// Built on first use: most queries need no task's life.
+    tasks: OnceLock<Vec<Task>>,
     edges: Edges,
     /// Whether the clock of any file is corrected.
     is_corrected: bool,
@@ -289,7 +290,7 @@ impl Trace {
 
     /// A task's life.
     pub fn task(&self, task: TaskId) -> &Task {
-        &self.tasks[task.index()]
+        &self.tasks.get_or_init(|| build::lives(self))[task.index()]
     }
 
     /// The events of `task` in program order.

@@ -30,11 +30,15 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     if coverage.lost_for_all {
         gaps.push(Gap::everywhere("events of unknown peers were lost while recording"));
     }
-    if let Some(peers) = of(&|peer| coverage.peer(peer).lost) {
+    if coverage.lost
+        && let Some(peers) = of(&|peer| coverage.peer(peer).lost)
+    {
         let why = format!("events of {} were lost while recording", words.peers(&peers));
         gaps.push(Gap::of(peers, why));
     }
-    if let Some(peers) = of(&|peer| coverage.peer(peer).attached) {
+    if coverage.attached
+        && let Some(peers) = of(&|peer| coverage.peer(peer).attached)
+    {
         let why = format!("recording began after {} started; earlier events are unknown", words.peers(&peers));
         gaps.push(Gap::of(peers, why));
     }

@@ -7,17 +7,18 @@ use std::thread;
 
 use peerscope_format::shape::ResolvedShape;
 use peerscope_format::value::{FieldType, FromValue, Id, Term, Value, ValueRef};
-use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_format::vocabulary::{Kind, TaskBegin, TaskSpawn};
 use peerscope_format::wire::Context;
 use rustc_hash::FxHashMap;
 
 use super::columns::{Columns, Growing, MAX_SHAPES, Part};
 use super::edges::{Collector, Edge, Edges, Locks, in_order};
 use super::naming::End;
+use super::packed::BLOCK;
 use super::present::{self, Present};
 use super::{
-    Correction, Dense, Event, EventId, Events, LineId, PeerId, PeerScope, Scope, Seen, Source, SourceId, SourceShape,
-    Tables, Task, TaskId, Trace,
+    Correction, Dense, Event, EventId, LineId, PeerId, PeerScope, Scope, Seen, Source, SourceId, SourceShape, Tables,
+    Task, Trace,
 };
 
 /// Events are numbered with 32 bits, of which the last values have meanings of their own.
@@ -65,7 +66,7 @@ impl Draft {
             lines: OnceLock::new(),
             has_terms: OnceLock::new(),
             tables: Tables::default(),
-            tasks: Vec::new(),
+            tasks: OnceLock::new(),
             edges: Edges::default(),
             is_corrected: false,
         };
@@ -116,14 +117,22 @@ impl Draft {
         let test = id_of(context.test.as_ref()).map(|id| tables.tests.intern((), id));
         let cluster = id_of(context.cluster.as_ref()).map(|id| tables.clusters.intern((), id));
         let peer = id_of(context.peer.as_ref()).map(|id| tables.peers.intern(PeerScope { test, cluster }, id));
-        let task =
-            task.map(Id::Number).or_else(|| id_of(context.task.as_ref())).map(|id| tables.tasks.intern(source, id));
         let said_incarnation = match id_of(context.incarnation.as_ref()) {
             Some(Id::Number(number)) => Some(number),
             _ => None,
         };
         let incarnation = said_incarnation.unwrap_or(0);
-        self.task_lines.resize(tables.tasks.len(), None);
+        let says_incarnation = said_incarnation.is_some();
+        let scope =
+            Scope { source, test, cluster, peer, incarnation, says_incarnation, task: None, term: None, line: None };
+        self.with_task(scope, task.map(Id::Number).or_else(|| id_of(context.task.as_ref())))
+    }
+
+    /// `scope` with another task, and the line that follows from that.
+    pub(crate) fn with_task(&mut self, scope: Scope, task: Option<Id<'_>>) -> Scope {
+        let Scope { source, peer, incarnation, .. } = scope;
+        let task = task.map(|id| self.trace.tables.tasks.intern(source, id));
+        self.task_lines.resize(self.trace.tables.tasks.len(), None);
         let new_line = || {
             self.first_scopes.push(Default::default());
             LineId::from_index(self.first_scopes.len() - 1)
@@ -132,8 +141,7 @@ impl Draft {
             Some(task) => Some(*self.task_lines[task.index()].get_or_insert_with(new_line)),
             None => peer.map(|peer| *self.peer_lines.entry((source, peer, incarnation)).or_insert_with(new_line)),
         };
-        let says_incarnation = said_incarnation.is_some();
-        Scope { source, test, cluster, peer, incarnation, says_incarnation, task, term: None, line }
+        Scope { task, line, ..scope }
     }
 
     /// The row of `scope` with `term`.
@@ -174,13 +182,17 @@ impl Draft {
     /// told now and then how many are done, and ends it (`false`) where it says no.
     pub(crate) fn connect(&mut self, goes_on: &mut dyn FnMut(usize) -> bool) -> bool {
         self.trace.columns = std::mem::take(&mut self.growing).finish();
+        self.trace.line_count = std::mem::take(&mut self.first_scopes).len();
+        (self.other_scopes, self.task_lines) = Default::default();
         // The tables are taken out for the walk, which reads the events that stand beside them.
         let mut tables = std::mem::take(&mut self.trace.tables);
         let (mut signals, mut locks) = (Collector::default(), Locks::new(std::mem::take(&mut tables.locks)));
         let trace = &self.trace;
         let concerns: Vec<Concerns> = trace.shapes.iter().map(|shape| Concerns::of(&shape.resolved)).collect();
         let one_writer: Vec<bool> = trace.sources.iter().map(|source| source.header.one_writer).collect();
-        let line_of = |id: EventId| trace.event(id).line();
+        // Scopes are too large to stay in the CPU cache.
+        let lines: Vec<Option<LineId>> = trace.scopes.iter().map(|scope| scope.line).collect();
+        let line_of = |id: EventId| lines[trace.columns.scope(id) as usize];
         let file_order = |id: EventId| {
             let source = trace.event(id).source();
             one_writer[source.index()].then_some(source.0)
@@ -214,10 +226,11 @@ impl Draft {
             let of_locks = of_locks.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
             signals.zip(of_locks)
         });
-        let Some((signals, (locks, grants))) = done else { return false };
+        let Some((mut signals, (locks, grants))) = done else { return false };
         tables.locks = locks;
         self.trace.tables = tables;
-        self.edges = in_order([signals, grants].concat());
+        signals.extend(grants);
+        self.edges = in_order(signals);
         true
     }
 
@@ -229,9 +242,10 @@ impl Draft {
 
     /// Puts the events into `order`, and builds the indexes over it. Also returns how many edges the order contradicts.
     pub(crate) fn finish(self, order: Order) -> (Trace, u64) {
-        let Draft { mut trace, first_scopes, task_lines, edges, .. } = self;
+        let Draft { mut trace, edges, .. } = self;
         let (edges, contradicted) = match order {
             Order::Same => Edges::new(edges, |place| place),
+            Order::Moved(moved) if moved.is_empty() => Edges::new(edges, |place| place),
             Order::Moved(moved) => {
                 trace.columns = std::mem::take(&mut trace.columns).rearranged(&moved);
                 let places: FxHashMap<u32, u32> = moved.into_iter().map(|(place, old)| (old, place)).collect();
@@ -247,8 +261,6 @@ impl Draft {
         };
         trace.edges = edges;
         (trace.seen, trace.present) = seen(&trace);
-        trace.line_count = first_scopes.len();
-        trace.tasks = lives(&trace, &task_lines);
         (trace, contradicted)
     }
 }
@@ -280,13 +292,23 @@ fn walk<'t>(
     goes_on: &mut dyn FnMut(usize) -> bool,
     mut take_in: impl FnMut(Event<'t>),
 ) -> bool {
-    (0..trace.len()).step_by(BETWEEN_WORDS).all(|begin| {
-        let events = Events::new(trace, begin, trace.len().min(begin + BETWEEN_WORDS));
-        goes_on(begin) && {
-            events.filter(|event| wanted(event.shape_row() as usize)).for_each(&mut take_in);
-            true
+    let (mut scopes, mut shapes) = ([0; BLOCK], [0; BLOCK]);
+    for first in (0..trace.len()).step_by(BLOCK) {
+        if first.is_multiple_of(BETWEEN_WORDS) && !goes_on(first) {
+            return false;
         }
-    })
+        trace.columns.read_scopes(first / BLOCK, &mut scopes);
+        trace.columns.read_shapes(first / BLOCK, &mut shapes);
+        // A mask avoids an unpredictable branch per event.
+        let block = &shapes[..BLOCK.min(trace.len() - first)];
+        let mut mask = block.iter().rfold(0, |mask, shape| mask << 1 | u64::from(wanted(*shape as usize)));
+        while mask != 0 {
+            let at = mask.trailing_zeros() as usize;
+            mask &= mask - 1;
+            take_in(Event::read(trace, EventId::from_index(first + at), scopes[at] as u32, shapes[at] as u32));
+        }
+    }
+    true
 }
 
 /// What events of one shape can tell at all; the rest need not be decoded.
@@ -315,14 +337,13 @@ impl Concerns {
 }
 
 /// The lives of all tasks.
-fn lives(trace: &Trace, lines: &[Option<LineId>]) -> Vec<Task> {
-    let line = |task: TaskId| lines.get(task.index()).copied().flatten();
-    let mut tasks: Vec<Task> =
-        trace.tables.tasks.ids().map(|task| Task { line: line(task), ..Task::default() }).collect();
+pub(super) fn lives(trace: &Trace) -> Vec<Task> {
+    let mut tasks = vec![Task::default(); trace.tables.tasks.len()];
     let mut first_with_peer: Vec<Option<EventId>> = vec![None; tasks.len()];
     for (scope, seen) in trace.seen().filter(|(_, seen)| seen.events > 0) {
         let Some(task) = scope.task.map(Dense::index) else { continue };
         let life = &mut tasks[task];
+        life.line = scope.line;
         life.first = Some(life.first.map_or(seen.first, |first| first.min(seen.first)));
         life.last = life.last.max(Some(seen.last));
         let first = &mut first_with_peer[task];
@@ -334,10 +355,9 @@ fn lives(trace: &Trace, lines: &[Option<LineId>]) -> Vec<Task> {
         match event.kind() {
             Some(Kind::TaskSpawn) => note_spawn(trace, event, &mut tasks),
             Some(Kind::TaskBegin) => {
-                if let (Some(task), Body::TaskBegin(body)) = (event.task(), event.body()) {
+                if let Some(task) = event.task() {
                     let life = &mut tasks[task.index()];
                     life.begin = life.begin.or(Some(event.id()));
-                    life.daemon |= body.daemon.unwrap_or(false);
                 }
             }
             _ => {
@@ -347,11 +367,16 @@ fn lives(trace: &Trace, lines: &[Option<LineId>]) -> Vec<Task> {
             }
         }
     }
+    for event in trace.events_saying(&[Kind::TaskBegin], "daemon") {
+        if let (Some(task), Some(TaskBegin { daemon: Some(true), .. })) = (event.task(), event.typed()) {
+            tasks[task.index()].daemon = true;
+        }
+    }
     tasks
 }
 
 fn note_spawn(trace: &Trace, event: Event<'_>, tasks: &mut [Task]) {
-    let Body::TaskSpawn(body) = event.body() else { return };
+    let Some(body) = event.typed::<TaskSpawn<'_>>() else { return };
     let Some(child) = body.child.and_then(|id| trace.task_of(event, id)) else { return };
     let life = &mut tasks[child.index()];
     if life.spawn.is_none() {

@@ -230,12 +230,4 @@ impl Part {
         self.place.push(u64::from(shape) << OFFSET_BITS | self.values.len() as u64);
         self.values.extend_from_slice(values);
     }
-
-    /// Leaves out all but the first `len` events.
-    pub(crate) fn truncate(&mut self, len: usize) {
-        self.values.truncate(self.offset(len));
-        self.ts.truncate(len);
-        self.simulated.truncate(len);
-        self.place.truncate(len);
-    }
 }

@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 
 use rustc_hash::FxHashMap;
 
-use super::{Event, EventId, LineId, LockId, Stacks};
+use super::{Dense, Event, EventId, LineId, LockId, Stacks};
 
 /// What an event does to a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,14 +36,19 @@ pub(crate) fn granted(outcome: Option<&str>) -> bool {
 struct Grant {
     lock: LockId,
     shared: bool,
-    /// Its number. Without it, it is known by its place in a file of one writer.
-    seq: Option<u64>,
+    /// Whether `seq` is known. If not, its place in a file of one writer orders it. An `Option` would take 8 bytes more.
+    numbered: bool,
+    seq: u64,
     begin: EventId,
     /// Its release; its begin as long as none is known, for whoever comes later follows at least that.
     end: EventId,
 }
 
 impl Grant {
+    fn seq(&self) -> Option<u64> {
+        self.numbered.then_some(self.seq)
+    }
+
     fn is_open(&self) -> bool {
         self.end == self.begin
     }
@@ -57,6 +62,9 @@ const FARTHEST: usize = 1024;
 pub(super) struct Grants {
     /// In the order in which they passed by.
     all: Vec<Grant>,
+    /// By lock: the row and line of its latest grant, while that is open. It enters the maps below only if the lock's next
+    /// event is not its release, which is rare.
+    latest: Vec<Option<(u32, Option<LineId>)>>,
     /// Ends that name a grant which had not passed by.
     ends: FxHashMap<(LockId, u64), EventId>,
     /// By number: places in `all` of grants whose end has not passed by.
@@ -71,6 +79,9 @@ pub(super) struct Grants {
 impl Grants {
     pub(super) fn take_in(&mut self, event: Event<'_>, lock: LockId, step: LockStep) {
         let one_writer = event.trace().source(event.source()).header.one_writer;
+        if self.latest.len() <= lock.index() {
+            self.latest.resize(lock.index() + 1, None);
+        }
         match step {
             LockStep::Acquire { seq, shared } => self.begin(event, lock, seq, shared, one_writer),
             LockStep::Upgrade { seq } => {
@@ -89,11 +100,17 @@ impl Grants {
         if seq.is_none() && !one_writer {
             return;
         }
-        let row = self.all.len() as u32;
-        self.all.push(Grant { lock, shared, seq, begin: event.id(), end: event.id() });
-        self.by_seq.extend(seq.map(|seq| ((lock, seq), row)));
+        self.index_latest(lock, one_writer);
+        self.latest[lock.index()] = Some((self.all.len() as u32, event.line()));
+        let (numbered, seq) = (seq.is_some(), seq.unwrap_or(0));
+        self.all.push(Grant { lock, shared, numbered, seq, begin: event.id(), end: event.id() });
+    }
+
+    fn index_latest(&mut self, lock: LockId, one_writer: bool) {
+        let Some((row, line)) = self.latest[lock.index()].take() else { return };
+        self.by_seq.extend(self.all[row as usize].seq().map(|seq| ((lock, seq), row)));
         let all = &self.all;
-        self.open.push((event.line(), lock), row);
+        self.open.push((line, lock), row);
         if one_writer {
             let open = self.open_in_file.entry(lock).or_default();
             while open.pop_front_if(|row| !all[*row as usize].is_open()).is_some() {}
@@ -103,9 +120,16 @@ impl Grants {
 
     /// Ends the hold that `seq` names; without `seq`, the line's own youngest, or the oldest in a file of one writer.
     fn end(&mut self, event: Event<'_>, lock: LockId, seq: Option<u64>, one_writer: bool) {
+        let is_named =
+            |row: u32, line| if seq.is_some() { self.all[row as usize].seq() == seq } else { line == event.line() };
+        if let Some((row, _)) = self.latest[lock.index()].take_if(|(row, line)| is_named(*row, *line)) {
+            self.all[row as usize].end = event.id();
+            return;
+        }
+        self.index_latest(lock, one_writer);
         let all = &mut self.all;
         let named = seq.and_then(|seq| self.by_seq.remove(&(lock, seq))).filter(|row| all[*row as usize].is_open());
-        let unnamed = |row: &u32| seq.is_none() || all[*row as usize].seq.is_none();
+        let unnamed = |row: &u32| seq.is_none() || !all[*row as usize].numbered;
         let row = named.or_else(|| self.open.top((event.line(), lock), |row| all[row].is_open()).filter(unnamed));
         let row = row.or_else(|| {
             let open = self.open_in_file.get_mut(&lock)?;
@@ -117,7 +141,7 @@ impl Grants {
                 let grant = &mut all[row as usize];
                 grant.end = event.id();
                 // It went by another number than its release says.
-                if let Some(own) = grant.seq.filter(|own| Some(*own) != seq) {
+                if let Some(own) = grant.seq().filter(|own| Some(*own) != seq) {
                     self.by_seq.remove(&(lock, own));
                 }
                 self.open.top((event.line(), lock), |row| all[row].is_open());
@@ -136,9 +160,9 @@ impl Grants {
         line_of: impl Fn(EventId) -> Option<LineId>,
         add: &mut impl FnMut(EventId, EventId) -> bool,
     ) {
-        let Grants { mut all, ends, .. } = self;
+        let Grants { mut all, ends, latest, .. } = self;
         for grant in all.iter_mut().filter(|grant| grant.is_open()) {
-            let end = grant.seq.and_then(|seq| ends.get(&(grant.lock, seq)));
+            let end = grant.seq().and_then(|seq| ends.get(&(grant.lock, seq)));
             grant.end = end.copied().unwrap_or(grant.end);
         }
         let mut follow = |earlier: &Grant, later: &Grant| {
@@ -152,26 +176,37 @@ impl Grants {
                 add(earlier.begin, later.begin);
             }
         };
-        all.sort_by_key(|grant| grant.lock);
-        let mut readers: Vec<Grant> = Vec::new();
-        for grants in all.chunk_by_mut(|one, other| one.lock == other.lock) {
-            // Some without a number: then the order of the file is the only one of all of them.
-            if grants.iter().all(|grant| grant.seq.is_some()) {
-                grants.sort_by_key(|grant| grant.seq);
+        order_by_seq(&mut all, latest.len());
+        // By lock: its last exclusive grant, and the shared ones since.
+        let mut earlier: Vec<(Option<&Grant>, Vec<&Grant>)> = vec![(None, Vec::new()); latest.len()];
+        for grant in &all {
+            let (exclusive, readers) = &mut earlier[grant.lock.index()];
+            if let Some(exclusive) = exclusive {
+                follow(exclusive, grant);
             }
-            readers.clear();
-            let mut excluding: Option<Grant> = None;
-            for grant in &*grants {
-                if let Some(earlier) = &excluding {
-                    follow(earlier, grant);
-                }
-                if grant.shared {
-                    readers.push(*grant);
-                } else {
-                    readers.drain(..).for_each(|reader| follow(&reader, grant));
-                    excluding = Some(*grant);
-                }
+            if grant.shared {
+                readers.push(grant);
+            } else {
+                readers.drain(..).for_each(|reader| follow(reader, grant));
+                *exclusive = Some(grant);
             }
         }
+    }
+}
+
+/// Orders each lock's grants by number; if one has none, they keep the file's order. Usually nothing has to move.
+fn order_by_seq(grants: &mut [Grant], locks: usize) {
+    let (mut last, mut numbered, mut unordered) = (vec![0; locks], vec![true; locks], vec![false; locks]);
+    for grant in &*grants {
+        let lock = grant.lock.index();
+        numbered[lock] &= grant.numbered;
+        unordered[lock] |= std::mem::replace(&mut last[lock], grant.seq) > grant.seq;
+    }
+    if (0..locks).any(|lock| numbered[lock] && unordered[lock]) {
+        grants.sort_by_key(|grant| grant.lock);
+        let by_lock = grants.chunk_by_mut(|one, other| one.lock == other.lock);
+        by_lock
+            .filter(|grants| numbered[grants[0].lock.index()])
+            .for_each(|grants| grants.sort_by_key(|grant| grant.seq));
     }
 }

@@ -16,7 +16,9 @@ pub struct Table<I, S> {
     rows: Vec<Row<S>>,
     /// By row, up to the last named one: its name in `texts`.
     names: Vec<Option<u32>>,
-    /// By scope: ids that an emitter counts up, which are most.
+    /// Ids that an emitter counts up, which are most: those in the scope of the first row, which is usually the only one.
+    first_counted: Counted,
+    /// The same for the other scopes.
     counted: FxHashMap<S, Counted>,
     /// All other ids.
     by_key: FxHashMap<(S, OwnedId), u32>,
@@ -55,10 +57,15 @@ impl Counted {
 /// An [`Id`] whose text stands in the table's own store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum OwnedId {
-    Number(u64),
-    Negative(i64),
+    Number(Unaligned<u64>),
+    Negative(Unaligned<i64>),
     Text(u32),
 }
+
+/// Saves the padding of a [`Row`], a third of its size.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[repr(C, packed(4))]
+struct Unaligned<T: Copy>(T);
 
 #[derive(Clone, Debug, Default)]
 struct Texts {
@@ -71,6 +78,7 @@ impl<I, S> Default for Table<I, S> {
         Table {
             rows: Vec::new(),
             names: Vec::new(),
+            first_counted: Counted::default(),
             counted: FxHashMap::default(),
             by_key: FxHashMap::default(),
             texts: Texts::default(),
@@ -100,14 +108,18 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
     pub fn get(&self, scope: S, id: Id<'_>) -> Option<I> {
         let id = match id {
             Id::Number(number) => {
-                let counted = self.counted.get(&scope);
+                let counted = if self.rows.first()?.scope == scope {
+                    Some(&self.first_counted)
+                } else {
+                    self.counted.get(&scope)
+                };
                 if let Some(&after @ 1..) = counted.and_then(|counted| counted.rows.get(usize::try_from(number).ok()?))
                 {
                     return Some(I::from_index(after as usize - 1));
                 }
-                OwnedId::Number(number)
+                OwnedId::Number(Unaligned(number))
             }
-            Id::Negative(number) => OwnedId::Negative(number),
+            Id::Negative(number) => OwnedId::Negative(Unaligned(number)),
             Id::Text(text) => OwnedId::Text(*self.texts.places.get(text)?),
         };
         self.by_key.get(&(scope, id)).map(|place| I::from_index(*place as usize))
@@ -121,8 +133,8 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
     /// The id that the emitter gave it.
     pub fn id(&self, thing: I) -> Id<'_> {
         match self.rows[thing.index()].id {
-            OwnedId::Number(number) => Id::Number(number),
-            OwnedId::Negative(number) => Id::Negative(number),
+            OwnedId::Number(Unaligned(number)) => Id::Number(number),
+            OwnedId::Negative(Unaligned(number)) => Id::Negative(number),
             OwnedId::Text(place) => Id::Text(&self.texts.all[place as usize]),
         }
     }
@@ -153,13 +165,14 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
     fn add(&mut self, scope: S, id: Id<'_>) -> I {
         let place = self.rows.len() as u32;
         let id = match id {
-            Id::Number(number) => OwnedId::Number(number),
-            Id::Negative(number) => OwnedId::Negative(number),
+            Id::Number(number) => OwnedId::Number(Unaligned(number)),
+            Id::Negative(number) => OwnedId::Negative(Unaligned(number)),
             Id::Text(text) => OwnedId::Text(self.texts.intern(text)),
         };
         self.rows.push(Row { scope, id });
         let counted = match id {
-            OwnedId::Number(number) => self.counted.entry(scope).or_default().add(number, place),
+            OwnedId::Number(number) if self.rows[0].scope == scope => self.first_counted.add(number.0, place),
+            OwnedId::Number(Unaligned(number)) => self.counted.entry(scope).or_default().add(number, place),
             _ => false,
         };
         if !counted {

@@ -1,19 +1,18 @@
-//! Decoding chunks: two threads walk their records, and one hands on what they found in the order of the chunks. What
-//! comes out is the same on any number of cores.
+//! Decodes chunks on a second thread, in batches that fit the CPU cache.
 
 use std::sync::mpsc;
 use std::thread;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
-use peerscope_format::wire::{Clock, EventChunk, RawRecord, Records, Tables};
+use peerscope_format::wire::{Clock, EventChunk, Problem, ProblemKind, RawRecord, Records, Tables};
 
 use crate::model::Part;
 
-/// Of so many chunks the first thread decodes one: it has to gather them all besides, which is half the work.
-const SHARE: usize = 3;
-/// How many decoded chunks of the second thread may wait for the first.
-const CHUNKS_AHEAD: usize = 4;
+/// The most events in a batch, if chunks may be split.
+const BATCH: usize = 4096;
+/// How many decoded batches may wait for the consumer.
+const BATCHES_AHEAD: usize = 4;
 
 /// What is the same for all chunks of an image.
 pub(super) struct Decoder<'i> {
@@ -23,9 +22,13 @@ pub(super) struct Decoder<'i> {
     pub(super) tables: &'i Tables,
     /// By id: the row of each shape in the draft, if it got one.
     pub(super) shapes: Vec<Option<u32>>,
+    /// Whether a chunk may become several batches. Chunks that overlap in time are merged whole.
+    pub(super) splits: bool,
+    /// How many more events the trace can number.
+    pub(super) room: usize,
 }
 
-/// What one chunk holds.
+/// A batch: a chunk or a part of one.
 #[derive(Default)]
 pub(super) struct Decoded {
     /// Its events.
@@ -33,7 +36,9 @@ pub(super) struct Decoded {
     /// Whose they are, in turn.
     pub(super) runs: Vec<Run>,
     /// Where in the chunk it can be read no further, and why.
-    pub(super) broken: Option<(usize, String)>,
+    pub(super) broken: Option<Problem>,
+    /// How many bytes of the chunk it covers.
+    pub(super) bytes: usize,
     /// Whether it says that the process ended.
     pub(super) ended: bool,
 }
@@ -54,55 +59,48 @@ pub(super) struct Run {
 const NO_ROOM: &str = "the trace has too many events or event layouts";
 
 impl Decoder<'_> {
-    /// Decodes `chunks` and hands them on in their order, until `take` says no.
-    pub(super) fn each(&self, chunks: Vec<EventChunk>, mut take: impl FnMut(EventChunk, Decoded) -> bool) {
-        let (mut own, mut others) = (Vec::new(), Vec::new());
-        for (number, chunk) in chunks.into_iter().enumerate() {
-            if number.is_multiple_of(SHARE) { own.push(chunk) } else { others.push(chunk) }
-        }
-        let with_events = |chunk: EventChunk| {
-            let decoded = self.chunk(&chunk);
-            (chunk, decoded)
-        };
+    /// Passes the batches of `chunks` to `take` in order, each with the index of its chunk, until it returns `false`.
+    pub(super) fn each(mut self, chunks: Vec<EventChunk>, mut take: impl FnMut(usize, Decoded) -> bool) {
         thread::scope(|scope| {
-            let (send, decoded) = mpsc::sync_channel(CHUNKS_AHEAD);
-            if others.is_empty() {
-                drop(send);
-            } else {
-                // Once nobody takes them any more, it ends.
-                scope.spawn(move || others.into_iter().map(with_events).all(|chunk| send.send(chunk).is_ok()));
-            }
-            for chunk in own {
-                let (chunk, events) = with_events(chunk);
-                // A thread that panicked sends no more; the scope passes that on.
-                let mut next = decoded.iter().take(SHARE - 1);
-                if !take(chunk, events) || !next.all(|(chunk, events)| take(chunk, events)) {
-                    break;
-                }
-            }
+            let (sender, batches) = mpsc::sync_channel(BATCHES_AHEAD);
+            scope.spawn(move || {
+                let mut chunks = chunks.into_iter().enumerate();
+                chunks.all(|(index, chunk)| self.chunk(&chunk, &|batch| sender.send((index, batch)).is_ok()))
+            });
+            // Dropping the receiver stops the thread. If that panics, the scope propagates it.
+            batches.into_iter().all(|(index, batch)| take(index, batch));
         });
     }
 
-    fn chunk(&self, chunk: &EventChunk) -> Decoded {
-        let mut found = Decoded { part: Part::with_room(chunk.payload.len()), ..Decoded::default() };
+    /// Returns `false` as soon as `send` does.
+    fn chunk(&mut self, chunk: &EventChunk, send: &dyn Fn(Decoded) -> bool) -> bool {
+        let capacity = chunk.payload.len().min(8 * BATCH);
+        let empty = || Decoded { part: Part::with_room(capacity), ..Decoded::default() };
+        let (mut batch, mut start) = (empty(), 0);
         let mut records = Records::new(&chunk.payload, chunk.base_ticks, self.tables);
-        found.broken = loop {
+        let broken = loop {
             let at = records.position();
-            match records.next() {
-                None => break None,
-                Some(Err(error)) => break Some((at, error.to_string())),
-                Some(Ok(record)) => {
-                    found.ended |= self.ends(record.shape);
-                    let Some(shape) = self.shapes.get(record.shape as usize).copied().flatten() else {
-                        break Some((at, NO_ROOM.to_owned()));
-                    };
-                    let values = &chunk.payload[record.values.clone()];
-                    found.part.push(self.clock.ns(record.ticks), record.simulated, shape, values);
-                    found.note_head(&record);
+            if self.splits && batch.part.len() == BATCH {
+                if !send(Decoded { bytes: at - start, ..batch }) {
+                    return false;
                 }
+                (batch, start) = (empty(), at);
             }
+            let record = match records.next() {
+                None => break None,
+                Some(Err(error)) => break Some(corrupt(chunk, at, &error.to_string())),
+                Some(Ok(record)) => record,
+            };
+            batch.ended |= self.ends(record.shape);
+            let (Some(Some(shape)), 1..) = (self.shapes.get(record.shape as usize), self.room) else {
+                break Some(corrupt(chunk, at, NO_ROOM));
+            };
+            self.room -= 1;
+            let values = &chunk.payload[record.values.clone()];
+            batch.part.push(self.clock.ns(record.ticks), record.simulated, *shape, values);
+            batch.note_head(&record);
         };
-        found
+        send(Decoded { broken, bytes: chunk.payload.len() - start, ..batch })
     }
 
     fn ends(&self, shape: u32) -> bool {
@@ -118,79 +116,64 @@ impl Decoded {
             _ => self.runs.push(Run { context, task, term, count: 1 }),
         }
     }
+}
 
-    /// Leaves out what there is no `room` for; `chunk` and `tables` are what it was decoded from.
-    pub(super) fn cut(&mut self, room: usize, chunk: &EventChunk, tables: &Tables) {
-        if self.part.len() <= room {
-            return;
-        }
-        self.part.truncate(room);
-        let mut left = room;
-        for run in &mut self.runs {
-            run.count = run.count.min(left);
-            left -= run.count;
-        }
-        self.runs.retain(|run| run.count > 0);
-        let mut records = Records::new(&chunk.payload, chunk.base_ticks, tables);
-        records.by_ref().take(room).for_each(drop);
-        self.broken = Some((records.position(), NO_ROOM.to_owned()));
-    }
+/// That a chunk cannot be read from `at` on.
+pub(super) fn corrupt(chunk: &EventChunk, at: usize, why: &str) -> Problem {
+    let left = chunk.payload.len() - at;
+    let detail = format!("{why}; skipped the last {left} bytes of an event chunk");
+    Problem { kind: ProblemKind::Corrupt, offset: chunk.offset + at as u64, detail }
 }
 
 #[cfg(test)]
 mod tests {
+    use peerscope_format::wire::Image;
+
     use super::*;
     use crate::testing::synthetic::lab;
 
-    /// The decoder of a trace of several chunks, with what it hands on.
-    fn decode(take: impl FnMut(EventChunk, Decoded) -> bool) -> (Vec<u64>, usize) {
-        let image = lab(900_000);
+    /// The first `wanted` batches.
+    fn decode(image: &Image, splits: bool, room: usize, wanted: usize) -> Vec<(usize, Decoded)> {
         let shapes = (0..image.tables.shapes.len() as u32).map(Some).collect();
-        let bases = image.chunks.iter().map(|chunk| chunk.base_ticks).collect();
-        let events = image.chunks.iter().map(|chunk| image.records(chunk).count()).sum();
-        Decoder { clock: image.clock(), tables: &image.tables, shapes }.each(image.chunks.clone(), take);
-        (bases, events)
-    }
-
-    #[test]
-    fn chunks_come_in_their_order_and_with_all_their_events() {
-        let (mut bases, mut events, mut heads) = (Vec::new(), 0, 0);
-        let all = decode(|chunk, decoded| {
-            bases.push(chunk.base_ticks);
-            events += decoded.part.len();
-            heads += decoded.runs.iter().map(|run| run.count).sum::<usize>();
-            assert_eq!(decoded.broken, None);
-            true
+        let mut batches = Vec::new();
+        let decoder = Decoder { clock: image.clock(), tables: &image.tables, shapes, splits, room };
+        decoder.each(image.chunks.clone(), |index, batch| {
+            batches.push((index, batch));
+            batches.len() < wanted
         });
-        assert!(bases.len() > 2 * SHARE, "{} chunks", bases.len());
-        assert_eq!((bases, events), all);
-        assert_eq!(heads, events);
+        batches
     }
 
     #[test]
-    fn it_ends_where_nobody_wants_more() {
-        for wanted in 1..=SHARE + 1 {
-            let mut taken = 0;
-            decode(|_, _| {
-                taken += 1;
-                taken < wanted
-            });
-            assert_eq!(taken, wanted);
+    fn batches_cover_all_chunks_in_order() {
+        let mut image = lab(2 * BATCH as u64);
+        let chunk = image.chunks[0].clone();
+        let times: Vec<_> = image.records(&chunk).map(|record| record.expect("a valid record").ticks).collect();
+        image.chunks.push(chunk.clone());
+        for (splits, indexes) in [(false, &[0, 1][..]), (true, &[0, 0, 0, 1, 1, 1])] {
+            let (found, batches): (Vec<_>, Vec<_>) = decode(&image, splits, usize::MAX, usize::MAX).into_iter().unzip();
+            assert_eq!(found, indexes);
+            assert!(batches.iter().flat_map(|batch| batch.part.times()).eq(&times.repeat(2)));
+            assert_eq!(batches.iter().map(|batch| batch.bytes).sum::<usize>(), 2 * chunk.payload.len());
+            for batch in batches {
+                assert_eq!((batch.runs.iter().map(|run| run.count).sum(), batch.broken), (batch.part.len(), None));
+            }
         }
     }
 
     #[test]
-    fn what_there_is_no_room_for_is_cut_off_and_said() {
+    fn the_consumer_can_stop_decoding() {
+        let image = lab(((BATCHES_AHEAD + 3) * BATCH) as u64);
+        assert_eq!(decode(&image, true, usize::MAX, 1).len(), 1);
+    }
+
+    #[test]
+    fn events_beyond_the_limit_are_reported() {
         let image = lab(100);
-        let shapes = (0..image.tables.shapes.len() as u32).map(Some).collect();
-        let decoder = Decoder { clock: image.clock(), tables: &image.tables, shapes };
         let chunk = &image.chunks[0];
-        let mut decoded = decoder.chunk(chunk);
-        decoded.cut(decoded.part.len(), chunk, &image.tables);
-        assert_eq!(decoded.broken, None);
-        decoded.cut(7, chunk, &image.tables);
-        let end = image.records(chunk).nth(6).expect("a record").expect("a whole one").values.end;
-        assert_eq!(decoded.broken, Some((end, NO_ROOM.to_owned())));
-        assert_eq!((decoded.part.len(), decoded.runs.iter().map(|run| run.count).sum()), (7, 7_usize));
+        assert_eq!(decode(&image, true, image.records(chunk).count(), 1)[0].1.broken, None);
+        let (_, batch) = decode(&image, true, 7, 1).remove(0);
+        let end = image.records(chunk).nth(6).expect("a record").expect("a valid record").values.end;
+        assert_eq!((batch.part.len(), batch.broken), (7, Some(corrupt(chunk, end, NO_ROOM))));
     }
 }

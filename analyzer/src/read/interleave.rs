@@ -17,8 +17,6 @@ pub(super) struct Interleave {
     free: Vec<u32>,
     /// When the next event of each open chunk was, the chunk's number, and its place in `open`.
     heads: BinaryHeap<Reverse<(u64, u32, u32)>>,
-    /// How many events are still to be taken in.
-    pending: usize,
 }
 
 struct Open {
@@ -31,15 +29,9 @@ struct Open {
 }
 
 impl Interleave {
-    /// How many events are open.
-    pub(super) fn pending(&self) -> usize {
-        self.pending
-    }
-
     /// Opens the chunk with this number; `scopes` says how many of its events have which scope, in turn.
     pub(super) fn open(&mut self, number: u32, part: Part, scopes: &[(u32, usize)]) {
         let Some(first) = part.times().first().copied() else { return };
-        self.pending += part.len();
         let mut end = 0;
         let scopes = scopes.iter().map(|(scope, count)| {
             end += count;
@@ -65,7 +57,6 @@ impl Interleave {
             let other = self.heads.peek().map(|Reverse((ts, number, _))| (*ts, *number));
             let is_next = |ts: &&u64| is_due(**ts) && other.is_none_or(|other| (**ts, number) < other);
             let end = open.next + open.part.times()[open.next..].iter().take_while(is_next).count();
-            self.pending -= end - open.next;
             while open.next < end {
                 let (scope_end, scope) = open.scopes[open.scope];
                 let stretch = open.next..end.min(scope_end);
@@ -114,7 +105,6 @@ mod tests {
                 });
             }
             prop_assert_eq!(taken, sorted);
-            prop_assert_eq!(interleave.pending(), 0);
         }
     }
 }

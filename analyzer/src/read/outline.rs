@@ -16,8 +16,9 @@ use peerscope_format::wire::{
 use rustc_hash::FxHashMap;
 
 use self::density::Density;
+use super::decode::corrupt;
 use super::progress::Progress;
-use super::scan::{Scan, corrupt};
+use super::scan::Scan;
 use super::{ProblemKind, Reading, Unread};
 use crate::parallel;
 

@@ -1,13 +1,11 @@
 //! Taking in the events of images, chunk by chunk.
 
-use std::collections::hash_map::Entry;
 use std::ops::Range;
 
 use peerscope_format::header::{StopReason, Stopped};
-use peerscope_format::value::Term;
+use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::{self, Context, EventChunk, Tables};
-use rustc_hash::FxHashMap;
 
 use super::align::align;
 use super::decode::{Decoder, Run};
@@ -15,10 +13,10 @@ use super::interleave::Interleave;
 use super::merge::{merge, settle};
 use super::progress::{Progress, Stage};
 use super::{Problem, ProblemKind, Reading, Unread, gaps, lives, runs};
-use crate::model::{Correction, Draft, Order, Scope, Source, SourceId};
+use crate::model::{Correction, Draft, Order, Source, SourceId};
 
 /// Most tasks are short-lived, so a table of all writers would mostly cause cache misses.
-const MAX_CACHED_WRITERS: usize = 3_500;
+const CACHED_WRITERS: usize = 1024;
 
 /// Events taken in so far.
 pub(super) struct Scan {
@@ -36,14 +34,17 @@ pub(super) struct Scan {
 struct Rows<'i> {
     source: SourceId,
     tables: &'i Tables,
-    /// A cache, by context and task.
-    writers: FxHashMap<(Option<u32>, Option<u64>), Writer>,
+    /// A direct-mapped cache, by context and task.
+    writers: Vec<Option<Writer>>,
+    /// By context: the row of any of its scopes, so that its names are looked up only once.
+    contexts: Vec<Option<u32>>,
 }
 
+#[derive(Clone, Copy)]
 struct Writer {
-    scope: Scope,
-    /// The term that its last events had, and their row.
-    term: Option<Term>,
+    context: Option<u32>,
+    task: Option<u64>,
+    /// The row of its latest events.
     row: u32,
 }
 
@@ -86,8 +87,10 @@ impl Scan {
         self.problems.extend(problems.into_iter().map(|problem| of_file(source, problem)));
         let is_rare = |kind: Option<Kind>| matches!(kind, None | Some(Kind::Lost));
         self.has_rare |= tables.shapes.iter().any(|(_, shape)| is_rare(shape.kind));
-        let mut rows = Rows { source, tables, writers: FxHashMap::default() };
-        let decoder = Decoder { clock, tables, shapes: self.shapes(source, tables) };
+        let mut rows =
+            Rows { source, tables, writers: vec![None; CACHED_WRITERS], contexts: vec![None; tables.contexts.len()] };
+        let decoder =
+            Decoder { clock, tables, shapes: self.shapes(source, tables), splits: one_writer, room: self.draft.room() };
         let (first, mut ended, mut broken) = (self.draft.len() as u32, false, Vec::new());
         // One writer's chunks follow one another; those of several overlap, and are opened in the order of their begins.
         let mut numbered: Vec<(u32, EventChunk)> = (0..).zip(chunks).collect();
@@ -100,20 +103,19 @@ impl Scan {
             begins.last_mut().into_iter().for_each(|(_, next)| *next = Some(clock.ns(chunk.base_ticks)));
             begins.push((*number, None));
         }
-        let (mut begins, mut interleave) = (begins.into_iter(), Interleave::default());
-        decoder.each(numbered.into_iter().map(|(_, chunk)| chunk).collect(), |chunk, mut decoded| {
+        let mut interleave = Interleave::default();
+        decoder.each(numbered.into_iter().map(|(_, chunk)| chunk).collect(), |index, decoded| {
             if progress.is_stopped() {
                 return false;
             }
-            decoded.cut(self.draft.room() - interleave.pending(), &chunk, tables);
             let scopes: Vec<_> = decoded.runs.iter().map(|run| (rows.row(&mut self.draft, run), run.count)).collect();
-            let (number, next) = begins.next().unwrap_or_default();
+            let (number, next) = begins[index];
             interleave.open(number, decoded.part, &scopes);
             let until = next.filter(|_| !one_writer);
             interleave.take_before(until, |part, events, scope| self.draft.append(source, part, events, scope));
             ended |= decoded.ended;
-            progress.advance(chunk.payload.len() as u64);
-            broken.extend(decoded.broken.map(|(at, why)| corrupt(&chunk, at, &why)));
+            progress.advance(decoded.bytes as u64);
+            broken.extend(decoded.broken);
             true
         });
         if progress.is_stopped() {
@@ -181,13 +183,6 @@ impl Scan {
     }
 }
 
-/// That a chunk cannot be read from `at` on.
-pub(super) fn corrupt(chunk: &EventChunk, at: usize, why: &str) -> wire::Problem {
-    let left = chunk.payload.len() - at;
-    let detail = format!("{why}; skipped the last {left} bytes of an event chunk");
-    wire::Problem { kind: wire::ProblemKind::Corrupt, offset: chunk.offset + at as u64, detail }
-}
-
 fn of_file(source: SourceId, problem: wire::Problem) -> Problem {
     let wire::Problem { kind, offset, detail } = problem;
     Problem { source: Some(source), kind: kind.into(), offset: Some(offset), detail }
@@ -197,21 +192,25 @@ impl Rows<'_> {
     /// The row of the events of `run`.
     fn row(&mut self, draft: &mut Draft, run: &Run) -> u32 {
         let Run { context, task, term, .. } = *run;
-        if self.writers.len() == MAX_CACHED_WRITERS {
-            self.writers.clear();
-        }
+        let slot = task.unwrap_or(0).wrapping_add(u64::from(context.unwrap_or(0)) * 97) as usize % CACHED_WRITERS;
+        let scopes = draft.trace().scopes();
         // Tasks take turns with every event or two, while terms hardly change.
-        let writer = match self.writers.entry((context, task)) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => {
-                let context = context.and_then(|id| self.tables.contexts.get(id.into()));
-                let scope = draft.resolve(self.source, context.unwrap_or(&Context::default()), task);
-                new.insert(Writer { row: draft.scope(&scope, term), scope, term })
-            }
+        let scope = match self.writers[slot].filter(|writer| (writer.context, writer.task) == (context, task)) {
+            Some(Writer { row, .. }) if scopes[row as usize].term == term => return row,
+            Some(Writer { row, .. }) => scopes[row as usize],
+            None => match context.and_then(|id| self.contexts[id as usize]).zip(task) {
+                Some((row, task)) => draft.with_task(scopes[row as usize], Some(Id::Number(task))),
+                None => {
+                    let context = context.and_then(|id| self.tables.contexts.get(id.into()));
+                    draft.resolve(self.source, context.unwrap_or(&Context::default()), task)
+                }
+            },
         };
-        if writer.term != term {
-            (writer.term, writer.row) = (term, draft.scope(&writer.scope, term));
+        let row = draft.scope(&scope, term);
+        self.writers[slot] = Some(Writer { context, task, row });
+        if let Some(id) = context {
+            self.contexts[id as usize] = Some(row);
         }
-        writer.row
+        row
     }
 }

@@ -4,7 +4,7 @@ use std::fs;
 
 use peerscope_format::header::TraceHeader;
 use peerscope_format::shape::{Encoding, Field, Shape};
-use peerscope_format::value::Value;
+use peerscope_format::value::{Id, Term, Value};
 use peerscope_format::varint::put_u64;
 use peerscope_format::wire::{Context, EventChunk, EventHead, Image, ImageBuilder, put_context, put_head};
 
@@ -248,4 +248,32 @@ fn tasks_keep_their_scopes_and_locks_while_thousands_of_others_run() {
     assert_eq!((trace.scopes().len(), trace.line_count()), (tasks.len(), tasks.len()));
     let last: Vec<_> = trace.events().skip(trace.len() - 2).map(|event| event.id()).collect();
     assert!(Order::new(&trace).before(last[0], last[1]));
+}
+
+#[test]
+fn many_short_tasks_share_contexts_and_keep_their_identity() {
+    const TASKS: u64 = 1500;
+    // Each task returns after it has left the reader's cache, on another peer and in another term. Some events have no task.
+    let head = |ts: u64| ((!ts.is_multiple_of(7)).then_some(ts % TASKS), (ts / 5 + ts / TASKS) % 3, ts / 400);
+    let line = |ts: u64| {
+        let (task, peer, term) = head(ts);
+        let task = task.map_or(String::new(), |task| format!(r#""task":{task},"#));
+        format!(r#"{{"ts":{ts},{task}"peer":{peer},"term":{term},"kind":"log"}}"#)
+    };
+    let mut lines: Vec<_> = (0..2 * TASKS).map(line).collect();
+    // Lines that are out of order are encoded a second time.
+    for swapped in [1, 2] {
+        lines.swap(1, swapped);
+        let text = lines.join("\n");
+        let (image, _) = peerscope_format::json::read(&mut text.as_bytes()).expect("valid lines");
+        assert!(image.tables.contexts.len() < TASKS as usize);
+        let (trace, _) = from_images([("tasks".to_owned(), image)]);
+        assert_eq!(trace.len(), lines.len());
+        for event in trace.events() {
+            let (task, peer, term) = head(event.ts());
+            assert_eq!(event.task().map(|task| trace.tasks().id(task)), task.map(Id::Number));
+            assert_eq!(event.peer().map(|peer| trace.peers().id(peer)), Some(Id::Number(peer)));
+            assert_eq!(event.term(), Some(Term(term)));
+        }
+    }
 }

@@ -153,10 +153,10 @@ impl Lab {
         let fields = fields.map(|(name, encoding)| Field { name: name.into(), encoding }).collect();
         let shape = self.builder.shape(&Shape { kind: kind.into(), fields });
         let context = Context { peer: Some(Value::U64(peer)), task: Some(Value::U64(task)), ..Context::default() };
-        let context = self.builder.context(&context);
+        let writer = self.builder.writer(&context);
         self.now += 700;
         self.count += 1;
-        let pushed = self.builder.push(self.now, context, Some(Term(self.term)), shape, values);
+        let pushed = self.builder.push_as(self.now, writer, Some(Term(self.term)), shape, values);
         assert_eq!(pushed, Ok(false), "a synthetic trace is in order");
     }
 

@@ -91,7 +91,7 @@ impl ResolvedShape {
     }
 
     /// Moves `cursor` over one record's values, checking that they are whole.
-    #[inline]
+    #[inline(always)]
     pub fn skip(&self, cursor: &mut Cursor<'_>, strings: &Strings) -> Result<(), Corrupt> {
         for field in &self.shape.fields {
             match &field.encoding {

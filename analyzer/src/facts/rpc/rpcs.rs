@@ -1,6 +1,7 @@
 //! RPCs: request, handler, answer and use of each as one object with its fate.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::{Kind, ReplyUsed, RpcRecv, RpcReply, RpcReturn, RpcSend};
@@ -55,7 +56,7 @@ pub struct Rpcs<'t> {
     /// By RPC, by [`List`]: its events.
     listed: Vec<EventId>,
     /// By line: the events with which it began to handle requests.
-    recvs_by_line: EventLists,
+    recvs_by_line: OnceLock<EventLists>,
     /// Those that were sent more than once under one id.
     ambiguous: Vec<RpcId>,
     nameless: BTreeMap<Option<PeerId>, usize>,
@@ -167,15 +168,19 @@ impl<'t> Rpcs<'t> {
         let ambiguous = rows.iter().enumerate().filter(|(_, row)| row.ambiguous);
         let ambiguous = ambiguous.map(|(index, _)| RpcId::from_index(index)).collect();
         let lists = Grouped::new(rows.len() * LISTS, || found.iter().map(|(rpc, list, event)| (list.of(*rpc), *event)));
-        let recvs_by_line = EventLists::new(trace.line_count(), || {
-            let recvs = found.iter().filter(|(_, list, _)| *list == List::Recvs);
-            recvs.filter_map(|(.., recv)| Some((trace.event(*recv).line()?.index(), *recv)))
-        });
         drop(found);
         let timed_out = rows.iter().filter(|row| texts.get(row.outcome) == Some("timeout"));
         let timed_out = timed_out.map(|row| texts.get(row.method)).collect();
         let rows = Rows::new(&rows, &lists);
-        Rpcs { rows, texts, listed: lists.into_values(), recvs_by_line, ambiguous, nameless, timed_out }
+        Rpcs {
+            rows,
+            texts,
+            listed: lists.into_values(),
+            recvs_by_line: OnceLock::new(),
+            ambiguous,
+            nameless,
+            timed_out,
+        }
     }
 
     /// How many RPCs there are.
@@ -225,7 +230,14 @@ impl<'t> Rpcs<'t> {
     /// answered is another question.)
     pub(crate) fn is_handled_at(&self, trace: &Trace, recv: EventId, now: EventId) -> bool {
         let Some(line) = trace.event(recv).line() else { return true };
-        self.recvs_by_line.of(line.index()).after(recv).first().is_none_or(|next| next > now)
+        let recvs = || {
+            let named = trace
+                .events_of(&[Kind::RpcRecv])
+                .filter(|recv| recv.typed::<RpcRecv<'_>>().is_some_and(|body| body.rpc.is_some()));
+            named.filter_map(|recv| Some((recv.line()?.index(), recv.id())))
+        };
+        let by_line = self.recvs_by_line.get_or_init(|| EventLists::new(trace.line_count(), recvs));
+        by_line.of(line.index()).after(recv).first().is_none_or(|next| next > now)
     }
 
     /// The RPC with this id.

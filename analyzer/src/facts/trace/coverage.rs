@@ -51,6 +51,8 @@ pub struct Coverage {
     anybody_without_task: u128,
     /// The same for events that name no peer.
     anybody_without_peer: u128,
+    /// Whether recording began after some peer had started.
+    pub(crate) attached: bool,
     /// Async tasks.
     polled: FxHashSet<TaskId>,
     /// Whether a file has no end: its program was killed, or is still running.
@@ -85,6 +87,7 @@ impl Coverage {
             anybody: 0,
             anybody_without_task: 0,
             anybody_without_peer: 0,
+            attached: false,
             polled: FxHashSet::default(),
             cut_off: has(&[ProblemKind::CutOff]),
             lost: recorders > 0,
@@ -129,6 +132,7 @@ impl Coverage {
         }
         peer.kinds |= 1 << Kind::PeerStart as u32;
         peer.attached |= attached;
+        self.attached |= attached;
     }
 
     fn lose(&mut self, event: Event<'_>) {

@@ -93,6 +93,8 @@ impl Layout {
 struct Event<'i> {
     ts: u64,
     context: &'i Context,
+    /// Overrides the task of `context`.
+    task: Option<u64>,
     term: Option<Term>,
     record: Record<'i>,
     /// Known for events that are out of time order.
@@ -122,6 +124,10 @@ impl<'i> Event<'i> {
         T::from_value(self.record.fields().find(|(other, ..)| *other == name)?.2)
     }
 
+    fn task(&self) -> Option<Id<'i>> {
+        self.task.map(Id::Number).or(id(&self.context.task))
+    }
+
     fn client(&self) -> Option<Id<'i>> {
         (self.is(Kind::OpCall) || self.is(Kind::OpReturn)).then(|| self.field("client"))?
     }
@@ -145,8 +151,19 @@ fn decode(image: &Image) -> Result<Vec<Event<'_>>, Corrupt> {
             let context =
                 raw.context.and_then(|id| tables.contexts.get(id.into())).ok_or(Corrupt("undefined context id"))?;
             let record = Record::new(shape, &chunk.payload[raw.values], &tables.strings);
-            let (ts, term) = (raw.ticks, raw.term);
-            events.push(Event { ts, context, term, record, place: None, run: 0, process: 0, test: 0, restarts: 0 });
+            let (ts, task, term) = (raw.ticks, raw.task, raw.term);
+            events.push(Event {
+                ts,
+                context,
+                task,
+                term,
+                record,
+                place: None,
+                run: 0,
+                process: 0,
+                test: 0,
+                restarts: 0,
+            });
         }
     }
     Ok(events)
@@ -200,7 +217,7 @@ fn sort(run: &mut [Event<'_>]) {
             let tied = clients.get(&client).filter(|(ts, _)| *ts == event.ts);
             rank = tied.map_or(u32::from(event.is(Kind::OpReturn)), |(_, rank)| rank + 1);
             clients.insert(client, (event.ts, rank));
-        } else if tasks.insert((event.process, event.peer(), id(&event.context.task)), event.ts) > Some(event.ts) {
+        } else if tasks.insert((event.process, event.peer(), event.task()), event.ts) > Some(event.ts) {
             return;
         }
         keys.push((event.ts, rank));
@@ -299,7 +316,7 @@ fn encode(events: &[Event<'_>], mut builder: ImageBuilder, troubles: &mut Troubl
     };
     for event in events {
         let mut context = event.context.clone();
-        context.task = id(&event.context.task).map(|task| suffixed(task, event.process));
+        context.task = event.task().map(|task| suffixed(task, event.process));
         context.test = match id(&event.context.test).or((event.test > 0).then_some(Id::Number(event.test.into()))) {
             Some(test) => Some(suffixed(test, event.run)),
             None => has_runs.then(|| Value::Text(format!("run {}", event.run + 1))),

@@ -34,8 +34,8 @@ pub(super) struct Assembler {
     /// By signature. There is a plan once an event has been stored.
     plans: Vec<(Option<Checks>, Option<Plan>)>,
     plan_of: HashMap<Box<[u8]>, u32, Folding>,
-    contexts: HashMap<Box<[u8]>, u32, Folding>,
-    context: (Vec<u8>, u32),
+    contexts: HashMap<Box<[u8]>, (u32, Option<u64>), Folding>,
+    context: (Vec<u8>, (u32, Option<u64>)),
     texts: Texts,
     key: Vec<u8>,
     values: Vec<u8>,
@@ -53,7 +53,7 @@ impl Assembler {
             plans: Vec::new(),
             plan_of: HashMap::with_hasher(folding),
             contexts: HashMap::with_hasher(folding),
-            context: (Vec::new(), 0),
+            context: (Vec::new(), (0, None)),
             texts: Texts(HashMap::with_hasher(folding)),
             key: Vec::new(),
             values: Vec::new(),
@@ -119,7 +119,7 @@ impl Assembler {
             let id = match self.contexts.get(&self.key[..]) {
                 Some(id) => *id,
                 None => {
-                    let id = self.builder.context(&decode_context(&self.key));
+                    let id = self.builder.writer(&decode_context(&self.key));
                     self.contexts.insert(self.key[..].into(), id);
                     id
                 }
@@ -131,7 +131,7 @@ impl Assembler {
             troubles.without_ts(place);
             self.layout.previous.1
         });
-        match self.builder.push(ts, self.context.1, line.term.map(Term), shape, values) {
+        match self.builder.push_as(ts, self.context.1, line.term.map(Term), shape, values) {
             Ok(is_late) => self.layout.event(line, plan.kind, ts, is_late, place),
             Err(error) => troubles.line(ProblemKind::Corrupt, place, format!("cannot be stored: {error}")),
         }

@@ -4,14 +4,17 @@
 use std::collections::HashMap;
 
 use super::{
-    Context, Corrupt, Definition, EventChunk, FIRST_SHAPE, Image, Tables, Tick, put_context, put_head, put_simulated,
+    CHUNK_HEAD, Context, Corrupt, Definition, EventChunk, FIRST_SHAPE, Image, Tables, Tick, put_context, put_head,
+    put_simulated, put_task,
 };
 use crate::header::TraceHeader;
 use crate::shape::{Encoding, Field, Shape};
 use crate::value::{MAX_DEPTH, Term, Value};
 
-/// A chunk is closed once it holds this much.
-const CHUNK_PAYLOAD: usize = 1 << 20;
+/// A chunk is closed once it holds this much. With its own head and that of its last record, it then fits into 1 MiB.
+const CHUNK_PAYLOAD: usize = (1 << 20) - CHUNK_HEAD - 64;
+/// A context per task makes the records of a thread pool shorter, but costs every reader a definition per task.
+const MAX_TASK_CONTEXTS: usize = 1024;
 /// A record beyond this cannot be written into any chunk.
 const MAX_RECORD: usize = 8 << 20;
 
@@ -35,7 +38,7 @@ pub struct ImageBuilder {
     payload: Vec<u8>,
     base_ticks: u64,
     now: u64,
-    current: Option<(u32, Option<Term>)>,
+    current: Option<(u32, Option<u64>, Option<Term>)>,
     simulated: Option<u64>,
     /// What the chunk's records carry so far.
     written_simulated: Option<u64>,
@@ -98,6 +101,16 @@ impl ImageBuilder {
         id
     }
 
+    /// The context id and task for [`Self::push_as`]. Once there are many contexts, numbered tasks share that of their peer.
+    pub fn writer(&mut self, context: &Context) -> (u32, Option<u64>) {
+        match context.task {
+            Some(Value::U64(task)) if self.contexts.len() >= MAX_TASK_CONTEXTS => {
+                (self.context(&Context { task: None, ..context.clone() }), Some(task))
+            }
+            _ => (self.context(context), None),
+        }
+    }
+
     /// The events to come carry this simulated time, in ns.
     pub fn simulated(&mut self, simulated: Option<u64>) {
         self.simulated = simulated;
@@ -121,15 +134,33 @@ impl ImageBuilder {
         shape: u32,
         values: &[u8],
     ) -> Result<bool, Corrupt> {
+        self.push_as(ts, (context, None), term, shape, values)
+    }
+
+    /// As [`Self::push`], for the result of [`Self::writer`].
+    ///
+    /// # Errors
+    /// If the event is too large for any chunk.
+    pub fn push_as(
+        &mut self,
+        ts: u64,
+        (context, task): (u32, Option<u64>),
+        term: Option<Term>,
+        shape: u32,
+        values: &[u8],
+    ) -> Result<bool, Corrupt> {
         if values.len() > MAX_RECORD {
             return Err(Corrupt("an event is larger than 8 MiB"));
         }
         if self.payload.len() + values.len() > CHUNK_PAYLOAD {
             self.close_chunk();
         }
-        if self.current != Some((context, term)) {
+        if self.current != Some((context, task, term)) {
             put_context(&mut self.payload, context, term);
-            self.current = Some((context, term));
+            if let Some(task) = task {
+                put_task(&mut self.payload, task);
+            }
+            self.current = Some((context, task, term));
         }
         if self.written_simulated != self.simulated {
             put_simulated(&mut self.payload, self.simulated);
@@ -164,8 +195,8 @@ impl ImageBuilder {
         fields.iter().for_each(|(_, value)| value.encode(&mut values));
         let fields = fields.iter().map(|(name, _)| Field { name: (*name).into(), encoding: Encoding::Any }).collect();
         let shape = self.shape(&Shape { kind: kind.into(), fields });
-        let context = self.context(&head.context);
-        self.push(head.ts, context, head.term, shape, &values)
+        let writer = self.writer(&head.context);
+        self.push_as(head.ts, writer, head.term, shape, &values)
     }
 
     fn close_chunk(&mut self) {

@@ -110,6 +110,7 @@ impl<'a> Records<'a> {
         self.cursor.is_at_end()
     }
 
+    #[inline(always)]
     fn read(&mut self) -> Result<Option<RawRecord>, Corrupt> {
         while !self.cursor.is_at_end() {
             match self.cursor.u64()? {

@@ -33,13 +33,12 @@ pub(crate) fn events(image: &Image) -> (Vec<Event>, Vec<Corrupt>) {
                 }
             };
             let shape = image.tables.shapes.get(raw.shape.into()).expect("a record's shape is in its table");
-            let context = raw.context.and_then(|id| image.tables.contexts.get(id.into()));
+            let context = image.tables.whose(raw.context, raw.task);
             let record = Record::new(shape, &chunk.payload[raw.values.clone()], &image.tables.strings);
             let fields: Vec<_> = record.fields().map(|(name, _, value)| (name.to_owned(), value.to_value())).collect();
             assert_eq!(fields.len(), shape.shape.fields.len(), "a skipped record can be decoded");
             std::hint::black_box(record.body());
-            let head =
-                EventHead { ts: clock.ns(raw.ticks), context: context.cloned().unwrap_or_default(), term: raw.term };
+            let head = EventHead { ts: clock.ns(raw.ticks), context, term: raw.term };
             events.push(Event { head, kind: record.kind_name().to_owned(), fields });
         }
     }
@@ -55,7 +54,7 @@ pub(crate) fn to_json(image: &Image) -> String {
         for raw in image.records(chunk) {
             let Ok(raw) = raw else { break };
             let shape = image.tables.shapes.get(raw.shape.into()).expect("a record's shape is in its table");
-            let context = raw.context.and_then(|id| image.tables.contexts.get(id.into())).cloned().unwrap_or_default();
+            let context = image.tables.whose(raw.context, raw.task);
             let record = Record::new(shape, &chunk.payload[raw.values.clone()], &image.tables.strings);
             writer
                 .event(image.clock().ns(raw.ticks), raw.simulated, &context, raw.term, &record)

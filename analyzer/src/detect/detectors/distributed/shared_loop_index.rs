@@ -122,6 +122,9 @@ fn fan_outs(trace: &Trace, least: usize) -> Vec<FanOut<'_>> {
 fn in_one_go(trace: &Trace, parent: TaskId, last: EventId, next: EventId) -> bool {
     /// What a turn writes is little.
     const MOST: usize = 16;
+    if last.0 + 1 == next.0 {
+        return true;
+    }
     let between = trace.task_events(parent).after(last).before(next);
     let waits = |event: EventId| {
         let kind = trace.event(event).kind();

@@ -63,6 +63,8 @@ struct Life {
     lines: FxHashMap<Option<LineId>, Stated>,
     /// The lines by the largest term that they have stated.
     tops: BTreeMap<Term, BTreeSet<Option<LineId>>>,
+    /// Whether any event has had a term. `lines` has only those that can take part in a regression.
+    has_term: bool,
     /// Whether anything was read back from disk.
     restored: bool,
     /// The first statement of term, role or vote, and the largest.
@@ -248,7 +250,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
         let life = lives.entry((peer, event.incarnation())).or_default();
         // Not everybody numbers its incarnations.
-        if starts && life.highest().is_some() {
+        if starts && life.has_term {
             *life = Life::default();
             known.forget(row);
         }
@@ -256,6 +258,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         if event.restored() {
             life.restore();
             known.forget(row);
+        }
+        life.has_term = true;
+        if is_change {
+            life.first.get_or_insert(term);
+            life.largest = life.largest.max(Some(term));
+        }
+        if !out_of_order[row as usize] {
+            continue;
         }
         match life.against(facts, term, event) {
             Against::Before(from, earlier) => {
@@ -271,10 +281,6 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
         if life.highest() == Some(term) {
             known.note(row);
-        }
-        if is_change {
-            life.first.get_or_insert(term);
-            life.largest = life.largest.max(Some(term));
         }
     }
     outcome.gaps.extend(gaps::of_peers(facts, unordered, |one| {
