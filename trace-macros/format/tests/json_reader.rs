@@ -273,3 +273,13 @@ fn a_header_that_no_native_file_could_keep_is_refused() {
     let floats = format!("{{\"peerscope\":1,\"unit\":\"ns\",\"x\":[0.5{}]}}\n", ",0.5".repeat(1_500_000));
     assert!(refusal(floats.as_bytes()).contains("too large for a native trace"));
 }
+
+#[test]
+fn reordered_lines_still_share_their_strings() {
+    let src = "src/raft/election/candidate.rs:35";
+    let line = |ts: u64| format!(r#"{{"ts":{ts},"task":{ts},"kind":"log","src":"{src}"}}"#);
+    let text = [2, 1, 3].map(line).join("\n");
+    let (image, _) = peerscope_format::json::read(&mut text.as_bytes()).expect("valid lines");
+    assert!(image.chunks[0].payload.len() < src.len());
+    assert_eq!(common::to_json(&image).matches(src).count(), 3);
+}

@@ -85,7 +85,12 @@ impl Layout {
             number_tests(run);
             number_incarnations(run);
         }
-        encode(&events, ImageBuilder::new(image.header.clone()), troubles)
+        let mut builder = ImageBuilder::new(image.header.clone());
+        // Without the string table, each event would repeat its source location.
+        for id in 0..image.tables.strings.len() {
+            builder.text(image.tables.strings.get(id as u64)?);
+        }
+        encode(&events, builder, troubles)
     }
 }
 

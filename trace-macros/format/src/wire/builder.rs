@@ -10,7 +10,10 @@ use super::{
 use crate::header::TraceHeader;
 use crate::shape::{Encoding, Field, Shape};
 use crate::value::{MAX_DEPTH, Term, Value};
+use crate::varint::put_u64;
 
+/// The tag of a value that refers to the string table.
+const TEXT_REF: u8 = 7;
 /// A chunk is closed once it holds this much. With its own head and that of its last record, it then fits into 1 MiB.
 const CHUNK_PAYLOAD: usize = (1 << 20) - CHUNK_HEAD - 64;
 /// A context per task makes the records of a thread pool shorter, but costs every reader a definition per task.
@@ -192,7 +195,16 @@ impl ImageBuilder {
         fields: &[(&str, Value)],
     ) -> Result<bool, Corrupt> {
         let mut values = Vec::new();
-        fields.iter().for_each(|(_, value)| value.encode(&mut values));
+        for (_, value) in fields {
+            if let Value::Text(text) = value
+                && let Some(id) = self.texts.get(text.as_str())
+            {
+                values.push(TEXT_REF);
+                put_u64(&mut values, u64::from(*id));
+            } else {
+                value.encode(&mut values);
+            }
+        }
         let fields = fields.iter().map(|(name, _)| Field { name: (*name).into(), encoding: Encoding::Any }).collect();
         let shape = self.shape(&Shape { kind: kind.into(), fields });
         let writer = self.writer(&head.context);
