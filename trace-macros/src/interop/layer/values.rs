@@ -61,7 +61,9 @@ pub(super) fn with_values(run: impl FnOnce(&mut Values)) {
 /// The signature of values that had `signature` before this one came.
 #[inline(always)]
 pub(super) fn signed(signature: u64, field: &Field, layout: Layout) -> u64 {
-    let place = (field.index() as u64) << 8 | (layout as u64 + 1);
+    // The name identifies the field: `Field::index` needs a recent `tracing`.
+    let name = field.name();
+    let place = (name.as_ptr() as u64 ^ (name.len() as u64) << 48) << 8 | (layout as u64 + 1);
     (signature ^ place).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 

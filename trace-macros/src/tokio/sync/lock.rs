@@ -1,5 +1,8 @@
 //! Waiting for a tracked lock without a thread.
 
+use std::sync::Arc;
+use std::task::{Context, Poll, Wake, Waker};
+
 use super::super::wait::Wait;
 use crate::tracking::lock::{Held, Lock, Mode};
 use crate::tracking::seen::Seen;
@@ -36,4 +39,26 @@ impl Wait for Taking<'_> {
 #[track_caller]
 pub(super) fn check_may_block() {
     drop(::tokio::sync::Mutex::const_new(()).blocking_lock());
+}
+
+/// Blocks on `future`, for the blocking methods that older versions of tokio lack.
+#[track_caller]
+pub(super) fn block_on<F: Future>(future: F) -> F::Output {
+    // Not `thread::park`, whose token belongs to the program.
+    struct Signal(std::sync::mpsc::Sender<()>);
+    impl Wake for Signal {
+        fn wake(self: Arc<Self>) {
+            let _ = self.0.send(());
+        }
+    }
+    check_may_block();
+    let (wake, woken) = std::sync::mpsc::channel();
+    let waker = Waker::from(Arc::new(Signal(wake)));
+    let mut future = std::pin::pin!(::tokio::task::coop::unconstrained(future));
+    loop {
+        if let Poll::Ready(output) = future.as_mut().poll(&mut Context::from_waker(&waker)) {
+            return output;
+        }
+        let _ = woken.recv();
+    }
 }

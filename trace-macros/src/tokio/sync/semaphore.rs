@@ -7,7 +7,7 @@ use ::tokio::sync::{AcquireError, TryAcquireError};
 
 use super::super::owned::{Owned, borrow_from};
 use super::super::wait::watch;
-use super::lock::check_may_block;
+use super::lock::{block_on, check_may_block};
 use super::permits::{Permits, Taken, Taking};
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
@@ -184,12 +184,12 @@ impl Semaphore {
     #[track_caller]
     pub fn blocking_acquire_many(&self, n: u32) -> Result<SemaphorePermit<'_>, AcquireError> {
         let Some(seen) = Seen::here() else {
-            return self.inner.blocking_acquire_many(n).map(|inner| self.hold(inner, n, None));
+            return block_on(self.inner.acquire_many(n)).map(|inner| self.hold(inner, n, None));
         };
         check_may_block();
         let result = self.inner.try_acquire_many(n).or_else(|_| {
             self.permits.waits(seen, n as usize);
-            self.inner.blocking_acquire_many(n)
+            block_on(self.inner.acquire_many(n))
         });
         match result {
             Ok(inner) => Ok(self.hold(inner, n, Some(seen))),

@@ -217,7 +217,7 @@ impl<T> Receiver<T> {
 
     /// As [`Receiver::is_closed`](original::Receiver::is_closed).
     pub fn is_closed(&self) -> bool {
-        self.inner.is_closed()
+        self.inner.has_changed().is_err()
     }
 
     /// As [`Receiver::mark_changed`](original::Receiver::mark_changed).
