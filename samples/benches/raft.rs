@@ -21,7 +21,7 @@ use peerscope_samples::lab::config::Config;
 use peerscope_samples::lab::mistake::Mistake;
 
 /// What the project allows, in percent.
-const MOST: f64 = 5.0;
+const MOST: f64 = 3.0;
 
 /// Clusters that a process runs one after the other, and commands that each agrees on. The first cluster is not counted:
 /// with it, all code has run once. Few, so that the two of a pair run close to each other, and many pairs can be had.
@@ -103,11 +103,14 @@ fn measure(is_recorded: bool) -> Result<f64, Box<dyn Error>> {
     let folder = tempfile::tempdir()?;
     let mut command = Command::new(std::env::current_exe()?);
     command.arg("--measure").stderr(Stdio::inherit());
-    match is_recorded {
-        true => command.env("PEERSCOPE_TRACE", folder.path().join("raft.pscope")),
-        false => command.env_remove("PEERSCOPE_TRACE"),
-    };
-    let output = command.env_remove("PEERSCOPE").output()?;
+    // Measure the default settings, which include the census thread.
+    for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"PEERSCOPE")) {
+        command.env_remove(name);
+    }
+    if is_recorded {
+        command.env("PEERSCOPE_TRACE", folder.path().join("raft.pscope"));
+    }
+    let output = command.output()?;
     if !output.status.success() {
         return Err(format!("a run ended with {}", output.status).into());
     }

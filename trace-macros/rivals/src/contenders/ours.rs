@@ -150,6 +150,8 @@ pub(super) fn record(bench: &Bench) -> std::io::Result<Peer> {
 
 fn record_filtered(bench: &Bench, filter: &str) -> std::io::Result<Peer> {
     Builder::new(bench.dir.join("ours.pscope")).filter(filter).start()?;
+    // The first wait starts the census thread, which runs in nearly every real program.
+    peerscope::thread::park_timeout(std::time::Duration::from_millis(1));
     let peer = Peer::new(1);
     term!(peer, 3);
     Ok(peer)

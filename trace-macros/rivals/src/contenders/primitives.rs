@@ -52,7 +52,7 @@ macro_rules! operation {
 const NO_TARGETS: [&[Target]; 2] = [&[], &[]];
 /// What the project wants of a lock.
 const LOCK: [&[Target]; 2] =
-    [&[Target::Net(1.0), Target::NoAllocation], &[Target::OfFloor(4.0, floors::RECORD), Target::NoAllocation]];
+    [&[Target::Net(1.0), Target::NoAllocation], &[Target::OfFloor(2.3, floors::RECORD), Target::NoAllocation]];
 
 /// How the names of an operation's two forms end.
 pub(crate) const NOT_RECORDED: &str = ", not recorded";
