@@ -119,7 +119,14 @@ fn switches(path: &Path) -> Option<String> {
 mod system {
     use super::State;
 
+    /// Called at the start and end of every thread, so it avoids a system call: the C library computes the id of a thread's CPU
+    /// clock from its cached thread id, and the kernel's ABI defines that as `!tid << 3 | 6`.
     pub(super) fn thread_id() -> u64 {
+        let mut clock = 0;
+        // SAFETY: the calling thread is alive, and `clock` is writable.
+        if unsafe { libc::pthread_getcpuclockid(libc::pthread_self(), &raw mut clock) } == 0 && clock & 7 == 6 {
+            return !(clock >> 3) as u64;
+        }
         // SAFETY: the call has no arguments and cannot fail.
         unsafe { libc::syscall(libc::SYS_gettid) as u64 }
     }
@@ -149,5 +156,14 @@ mod system {
 
     pub(super) fn state(_: &str) -> super::State {
         super::State::Busy
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    #[test]
+    fn thread_id_matches_proc() {
+        let path = std::fs::read_link("/proc/thread-self").expect("/proc is mounted");
+        assert!(path.ends_with(super::system::thread_id().to_string()), "{path:?}");
     }
 }
