@@ -48,6 +48,7 @@ use self::writer::Pool;
 #[cfg(feature = "tracing")]
 pub(crate) use self::writer::append_if;
 pub(crate) use self::writer::{Form, append, append_at, append_here, append_hold, busy, introduce, thread_ends};
+pub(crate) use self::writer::{Packed, try_acquire, try_release};
 use crate::recording::apart::Apart;
 use crate::recording::arg::{Layout, MAX_TEXT, TextId, cut};
 use crate::recording::site::Site;

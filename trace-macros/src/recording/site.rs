@@ -301,18 +301,21 @@ impl Site {
     /// a `scope`, the filter lets pass what it lets pass of any peer.
     #[inline]
     fn shape_id<A: Args, const CALLED: bool>(&'static self, recorder: &Recorder, scope: Option<&Scope>) -> Option<u32> {
-        let signature = const { A::SIGNATURE ^ (CALLED as u64) << 63 };
+        match self.unfiltered_shape::<A, CALLED>() {
+            None if self.shape.load(Ordering::Relaxed) as u32 == EXCLUDED => None,
+            None => self.other_shape_id(recorder, scope, A::LAYOUTS, const { signature::<A>(CALLED) }, CALLED),
+            shape => shape,
+        }
+    }
+
+    /// As [`Site::shape_id`], if the shape is already defined and the filter accepts it for all peers.
+    #[inline(always)]
+    pub(crate) fn unfiltered_shape<A: Args, const CALLED: bool>(&self) -> Option<u32> {
         // Acquire: whoever writes a record has seen its shape committed.
         let known = self.shape.load(Ordering::Acquire);
         // One comparison: the signature is the same, and the id is that of a shape for all peers.
-        let first = signature >> 32 << 32 | FIRST_SHAPE as u64;
-        if known.wrapping_sub(first) < (BY_PEER - FIRST_SHAPE) as u64 {
-            return Some(known as u32);
-        }
-        if known as u32 == EXCLUDED {
-            return None;
-        }
-        self.other_shape_id(recorder, scope, A::LAYOUTS, signature, CALLED)
+        let first = const { signature::<A>(CALLED) >> 32 << 32 | FIRST_SHAPE as u64 };
+        (known.wrapping_sub(first) < (BY_PEER - FIRST_SHAPE) as u64).then_some(known as u32)
     }
 
     #[cold]
@@ -410,6 +413,10 @@ impl Site {
         }
         Shape { kind: self.kind.name().into(), fields: all.into() }
     }
+}
+
+const fn signature<A: Args>(called: bool) -> u64 {
+    A::SIGNATURE ^ (called as u64) << 63
 }
 
 const fn has(names: &[&str], name: &str) -> bool {

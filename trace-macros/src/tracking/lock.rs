@@ -16,8 +16,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::recording::context::task;
-use crate::recording::recorder::{Hold, HoldCell};
+use crate::recording::context::{scope, task};
+use crate::recording::recorder::{Hold, HoldCell, Pin, try_acquire, try_release};
 use crate::recording::site::Site;
 use crate::tracking::identity::{Identity, Name, Sort};
 pub(crate) use crate::tracking::lock::held::Held;
@@ -61,6 +61,30 @@ impl Sites {
             change,
             release: Site::primitive(Kind::LockRelease, &["lock", "seq"]).with(mode),
         }
+    }
+
+    /// Records an acquire that [`try_acquire`] cannot.
+    #[cold]
+    #[inline(never)]
+    fn record_acquire(
+        &'static self,
+        seen: Seen,
+        (id, seq): (u64, u64),
+        outcome: Option<&str>,
+        limit: Option<u64>,
+    ) -> Option<Pin> {
+        match (outcome, limit) {
+            (None, None) => seen.hold(&self.acquire, &(id, seq)),
+            (None, Some(limit)) => seen.hold(&self.acquire_limited, &(id, seq, limit)),
+            (Some(outcome), _) => seen.hold(&self.acquire_outcome, &(id, seq, outcome)),
+        }
+    }
+
+    /// Records a release that [`try_release`] cannot.
+    #[cold]
+    #[inline(never)]
+    fn record_release(&'static self, seen: Seen, id_and_seq: (u64, u64)) {
+        seen.record_end(&self.release, &id_and_seq);
     }
 }
 
@@ -169,12 +193,13 @@ impl Lock {
     #[inline(always)]
     fn begin(&self, seen: Seen, mode: Mode, outcome: Option<&str>, limit: Option<u64>) -> Option<Hold> {
         let (id, seq, sites) = (self.id(seen), self.count(mode), mode.sites());
-        let pin = match (outcome, limit) {
-            (None, None) => seen.hold(&sites.acquire, &(id, seq))?,
-            (None, Some(limit)) => seen.hold(&sites.acquire_limited, &(id, seq, limit))?,
-            (Some(outcome), _) => seen.hold(&sites.acquire_outcome, &(id, seq, outcome))?,
-        };
-        Some(Hold { caller: seen.caller, seq, pin })
+        if let (None, None, Some(shape)) = (outcome, limit, sites.acquire.unfiltered_shape::<(u64, u64), true>())
+            && let Some((pin, packed)) = try_acquire(seen.recorder, &scope::here(), shape, seen.caller, (id, seq))
+        {
+            return Some(Hold { caller: seen.caller, seq, pin, packed: Some(packed) });
+        }
+        let pin = sites.record_acquire(seen, (id, seq), outcome, limit)?;
+        Some(Hold { caller: seen.caller, seq, pin, packed: None })
     }
 
     /// The hold goes on in another mode, and by another number: to be said while the task has the lock in the stronger of both.
@@ -184,14 +209,17 @@ impl Lock {
         let seq = self.count(if is_alone { Mode::Exclusive } else { from });
         let pin = seen.hold_on(&to.sites().change, &(self.id(seen), seq));
         old.pin.take_away();
-        Hold { caller: seen.caller, seq, pin }
+        Hold { caller: seen.caller, seq, pin, packed: None }
     }
 
     /// A hold ends.
     #[inline(always)]
     fn end(&self, hold: Hold, mode: Mode) {
         if let Some(seen) = Seen::at(hold.caller) {
-            seen.record_end(&mode.sites().release, &(self.identity.known(), hold.seq));
+            match (mode.sites().release.unfiltered_shape::<(u64, u64), true>(), hold.packed) {
+                (Some(shape), Some(packed)) if try_release(seen.recorder, &scope::here(), shape, packed) => {}
+                _ => mode.sites().record_release(seen, (self.identity.known(), hold.seq)),
+            }
             hold.pin.take_away();
         }
     }

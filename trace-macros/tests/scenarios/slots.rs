@@ -27,6 +27,28 @@ fn look() {
 }
 
 #[test]
+fn repeated_locking_is_recorded_and_pinned_across_chunks() {
+    // Enough for sequence numbers of one, two and three bytes.
+    const ROUNDS: u64 = 17_000;
+    let stage = Stage::new(|| {
+        let lock = Mutex::new(());
+        for round in 1..=ROUNDS {
+            let _guard = lock.lock().expect("not poisoned"); // line: repeated
+            if round == ROUNDS {
+                look();
+            }
+        }
+    });
+    let slots = slots_of(&stage);
+    let held = slots.the(Kind::LockAcquire);
+    assert_eq!(held.says(), format!("lock.acquire lock=1 seq={ROUNDS}"));
+    assert_eq!(held.src(), marked(file!(), "repeated"));
+    let pair = |seq| ["acquire", "release"].map(|kind| format!("lock.{kind} lock=1 seq={seq}"));
+    let expected = (1..=ROUNDS).flat_map(pair).take(2 * ROUNDS as usize - 1);
+    assert!(Trace::of(&stage.trace_file()).lines_of("lock").into_iter().skip(1).eq(expected));
+}
+
+#[test]
 fn a_deadlock_can_be_read_from_the_slots_alone() {
     let stage = Stage::new(|| {
         let (one, other) = (Arc::new(Mutex::named("one", ())), Arc::new(Mutex::named("other", ())));

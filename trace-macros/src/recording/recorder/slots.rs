@@ -14,7 +14,7 @@ mod spare;
 
 use std::cell::Cell;
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicU8, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use peerscope_format::wire::ChunkRole;
@@ -27,7 +27,7 @@ use self::at_fork::Remembered;
 pub(super) use self::objects::{Objects, Pinned};
 pub(super) use self::spare::keep as keep_slot;
 use super::file::Chunk;
-use super::{Recorder, busy, protocol, started};
+use super::{Packed, Recorder, busy, protocol, started};
 use crate::recording::site::Pinning;
 
 /// A record that was just committed.
@@ -158,13 +158,19 @@ impl TaskSlot {
     /// The task has written the record by which it holds something.
     #[inline]
     pub(super) fn hold(&self, recorder: &Recorder, task: u64, record: &Written) -> Pin {
+        self.hold_packed(recorder, task, record, None)
+    }
+
+    /// As [`TaskSlot::hold`]; `packed` saves reading the record's values back.
+    #[inline(always)]
+    pub(super) fn hold_packed(&self, recorder: &Recorder, task: u64, record: &Written, packed: Option<Packed>) -> Pin {
         let Some(slot) = self.slot(recorder, task) else { return Pin::NONE };
         let mut number = 0;
         while number < HOLDS && slot.hold_at(number).load(Ordering::Relaxed) != 0 {
             number += 1;
         }
         let place = offset::HOLDS + number * SHORT_PIN;
-        if number < HOLDS && slot.pin_here(place, SHORT_PIN, record) {
+        if number < HOLDS && slot.pin_here(place, SHORT_PIN, record, packed) {
             let (holds, waits) = self.used.get();
             if usize::from(holds) <= number {
                 self.used.set((number as u8 + 1, waits));
@@ -288,33 +294,37 @@ impl Slot {
     // A function by itself, so that there is one of it and not one for each sort of record.
     #[inline(never)]
     fn pin(&self, place: usize, size: usize, record: &Written) -> bool {
-        self.pin_here(place, size, record)
+        self.pin_here(place, size, record, None)
     }
 
     #[inline(always)]
-    fn pin_here(&self, place: usize, size: usize, record: &Written) -> bool {
+    fn pin_here(&self, place: usize, size: usize, record: &Written, packed: Option<Packed>) -> bool {
         if record.len > size - PIN_HEAD {
             return false;
         }
         let state = pin_state(record.len as u8, record.ticks);
-        protocol::fill(self.u64_at(place), state, || self.put(place, record));
+        protocol::fill(self.u64_at(place), state, || self.put(place, record, packed));
         true
     }
 
     #[inline(always)]
-    fn put(&self, place: usize, record: &Written) {
+    fn put(&self, place: usize, record: &Written, packed: Option<Packed>) {
         self.u64_at(place + 8).store(record.ticks, Ordering::Relaxed);
         self.u64_at(place + 16).store(record.term, Ordering::Relaxed);
         self.u64_at(place + 24).store(record.shape_and_context, Ordering::Relaxed);
-        let (mut from, end) = (record.values, record.values.wrapping_add(record.len));
-        let mut to = self.0.wrapping_add(place + PIN_HEAD);
-        while from != end {
+        // Always whole words: atomic accesses of different sizes must not race.
+        let store = |at: usize, word: u64| self.u64_at(place + PIN_HEAD + at).store(word.to_le(), Ordering::Relaxed);
+        if let Some(packed) = packed {
+            return store(0, packed.word());
+        }
+        let mut word = 0;
+        for at in (0..record.len).rev() {
             // Byte by byte, as they were written just now: the processor would wait for stores that a wider load covers.
             // SAFETY: it is one of the `len` bytes of the values.
-            let byte = unsafe { from.read() };
-            // SAFETY: the pin has room for `len` bytes of values, and is only used as atomics.
-            unsafe { AtomicU8::from_ptr(to) }.store(byte, Ordering::Relaxed);
-            (from, to) = (from.wrapping_add(1), to.wrapping_add(1));
+            word = word << 8 | u64::from(unsafe { record.values.add(at).read() });
+            if at % 8 == 0 {
+                store(at, word);
+            }
         }
     }
 

@@ -9,6 +9,7 @@
 
 mod append;
 mod introduce;
+mod packed;
 
 use std::cell::UnsafeCell;
 use std::panic::Location;
@@ -19,8 +20,9 @@ use peerscope_format::wire::{ChunkRole, put_context, put_task, put_term};
 
 #[cfg(feature = "tracing")]
 pub(crate) use self::append::append_if;
-pub(crate) use self::append::{append, append_at, append_here, append_hold};
+pub(crate) use self::append::{append, append_at, append_here, append_hold, try_acquire, try_release};
 pub(crate) use self::introduce::introduce;
+pub(crate) use self::packed::Packed;
 use super::file::{Chunk, TraceFile};
 use super::growing::Contents;
 use super::reserved::Reserved;

@@ -98,7 +98,20 @@ impl Lock {
     /// The task lets the lock go: to be said before it is free. Gives the line that took it, if that was recorded.
     #[inline(always)]
     pub(crate) fn let_go(&self, mode: Mode) -> Option<Line> {
-        if self.is_kept(mode) { self.end_kept(mode, None) } else { None }
+        match mode {
+            _ if !self.is_kept(mode) => None,
+            Mode::Exclusive => self.end_exclusive(),
+            _ => self.end_kept(mode, None),
+        }
+    }
+
+    /// As [`Lock::end_kept`], specialized for the most common mode.
+    #[cold]
+    #[inline(never)]
+    fn end_exclusive(&self) -> Option<Line> {
+        let hold = self.kept.take()?;
+        self.end(hold, Mode::Exclusive);
+        Some(hold.caller)
     }
 
     #[cold]

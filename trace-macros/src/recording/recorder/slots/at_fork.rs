@@ -2,7 +2,7 @@
 //! not, but for one. So its trace begins with these holds: a lock that hangs the child is seen to be held by whom it is.
 
 use std::io;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::Ordering;
 
 use peerscope_format::value::Term;
 use peerscope_format::varint::Sink as _;
@@ -39,9 +39,8 @@ impl Slot {
         protocol::look(self.u64_at(at), |state| {
             let (ids, len) = (word(3), usize::from(state as u8).min(size - PIN_HEAD));
             let mut values = [0; LONG_PIN - PIN_HEAD];
-            for (number, value) in values[..len].iter_mut().enumerate() {
-                // SAFETY: the pin has `size` bytes, and is only used as atomics.
-                *value = unsafe { AtomicU8::from_ptr(self.0.add(at + PIN_HEAD + number)) }.load(Ordering::Relaxed);
+            for (number, bytes) in values[..len.next_multiple_of(8)].chunks_mut(8).enumerate() {
+                bytes.copy_from_slice(&word(PIN_HEAD / 8 + number).to_ne_bytes());
             }
             let (shape, context) = ((ids >> 32) as u32, ids as u32);
             let task = self.u64_at(slot_offset::TASK).load(Ordering::Relaxed);

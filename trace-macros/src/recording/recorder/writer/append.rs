@@ -3,15 +3,16 @@
 //! Begin and end are functions by themselves. Else each place that records would have a copy of them, and a program that does something
 //! else between two events would wait for that to come from memory, which costs a whole Raft more than the calls do. Only a line of
 //! `dprintf!`, which may stand in the midst of a loop, has its own copy of what it mostly takes: that all is as it was for the record
-//! before ([`begin_here`]), the values, and the store that commits them ([`end_here`]).
+//! before ([`begin_here`]), the values, and the store that commits them ([`end_here`]). Locks share one more copy each for
+//! [`try_acquire`] and [`try_release`].
 
 use std::panic::Location;
 use std::ptr::NonNull;
 
-use peerscope_format::varint::put_u64;
+use peerscope_format::varint::{Sink as _, put_u64};
 use peerscope_format::wire::{put_head, put_simulated, put_term};
 
-use super::{Form, HEAD_ROOM, Writer, at_work, decoded, put_whose, rest, set_to_work};
+use super::{Form, HEAD_ROOM, Packed, Writer, at_work, decoded, put_whose, rest, set_to_work};
 use crate::clock;
 use crate::recording::context::scope::Scope;
 use crate::recording::context::task::{self, NOBODY, Task};
@@ -97,6 +98,50 @@ pub(crate) fn append_hold(
     let Some(begun) = begin(recorder, scope, shape, max_len, Some(line)) else { return Pin::NONE };
     let (values, out) = write(begun, put);
     end_held(recorder, shape, values, out)
+}
+
+/// The fast path of [`append_hold`] for a lock. Returns the pin, and the values for [`try_release`]. If it returns `None`, it has
+/// recorded nothing.
+#[inline(always)]
+pub(crate) fn try_acquire(
+    recorder: &Recorder,
+    scope: &Scope,
+    shape: u32,
+    line: Line,
+    (lock, seq): (u64, u64),
+) -> Option<(Pin, Packed)> {
+    let packed = Packed::new(lock, seq, recorder.definitions.usual_location(line)?)?;
+    try_append(recorder, scope, shape, packed, |task, record| {
+        (task.slot().hold_packed(recorder, task.id(), record, Some(packed)), packed)
+    })
+}
+
+/// The fast path of [`append_at`] for a release. Returns whether it has recorded the event.
+#[inline(always)]
+pub(crate) fn try_release(recorder: &Recorder, scope: &Scope, shape: u32, packed: Packed) -> bool {
+    try_append(recorder, scope, shape, packed, |_, _| ()).is_some()
+}
+
+/// Appends a record and calls `pin`, unless the record ends a wait or needs a control record or a new chunk.
+#[inline(always)]
+fn try_append<R>(
+    recorder: &Recorder,
+    scope: &Scope,
+    shape: u32,
+    packed: Packed,
+    pin: impl FnOnce(&Task, &Written) -> R,
+) -> Option<R> {
+    let task = task::known().filter(|task| !task.slot().waits())?;
+    let (values, _) = begin_as_before(recorder, scope, shape, size_of::<Packed>(), None)?;
+    // SAFETY: as in `end`.
+    let writer = unsafe { &mut *at_work() };
+    debug_assert!(!writer.orphan, "an orphan returns its chunk after every record");
+    // The padding is not committed, and the next record overwrites it.
+    Reserved::at(values.as_ptr()).put_slice(&packed.word().to_le_bytes());
+    writer.commit(values.as_ptr().wrapping_add(packed.len()));
+    let result = pin(task, &Written { len: packed.len(), ..writer.written(shape, values) });
+    rest();
+    Some(result)
 }
 
 /// As [`append_at`], and has `pin` keep what is kept of the record.
