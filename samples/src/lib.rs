@@ -29,6 +29,8 @@ mod guides {
     mod raft {}
     #[doc = include_str!("../../docs/guide/madsim.md")]
     mod madsim {}
+    #[doc = include_str!("../../docs/guide/talent-plan.md")]
+    mod talent_plan {}
     #[doc = include_str!("../../docs/guide/reports.md")]
     mod reports {}
     #[doc = include_str!("../../docs/guide/tests.md")]

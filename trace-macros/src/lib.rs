@@ -25,8 +25,8 @@
 //! - [`Peer`] and [`Test`] attribute events to a peer and a test; [`Peer::instrument`] does so for a future.
 //! - [`dprintf!`] logs. [`role!`], [`vote!`], [`commit!`] and the other macros record Raft state; [`rpc`] records
 //!   calls.
-//! - [`sync`] and [`thread`] are drop-in replacements for their namesakes in `std`. The features `tokio`, `parking_lot`
-//!   and `crossbeam` add modules that replace those crates.
+//! - [`sync`] and [`thread`] are drop-in replacements for their namesakes in `std`. The features `tokio`, `parking_lot`,
+//!   `crossbeam` and `futures` add modules that replace those crates. [`task`] tracks tasks on any other executor.
 //! - [`layer()`] records `tracing` events. Peerscope's own events are mirrored to `tracing` with the target
 //!   `peerscope::TOPIC`.
 //!
@@ -53,7 +53,11 @@ pub mod clock;
 #[cfg(feature = "crossbeam")]
 pub mod crossbeam;
 mod forward;
+#[cfg(feature = "futures")]
+pub mod futures;
 mod interop;
+#[cfg(feature = "futures")]
+pub mod labrpc;
 mod macros;
 #[cfg(feature = "parking_lot")]
 pub mod parking_lot;
@@ -61,6 +65,7 @@ pub mod raft;
 mod recording;
 pub mod rpc;
 pub mod sync;
+pub mod task;
 pub mod thread;
 #[cfg(feature = "tokio")]
 pub mod tokio;
@@ -68,6 +73,8 @@ mod tracking;
 #[cfg_attr(not(feature = "record"), path = "watchdog_off.rs")]
 mod watchdog;
 
+#[cfg(feature = "futures")]
+pub use crate::futures::timer as futures_timer;
 #[cfg(feature = "log")]
 pub use crate::interop::bridge::LogBridge;
 #[cfg(feature = "slog")]

@@ -1,16 +1,19 @@
 //! Records a Raft's state changes from one declaration.
 //!
-//! Declare the fields with [`raft_state!`](crate::raft_state). Then keep the struct in this module's [`Mutex`], which
-//! records changes at each unlock, or call [`Tracker::observe`] in an event loop.
+//! Declare the fields with [`raft_state!`](crate::raft_state). Then keep the struct in this module's [`Mutex`] or
+//! [`RwLock`], which record changes at each unlock, or call [`Tracker::observe`] in an event loop.
 
+mod activity;
+mod fields;
 #[cfg_attr(not(feature = "record"), path = "raft/mutex_off.rs")]
 mod mutex;
 #[cfg(feature = "record")]
 mod shadow;
 mod tracker;
+pub mod transport;
 mod view;
 
-pub use self::mutex::{Mutex, MutexGuard, persisted, while_restoring};
+pub use self::mutex::{Mutex, MutexGuard, RwLock, RwLockWriteGuard, persisted, persisted_values, while_restoring};
 pub use self::tracker::Tracker;
 pub use self::view::State;
 #[doc(hidden)]

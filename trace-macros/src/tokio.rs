@@ -53,6 +53,5 @@ pub mod task;
 pub mod time;
 #[cfg_attr(not(feature = "record"), path = "tokio/wait_off.rs")]
 mod wait;
-mod wake;
 
 pub use task::spawn;

@@ -17,3 +17,4 @@ pub(crate) mod marks;
 pub(crate) mod once;
 #[cfg_attr(not(feature = "record"), path = "tracking/seen_off.rs")]
 pub(crate) mod seen;
+pub(crate) mod task;

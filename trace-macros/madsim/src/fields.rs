@@ -2,45 +2,28 @@
 
 use std::fmt::Error;
 
+use peerscope::raft::transport::Fields;
 use serde::ser::{Impossible, Serialize, SerializeStruct, Serializer};
 
+pub(crate) fn of(message: &impl Serialize) -> Fields {
+    let mut visitor = Visitor::default();
+    if peerscope::is_recording() {
+        // An error skips a value that is not needed.
+        let _ = message.serialize(&mut visitor);
+    }
+    visitor.fields
+}
+
 #[derive(Default)]
-pub(crate) struct Fields {
-    pub(crate) term: Option<u64>,
-    pub(crate) prev_index: Option<u64>,
-    pub(crate) prev_term: Option<u64>,
-    pub(crate) count: Option<u64>,
-    pub(crate) leader_commit: Option<u64>,
-    pub(crate) last_index: Option<u64>,
-    pub(crate) last_term: Option<u64>,
-    pub(crate) granted: Option<bool>,
-    pub(crate) success: Option<bool>,
+struct Visitor {
+    fields: Fields,
     /// The name of the field being visited; empty for the message itself.
     name: &'static str,
 }
 
-impl Fields {
-    pub(crate) fn of(message: &impl Serialize) -> Self {
-        let mut fields = Fields::default();
-        if peerscope::is_recording() {
-            // An error skips a value that is not needed.
-            let _ = message.serialize(&mut fields);
-        }
-        fields
-    }
-
+impl Visitor {
     fn number(&mut self, value: impl TryInto<u64>) -> Result<(), Error> {
-        let has = |word| self.name.contains(word);
-        let index = has("index") || has("idx");
-        *match self.name {
-            "term" | "current_term" | "leader_term" | "candidate_term" => &mut self.term,
-            _ if has("commit") && !has("term") => &mut self.leader_commit,
-            _ if has("prev") && index => &mut self.prev_index,
-            _ if has("prev") && has("term") => &mut self.prev_term,
-            _ if has("last") && index => &mut self.last_index,
-            _ if has("last") && has("term") => &mut self.last_term,
-            _ => return Ok(()),
-        } = value.try_into().ok();
+        self.fields.number(self.name, value.try_into().or(Err(Error))?);
         Ok(())
     }
 }
@@ -56,7 +39,7 @@ macro_rules! skip {
     ($ok:ty: $($method:ident($($type:ty),*))*) => { $(fn $method(self, $(_: $type),*) -> Result<$ok, Error> { Err(Error) })* };
 }
 
-impl Serializer for &mut Fields {
+impl Serializer for &mut Visitor {
     type Ok = ();
     type Error = Error;
     type SerializeSeq = Skipped;
@@ -75,18 +58,12 @@ impl Serializer for &mut Fields {
     skip!(Skipped: serialize_tuple_variant(Name, u32, Name, usize) serialize_struct_variant(Name, u32, Name, usize));
 
     fn serialize_bool(self, value: bool) -> Result<(), Error> {
-        if self.name.contains("grant") {
-            self.granted = Some(value);
-        } else if self.name.contains("success") {
-            self.success = Some(value);
-        }
+        self.fields.flag(self.name, value);
         Ok(())
     }
 
     fn serialize_seq(self, length: Option<usize>) -> Result<Skipped, Error> {
-        if self.name.contains("entries") || matches!(self.name, "log" | "logs") {
-            self.count = length.map(|length| length as u64);
-        }
+        self.fields.list(self.name, length.ok_or(Error)?);
         Err(Error)
     }
 
@@ -113,7 +90,7 @@ impl Serializer for &mut Fields {
     }
 }
 
-impl SerializeStruct for &mut Fields {
+impl SerializeStruct for &mut Visitor {
     type Ok = ();
     type Error = Error;
 

@@ -1,6 +1,6 @@
 //! A drop-in replacement for madsim 0.1 that records RPCs, faults and simulated time, with one test scope per seed.
 //!
-//! Depend on it under the name `madsim`. Each node is a peer, identified by its address.
+//! Depend on it under the name `madsim`. Each server is a peer, identified by its address.
 
 mod fields;
 pub mod net;
@@ -12,6 +12,7 @@ mod world;
 use std::net::SocketAddr;
 use std::ops::{Deref, DerefMut};
 
+use peerscope::task::{on_this_thread, unnamed};
 pub use sim::{fs, main, rand, test, time};
 
 /// As [`sim::Runtime`]. Its lifetime is recorded as a test, named after the thread and the seed.
@@ -48,7 +49,7 @@ impl Runtime {
 
     /// Runs the simulation until `future` completes.
     pub fn block_on<F: Future>(&self, future: F) -> F::Output {
-        self.inner.block_on(world::run(None, false, future))
+        self.inner.block_on(world::timed(false, on_this_thread(future)))
     }
 
     /// As [`sim::Runtime::take_rand_log`].
@@ -126,8 +127,11 @@ impl LocalHandle {
     /// Spawns a task on the node. The first task after a crash is expected to restore its state.
     #[track_caller]
     pub fn spawn<F: Future<Output: Send> + Send + 'static>(&self, future: F) -> task::Task<F::Output> {
+        if world::is_clerk(self.address) {
+            return self.inner.spawn(world::timed(false, unnamed(future)));
+        }
         if let Some(peer) = world::peer(self.address) {
-            return self.inner.spawn(world::run(Some(peer), false, future));
+            return self.inner.spawn(world::timed(false, unnamed(peer.instrument(future))));
         }
         let mut peer = peerscope::Peer::builder(self.address);
         if let Some(group) = world::group(self.address) {
@@ -139,6 +143,6 @@ impl LocalHandle {
         if restoring {
             world::fault("restart", &[self.address]);
         }
-        self.inner.spawn(world::run(Some(peer), restoring, future))
+        self.inner.spawn(world::timed(restoring, unnamed(peer.instrument(future))))
     }
 }

@@ -1,21 +1,22 @@
 //! The simulated network, with recorded RPCs and faults.
 
 use std::any::{Any, TypeId, type_name};
+use std::cell::RefCell;
 use std::fmt::Debug;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::io;
 use std::net::SocketAddr;
 use std::ops::Deref;
 use std::panic::Location;
+use std::rc::Rc;
 use std::time::Duration;
 
-use peerscope::{Current, rpc, rpc_recv, rpc_reply, rpc_return, rpc_send};
+use peerscope::raft::transport::{self, Request};
 use serde::{Serialize, de::DeserializeOwned};
 pub use sim::net::{Config, Stat};
 use sim::rand::Rng as _;
 
-use crate::fields::Fields;
-use crate::{task, world};
+use crate::{fields, task, world};
 
 /// A request or a reply.
 pub trait Message: Debug + Serialize + DeserializeOwned + Any + Send + Sync {}
@@ -138,16 +139,11 @@ impl NetLocalHandle {
         timeout: Option<Duration>,
         caller: &'static Location<'static>,
     ) -> io::Result<Rsp> {
-        let sent = Fields::of(&request);
-        let call = rpc::call_with(Current.called_from(caller), |at, id| {
-            rpc_send!(at, id, method::<Req>(), to.to_string(), "msg_term": sent.term, "prev_index": sent.prev_index,
-                "prev_term": sent.prev_term, "count": sent.count, "leader_commit": sent.leader_commit,
-                "last_index": sent.last_index, "last_term": sent.last_term);
-        });
-        let id = u64::from(call.id());
+        let (call, header) = transport::send(method::<Req>(), to.into(), fields::of(&request), caller);
+        let id = u64::from(header.id());
         let exchange = async {
             let reply_tag: u64 = sim::rand::rng().r#gen();
-            self.send(to, request_tag::<Req>(), id, (reply_tag, request)).await?;
+            self.send(to, request_tag::<Req>(), id, (reply_tag, header, request)).await?;
             self.receive::<Rsp>(reply_tag).await
         };
         let result = match timeout {
@@ -155,43 +151,39 @@ impl NetLocalHandle {
             None => Ok(exchange.await),
         };
         let Ok(result) = result else {
-            if world::with(|world| world.dropped.remove(&id)) {
-                call.dropped()
-            } else {
-                call.timed_out()
-            }
+            call.failed(if world::with(|world| world.dropped.remove(&id)) { "dropped" } else { "timeout" });
             return Err(io::Error::new(io::ErrorKind::TimedOut, "RPC timeout"));
         };
         let (_, _, reply) = result?;
-        let got = Fields::of(&reply);
-        call.returned_with(|at, id| {
-            rpc_return!(at, id, "ok", "msg_term": got.term, "granted": got.granted, "success": got.success);
-        });
+        call.returned(fields::of(&reply));
         Ok(reply)
     }
 
     /// Handles each request of type `Req` in a new task.
     #[track_caller]
-    pub fn add_rpc_handler<Req: Message, Rsp: Message, Handler, Fut>(&self, mut handler: Handler)
+    pub fn add_rpc_handler<Req: Message, Rsp: Message, Handler, Fut>(&self, handler: Handler)
     where
         Handler: FnMut(Req) -> Fut + Send + 'static,
         Fut: Future<Output = Rsp> + Send + 'static,
     {
-        let (net, at) = (self.clone(), Current.called_from(Location::caller()));
+        let (net, line, handler) = (self.clone(), Location::caller(), Rc::new(RefCell::new(handler)));
         let serve = async move {
-            while let Ok((id, from, (reply_tag, request))) = net.receive::<(u64, Req)>(request_tag::<Req>()).await {
-                rpc_recv!(at, id, method::<Req>(), from.to_string(), "msg_term": Fields::of(&request).term);
-                let (net, handling) = (net.clone(), handler(request));
+            peerscope::mark_daemon();
+            while let Ok((id, from, payload)) = net.receive(request_tag::<Req>()).await {
+                let (reply_tag, header, request): (u64, Request, Req) = payload;
+                let (net, handler) = (net.clone(), handler.clone());
                 let respond = async move {
+                    header.received(line);
+                    let handling = handler.borrow_mut()(request);
                     let reply = handling.await;
-                    let sent = Fields::of(&reply);
-                    rpc_reply!(at, id, "msg_term": sent.term, "granted": sent.granted, "success": sent.success);
+                    header.replied(fields::of(&reply), line);
                     net.send(from, reply_tag, id, reply).await
                 };
-                task::spawn(respond).detach();
+                sim::task::spawn_local(world::timed(false, peerscope::task::tracked(method::<Req>(), respond)))
+                    .detach();
             }
         };
-        task::spawn(serve).detach();
+        task::spawn_local(serve).detach();
     }
 
     async fn send(&self, to: SocketAddr, tag: u64, id: u64, payload: impl Any) -> io::Result<()> {

@@ -5,11 +5,13 @@ pub use sim::task::Task;
 use crate::world;
 
 /// As [`sim::task::spawn`].
+#[track_caller]
 pub fn spawn<F: Future<Output: Send> + Send + 'static>(future: F) -> Task<F::Output> {
     spawn_local(future)
 }
 
 /// As [`sim::task::spawn_local`].
+#[track_caller]
 pub fn spawn_local<F: Future + 'static>(future: F) -> Task<F::Output> {
-    sim::task::spawn_local(world::run(world::with(|world| world.running.clone()), false, future))
+    sim::task::spawn_local(world::timed(false, peerscope::task::unnamed(future)))
 }

@@ -25,13 +25,15 @@ struct Reply {
     success: bool,
 }
 
+#[derive(Default)]
 struct Raft {
     term: u64,
+    is_leader: bool,
 }
-peerscope::raft_state!(Raft as r { term: r.term });
+peerscope::raft_state!(Raft as r { term: r.term, role: r.is_leader });
 
 async fn serve(term_on_disk: u64) {
-    let raft = peerscope::raft::Mutex::new(Raft { term: 0 });
+    let raft = peerscope::raft::Mutex::new(Raft::default());
     time::sleep(Duration::from_millis(1)).await;
     raft.lock().unwrap().term = term_on_disk;
     NetLocalHandle::current().add_rpc_handler(move |args: AppendEntriesArgs| {
@@ -95,4 +97,32 @@ fn replica_groups_are_separate_clusters() {
     let clusters: Vec<_> = trace.of_topic("peer").iter().map(|start| &start.context.cluster).collect();
     assert_eq!(clusters[0], clusters[1]);
     assert_ne!(clusters[0], clusters[2]);
+}
+
+#[test]
+fn a_deciding_vote_is_used_and_a_clerk_is_not_a_peer() {
+    #[derive(Debug, Serialize, Deserialize)]
+    struct RequestVoteArgs {
+        term: u64,
+    }
+
+    let trace = common::recorded(|| {
+        let runtime = Runtime::new();
+        let [voter, candidate, clerk] = ["0.0.1.0:0", "0.0.1.1:0", "0.0.2.0:1"].map(|text| text.parse().unwrap());
+        let call =
+            move || async move { NetLocalHandle::current().call::<_, bool>(voter, RequestVoteArgs { term: 1 }).await };
+        let serve = async { NetLocalHandle::current().add_rpc_handler(|_: RequestVoteArgs| async { true }) };
+        runtime.block_on(runtime.local_handle(voter).spawn(serve));
+        runtime.block_on(runtime.local_handle(clerk).spawn(call())).unwrap();
+        runtime.block_on(runtime.local_handle(candidate).spawn(async move {
+            let raft = peerscope::raft::Mutex::new(Raft { term: 1, is_leader: false });
+            let granted = call().await.unwrap();
+            raft.lock().unwrap().is_leader = granted;
+        }));
+    });
+    assert_eq!(trace.count(Kind::PeerStart), 2);
+    let (events, used) = (trace.events(), trace.the(Kind::ReplyUsed));
+    let sends: Vec<_> = events.iter().filter(|event| event.kind() == Kind::RpcSend).collect();
+    assert_eq!(sends[0].context.peer, None);
+    assert_eq!((sends[1].field::<u64>("rpc"), sends[1].task()), (used.field("rpc"), used.task()));
 }

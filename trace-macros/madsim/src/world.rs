@@ -13,7 +13,6 @@ use sim::time::{Duration, Instant};
 #[derive(Default)]
 pub(crate) struct World {
     pub(crate) peers: HashMap<SocketAddr, Peer>,
-    pub(crate) running: Option<Peer>,
     /// The request or reply in flight for each RPC. The simulated packet carries only the id.
     pub(crate) payloads: HashMap<u64, Box<dyn Any>>,
     /// RPCs whose request or reply the network dropped.
@@ -50,8 +49,16 @@ pub(crate) fn group(address: SocketAddr) -> Option<u8> {
     Some(group)
 }
 
+/// MadRaft's testers give clerk `i` the address `0.0.2.i:1` or `0.0.3.i:1`. A clerk is a client, not a peer.
+pub(crate) fn is_clerk(address: SocketAddr) -> bool {
+    matches!(address, SocketAddr::V4(address) if matches!((address.ip().octets(), address.port()), ([0, 0, 2 | 3, _], 1)))
+}
+
 #[track_caller]
 pub(crate) fn fault(what: &str, nodes: &[SocketAddr]) {
+    if nodes.iter().any(|node| is_clerk(*node)) {
+        return;
+    }
     // A fault names peers of the cluster in whose scope it is recorded.
     let member = nodes.first().filter(|node| group(**node).is_some()).and_then(|node| peer(*node));
     let _in = member.as_ref().map(Peer::enter);
@@ -59,15 +66,11 @@ pub(crate) fn fault(what: &str, nodes: &[SocketAddr]) {
     peerscope::fault!(Current.called_from(Location::caller()), what, nodes);
 }
 
-/// Polls `future` in the scope of `peer`, at the simulated time.
-pub(crate) fn run<F: Future>(peer: Option<Peer>, restoring: bool, future: F) -> impl Future<Output = F::Output> {
+/// Polls `future` at the simulated time.
+pub(crate) fn timed<F: Future>(restoring: bool, future: F) -> impl Future<Output = F::Output> {
     let mut future = Box::pin(future);
     std::future::poll_fn(move |context| {
-        with(|world| {
-            NOW.set(Some(world.start.get_or_insert_with(Instant::now).elapsed()));
-            world.running.clone_from(&peer);
-        });
-        let _in = peer.as_ref().map(|peer| peer.enter_as_host());
+        NOW.set(Some(with(|world| world.start.get_or_insert_with(Instant::now).elapsed())));
         let mut poll = || future.as_mut().poll(context);
         if restoring { peerscope::raft::while_restoring(poll) } else { poll() }
     })

@@ -1,4 +1,4 @@
-//! A tracked mutex that records state changes at unlock. As a separate type, it costs other locks nothing.
+//! Tracked locks that record state changes at unlock. As separate types, they cost other locks nothing.
 
 use std::cell::{Cell, RefCell};
 use std::fmt;
@@ -8,11 +8,11 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, LockResult, PoisonError, TryLockError, TryLockResult};
 
 use super::tracker::Tracker;
-use super::view::State;
-use crate::recording::context::peer::Peer;
+use super::view::{State, Vote};
+use crate::recording::context::peer::TermArg;
 use crate::sync;
 
-type Shared = Arc<std::sync::Mutex<Tracker>>;
+type Shared = Arc<Tracker>;
 
 thread_local! {
     static RESTORING: Cell<bool> = const { Cell::new(false) };
@@ -33,12 +33,23 @@ pub fn while_restoring<R>(run: impl FnOnce() -> R) -> R {
     run()
 }
 
-/// Records that term, vote and log are now on disk. Does nothing unless `state` is in a locked [`Mutex`].
+/// Records that term, vote and log are now on disk. Does nothing unless `state` is in a locked [`Mutex`] or a write-locked
+/// [`RwLock`].
 #[track_caller]
 pub fn persisted(state: &impl State) {
     let find = |held: &RefCell<Vec<(usize, Shared)>>| held.borrow().iter().find(|it| it.0 == address(state)).cloned();
     if let Ok(Some((_, tracker))) = HELD.try_with(find) {
-        record(&tracker, state, Location::caller(), true);
+        tracker.persisted(state);
+    }
+}
+
+/// Like [`persisted`], for code that sees only what it writes. Applies to the state that this thread locked last.
+#[track_caller]
+pub fn persisted_values(term: impl TermArg, vote: impl Vote, last_index: impl TermArg) {
+    if let Ok(Some((_, tracker))) = HELD.try_with(|held| held.borrow().last().cloned())
+        && let Some(shadow) = &mut *tracker.shadow()
+    {
+        shadow.saved = Some((term.number(), vote.candidate(), Some(last_index.number()), Location::caller()));
     }
 }
 
@@ -46,111 +57,133 @@ fn address<T>(state: &T) -> usize {
     std::ptr::from_ref(state).addr()
 }
 
-fn record(tracker: &Shared, state: &impl State, caller: &'static Location<'static>, persisted: bool) {
-    tracker.lock().unwrap_or_else(PoisonError::into_inner).record(state, caller, persisted);
-}
-
-/// A [`sync::Mutex`] that records changes to its [`State`] at each unlock, with the line that acquired it.
-pub struct Mutex<T> {
-    inner: sync::Mutex<T>,
-    tracker: Shared,
-    peer: Option<Peer>,
-    started: AtomicBool,
-}
-
-impl<T: State> Mutex<T> {
-    /// Creates the mutex. After a restart, `state` counts as restored from disk; see also [`while_restoring`].
-    #[track_caller]
-    pub fn new(state: T) -> Self {
-        let (tracker, started) = (Shared::default(), !RESTORING.get());
-        if started {
-            record(&tracker, &state, Location::caller(), false);
+macro_rules! state_lock {
+    ($name:ident, $guard:ident, $lock:ident, $try_lock:ident) => {
+        /// A tracked lock that records changes to its [`State`] at each unlock, with the line that acquired it.
+        pub struct $name<T> {
+            inner: sync::$name<T>,
+            tracker: Shared,
+            started: AtomicBool,
         }
-        Mutex { inner: sync::Mutex::new(state), tracker, peer: Peer::entered(), started: started.into() }
-    }
 
-    /// As [`std::sync::Mutex::lock`].
-    ///
-    /// # Errors
-    /// If a holder panicked.
-    #[track_caller]
-    pub fn lock(&self) -> LockResult<MutexGuard<'_, T>> {
-        match self.inner.lock() {
-            Ok(inner) => Ok(self.guard(inner)),
-            Err(error) => Err(PoisonError::new(self.guard(error.into_inner()))),
-        }
-    }
-
-    /// As [`std::sync::Mutex::try_lock`].
-    ///
-    /// # Errors
-    /// If the lock is held, or a holder panicked.
-    #[track_caller]
-    pub fn try_lock(&self) -> TryLockResult<MutexGuard<'_, T>> {
-        match self.inner.try_lock() {
-            Ok(inner) => Ok(self.guard(inner)),
-            Err(TryLockError::Poisoned(error)) => Err(PoisonError::new(self.guard(error.into_inner())).into()),
-            Err(TryLockError::WouldBlock) => Err(TryLockError::WouldBlock),
-        }
-    }
-
-    #[track_caller]
-    fn guard<'a>(&'a self, inner: sync::MutexGuard<'a, T>) -> MutexGuard<'a, T> {
-        let caller = Location::caller();
-        if !self.started.load(Relaxed) {
-            if RESTORING.get() {
-                return MutexGuard { inner, tracker: None, caller };
+        impl<T: State> $name<T> {
+            /// Creates the lock. After a restart, `state` counts as restored from disk; see also [`while_restoring`].
+            #[track_caller]
+            pub fn new(state: T) -> Self {
+                let (tracker, started) = (Shared::default(), !RESTORING.get());
+                if started {
+                    tracker.observe(&state);
+                }
+                $name { inner: sync::$name::new(state), tracker, started: started.into() }
             }
-            self.started.store(true, Relaxed);
-            let _in = self.peer.as_ref().map(Peer::enter);
-            record(&self.tracker, &*inner, caller, false);
+
+            /// Acquires exclusive access.
+            ///
+            /// # Errors
+            /// If a holder panicked.
+            #[track_caller]
+            pub fn $lock(&self) -> LockResult<$guard<'_, T>> {
+                match self.inner.$lock() {
+                    Ok(inner) => Ok(self.guard(inner)),
+                    Err(error) => Err(PoisonError::new(self.guard(error.into_inner()))),
+                }
+            }
+
+            /// Acquires exclusive access without blocking.
+            ///
+            /// # Errors
+            /// If the lock is held, or a holder panicked.
+            #[track_caller]
+            pub fn $try_lock(&self) -> TryLockResult<$guard<'_, T>> {
+                match self.inner.$try_lock() {
+                    Ok(inner) => Ok(self.guard(inner)),
+                    Err(TryLockError::Poisoned(error)) => Err(PoisonError::new(self.guard(error.into_inner())).into()),
+                    Err(TryLockError::WouldBlock) => Err(TryLockError::WouldBlock),
+                }
+            }
+
+            #[track_caller]
+            fn guard<'a>(&'a self, inner: sync::$guard<'a, T>) -> $guard<'a, T> {
+                let caller = Location::caller();
+                if !self.started.load(Relaxed) {
+                    if RESTORING.get() {
+                        return $guard { inner, tracker: None, caller };
+                    }
+                    self.started.store(true, Relaxed);
+                    self.tracker.observe(&*inner);
+                }
+                self.tracker.begin_change();
+                let _ = HELD.try_with(|held| held.borrow_mut().push((address(&*inner), self.tracker.clone())));
+                $guard { inner, tracker: Some(&self.tracker), caller }
+            }
         }
-        let _ = HELD.try_with(|held| held.borrow_mut().push((address(&*inner), self.tracker.clone())));
-        MutexGuard { inner, tracker: Some(&self.tracker), caller }
-    }
-}
 
-impl<T: fmt::Debug> fmt::Debug for Mutex<T> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.inner.fmt(out)
-    }
-}
-
-/// The guard of a [`Mutex`].
-#[must_use = "if unused the Mutex will immediately unlock"]
-pub struct MutexGuard<'a, T: State> {
-    inner: sync::MutexGuard<'a, T>,
-    tracker: Option<&'a Shared>,
-    caller: &'static Location<'static>,
-}
-
-impl<T: State> Drop for MutexGuard<'_, T> {
-    fn drop(&mut self) {
-        let Some(tracker) = self.tracker else { return };
-        let _ = HELD.try_with(|held| held.borrow_mut().retain(|(_, other)| !Arc::ptr_eq(tracker, other)));
-        // A panic leaves the state half updated, and a second panic in the declaration would abort.
-        if !std::thread::panicking() {
-            record(tracker, &*self.inner, self.caller, false);
+        impl<T: fmt::Debug> fmt::Debug for $name<T> {
+            fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+                self.inner.fmt(out)
+            }
         }
-    }
+
+        /// Records changes to the state when dropped.
+        #[must_use = "if unused the lock will immediately unlock"]
+        pub struct $guard<'a, T: State> {
+            inner: sync::$guard<'a, T>,
+            tracker: Option<&'a Shared>,
+            caller: &'static Location<'static>,
+        }
+
+        impl<T: State> Drop for $guard<'_, T> {
+            fn drop(&mut self) {
+                let Some(tracker) = self.tracker else { return };
+                let _ = HELD.try_with(|held| held.borrow_mut().retain(|(_, other)| !Arc::ptr_eq(tracker, other)));
+                // A panic leaves the state half updated, and a second panic in the declaration would abort.
+                if !std::thread::panicking() {
+                    tracker.record(&*self.inner, self.caller, false);
+                }
+            }
+        }
+
+        impl<T: State> Deref for $guard<'_, T> {
+            type Target = T;
+
+            fn deref(&self) -> &T {
+                &self.inner
+            }
+        }
+
+        impl<T: State> DerefMut for $guard<'_, T> {
+            fn deref_mut(&mut self) -> &mut T {
+                &mut self.inner
+            }
+        }
+
+        impl<T: State + fmt::Debug> fmt::Debug for $guard<'_, T> {
+            fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+                self.inner.fmt(out)
+            }
+        }
+    };
 }
 
-impl<T: State> Deref for MutexGuard<'_, T> {
-    type Target = T;
+state_lock!(Mutex, MutexGuard, lock, try_lock);
+state_lock!(RwLock, RwLockWriteGuard, write, try_write);
 
-    fn deref(&self) -> &T {
-        &self.inner
+impl<T> RwLock<T> {
+    /// As [`std::sync::RwLock::read`].
+    ///
+    /// # Errors
+    /// If a writer panicked.
+    #[track_caller]
+    pub fn read(&self) -> LockResult<sync::RwLockReadGuard<'_, T>> {
+        self.inner.read()
     }
-}
 
-impl<T: State> DerefMut for MutexGuard<'_, T> {
-    fn deref_mut(&mut self) -> &mut T {
-        &mut self.inner
-    }
-}
-
-impl<T: State + fmt::Debug> fmt::Debug for MutexGuard<'_, T> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.inner.fmt(out)
+    /// As [`std::sync::RwLock::try_read`].
+    ///
+    /// # Errors
+    /// If a writer holds the lock, or panicked.
+    #[track_caller]
+    pub fn try_read(&self) -> TryLockResult<sync::RwLockReadGuard<'_, T>> {
+        self.inner.try_read()
     }
 }

@@ -1,12 +1,18 @@
 //! Without the `record` feature, the state's mutex is that of `std`.
 
-pub use std::sync::{Mutex, MutexGuard};
+pub use std::sync::{Mutex, MutexGuard, RwLock, RwLockWriteGuard};
+
+use crate::recording::context::peer::TermArg;
 
 /// Calls `run`.
 #[inline(always)]
 pub fn while_restoring<R>(run: impl FnOnce() -> R) -> R {
     run()
 }
+
+/// Does nothing.
+#[inline(always)]
+pub fn persisted_values(_term: impl TermArg, _vote: impl super::view::Vote, _last_index: impl TermArg) {}
 
 /// Does nothing.
 #[inline(always)]

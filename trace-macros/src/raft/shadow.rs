@@ -2,19 +2,28 @@
 
 use std::collections::VecDeque;
 use std::panic::Location;
+use std::sync::Arc;
 
+use super::activity::Activity;
 use super::view::{Entry, View, resolve};
 use crate::recording::arg::LogEntry;
 use crate::recording::context::observed::Observed;
 use crate::recording::context::peer::{Called, Peer, PeerId};
-use crate::{__event, __log_append, __restored, apply, commit, event, log_append, log_truncate};
+use crate::tracking::task::reply::{self, Reply};
+use crate::{__event, __log_append, __restored, apply, commit, event, log_append, log_truncate, reply_used};
 
 type At<'a> = Called<&'a Peer>;
 
 /// The recorded state of one incarnation.
 #[derive(Debug)]
 pub(super) struct Shadow {
+    pub(super) activity: Arc<Activity>,
+    /// The term, vote, last index and line of a disk write, to be recorded after the changes that it covers.
+    pub(super) saved: Option<(u64, Option<PeerId>, Option<u64>, &'static Location<'static>)>,
     election: Observed,
+    /// `votedFor`, and the term in which that vote was cast.
+    vote: Option<(PeerId, u64)>,
+    is_leader: bool,
     members: Vec<PeerId>,
     /// The last index in the snapshot; `entries` follow it.
     base: u64,
@@ -45,9 +54,9 @@ fn log_entry(&(term, digest): &Entry) -> LogEntry<u64> {
 }
 
 impl Shadow {
-    pub(super) fn start(view: &View<'_>, caller: &'static Location<'static>) -> Self {
+    pub(super) fn start(peer: Option<Peer>, view: &View<'_>, caller: &'static Location<'static>) -> Self {
         let members = view.peers.as_ref().map(|peers| peers()).unwrap_or_default();
-        let current = Peer::entered().inspect(|peer| {
+        let current = peer.inspect(|peer| {
             if !members.is_empty() {
                 let ids: Vec<_> = members.iter().map(PeerId::as_id).collect();
                 event!(peer.called_from(caller), Config { "index": 0_u64, "voters": ids });
@@ -88,28 +97,48 @@ impl Shadow {
             // The log is known to be empty, even in a test that never appends.
             log_append!(at, 1_u64, entries.iter().map(log_entry));
         }
-        Shadow { election, members, base, entries, commit, applied, progress: Vec::new() }
+        Shadow {
+            activity: Activity::register(&peer),
+            saved: None,
+            vote: None,
+            is_leader: false,
+            election,
+            members,
+            base,
+            entries,
+            commit,
+            applied,
+            progress: Vec::new(),
+        }
     }
 
     pub(super) fn update(&mut self, view: &View<'_>, caller: &'static Location<'static>, persisted: bool) {
         let peer = self.election.peer().clone();
         let at = peer.called_from(caller);
         let vote = view.vote.clone().flatten().map(|id| resolve(&self.members, &id));
+        let reply = if persisted { reply::peek() } else { reply::take() };
+        let reply = reply.filter(|reply| reply.caller == peer.scope().number());
         self.election.term_at(view.term, caller);
+        let was_leader = std::mem::replace(&mut self.is_leader, view.role.as_deref() == Some("leader"));
+        if let Some(reply) = reply.as_ref().filter(|reply| reply.is_vote && self.is_leader && !was_leader) {
+            reply_used!(at, reply.rpc, "become leader");
+        }
         if let Some(role) = &view.role {
             self.election.role_at(role, caller);
         }
-        if let Some(vote) = &vote {
-            self.election.vote_at(vote.clone(), caller);
-        }
+        self.record_vote(view, vote.as_ref(), caller);
         self.record_snapshot(view, at);
         self.record_log(view, at);
         if persisted {
-            let (vote, last) = (vote.as_ref().map(PeerId::as_id), view.log.is_some().then(|| view.last()));
-            event!(at, Persist { "durable_term": view.term, "vote": vote, "last_index": last });
+            self.saved = Some((view.term, vote, view.log.is_some().then(|| view.last()), caller));
         }
-        if view.role.as_deref() == Some("leader") {
-            self.record_progress(view, at);
+        if let Some((term, vote, last, caller)) = self.saved.take() {
+            let vote = vote.map(|id| resolve(&self.members, &id));
+            let vote = vote.as_ref().map(PeerId::as_id);
+            event!(peer.called_from(caller), Persist { "durable_term": term, "vote": vote, "last_index": last });
+        }
+        if self.is_leader {
+            self.record_progress(view, at, reply.as_deref().filter(|reply| was_leader && !reply.is_vote));
         }
         if let Some(index) = view.commit
             && self.commit.move_to(index).is_some()
@@ -117,6 +146,24 @@ impl Shadow {
             commit!(at, index);
         }
         self.record_applied(view, at);
+        if !persisted {
+            self.activity.end_change();
+        }
+    }
+
+    /// A `votedFor` that is left over from an earlier term is not a vote, unless that candidate runs again.
+    fn record_vote(&mut self, view: &View<'_>, vote: Option<&PeerId>, caller: &'static Location<'static>) {
+        let Some(vote) = vote else {
+            self.vote = None;
+            return;
+        };
+        let is_left_over = self.vote.as_ref().is_some_and(|(before, term)| before == vote && *term != view.term)
+            && (view.is_follower || vote.as_id() != self.election.peer().id().as_id())
+            && self.activity.has_request(vote, view.term) == Some(false);
+        if !is_left_over {
+            self.vote = Some((vote.clone(), view.term));
+            self.election.vote_at(vote.clone(), caller);
+        }
     }
 
     fn last(&self) -> u64 {
@@ -173,7 +220,7 @@ impl Shadow {
         }
     }
 
-    fn record_progress(&mut self, view: &View<'_>, at: At<'_>) {
+    fn record_progress(&mut self, view: &View<'_>, at: At<'_>, reply: Option<&Reply>) {
         self.progress.resize(view.next.len().max(view.matched.len()), (0, None, None));
         for (position, recorded) in self.progress.iter_mut().enumerate() {
             let now = (view.term, view.next.get(position).copied(), view.matched.get(position).copied());
@@ -182,6 +229,9 @@ impl Shadow {
             }
             let follower = self.members.get(position).cloned().unwrap_or_else(|| position.into());
             if follower.as_id() != self.election.peer().id().as_id() {
+                if let Some(reply) = reply.filter(|reply| reply.from.as_id() == follower.as_id()) {
+                    reply_used!(at, reply.rpc, "update nextIndex or matchIndex");
+                }
                 event!(at, Progress { "of": follower.as_id(), "next": now.1, "match": now.2 });
             }
         }

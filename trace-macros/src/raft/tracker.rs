@@ -1,44 +1,72 @@
 //! Records state changes on request.
 
 use std::panic::Location;
+#[cfg(feature = "record")]
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 #[cfg(feature = "record")]
 use super::shadow::Shadow;
 use super::view::State;
+#[cfg(feature = "record")]
+use crate::recording::context::peer::Peer;
 
-/// Records the changes to one incarnation's [`State`], for a Raft that runs in an event loop.
-#[derive(Debug, Default)]
+/// Records the changes to one incarnation's [`State`], for a Raft that runs in an event loop. It can be a field of
+/// that state.
+#[derive(Debug)]
 pub struct Tracker {
     #[cfg(feature = "record")]
-    shadow: Option<Shadow>,
+    shadow: Mutex<Option<Shadow>>,
+    #[cfg(feature = "record")]
+    peer: Option<Peer>,
     _private: (),
 }
 
+crate::forward::default!(Tracker);
+
 impl Tracker {
-    /// Creates a tracker. After a restart, the first state that it observes counts as restored from disk.
+    /// Creates a tracker for the entered peer. After a restart, the first state that it observes counts as restored from disk.
     pub fn new() -> Self {
-        Self::default()
+        Tracker {
+            #[cfg(feature = "record")]
+            shadow: Mutex::new(None),
+            #[cfg(feature = "record")]
+            peer: crate::recording::recorder::is_recording().then(Peer::entered).flatten(),
+            _private: (),
+        }
     }
 
     /// Records what changed since the previous call. Call it before the loop and after each step.
     #[track_caller]
-    pub fn observe(&mut self, state: &impl State) {
+    pub fn observe(&self, state: &impl State) {
         self.record(state, Location::caller(), false);
     }
 
     /// Like [`Tracker::observe`], and records that term, vote and log are now on disk.
     #[track_caller]
-    pub fn persisted(&mut self, state: &impl State) {
+    pub fn persisted(&self, state: &impl State) {
         self.record(state, Location::caller(), true);
+    }
+
+    #[cfg(feature = "record")]
+    pub(super) fn shadow(&self) -> MutexGuard<'_, Option<Shadow>> {
+        self.shadow.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    #[cfg(feature = "record")]
+    pub(super) fn begin_change(&self) {
+        if let Some(shadow) = &*self.shadow() {
+            shadow.activity.begin_change();
+        }
     }
 
     #[inline]
     #[cfg_attr(not(feature = "record"), expect(unused_variables))]
-    pub(super) fn record(&mut self, state: &impl State, caller: &'static Location<'static>, persisted: bool) {
+    pub(super) fn record(&self, state: &impl State, caller: &'static Location<'static>, persisted: bool) {
         #[cfg(feature = "record")]
         if crate::recording::recorder::is_recording() {
             state.view(&mut |view| {
-                self.shadow.get_or_insert_with(|| Shadow::start(view, caller)).update(view, caller, persisted);
+                let start = || Shadow::start(self.peer.clone().or_else(Peer::entered), view, caller);
+                self.shadow().get_or_insert_with(start).update(view, caller, persisted);
             });
         }
     }

@@ -51,6 +51,8 @@ pub struct View<'a> {
     pub(super) peers: Option<Box<dyn Fn() -> Vec<PeerId> + 'a>>,
     pub(super) term: u64,
     pub(super) role: Option<String>,
+    /// False for an `is_leader` flag, which does not distinguish a candidate.
+    pub(super) is_follower: bool,
     /// `None` if undeclared.
     pub(super) vote: Option<Option<PeerId>>,
     pub(super) log: Option<Box<dyn Fn(usize) -> Entry + 'a>>,
@@ -82,12 +84,13 @@ impl<'a> View<'a> {
         let mut name = FirstWord(String::new());
         // The error only stops formatting before a variant's fields.
         let _ = write!(name, "{role:?}");
+        let is_follower = name.0 == "follower";
         let name = match name.0.as_str() {
             "true" => "leader".into(),
             "false" => "follower".into(),
             _ => name.0,
         };
-        View { role: Some(name), ..self }
+        View { role: Some(name), is_follower, ..self }
     }
 
     pub fn vote(self, vote: &impl Vote) -> Self {

@@ -46,7 +46,7 @@ impl Handle {
         F: Future + Send + 'static,
         F::Output: Send + 'static,
     {
-        let (future, child) = announced(future, &Home::In(&self.0));
+        let (future, child) = announced(Box::pin(future), &Home::In(&self.0));
         JoinHandle::new(self.0.spawn(future), child)
     }
 
@@ -202,7 +202,7 @@ impl LocalRuntime {
         F: Future + 'static,
         F::Output: 'static,
     {
-        let (future, child) = announced(future, &Home::OnThread);
+        let (future, child) = announced(Box::pin(future), &Home::OnThread);
         JoinHandle::new(self.inner.spawn_local(future), child)
     }
 }

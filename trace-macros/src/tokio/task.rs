@@ -9,10 +9,11 @@ mod local;
 
 use std::future::Future;
 use std::panic::Location;
+use std::pin::Pin;
 
 pub use ::tokio::task::*;
 
-pub use super::run::Tracked;
+pub use crate::task::{Tracked, tracked};
 pub use join_handle::JoinHandle;
 pub use join_set::JoinSet;
 pub use local::{LocalSet, spawn_local};
@@ -27,7 +28,7 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    let (future, child) = announced(future, &Home::Here);
+    let (future, child) = announced(Box::pin(future), &Home::Here);
     JoinHandle::new(::tokio::spawn(future), child)
 }
 
@@ -42,30 +43,17 @@ where
     JoinHandle::new(::tokio::task::spawn_blocking(|| run.run()), child)
 }
 
-/// The same future as a task of the trace with a name for people, announced here and now: to be given to a spawn that is not
-/// tracked, as that of a runtime's handle or of another executor.
-///
-/// ```
-/// # let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-/// let ticker = runtime.spawn(peerscope::tokio::task::tracked("ticker", async { 7 }));
-/// assert_eq!(runtime.block_on(ticker).unwrap(), 7);
-/// ```
-#[track_caller]
-pub fn tracked<F: Future>(name: &str, future: F) -> Tracked<F> {
-    Tracked::new(future, run::announce(Some(name), &Home::Anywhere, Location::caller()))
-}
-
 /// A task that the caller spawns at `home`, and what is known of it.
 #[track_caller]
-pub(super) fn announced<F: Future>(future: F, home: &Home<'_>) -> (Tracked<F>, Child) {
-    let life = run::announce(None, home, Location::caller());
+pub(super) fn announced<F: Future>(future: Pin<Box<F>>, home: &Home<'_>) -> (Tracked<F>, Child) {
+    let life = run::announce(home, Location::caller());
     let child = Child::new(life.id());
     (Tracked::new(future, life), child)
 }
 
 #[track_caller]
 pub(super) fn announced_blocking<F>(run: F) -> (Blocking<F>, Child) {
-    let life = run::announce(None, &Home::Anywhere, Location::caller());
+    let life = run::announce(&Home::Anywhere, Location::caller());
     let child = Child::new(life.id());
     (Blocking::new(run, life), child)
 }

@@ -1,27 +1,19 @@
 //! Futures of the original that are watched: what they wait for, and how that ends.
 
 use std::future::Future;
-use std::panic::Location;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use pin_project_lite::pin_project;
 
 use crate::recording::context::task;
-use crate::tracking::seen::{Line, Seen};
+use crate::tracking::seen::Seen;
+pub(super) use crate::tracking::task::awaited_at;
 
 /// Whether a future that was just found pending has not even asked for what it wants: tokio lets a task go on only so
 /// long, then all that it awaits pends once, for others to have their turn.
 pub(super) fn only_yields() -> bool {
     !::tokio::task::coop::has_budget_remaining()
-}
-
-/// An operation at the line of the `await` that polls a future from `caller`; or `made`, where the future was made, if it is a
-/// combinator of a library that polls it (`&mut future`, `join_all`): its line says nothing.
-pub(super) fn awaited_at(caller: &'static Location<'static>, made: Line) -> Option<Seen> {
-    let file = caller.file();
-    let of_library = file.ends_with("core/src/future/future.rs") || file.contains("/registry/src/");
-    if of_library { made.seen() } else { Seen::at(caller) }
 }
 
 /// What a future may have to wait for.
@@ -107,7 +99,7 @@ where
         let this = self.project();
         let polled = this.inner.poll(context);
         if polled.is_pending() {
-            crate::tokio::wake::note_pending(context.waker(), 1);
+            crate::tracking::task::wake::note_pending(context.waker(), 1);
         }
         let ended = this.begun.saw(polled.is_ready());
         let got = ready!(polled);

@@ -2,20 +2,16 @@
 
 use std::future::Future;
 use std::marker::PhantomData;
-use std::panic::Location;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use pin_project_lite::pin_project;
 
-use crate::tracking::seen::{Line, Seen};
+use crate::tracking::seen::Seen;
+pub(super) use crate::tracking::task::awaited_at;
 
 pub(super) fn only_yields() -> bool {
     false
-}
-
-pub(super) fn awaited_at(_: &'static Location<'static>, _: Line) -> Option<Seen> {
-    None
 }
 
 /// What a future may have to wait for.

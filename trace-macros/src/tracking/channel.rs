@@ -146,6 +146,23 @@ impl Channel {
 pub(crate) struct SendingEnd(Arc<Channel>);
 
 impl SendingEnd {
+    #[cfg(feature = "futures")]
+    pub(crate) fn id(&self, seen: Seen) -> u64 {
+        self.0.id(seen)
+    }
+
+    #[cfg(feature = "futures")]
+    pub(crate) fn close(&self) {
+        self.0.close();
+    }
+
+    /// The only sender has sent all that it ever will, and with that the channel has served: that nobody holds on to it any
+    /// longer need not be said.
+    #[cfg(any(feature = "futures", feature = "tokio"))]
+    pub(crate) fn has_served(self) {
+        self.0.closed.store(true, Ordering::Relaxed);
+    }
+
     /// Makes `value` an item, which has an id if its sending is recorded.
     #[inline]
     pub(crate) fn item<T>(&self, seen: Option<Seen>, value: T) -> Item<T> {
@@ -207,6 +224,16 @@ impl Drop for SendingEnd {
 pub(crate) struct ReceivingEnd(Arc<Channel>);
 
 impl ReceivingEnd {
+    #[cfg(feature = "futures")]
+    pub(crate) fn id(&self, seen: Seen) -> u64 {
+        self.0.id(seen)
+    }
+
+    #[cfg(feature = "futures")]
+    pub(crate) fn close(&self) {
+        self.0.close();
+    }
+
     pub(crate) fn mark_external(&self) {
         self.0.mark_external();
     }

@@ -25,6 +25,17 @@ pub(crate) fn ends(_: Name, _: &'static str, _: Option<usize>) -> (SendingEnd, R
 pub(crate) struct SendingEnd;
 
 impl SendingEnd {
+    #[cfg(feature = "futures")]
+    pub(crate) fn id(&self, seen: Seen) -> u64 {
+        match *seen.recorder {}
+    }
+
+    #[cfg(feature = "futures")]
+    pub(crate) fn close(&self) {}
+
+    #[inline]
+    pub(crate) fn has_served(self) {}
+
     #[inline]
     pub(crate) fn item<T>(&self, _: Option<Seen>, value: T) -> Item<T> {
         Item(value)
@@ -53,6 +64,14 @@ impl SendingEnd {
 pub(crate) struct ReceivingEnd;
 
 impl ReceivingEnd {
+    #[cfg(feature = "futures")]
+    pub(crate) fn id(&self, seen: Seen) -> u64 {
+        match *seen.recorder {}
+    }
+
+    #[cfg(feature = "futures")]
+    pub(crate) fn close(&self) {}
+
     pub(crate) fn waits(&self, seen: Seen) {
         match *seen.recorder {}
     }
@@ -92,9 +111,6 @@ mod awaited {
         pub(crate) fn has_room(&self, seen: Seen) {
             match *seen.recorder {}
         }
-
-        #[inline]
-        pub(crate) fn has_served(self) {}
 
         pub(crate) fn waits_for_receivers_to_go(&self, seen: Seen) -> Option<Latch> {
             match *seen.recorder {}

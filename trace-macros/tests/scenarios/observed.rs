@@ -139,7 +139,7 @@ fn state_read_into_the_mutex_is_restored() {
 fn cost_does_not_grow_with_the_log() {
     let trace = recorded(|| {
         let mut raft = Raft { term: 1, log: vec![(1, Vec::new()); 5000], ..Raft::default() };
-        let mut tracker = raft::Tracker::new();
+        let tracker = raft::Tracker::new();
         tracker.observe(&raft);
         raft.reads.set(0);
         raft.log.push((1, Vec::new()));

@@ -6,7 +6,6 @@ use std::task::{Context, Poll};
 
 use pin_project_lite::pin_project;
 
-#[cfg(feature = "tokio")]
 pub(crate) use self::asked::ask;
 use super::peer::Peer;
 use super::scope::Scopes;
@@ -52,7 +51,6 @@ impl<F: Future> Future for InPeer<F> {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
         let this = self.project();
-        #[cfg(feature = "tokio")]
         if asked::answer(this.scopes) {
             return Poll::Pending;
         }
@@ -63,7 +61,6 @@ impl<F: Future> Future for InPeer<F> {
 
 /// A task that is one of these futures belongs to the peer from its first word to its last, and not only while the future is polled.
 /// But a spawn knows no more of a future than that it can be polled; so it asks it by a poll in which it only answers.
-#[cfg(feature = "tokio")]
 mod asked {
     use std::cell::{Cell, RefCell};
     use std::sync::Arc;

@@ -32,7 +32,6 @@ impl Task {
     }
 
     /// What stands for task `id` on a thread that does not run it.
-    #[cfg(feature = "tokio")]
     pub(crate) const fn stand_in(id: u64) -> Self {
         Task { id: Cell::new(id), slot: TaskSlot::none() }
     }
@@ -66,12 +65,10 @@ thread_local! {
     static IS_WORKER: Cell<bool> = const { Cell::new(false) };
     /// The task of a peer that the thread runs in its turn, see [`Turn`].
     static HOSTED: Cell<Option<&'static Task>> = const { Cell::new(None) };
-    #[cfg(feature = "tokio")]
     static BLOCKS: Cell<Blocks> = const { Cell::new(Blocks::Own) };
 }
 
 /// What a wait blocks that begins on a thread.
-#[cfg(feature = "tokio")]
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Blocks {
     /// That of the thread itself.
@@ -131,7 +128,6 @@ pub(crate) fn introduce() {
 }
 
 /// Runs `run` as a deed of `task`, in the place of whatever this thread runs at the moment.
-#[cfg(feature = "tokio")]
 #[inline]
 pub(crate) fn run_as<R>(task: &Task, run: impl FnOnce() -> R) -> R {
     struct Restore(*const Task);
@@ -189,19 +185,17 @@ pub(crate) fn current_id() -> u64 {
 }
 
 /// Runs `run`, a poll of an async task.
-#[cfg(feature = "tokio")]
 #[inline]
 pub(crate) fn polls<R>(run: impl FnOnce() -> R) -> R {
     within(Blocks::Polled, run)
 }
 
 /// Runs `run`, which tells of a wait that blocks no thread, though it begins in the midst of a poll.
-#[cfg(feature = "tokio")]
+#[cfg(any(feature = "futures", feature = "tokio"))]
 pub(crate) fn awaits<R>(run: impl FnOnce() -> R) -> R {
     within(Blocks::Awaited, run)
 }
 
-#[cfg(feature = "tokio")]
 #[inline]
 fn within<R>(blocks: Blocks, run: impl FnOnce() -> R) -> R {
     struct Restore(Blocks);
@@ -271,17 +265,13 @@ fn ns(limit: Limit) -> u64 {
 /// This thread, if it is in the midst of a poll: whoever blocks it now keeps all others waiting that it is to poll.
 #[inline]
 pub(crate) fn blocks() -> Option<u64> {
-    #[cfg(feature = "tokio")]
-    return (BLOCKS.get() == Blocks::Polled).then(thread_id);
-    #[cfg(not(feature = "tokio"))]
-    return None;
+    (BLOCKS.get() == Blocks::Polled).then(thread_id)
 }
 
 /// Whether a wait without a limit that begins now blocks the only thread that there is; `None` if not. The system is asked
 /// only where no other thread has said a word.
 pub(crate) fn is_alone() -> Option<bool> {
     let has_census = start_census();
-    #[cfg(feature = "tokio")]
     if BLOCKS.get() == Blocks::Awaited {
         return None;
     }
@@ -298,7 +288,6 @@ pub(crate) fn look_on() {
 }
 
 /// The id of this thread, whatever it runs at the moment.
-#[cfg(feature = "tokio")]
 #[inline]
 pub(crate) fn thread_id() -> u64 {
     introduce();
@@ -319,7 +308,7 @@ pub(crate) fn become_task(id: u64) {
 }
 
 /// Marks this thread as a worker of an async runtime, which is idle unless it runs a task.
-#[cfg(feature = "tokio")]
+#[cfg(any(feature = "futures", feature = "tokio"))]
 pub(crate) fn become_worker() {
     IS_WORKER.set(true);
     enroll();

@@ -77,7 +77,6 @@ impl TaskSlot {
     }
 
     /// Of what stands for a task and is not it: it gets none.
-    #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only async tasks are stood in for"))]
     pub(crate) const fn none() -> Self {
         let slot = TaskSlot::new();
         TaskSlot { retired: Cell::new(true), ..slot }

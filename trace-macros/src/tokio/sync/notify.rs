@@ -182,7 +182,7 @@ impl Future for Notified<'_> {
         let this = self.project();
         let polled = this.inner.poll(context);
         if polled.is_pending() {
-            crate::tokio::wake::note_pending(context.waker(), 1);
+            crate::tracking::task::wake::note_pending(context.waker(), 1);
         }
         if let Some((Taking(notify), seen, waited)) = this.begun.saw(polled.is_ready()) {
             if waited {

@@ -207,7 +207,7 @@ impl<T> Future for Receiver<T> {
         match Pin::new(&mut self.inner).poll(context) {
             Poll::Ready(result) => Poll::Ready(self.wait.ends(seen, result)),
             Poll::Pending => {
-                crate::tokio::wake::note_pending(context.waker(), 1);
+                crate::tracking::task::wake::note_pending(context.waker(), 1);
                 if let (None, Some(seen)) = (self.wait.since, seen.filter(|_| !only_yields())) {
                     task::awaits(|| self.wait.end.waits(seen));
                     self.wait.since = Some(seen);

@@ -66,7 +66,7 @@ impl<T> Future for JoinHandle<T> {
             match &polled {
                 Poll::Pending if only_yields() => {}
                 Poll::Pending => {
-                    crate::tokio::wake::note_pending(context.waker(), 1);
+                    crate::tracking::task::wake::note_pending(context.waker(), 1);
                     self.child.joins(seen);
                 }
                 Poll::Ready(_) => self.child.has_joined(seen),

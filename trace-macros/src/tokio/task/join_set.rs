@@ -59,7 +59,7 @@ impl<T: 'static> JoinSet<T> {
         F: Future<Output = T> + Send + 'static,
         T: Send,
     {
-        let (future, child) = announced(future, &Home::Here);
+        let (future, child) = announced(Box::pin(future), &Home::Here);
         let handle = self.inner.spawn(future);
         self.remember(handle, child)
     }
@@ -71,7 +71,7 @@ impl<T: 'static> JoinSet<T> {
         F: Future<Output = T> + Send + 'static,
         T: Send,
     {
-        let (future, child) = announced(future, &Home::In(runtime));
+        let (future, child) = announced(Box::pin(future), &Home::In(runtime));
         let handle = self.inner.spawn_on(future, runtime);
         self.remember(handle, child)
     }
@@ -82,7 +82,7 @@ impl<T: 'static> JoinSet<T> {
     where
         F: Future<Output = T> + 'static,
     {
-        let (future, child) = announced(future, &Home::OnThread);
+        let (future, child) = announced(Box::pin(future), &Home::OnThread);
         let handle = self.inner.spawn_local(future);
         self.remember(handle, child)
     }
@@ -93,7 +93,7 @@ impl<T: 'static> JoinSet<T> {
     where
         F: Future<Output = T> + 'static,
     {
-        let (future, child) = announced(future, &Home::OnThread);
+        let (future, child) = announced(Box::pin(future), &Home::OnThread);
         let handle = self.inner.spawn_local_on(future, local_set.inner());
         self.remember(handle, child)
     }
@@ -234,7 +234,7 @@ impl<T: 'static> JoinSet<T> {
     fn waits(&self, _seen: Seen, _context: &Context<'_>) {
         #[cfg(feature = "record")]
         if self.children.len() <= MOST_NAMED && !only_yields() {
-            crate::tokio::wake::note_pending(_context.waker(), self.children.len());
+            crate::tracking::task::wake::note_pending(_context.waker(), self.children.len());
             self.children.values().for_each(|child| child.joins(_seen));
         }
     }

@@ -18,7 +18,7 @@ where
     F: Future + 'static,
     F::Output: 'static,
 {
-    let (future, child) = announced(future, &Home::OnThread);
+    let (future, child) = announced(Box::pin(future), &Home::OnThread);
     JoinHandle::new(::tokio::task::spawn_local(future), child)
 }
 
@@ -51,7 +51,7 @@ impl LocalSet {
         F: Future + 'static,
         F::Output: 'static,
     {
-        let (future, child) = announced(future, &Home::OnThread);
+        let (future, child) = announced(Box::pin(future), &Home::OnThread);
         JoinHandle::new(self.inner.spawn_local(future), child)
     }
 

@@ -35,12 +35,6 @@ impl SendingEnd {
         seen.record(&ROOM, &(self.0.id(seen),));
     }
 
-    /// The only sender has sent all that it ever will, and with that the channel has served: that nobody holds on to it any
-    /// longer need not be said.
-    pub(crate) fn has_served(self) {
-        self.0.closed.store(true, Ordering::Relaxed);
-    }
-
     /// The value that stays there is this version now.
     pub(crate) fn published(&self, seen: Seen, version: u64) {
         static SENT: Site = Site::primitive(Kind::ChanSent, &["chan", "seq"]);

@@ -103,9 +103,16 @@ pub(super) fn noting<R>(waker: &Waker, poll: impl FnOnce() -> R) -> (R, Notes) {
     (poll(), NOTES.replace(outer))
 }
 
+/// Whether `waker` is that of the task being polled, rather than a combinator's.
+#[cfg(feature = "futures")]
+pub(super) fn is_own(waker: &Waker) -> bool {
+    NOTES.get().waker == waker.data().addr()
+}
+
 /// Notes that a tracked future returned `Pending` and keeps `waker` for so many recorded `waits`.
 #[inline]
-pub(super) fn note_pending(waker: &Waker, waits: usize) {
+#[cfg(any(feature = "futures", feature = "tokio"))]
+pub(crate) fn note_pending(waker: &Waker, waits: usize) {
     if cfg!(feature = "record") {
         let mut notes = NOTES.get();
         notes.shared = notes.shared.saturating_add(waits.saturating_sub(1));

@@ -1,0 +1,103 @@
+//! Records both ends of a call, and runs each handler as a task of its peer.
+
+use std::cell::Cell;
+use std::fmt::Debug;
+use std::panic::Location;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use ::futures::future::BoxFuture;
+
+use crate::futures::executor::on_worker;
+use crate::raft::transport::{self, Call, Fields, Request};
+use crate::recording::context::scope::{self, Scope};
+use crate::recording::context::task::become_worker;
+use crate::recording::recorder::is_recording;
+use crate::tracking::marks::mark_daemon;
+use crate::tracking::task::{Life, Tracked};
+
+/// How long a request waits for its sender to unlock. A sender may be waiting for the reply with the lock held.
+const MAX_HOLD_MS: usize = 20;
+
+type Decode = fn(&[u8]) -> Option<Fields>;
+type Handling<E> = BoxFuture<'static, Result<Vec<u8>, E>>;
+
+/// A client or a service, which belongs to the scope that created it.
+#[derive(Debug)]
+pub struct End {
+    scope: Option<Arc<Scope>>,
+    pub(super) server: OnceLock<String>,
+}
+
+impl End {
+    /// Creates an end in the current scope.
+    pub fn new() -> Arc<Self> {
+        Arc::new(End { scope: scope::current(), server: OnceLock::new() })
+    }
+
+    /// Records a request, unless recording is off or the client has no server.
+    #[track_caller]
+    pub fn send(&self, method: &str, request: &impl Debug, decode: Decode) -> Option<(Call, Delivery)> {
+        let to = self.server.get().filter(|_| is_recording())?.as_str().into();
+        let _in = self.scope.clone().map(scope::enter);
+        let (call, request) = transport::send(&camel_case(method), to, Fields::from_debug(request), Location::caller());
+        Some((call, Delivery { request, decode }))
+    }
+}
+
+/// `raft.request_vote` becomes `RequestVote`.
+fn camel_case(method: &str) -> String {
+    let words = method.rsplit('.').take(1).flat_map(|name| name.split('_'));
+    words.flat_map(|word| word.chars().take(1).flat_map(char::to_uppercase).chain(word.chars().skip(1))).collect()
+}
+
+/// A request in the network.
+#[derive(Clone, Debug)]
+pub struct Delivery {
+    request: Request,
+    decode: Decode,
+}
+
+thread_local! {
+    static ARRIVED: Cell<Option<Delivery>> = const { Cell::new(None) };
+}
+
+impl Delivery {
+    /// Passes the request to [`handle`], which labrpc calls next on this thread.
+    pub fn arrive(&self) {
+        ARRIVED.set(Some(self.clone()));
+    }
+}
+
+/// Records `handler` as the task that handles the request that just arrived.
+pub fn handle<E: 'static>(
+    service: &End,
+    method: &str,
+    line: &'static Location<'static>,
+    handler: Handling<E>,
+) -> Handling<E> {
+    let Some(Delivery { request, decode }) = ARRIVED.take() else { return handler };
+    become_worker();
+    let _in = service.scope.clone().map(scope::enter);
+    let task = Box::pin(async move {
+        for _ in (0..MAX_HOLD_MS).take_while(|_| request.is_early()) {
+            ::futures_timer::Delay::new(Duration::from_millis(1)).await;
+        }
+        request.received(line);
+        let reply = handler.await;
+        if let Ok(bytes) = &reply {
+            request.replied(decode(bytes).unwrap_or_default(), line);
+        }
+        reply
+    });
+    Box::pin(on_worker(Tracked::new(task, Life::announce(Some(method), || None, line))))
+}
+
+/// Tracks a task of the tester, which never stops its tasks.
+#[track_caller]
+pub fn harness_task(task: impl Future<Output = ()>) -> impl Future<Output = ()> {
+    on_worker(crate::task::unnamed(async {
+        mark_daemon();
+        task.await;
+    }))
+}

@@ -1,0 +1,64 @@
+//! What a peer's state tracker and its transport know about each other.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use crate::recording::context::peer::{Peer, PeerId};
+
+/// By scope number.
+static ALL: Mutex<BTreeMap<u64, Weak<Activity>>> = Mutex::new(BTreeMap::new());
+
+/// Bounds memory; far more terms than can have requests waiting for the lock.
+const REMEMBERED_REQUESTS: usize = 256;
+
+#[derive(Debug, Default)]
+pub(super) struct Activity {
+    /// Odd while the state is locked, and so may have unrecorded changes.
+    change: AtomicU64,
+    /// The sender and term of recent requests, newest first. `None` unless a transport reports them.
+    requests: Mutex<Option<VecDeque<(PeerId, u64)>>>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Activity {
+    pub(super) fn register(peer: &Peer) -> Arc<Self> {
+        let (activity, mut all) = (Arc::default(), lock(&ALL));
+        all.retain(|_, other| other.strong_count() > 0);
+        all.insert(peer.scope().number(), Arc::downgrade(&activity));
+        activity
+    }
+
+    pub(super) fn of(peer: &Peer) -> Option<Arc<Self>> {
+        lock(&ALL).get(&peer.scope().number())?.upgrade()
+    }
+
+    pub(super) fn begin_change(&self) {
+        self.change.fetch_or(1, SeqCst);
+    }
+
+    pub(super) fn end_change(&self) {
+        self.change.store(self.change.load(SeqCst).next_multiple_of(2), SeqCst);
+    }
+
+    /// Identifies the change in progress.
+    pub(super) fn change(&self) -> Option<u64> {
+        Some(self.change.load(SeqCst)).filter(|change| change % 2 == 1)
+    }
+
+    pub(super) fn add_request(&self, from: PeerId, term: u64) {
+        if self.has_request(&from, term) != Some(true) {
+            let mut requests = lock(&self.requests);
+            let requests = requests.get_or_insert_default();
+            requests.push_front((from, term));
+            requests.truncate(REMEMBERED_REQUESTS);
+        }
+    }
+
+    pub(super) fn has_request(&self, from: &PeerId, term: u64) -> Option<bool> {
+        Some(lock(&self.requests).as_ref()?.iter().any(|other| other.1 == term && other.0.as_id() == from.as_id()))
+    }
+}

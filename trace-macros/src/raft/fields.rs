@@ -1,0 +1,120 @@
+//! Finds Raft's arguments and results in a message by their field names.
+
+use std::fmt::Debug;
+
+/// The fields of a request or reply that are named as in the Raft paper, in snake case.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Fields {
+    pub(super) term: Option<u64>,
+    pub(super) prev_index: Option<u64>,
+    pub(super) prev_term: Option<u64>,
+    pub(super) count: Option<u64>,
+    pub(super) leader_commit: Option<u64>,
+    pub(super) last_index: Option<u64>,
+    pub(super) last_term: Option<u64>,
+    pub(super) granted: Option<bool>,
+    pub(super) success: Option<bool>,
+    pub(super) is_pre_vote: bool,
+}
+
+impl Fields {
+    /// Reads the top-level fields from the derived `Debug` output of a struct.
+    pub fn from_debug(message: &impl Debug) -> Self {
+        let (mut fields, text) = (Fields::default(), format!("{message:?}"));
+        let (mut depth, mut start, mut commas, mut quoted, mut escaped) = (0_i64, 0, 0, false, false);
+        for (at, byte) in text.bytes().enumerate() {
+            match byte {
+                _ if escaped => escaped = false,
+                b'\\' => escaped = true,
+                b'"' => quoted = !quoted,
+                _ if quoted => {}
+                b'{' if depth == 0 => (depth, start) = (1, at + 1),
+                b',' | b'}' if depth == 1 => {
+                    if let Some((name, value)) = text[start..at].trim().split_once(": ") {
+                        fields.parse(name, value, commas);
+                    }
+                    (start, commas) = (at + 1, 0);
+                }
+                b',' if depth == 2 => commas += 1,
+                b'{' | b'[' | b'(' => depth += 1,
+                b'}' | b']' | b')' => depth -= 1,
+                _ => {}
+            }
+        }
+        fields
+    }
+
+    fn parse(&mut self, name: &str, value: &str, commas: usize) {
+        let value = value.trim_start_matches("Some(").trim_end_matches(')');
+        if let Ok(number) = value.parse() {
+            self.number(name, number);
+        } else if let Ok(flag) = value.parse() {
+            self.flag(name, flag);
+        } else if let Some(items) = value.strip_prefix('[')
+            // A list of numbers is a serialized log, whose length is not the number of entries.
+            && !items.starts_with(|first: char| first.is_ascii_digit())
+        {
+            self.list(name, if items == "]" { 0 } else { commas + 1 });
+        }
+    }
+
+    /// Keeps an integer field if its name is known.
+    pub fn number(&mut self, name: &str, value: u64) {
+        let has = |word| name.contains(word);
+        let index = has("index") || has("idx");
+        *match name {
+            "term" | "current_term" | "leader_term" | "candidate_term" => &mut self.term,
+            _ if has("commit") && !has("term") => &mut self.leader_commit,
+            _ if has("prev") && index => &mut self.prev_index,
+            _ if has("prev") && has("term") => &mut self.prev_term,
+            _ if has("last") && index => &mut self.last_index,
+            _ if has("last") && has("term") => &mut self.last_term,
+            _ => return,
+        } = Some(value);
+    }
+
+    /// Keeps a boolean field if its name is known.
+    pub fn flag(&mut self, name: &str, value: bool) {
+        if name.contains("grant") {
+            self.granted = Some(value);
+        } else if name.contains("success") {
+            self.success = Some(value);
+        } else if name.contains("pre_vote") || name.contains("prevote") {
+            self.is_pre_vote = value;
+        }
+    }
+
+    /// Keeps the length of a list if its name is known.
+    pub fn list(&mut self, name: &str, length: usize) {
+        if name.contains("entries") || matches!(name, "log" | "logs") {
+            self.count = Some(length as u64);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parse(text: &str) -> Fields {
+        Fields::from_debug(&format_args!("{text}"))
+    }
+
+    #[test]
+    fn nested_fields_and_strings_are_skipped() {
+        let text =
+            r#"A { term: 2, entries: [E { term: 1, data: [1, 2] }, E { key: "\"}], term: 9," }], commit: Some(4) }"#;
+        assert_eq!(parse(text), Fields { term: Some(2), count: Some(2), leader_commit: Some(4), ..Fields::default() });
+        assert_eq!(parse("A { entries: [] }").count, Some(0));
+        assert_eq!(parse("A { entries: [8, 1], prev_index: -1 }"), Fields::default());
+    }
+
+    #[test]
+    fn no_short_sequence_of_delimiters_panics_or_yields_a_field() {
+        let tokens = ["{", "}", "[", ")", ",", "\"", "\\", "é", "term: "];
+        for number in 0..9_usize.pow(5) {
+            let text: String = (0..5).map(|digit| tokens[number / 9_usize.pow(digit) % 9]).collect();
+            assert_eq!(parse(&text), Fields::default(), "{text}");
+        }
+    }
+}

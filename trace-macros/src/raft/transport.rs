@@ -1,0 +1,120 @@
+//! Records Raft RPCs for the adapter of an in-process network, such as madsim or labrpc.
+//!
+//! In addition to what [`rpc`] records, it links calls to the [declared state](crate::raft_state): a reply counts as used if
+//! the next recorded change makes the caller leader, or moves its indexes for the peer that replied.
+
+use std::panic::Location;
+use std::sync::Arc;
+
+use super::activity::Activity;
+pub use super::fields::Fields;
+use crate::recording::context::peer::{Called, Current, InScope, Peer, PeerId, ScopeRef};
+use crate::recording::context::scope::{self, Scope};
+use crate::tracking::task::reply::{self, Reply};
+use crate::{event, rpc, rpc_reply, rpc_return, rpc_send, term};
+
+/// The scope that sent a request, whichever thread sees the reply.
+#[derive(Debug)]
+struct Sender(Option<Arc<Scope>>);
+
+impl InScope for Sender {
+    fn with_scope<R>(&self, run: impl FnOnce(ScopeRef<'_>) -> R) -> R {
+        scope::with_or_nowhere(self.0.as_ref(), |scope| run(ScopeRef::of(scope)))
+    }
+}
+
+/// The caller's end of an RPC. Dropping it records a cancellation.
+#[derive(Debug)]
+pub struct Call {
+    inner: rpc::Call<Called<Sender>>,
+    reply: Option<Reply>,
+}
+
+/// The handler's end of an RPC, which travels with the request.
+#[derive(Clone, Debug)]
+pub struct Request {
+    id: rpc::Id,
+    method: String,
+    from: Option<PeerId>,
+    term: Option<u64>,
+    /// The sender's change that was in progress.
+    change: Option<(u64, Arc<Activity>)>,
+}
+
+/// Records a request from the entered peer, or from a client if there is none.
+pub fn send(method: &str, to: PeerId, sent: Fields, caller: &'static Location<'static>) -> (Call, Request) {
+    let (peer, method) = (Peer::entered(), if sent.is_pre_vote { "PreVote" } else { method });
+    let activity = peer.as_ref().and_then(Activity::of);
+    // A candidate may send before the unlock that records its new term.
+    if let (Some(peer), Some(term), Some(_)) = (&peer, sent.term, &activity)
+        && term == peer.scope().encoded_term()
+        && !method.contains("Pre")
+    {
+        term!(peer.called_from(caller), term);
+    }
+    let inner = rpc::call_with(Called::new(Sender(scope::current()), caller), |at, id| {
+        rpc_send!(at, id, method, to.as_id(), "msg_term": sent.term, "prev_index": sent.prev_index,
+            "prev_term": sent.prev_term, "count": sent.count, "leader_commit": sent.leader_commit,
+            "last_index": sent.last_index, "last_term": sent.last_term);
+    });
+    let (id, is_vote) = (inner.id(), method.contains("Vote"));
+    let reply = peer.as_ref().zip(sent.term).map(|(peer, request_term)| Reply {
+        rpc: id.into(),
+        caller: peer.scope().number(),
+        from: to,
+        request_term,
+        is_vote,
+    });
+    let change = activity.and_then(|activity| Some((activity.change()?, activity)));
+    (
+        Call { inner, reply },
+        Request { id, method: method.into(), from: peer.map(|peer| peer.id()), term: sent.term, change },
+    )
+}
+
+impl Call {
+    /// Records the reply. Call it in the task that receives it.
+    pub fn returned(self, got: Fields) {
+        self.inner.returned_with(|at, id| {
+            rpc_return!(at, id, "ok", "msg_term": got.term, "granted": got.granted, "success": got.success);
+        });
+        if let Some(reply) = self.reply {
+            reply::set(Arc::new(reply));
+        }
+    }
+
+    /// Records that there is no reply: `dropped`, `timeout` or `error`.
+    pub fn failed(self, outcome: &str) {
+        self.inner.returned_with(|at, id| rpc_return!(at, id, outcome));
+    }
+}
+
+impl Request {
+    /// The id of the RPC.
+    pub fn id(&self) -> rpc::Id {
+        self.id
+    }
+
+    /// Whether the sender still holds the state lock that it held at the send. Delivering the request now would record its
+    /// effects before their cause.
+    pub fn is_early(&self) -> bool {
+        self.change.as_ref().is_some_and(|(change, activity)| activity.change() == Some(*change))
+    }
+
+    /// Records that the entered peer starts its handler.
+    pub fn received(&self, line: &'static Location<'static>) {
+        let (at, from) = (Current.called_from(line), self.from.as_ref().map(PeerId::as_id));
+        event!(at, RpcRecv { "rpc": self.id, "method": self.method.as_str(), "from": from, "msg_term": self.term });
+        if let (Some(from), Some(term)) = (&self.from, self.term)
+            && let Some(activity) = Peer::entered().as_ref().and_then(Activity::of)
+        {
+            activity.add_request(from.clone(), term);
+        }
+    }
+
+    /// Records the handler's reply.
+    pub fn replied(&self, sent: Fields, line: &'static Location<'static>) {
+        let at = Current.called_from(line);
+        rpc_reply!(at, self.id, "msg_term": sent.term, "granted": sent.granted, "success": sent.success);
+    }
+}

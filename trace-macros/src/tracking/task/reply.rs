@@ -1,0 +1,43 @@
+//! The RPC reply that the running code is processing, from which `reply.used` is inferred.
+//!
+//! It is set when a call returns, travels with values sent through `futures` channels, and is cleared when the Raft state is
+//! recorded or the thread polls a task.
+
+use std::cell::Cell;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+use crate::recording::context::peer::PeerId;
+
+#[derive(Debug)]
+pub(crate) struct Reply {
+    pub(crate) rpc: u64,
+    /// The number of the caller's scope.
+    pub(crate) caller: u64,
+    pub(crate) from: PeerId,
+    pub(crate) request_term: u64,
+    pub(crate) is_vote: bool,
+}
+
+/// Spares programs without a Raft transport the thread-local destructor.
+static IN_USE: AtomicBool = AtomicBool::new(false);
+
+thread_local! {
+    static CURRENT: Cell<Option<Arc<Reply>>> = const { Cell::new(None) };
+}
+
+#[inline]
+pub(crate) fn take() -> Option<Arc<Reply>> {
+    if cfg!(feature = "record") && IN_USE.load(Relaxed) { CURRENT.try_with(Cell::take).ok()? } else { None }
+}
+
+pub(crate) fn peek() -> Option<Arc<Reply>> {
+    take().inspect(|reply| set(reply.clone()))
+}
+
+/// In a batch of replies the newest term wins, so that a stale reply is not blamed for the effect of a current one.
+pub(crate) fn set(reply: Arc<Reply>) {
+    let newer = take().filter(|other| other.caller == reply.caller && other.request_term > reply.request_term);
+    IN_USE.store(true, Relaxed);
+    let _ = CURRENT.try_with(|current| current.set(newer.or(Some(reply))));
+}
