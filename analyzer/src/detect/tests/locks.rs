@@ -178,6 +178,24 @@ fn a_writer_who_waits_closes_the_circle_of_two_readers() {
 }
 
 #[test]
+fn an_async_task_cannot_pass_on_the_guard_of_a_blocking_lock() {
+    check(&format!(
+        r#"
+        {{"ts":0,"task":9,"kind":"task.begin"}}
+        {{"ts":1,"task":1,"kind":"task.poll","by":9,"seq":1}}
+        {{"ts":2,"task":1,"kind":"lock.acquire","lock":"L","seq":1,"src":"a:1"}}
+        {{"ts":3,"task":1,"kind":"task.spawn","child":2}}
+        {{"ts":4,"task":1,"kind":"lock.wait","lock":"L","thread":9,"src":"a:2"}}
+        {END}
+
+        error self-deadlock: task 1 waits for lock `L`, which it already holds
+          a:1 task 1 acquires lock `L`
+          a:2 task 1 tries to acquire lock `L` again and is blocked forever
+        "#
+    ));
+}
+
+#[test]
 fn a_guard_that_an_async_task_may_have_handed_on() {
     let story = |since: &str, verdict: &str| {
         check(&format!(

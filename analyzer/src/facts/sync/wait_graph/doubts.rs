@@ -2,7 +2,7 @@
 
 use peerscope_format::vocabulary::Kind;
 
-use super::{Blocker, Cycle, Step, WaitGraph, wanted};
+use super::{Blocker, Cycle, Step, WaitGraph, blocked_thread, wanted};
 use crate::facts::{Facts, Hold, Mode, Wait, WaitOn};
 use crate::model::{EventId, TaskId};
 
@@ -39,11 +39,12 @@ pub(crate) fn own_hold(facts: &Facts<'_>, graph: &WaitGraph, wait: &Wait) -> Opt
 
 impl Own {
     /// Why it may go on after all; none = it cannot.
-    fn doubt(&self, facts: &Facts<'_>) -> Option<&'static str> {
+    fn doubt(&self, facts: &Facts<'_>, wait: &Wait) -> Option<&'static str> {
         if facts.holds().released_by_others(self.hold.lock) {
             return Some(RELEASED_BY_OTHERS);
         }
-        if may_have_moved(facts, &self.hold) {
+        // The guard of a lock that blocks its thread is not `Send`.
+        if blocked_thread(facts.trace().event(wait.begin)).is_none() && may_have_moved(facts, &self.hold) {
             return Some(GUARD_MAY_HAVE_MOVED);
         }
         let may_pass = self.writer.is_some() && facts.holds().policy(self.hold.lock).is_none();
@@ -94,7 +95,7 @@ pub(super) fn doubt(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle) -> Opti
     if let [step] = &cycle.steps[..]
         && let Some(own) = own_hold(facts, graph, &step.wait)
     {
-        return own.doubt(facts);
+        return own.doubt(facts, &step.wait);
     }
     let released = |step: &Step| match step.blocker {
         Blocker::Holder { acquire, .. } => is_released_by_others(facts, acquire),
