@@ -193,10 +193,7 @@ impl<F: Future> Future for Tracked<F> {
         let inner = this.inner.as_mut().expect("task polled after completion");
         let mut polled = this.life.is_born(inner.as_mut());
         if polled.is_pending() {
-            polled = this.life.part(|seen| {
-                reply::take();
-                this.turns.poll(seen, inner.as_mut(), context)
-            });
+            polled = this.life.part(|seen| reply::isolated(|| this.turns.poll(seen, inner.as_mut(), context)));
         }
         if polled.is_ready() {
             this.end(true);
@@ -300,5 +297,6 @@ impl Turns {
 pub(crate) fn awaited_at(caller: &'static Location<'static>, made: super::seen::Line) -> Option<Seen> {
     let file = caller.file();
     let of_library = file.ends_with("core/src/future/future.rs") || file.contains("/registry/src/");
-    if of_library { made.seen() } else { Seen::at(caller) }
+    // `block_on(receiver)` polls from this file.
+    if of_library || file == file!() { made.seen() } else { Seen::at(caller) }
 }

@@ -1,7 +1,7 @@
 //! The RPC reply that the running code is processing, from which `reply.used` is inferred.
 //!
 //! It is set when a call returns, travels with values sent through `futures` channels, and is cleared when the Raft state is
-//! recorded or the thread polls a task.
+//! recorded or the task's poll ends.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -29,6 +29,18 @@ thread_local! {
 #[inline]
 pub(crate) fn take() -> Option<Arc<Reply>> {
     if cfg!(feature = "record") && IN_USE.load(Relaxed) { CURRENT.try_with(Cell::take).ok()? } else { None }
+}
+
+/// Runs the poll of a task, which shares no reply with the code that polls it.
+#[inline]
+pub(super) fn isolated<R>(poll: impl FnOnce() -> R) -> R {
+    let outer = take();
+    let result = poll();
+    take();
+    if let Some(outer) = outer {
+        set(outer);
+    }
+    result
 }
 
 pub(crate) fn peek() -> Option<Arc<Reply>> {
