@@ -86,6 +86,7 @@ impl Wake for Sleeper {
 #[derive(Clone, Copy)]
 pub(super) struct Notes {
     /// The address of the task's own waker.
+    #[cfg_attr(not(any(feature = "futures", feature = "tokio")), allow(dead_code))]
     waker: usize,
     /// Recorded waits that share the waker of another.
     pub(super) shared: usize,
