@@ -2,7 +2,6 @@
 
 mod analysis;
 mod args;
-mod backup;
 mod check;
 mod convert;
 mod diff;
@@ -24,6 +23,7 @@ mod run;
 mod selection;
 #[cfg(unix)]
 mod soak;
+mod state;
 mod stats;
 mod stuck;
 #[cfg(unix)]
@@ -117,6 +117,7 @@ enum Command {
     Check(check::Args),
     View(view::Args),
     Stuck(stuck::Args),
+    State(state::Args),
     Log(log::Args),
     Stats(stats::Args),
     Export(export::Args),
@@ -166,6 +167,7 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
         Command::Test(args) => test::run(args),
         Command::Check(args) => check::run(args),
         Command::Stuck(args) => stuck::run(args),
+        Command::State(args) => state::run(args),
         Command::Log(args) => log::run(args),
         Command::Stats(args) => stats::run(args),
         Command::Export(args) => export::run(args),

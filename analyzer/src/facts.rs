@@ -69,6 +69,7 @@ struct Cache<'t> {
     configs: OnceLock<Configs>,
     ballots: OnceLock<Ballots>,
     logs: OnceLock<Logs>,
+    timeline: OnceLock<raft::timeline::Timeline<'t>>,
     advances: OnceLock<Advances>,
     uncounted_updates: OnceLock<bool>,
     changes: OnceLock<Changes>,
@@ -96,7 +97,7 @@ impl<'t> Facts<'t> {
             // The holds take about as long as the waits with their RPCs; of the rest, each is computed by who is free first.
             scope.spawn(|| (self.holds(), self.coverage(), self.roles()));
             // The first lane that shows how far a log is would make all others wait for this.
-            scope.spawn(|| self.logs());
+            scope.spawn(|| (self.logs(), self.timeline()));
             self.waits();
             self.roles();
             self.coverage();
@@ -118,6 +119,7 @@ impl<'t> Facts<'t> {
         self.ballots();
         self.logs();
         self.advances();
+        self.timeline();
     }
 
     /// The trace itself.
@@ -245,6 +247,11 @@ impl<'t> Facts<'t> {
         self.cache
             .logs
             .get_or_init(|| Logs::new(self.trace, self.coverage(), self.accounts(), self.losses(), self.stops()))
+    }
+
+    /// The Raft state at any event.
+    pub(crate) fn timeline(&self) -> &raft::timeline::Timeline<'t> {
+        self.cache.timeline.get_or_init(|| raft::timeline::Timeline::new(self))
     }
 
     /// The steps of commit and apply indexes and of snapshots, in the trace's order.

@@ -8,6 +8,7 @@
 //! - [`model`]: the ordered events of a run, with tables of peers, tasks and locks.
 //! - [`order`](mod@order): the happens-before relation.
 //! - [`facts`]: analyses that detectors share, such as lock holds, waits, roles, RPCs and coverage.
+//! - [`cluster`]: the roles, indexes and logs of a Raft cluster at any event.
 //! - [`detect`]: detectors, their findings and root cause analysis.
 //! - [`diff`]: what failing runs do that passing runs do not.
 //! - [`linearizability`]: a linearizability checker that also works without traces.
@@ -24,6 +25,7 @@ extern crate self as peerscope_analyzer;
 
 #[cfg(feature = "embedded-cli")]
 mod cli;
+pub mod cluster;
 mod describe;
 pub mod detect;
 pub mod diff;

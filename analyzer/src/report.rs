@@ -19,6 +19,7 @@ pub mod log;
 pub mod moment;
 mod panics;
 pub mod perfetto;
+pub mod state;
 pub mod stuck;
 mod style;
 pub mod template;

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::error::{ContextKind, ErrorKind};
 use clap::{ArgGroup, CommandFactory, Parser};
 use peerscope_analyzer::report::escape::{clip, escape};
-use peerscope_analyzer::report::moment::Moment;
+use peerscope_analyzer::report::moment::{Moment, Position};
 
 use crate::control::command::{NAMED, sign};
 use crate::export::raster;
@@ -183,17 +183,11 @@ fn quote(text: &str) -> String {
 }
 
 fn position(text: &str) -> Result<At, String> {
-    if let Some(id) = text.strip_prefix("finding:").filter(|id| !id.is_empty()) {
-        return Ok(At::Finding(id.to_owned()));
-    }
-    // Integer parsing would accept a sign.
-    match text.parse().ok().filter(|_| !text.contains('+')) {
-        Some(Moment::Event(event)) => Ok(At::Event(event)),
-        Some(Moment::Time(time)) => Ok(At::Time(i64::try_from(time).unwrap_or(i64::MAX))),
-        None => {
-            Err(format!("invalid position `{}`: expected finding:ID, event:N or time:T (time:12.5ms)", quote(text)))
-        }
-    }
+    Ok(match text.parse()? {
+        Position::Finding(id) => At::Finding(id),
+        Position::Moment(Moment::Event(event)) => At::Event(event),
+        Position::Moment(Moment::Time(time)) => At::Time(i64::try_from(time).unwrap_or(i64::MAX)),
+    })
 }
 
 fn axis(name: &str) -> Result<Axis, String> {

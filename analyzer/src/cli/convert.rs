@@ -12,7 +12,8 @@ use peerscope_analyzer::read;
 use self::export::Exporter;
 #[cfg(unix)]
 use super::os::{SIGHUP, SIGINT, SIGTERM, Signals};
-use super::{Exit, Failure, backup, output};
+use super::output::backup;
+use super::{Exit, Failure, output};
 
 const HELP: &str = "\
 Unreadable parts of IN are reported on stderr and recorded in OUT as `lost` events, or in a .pftrace file as coverage gaps.

@@ -1,5 +1,7 @@
 //! Buffered standard output, and the choice of color.
 
+pub(super) mod backup;
+
 use std::io::{self, BufWriter, IsTerminal, StdoutLock, Write};
 use std::sync::OnceLock;
 

@@ -18,7 +18,8 @@ use super::launch::go;
 use super::launch::place::{self, Place};
 use super::launch::supervisor::Supervisor;
 use super::os::{self, Signals};
-use super::{Exit, Failure, args, backup, input, live, selection};
+use super::output::backup;
+use super::{Exit, Failure, args, input, live, selection};
 
 const HELP: &str = "\
 Ctrl-\\ (SIGQUIT) prints the wait-for graph to stderr: what each task waits for, where and for how long, and which \

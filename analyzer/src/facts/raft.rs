@@ -13,3 +13,4 @@ pub(crate) mod roles;
 pub(crate) mod rounds;
 pub(crate) mod states;
 pub(crate) mod steps;
+pub(crate) mod timeline;

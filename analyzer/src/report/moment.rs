@@ -2,6 +2,8 @@
 
 use std::str::FromStr;
 
+use super::Report;
+use super::escape::{clip, escape};
 use crate::model::{EventId, Trace};
 use crate::text::duration;
 
@@ -49,6 +51,56 @@ impl Moment {
                 before.map(|event| event.id()).ok_or_else(|| "the trace begins after that time".into())
             }
         }
+    }
+}
+
+/// A moment or a finding, as `--at` names it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Position {
+    /// `finding:ID`.
+    Finding(String),
+    /// `event:N` or `time:T`.
+    Moment(Moment),
+}
+
+/// Longer arguments are clipped in error messages.
+const MAX_QUOTE: usize = 80;
+
+impl FromStr for Position {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if let Some(id) = text.strip_prefix("finding:").filter(|id| !id.is_empty()) {
+            return Ok(Position::Finding(id.to_owned()));
+        }
+        // Integer parsing would accept a sign.
+        text.parse().ok().filter(|_| !text.contains('+')).map(Position::Moment).ok_or_else(|| {
+            let text = escape(text);
+            format!(
+                "invalid position `{}`: expected finding:ID, event:N or time:T (time:12.5ms)",
+                clip(&text, MAX_QUOTE)
+            )
+        })
+    }
+}
+
+impl Report {
+    /// The position of the finding `id` in [`Report::findings`].
+    ///
+    /// # Errors
+    /// If there is none: one line with the valid ids.
+    pub fn position_of(&self, id: &str) -> Result<usize, String> {
+        const MAX_LISTED: usize = 12;
+        self.findings.iter().position(|finding| finding.id == id).ok_or_else(|| {
+            let mut ids: Vec<_> = self.findings.iter().take(MAX_LISTED).map(|finding| finding.id.as_str()).collect();
+            ids.extend((self.findings.len() > MAX_LISTED).then_some("…"));
+            let id = clip(id, MAX_QUOTE);
+            match ids.is_empty() {
+                true => format!("unknown finding `{id}`: the trace has no findings"),
+                false => format!("unknown finding `{id}`: expected one of {}", ids.join(", ")),
+            }
+        })
     }
 }
 

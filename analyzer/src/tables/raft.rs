@@ -1,7 +1,7 @@
 //! The tables of Raft roles, peer states and log entries.
 
 use super::declare::{elapsed, table};
-use crate::facts::{Link, PeerStates, STATE_KINDS, Voted, canonical_role, vote_term};
+use crate::facts::{Link, PeerStates, STATE_KINDS, canonical_role};
 use crate::model::{Dense, Event, PeerId, Trace};
 use crate::value::{Entry, Term};
 use crate::vocabulary::{Kind, LogAppend};
@@ -63,7 +63,6 @@ struct State<'t> {
 
 fn states(trace: &Trace) -> impl Iterator<Item = (Event<'_>, PeerId, State<'_>)> {
     let (mut events, mut states) = (trace.events_of(STATE_KINDS), PeerStates::new(trace));
-    let mut votes = vec![(None, None); trace.peers().len()];
     let mut previous = vec![None; trace.peers().len()];
     let mut affected: Vec<(Event<'_>, PeerId)> = Vec::new();
     std::iter::from_fn(move || {
@@ -79,18 +78,12 @@ fn states(trace: &Trace) -> impl Iterator<Item = (Event<'_>, PeerId, State<'_>)>
                 }
                 continue;
             };
-            let (now, vote) = (states.get(peer), &mut votes[peer.index()]);
-            let term = now.term.map(Term);
-            match event.kind().filter(|_| now.changed == Some(event.id())) {
-                Some(Kind::Vote) => *vote = (Voted::of(event).candidate(), vote_term(event).or(term)),
-                Some(Kind::PeerStart) => *vote = (None, None),
-                _ => {}
-            }
+            let now = states.get(peer);
             let state = State {
                 incarnation: now.incarnation,
-                term,
+                term: now.term.map(Term),
                 role: now.role.map(canonical_role),
-                voted_for: vote.0.filter(|_| vote.1 == term),
+                voted_for: now.voted_for(),
                 last_index: now.log_end,
                 commit: now.commit,
                 applied: now.applied,

@@ -16,6 +16,7 @@ mod perfetto;
 mod reading;
 mod reference;
 mod settings;
+mod state;
 mod stored;
 mod tables;
 #[cfg(unix)]

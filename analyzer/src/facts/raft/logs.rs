@@ -4,6 +4,7 @@
 //! behind that there may be more, unless it was seen to end. All that is kept is each entry that was ever written, and
 //! how far the log reached after each change; a question is answered by two searches.
 
+mod anomalies;
 mod walk;
 
 use peerscope_format::value::{Id, Term};
@@ -11,6 +12,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
 use std::hash::{Hash, Hasher};
 
+pub(crate) use self::anomalies::Lowest;
 use crate::facts::{Accounts, Coverage, Facts, Losses, Stops};
 use crate::model::{Dense, Event, EventId, Grouped, PeerId, Trace};
 
@@ -188,24 +190,27 @@ impl Logs {
 
     /// The log of `peer` right after `event`; `None` if nothing is known of it.
     pub fn at(&self, peer: PeerId, event: EventId) -> Option<Log<'_>> {
-        let [rows, changes] = [0, 1].map(|list| {
-            let (begin, end) = (self.starts[peer.index()][list], self.starts[peer.index() + 1][list]);
-            begin as usize..end as usize
-        });
-        let changes = &self.changes[changes];
+        self.last_recorded(peer, event).filter(|log| !log.fades || log.changed[0] == Some(event))
+    }
+
+    /// Like [`Logs::at`], even if the log may have changed since without a record.
+    pub(crate) fn last_recorded(&self, peer: PeerId, event: EventId) -> Option<Log<'_>> {
+        let changes = self.changes_of(peer);
         let known = changes.partition_point(|change| change.event <= Some(event));
-        let last = changes[known.checked_sub(1)?];
+        let Change { extent, fades, event: last, .. } = changes[known.checked_sub(1)?];
         let next = changes.get(known).and_then(|change| change.event);
-        let rows = &self.rows[rows];
-        let is_known = !last.fades || last.event == Some(event);
-        is_known.then_some(Log { rows, extent: last.extent, event, changed: [last.event, next] })
+        Some(Log { rows: self.rows_of(peer), extent, event, fades, changed: [last, next] })
+    }
+
+    fn changes_of(&self, peer: PeerId) -> &[Change] {
+        let [begin, end] = [0, 1].map(|next| self.starts[peer.index() + next][1] as usize);
+        &self.changes[begin..end]
     }
 
     /// How long the log of `peer` certainly was: the index of its last entry, 0 if it had none, `None` where that is unknown; and
     /// from which event on, if not from the beginning.
     pub fn lengths(&self, peer: PeerId) -> impl Iterator<Item = (Option<EventId>, Option<u64>)> {
-        let (begin, end) = (self.starts[peer.index()][1] as usize, self.starts[peer.index() + 1][1] as usize);
-        self.changes[begin..end].iter().map(|change| (change.event, change.extent.certain.checked_sub(1)))
+        self.changes_of(peer).iter().map(|change| (change.event, change.extent.certain.checked_sub(1)))
     }
 
     /// The log of `peer` right before `event`; `None` if nothing is known of it.
@@ -305,11 +310,18 @@ pub struct Log<'l> {
     rows: &'l [Row],
     extent: Extent,
     event: EventId,
+    /// Whether it may have changed unrecorded since its last change.
+    fades: bool,
     /// The events that changed it last before and first after.
     changed: [Option<EventId>; 2],
 }
 
 impl Log<'_> {
+    /// The indexes at which it certainly has entries.
+    pub(crate) fn known(&self) -> std::ops::Range<u64> {
+        self.extent.start..self.extent.certain
+    }
+
     /// What stands at `index`.
     pub fn slot(&self, index: u64) -> Slot {
         let Extent { start, certain, next, bounded } = self.extent;

@@ -2,6 +2,7 @@
 
 use peerscope_format::vocabulary::{Body, Fault, Kind};
 
+use super::ballots::{Voted, vote_term};
 use crate::model::{Dense, Event, EventId, PeerId, Trace};
 
 /// The kinds that [`PeerStates::update`] reads.
@@ -28,7 +29,7 @@ pub(crate) enum Link {
 }
 
 /// A peer's state; `None` means that it was not recorded.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct PeerState<'t> {
     /// The peer's last event that changed the state.
     pub(crate) changed: Option<EventId>,
@@ -37,6 +38,10 @@ pub(crate) struct PeerState<'t> {
     pub(crate) link: Option<Link>,
     pub(crate) role: Option<&'t str>,
     pub(crate) term: Option<u64>,
+    /// The last vote and its term.
+    pub(crate) vote: Option<(PeerId, Option<u64>)>,
+    /// The last index of the snapshot, and the event that took or installed it.
+    pub(crate) snapshot: Option<(u64, EventId)>,
     pub(crate) log_end: Option<u64>,
     pub(crate) commit: Option<u64>,
     pub(crate) applied: Option<u64>,
@@ -44,6 +49,88 @@ pub(crate) struct PeerState<'t> {
     pub(crate) highest_commit: Option<(u64, EventId)>,
     /// Where the peer last became leader.
     pub(crate) elected: Option<EventId>,
+}
+
+impl<'t> PeerState<'t> {
+    /// The candidate that it voted for in its current term.
+    pub(crate) fn voted_for(&self) -> Option<PeerId> {
+        self.vote.filter(|(_, term)| *term == self.term).map(|(candidate, _)| candidate)
+    }
+
+    /// Whether `event` is from an earlier incarnation, which may still be running after it was killed.
+    pub(crate) fn supersedes(&self, event: Event<'_>) -> bool {
+        event.scope().says_incarnation && event.incarnation() < self.incarnation
+    }
+
+    /// Applies an event of this peer, or a fault that affects it.
+    pub(crate) fn update(&mut self, event: Event<'t>) {
+        let body = event.body();
+        if let Body::Fault(fault) = body {
+            return self.fault(fault.what);
+        }
+        if self.supersedes(event) {
+            return;
+        }
+        self.changed = Some(event.id());
+        self.term = event.term().map(|term| term.0).or(self.term);
+        match body {
+            Body::PeerStart(body) => {
+                (self.incarnation, self.is_stopped) = (event.incarnation(), false);
+                (self.role, self.commit, self.applied, self.vote) = (None, None, None, None);
+                self.snapshot.take_if(|_| body.how == Some("fresh"));
+            }
+            Body::PeerStop(_) => self.is_stopped = true,
+            Body::Role(body) => {
+                if body.role != self.role && body.role.is_some_and(|role| role.eq_ignore_ascii_case("leader")) {
+                    self.elected = Some(event.id());
+                }
+                self.role = body.role;
+            }
+            Body::Vote(_) => {
+                let term = vote_term(event).map(|term| term.0).or(self.term);
+                self.vote = Voted::of(event).candidate().map(|candidate| (candidate, term));
+            }
+            Body::LogAppend(body) => {
+                // The restored log shows that the snapshot was lost.
+                self.snapshot
+                    .take_if(|(index, _)| body.first.is_some_and(|first| first.0 < *index) && event.restored());
+                let count = body.entries.map(|entries| entries.iter().count() as u64);
+                let last = body.first.zip(count).map(|(first, count)| first.0.saturating_add(count).saturating_sub(1));
+                self.log_end = if event.restored() { last } else { self.log_end.max(last) };
+            }
+            Body::LogTruncate(body) => {
+                let kept = body.from.map(|from| from.0.saturating_sub(1));
+                self.log_end = self.log_end.min(kept);
+            }
+            Body::Commit(body) => {
+                self.commit = body.index.map(|index| index.0);
+                if self.commit > Some(self.highest_commit.map_or(0, |(index, _)| index)) {
+                    self.highest_commit = self.commit.zip(Some(event.id()));
+                }
+            }
+            Body::Apply(body) => self.applied = body.index.map(|index| index.0),
+            Body::Snapshot(body) => {
+                let last = body.last_index.map(|index| index.0);
+                self.log_end = self.log_end.max(last);
+                self.snapshot = last.filter(|last| *last > 0).zip(Some(event.id()));
+                if body.how == Some("installed") {
+                    (self.commit, self.applied) = (self.commit.max(last), self.applied.max(last));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn fault(&mut self, what: Option<&str>) {
+        match what {
+            Some("connect" | "heal") => self.link = Some(Link::Connected),
+            Some("disconnect") => self.link = Some(Link::Disconnected),
+            Some("partition") => self.link = Some(Link::Partitioned),
+            Some("crash") => self.is_stopped = true,
+            Some("restart") => self.is_stopped = false,
+            _ => {}
+        }
+    }
 }
 
 /// The states of all peers after the events seen so far.
@@ -61,53 +148,10 @@ impl<'t> PeerStates<'t> {
 
     /// Applies the next event, in the trace's order.
     pub(crate) fn update(&mut self, event: Event<'t>) {
-        let body = event.body();
-        if let Body::Fault(fault) = body {
-            return self.fault(fault.what, Self::affected(event, fault));
-        }
-        let Some(state) = event.peer().map(|peer| &mut self.0[peer.index()]) else { return };
-        // A killed incarnation may still be running.
-        if event.scope().says_incarnation && event.incarnation() < state.incarnation {
-            return;
-        }
-        state.changed = Some(event.id());
-        state.term = event.term().map(|term| term.0).or(state.term);
-        match body {
-            Body::PeerStart(_) => {
-                (state.incarnation, state.is_stopped) = (event.incarnation(), false);
-                (state.role, state.commit, state.applied) = (None, None, None);
-            }
-            Body::PeerStop(_) => state.is_stopped = true,
-            Body::Role(body) => {
-                if body.role != state.role && body.role.is_some_and(|role| role.eq_ignore_ascii_case("leader")) {
-                    state.elected = Some(event.id());
-                }
-                state.role = body.role;
-            }
-            Body::LogAppend(body) => {
-                let count = body.entries.map(|entries| entries.iter().count() as u64);
-                let last = body.first.zip(count).map(|(first, count)| first.0.saturating_add(count).saturating_sub(1));
-                state.log_end = if event.restored() { last } else { state.log_end.max(last) };
-            }
-            Body::LogTruncate(body) => {
-                let kept = body.from.map(|from| from.0.saturating_sub(1));
-                state.log_end = state.log_end.min(kept);
-            }
-            Body::Commit(body) => {
-                state.commit = body.index.map(|index| index.0);
-                if state.commit > Some(state.highest_commit.map_or(0, |(index, _)| index)) {
-                    state.highest_commit = state.commit.zip(Some(event.id()));
-                }
-            }
-            Body::Apply(body) => state.applied = body.index.map(|index| index.0),
-            Body::Snapshot(body) => {
-                let last = body.last_index.map(|index| index.0);
-                state.log_end = state.log_end.max(last);
-                if body.how == Some("installed") {
-                    (state.commit, state.applied) = (state.commit.max(last), state.applied.max(last));
-                }
-            }
-            _ => {}
+        match (event.typed(), event.peer()) {
+            (Some(fault), _) => Self::affected(event, fault).iter().for_each(|peer| self.0[peer.index()].update(event)),
+            (None, Some(peer)) => self.0[peer.index()].update(event),
+            (None, None) => {}
         }
     }
 
@@ -120,19 +164,5 @@ impl<'t> PeerStates<'t> {
             peers.extend(all.ids().filter(|peer| all.scope(*peer).test == event.test()));
         }
         peers
-    }
-
-    fn fault(&mut self, what: Option<&str>, peers: Vec<PeerId>) {
-        for peer in peers {
-            let state = &mut self.0[peer.index()];
-            match what {
-                Some("connect" | "heal") => state.link = Some(Link::Connected),
-                Some("disconnect") => state.link = Some(Link::Disconnected),
-                Some("partition") => state.link = Some(Link::Partitioned),
-                Some("crash") => state.is_stopped = true,
-                Some("restart") => state.is_stopped = false,
-                _ => {}
-            }
-        }
     }
 }

@@ -1,7 +1,7 @@
 //! Where `--at` leads: a wish becomes commands, or a sentence that says what there is instead.
 
 use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::report::escape::clip;
+use peerscope_analyzer::report::Report;
 
 use crate::args::At;
 use crate::control::command::Command;
@@ -11,8 +11,6 @@ use crate::time::timescale::Span;
 
 /// So many events before and after the one that was asked for are shown with it.
 const AROUND: u32 = 100;
-/// So many findings are named to whoever asked for one that is not there.
-const MOST_NAMED: usize = 12;
 
 /// What leads to `at` in a run that was just opened.
 pub(super) fn commands(loaded: &Loaded, at: &At) -> Result<Vec<Command>, String> {
@@ -52,17 +50,5 @@ fn around(loaded: &Loaded, event: EventId) -> Span {
 
 /// The command that goes to the finding `id`, or a sentence with the ids that there are.
 fn finding(loaded: &Loaded, id: &str) -> Result<Command, String> {
-    let shown = clip(id, 80);
-    let findings = loaded.report.as_ref().map_or(&[][..], |report| &report.findings);
-    if let Some(place) = findings.iter().position(|finding| finding.id == id) {
-        return Ok(Command::SelectFinding(place));
-    }
-    let mut ids: Vec<&str> = findings.iter().take(MOST_NAMED).map(|finding| finding.id.as_str()).collect();
-    if findings.len() > MOST_NAMED {
-        ids.push("…");
-    }
-    match ids.is_empty() {
-        true => Err(format!("unknown finding `{shown}`: the trace has no findings")),
-        false => Err(format!("unknown finding `{shown}`: expected one of {}", ids.join(", "))),
-    }
+    loaded.report.as_ref().unwrap_or(&Report::default()).position_of(id).map(Command::SelectFinding)
 }

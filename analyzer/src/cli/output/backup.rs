@@ -4,13 +4,13 @@ use std::fs::{self, File};
 use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 
-use super::{Failure, input};
+use crate::cli::{Failure, input};
 
 /// The last number is reused, so that a script that writes one output in a loop does not fill the disk.
 const MAX_BACKUPS: u32 = 9;
 
 /// Backs up the file at `path`, if there is one. The caller must then replace or remove it, not write into it.
-pub(super) fn keep(path: &Path) -> Result<Option<PathBuf>, Failure> {
+pub(crate) fn keep(path: &Path) -> Result<Option<PathBuf>, Failure> {
     if !path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0) {
         return Ok(None);
     }
@@ -28,7 +28,7 @@ pub(super) fn keep(path: &Path) -> Result<Option<PathBuf>, Failure> {
     Ok(Some(backup))
 }
 
-pub(super) fn have_same_content(one: &Path, other: &Path) -> bool {
+pub(crate) fn have_same_content(one: &Path, other: &Path) -> bool {
     let size = |path: &Path| path.metadata().ok().filter(fs::Metadata::is_file).map(|file| file.len());
     let bytes = |path| File::open(path).map(|file| BufReader::new(file).bytes().map_while(io::Result::ok));
     size(one) == size(other) && bytes(one).is_ok_and(|one| bytes(other).is_ok_and(|other| one.eq(other)))

@@ -1,0 +1,164 @@
+//! The state of one Raft group at one event, as plain data.
+
+use crate::facts::Entry;
+use crate::model::{EventId, PeerId, PeerScope};
+
+/// The peers of one Raft group just after an event, with their logs side by side. Names are not escaped.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ClusterState {
+    /// The event.
+    pub event: EventId,
+    /// The test and the Raft group.
+    pub scope: PeerScope,
+    /// One row per peer, ordered by id.
+    pub rows: Vec<Row>,
+    /// Consecutive ranges of indexes that cover all logs.
+    pub columns: Vec<Column>,
+    /// The row of the leader that [`Row::next_index`] and [`Row::match_index`] belong to.
+    pub leader: Option<usize>,
+    /// The lowest index at which two logs hold different entries. A log that is only shorter does not diverge.
+    pub divergence: Option<u64>,
+    /// The indexes that the finding or event is about. Like the divergence, they are never folded.
+    pub focus: Vec<u64>,
+}
+
+/// One peer. `None` means that the value has not been recorded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Row {
+    /// The peer.
+    pub peer: PeerId,
+    /// Its display name.
+    pub name: String,
+    /// `stopped`, `disconnected` or `partitioned`; `None` if it is none of these.
+    pub fault: Option<&'static str>,
+    /// Its role.
+    pub role: Option<String>,
+    /// `currentTerm`.
+    pub term: Option<u64>,
+    /// The id of the peer that it voted for in that term.
+    pub vote: Option<String>,
+    /// The index of its last entry.
+    pub last_index: Option<u64>,
+    /// The last index that its snapshot covers.
+    pub snapshot: Option<u64>,
+    /// `commitIndex`.
+    pub commit: Option<u64>,
+    /// `lastApplied`.
+    pub applied: Option<u64>,
+    /// The leader's `nextIndex` for this peer.
+    pub next_index: Option<u64>,
+    /// The leader's `matchIndex` for this peer.
+    pub match_index: Option<u64>,
+    /// What it last persisted.
+    pub persisted: Option<Persisted>,
+    /// One cell per column.
+    pub cells: Vec<Cell>,
+}
+
+/// A peer's durable state.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Persisted {
+    /// `currentTerm`.
+    pub term: Option<u64>,
+    /// The id in `votedFor`.
+    pub vote: Option<String>,
+    /// The index of the last entry.
+    pub last_index: Option<u64>,
+    /// Whether one of these differs from the value in memory.
+    pub is_stale: bool,
+}
+
+/// One log index, or a folded range of them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Column {
+    /// The first index.
+    pub first: u64,
+    /// The last index, inclusive.
+    pub last: u64,
+    /// The number of characters that fit its label and those of its cells, plus one for spacing.
+    pub width: usize,
+}
+
+/// What a log holds in a column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Cell {
+    /// The log ends before the column.
+    Absent,
+    /// The trace does not show it.
+    Unknown,
+    /// The snapshot that this event took or installed covers the column.
+    Snapshot(EventId),
+    /// The first and last entry in the column, which are the same unless it is folded.
+    Entries(Entry, Entry),
+}
+
+impl Column {
+    /// Whether it stands for several indexes.
+    pub fn is_folded(&self) -> bool {
+        self.first < self.last
+    }
+
+    /// Whether `index` is in its range.
+    pub fn contains(&self, index: u64) -> bool {
+        (self.first..=self.last).contains(&index)
+    }
+
+    /// `7`, or `8-120` if it is folded.
+    pub fn label(&self) -> String {
+        if self.is_folded() { format!("{}-{}", self.first, self.last) } else { self.first.to_string() }
+    }
+}
+
+impl Cell {
+    /// The term (`3`), the first and last term (`3-7`), `S` for a snapshot, `?` if unknown, or nothing.
+    pub fn label(&self) -> String {
+        match self {
+            Cell::Absent => String::new(),
+            Cell::Unknown => "?".into(),
+            Cell::Snapshot(_) => "S".into(),
+            Cell::Entries(..) => {
+                let [first, last] = self.terms().map(|term| term.map_or("?".into(), |term| term.to_string()));
+                if first == last { first } else { format!("{first}-{last}") }
+            }
+        }
+    }
+
+    /// The terms of the first and last entry.
+    pub fn terms(&self) -> [Option<u64>; 2] {
+        let Cell::Entries(first, last) = self else { return [None; 2] };
+        [first, last].map(|entry| entry.term.map(|term| term.0))
+    }
+
+    /// The event that wrote the snapshot or the first entry.
+    pub fn written(&self) -> Option<EventId> {
+        match self {
+            Cell::Absent | Cell::Unknown => None,
+            Cell::Snapshot(event) => Some(*event),
+            Cell::Entries(first, _) => Some(first.event),
+        }
+    }
+}
+
+impl Row {
+    /// The headings of [`Row::fields`].
+    pub const HEADINGS: [&str; 9] = ["peer", "role", "term", "vote", "commit", "applied", "next", "match", "persisted"];
+
+    /// The values beside the log, with `-` for none. The last is `TERM/VOTE/LAST INDEX`, followed by `*` if it is stale.
+    pub fn fields(&self) -> [String; 9] {
+        fn text(value: &Option<impl ToString>) -> String {
+            value.as_ref().map_or("-".into(), ToString::to_string)
+        }
+        let persisted = self.persisted.as_ref().map(|disk| {
+            let stale = if disk.is_stale { "*" } else { "" };
+            format!("{}/{}/{}{stale}", text(&disk.term), text(&disk.vote), text(&disk.last_index))
+        });
+        let [term, commit, applied, next, matched] =
+            [&self.term, &self.commit, &self.applied, &self.next_index, &self.match_index].map(text);
+        [self.name.clone(), text(&self.role), term, text(&self.vote), commit, applied, next, matched, text(&persisted)]
+    }
+}
