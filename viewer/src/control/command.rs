@@ -180,6 +180,12 @@ pub enum Command {
     ToggleWaiting,
     /// Show or hide the log in a column for each peer.
     ToggleLog,
+    /// Shows or hides the cluster state.
+    ToggleCluster,
+    /// Selects the next event that changes the cluster state.
+    NextChange,
+    /// Selects the previous one.
+    PreviousChange,
     /// Show or hide how long calls, waits and holds last.
     ToggleStatistics,
     /// Count only these of them.
@@ -274,6 +280,8 @@ pub const NAMED: &[Named] = named! {
     "led-to" "Go to the effect on another task" LedTo [key(Key::CloseBracket)]
     "next-event" "Next event of the trace" NextEvent [key(Key::J)]
     "previous-event" "Previous event of the trace" PreviousEvent [key(Key::K)]
+    "next-change" "Next change of the cluster state" NextChange [with(Modifiers::SHIFT, Key::J)]
+    "previous-change" "Previous change of the cluster state" PreviousChange [with(Modifiers::SHIFT, Key::K)]
     "back" "Go back" Back
         [key(Key::Backspace), with(Modifiers::COMMAND, Key::Z), with(Modifiers::ALT, Key::ArrowLeft)]
     "forward" "Go forward" Forward
@@ -296,6 +304,7 @@ pub const NAMED: &[Named] = named! {
     "toggle-waiting" "Wait-for graph" ToggleWaiting [key(Key::Num4)]
     "toggle-statistics" "Statistics" ToggleStatistics [key(Key::Num5)]
     "toggle-log" "Log by peer" ToggleLog [key(Key::Num6)]
+    "toggle-cluster" "Cluster state" ToggleCluster [key(Key::Num7)]
     "toggle-arrows" "Messages" ToggleArrows [key(Key::R)]
     "toggle-follow" "Follow new events" ToggleFollow [key(Key::End)]
     "toggle-past" "Highlight the causal past" TogglePast [key(Key::H)]

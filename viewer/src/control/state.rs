@@ -4,6 +4,7 @@ mod again;
 mod arranging;
 mod bookmarking;
 mod causes;
+mod cursor;
 mod folding;
 mod following;
 mod grouping;
@@ -148,6 +149,8 @@ pub struct State {
     pub at_end: bool,
     /// Whether the line is shown by which one goes anywhere.
     pub palette: bool,
+    /// Whether the user has opened or closed the cluster state; until then, the selected finding decides.
+    pub cluster: Option<bool>,
     /// Whether the keys are shown.
     pub help: bool,
     /// Whether it is shown what the picture shows.
@@ -236,6 +239,7 @@ impl State {
             live: false,
             at_end: false,
             palette: false,
+            cluster: None,
             help: false,
             legend: false,
             resting: None,
@@ -327,6 +331,7 @@ impl State {
             Command::ToggleWaiting => self.settings.waiting ^= true,
             Command::ToggleStatistics => self.settings.statistics ^= true,
             Command::ToggleLog => self.settings.log ^= true,
+            Command::ToggleCluster => self.cluster = Some(!self.shows_cluster(loaded?)),
             Command::Count(counted) => self.counted = *counted,
             Command::ShowFound(found) => self.found = found.clone(),
             Command::ToggleArrows => self.settings.arrows ^= true,

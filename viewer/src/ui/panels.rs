@@ -1,6 +1,7 @@
 //! The panels around the timeline, one file each. A panel sees state and run, and gives commands.
 
 pub mod bar;
+pub mod cluster;
 pub mod details;
 pub mod events;
 pub mod findings;

@@ -2,6 +2,7 @@
 //! line, and (on request) a real window.
 
 mod bookmarks;
+mod cluster;
 mod command_line;
 mod common;
 mod findings;

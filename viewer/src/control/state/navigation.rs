@@ -86,6 +86,8 @@ impl Step {
             | Command::LedTo
             | Command::NextEvent
             | Command::PreviousEvent
+            | Command::NextChange
+            | Command::PreviousChange
             | Command::LaneBelow
             | Command::LaneAbove => Step::Walk,
             // Who clears the field may want back what stood there.
@@ -129,6 +131,8 @@ impl State {
                 self.center(loaded, *at);
             }
             Command::Measure(range) => (self.range, self.is_range_last) = (*range, range.is_some()),
+            Command::NextChange => self.step_to_change(loaded, true),
+            Command::PreviousChange => self.step_to_change(loaded, false),
             Command::MeasureSince => self.measure_since(loaded),
             Command::Hide(_)
             | Command::HideOthers(_)

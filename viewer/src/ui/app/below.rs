@@ -1,12 +1,12 @@
 //! What stands below the timeline: tables and drawings beside each other, as many as are switched on.
 
-use eframe::egui::{Frame, Margin, Ui};
+use eframe::egui::{Frame, Margin, Panel, Ui};
 
 use super::places::Places;
 use super::whole;
 use crate::control::command::Command;
 use crate::control::state::{Loaded, Settings, State};
-use crate::ui::panels::{events, log, statistics, waiting};
+use crate::ui::panels::{cluster, events, log, statistics, waiting};
 
 /// A panel there.
 struct Below {
@@ -27,6 +27,17 @@ const ALL: &[Below] = &[
 
 /// Shows those that are switched on.
 pub(super) fn show(places: Places, ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+    side_by_side(places, ui, state, loaded, commands);
+    // The logs need the full width, and only as much height as there are peers.
+    if state.shows_cluster(loaded) {
+        let content = cluster::Content::new(ui, state, loaded);
+        let height = cluster::height(content.as_ref()).min(ui.available_height() / 2.0).max(0.0);
+        let panel = Panel::bottom("cluster").resizable(false).exact_size(height);
+        whole(panel, ui, |ui| cluster::show(ui, content.as_ref(), loaded, commands));
+    }
+}
+
+fn side_by_side(places: Places, ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let shown: Vec<&Below> = ALL.iter().filter(|below| (below.is_on)(&state.settings)).collect();
     let Some((first, others)) = shown.split_first() else { return };
     let frame = |below: &Below, ui: &Ui| {

@@ -55,6 +55,7 @@ const MENUS: &[(&str, &[&str])] = &[
             "toggle-waiting",
             "toggle-statistics",
             "toggle-log",
+            "toggle-cluster",
             "toggle-arrows",
             "toggle-past",
             "toggle-edges",
@@ -85,6 +86,8 @@ const MENUS: &[(&str, &[&str])] = &[
             "led-to",
             "next-event",
             "previous-event",
+            "next-change",
+            "previous-change",
             "",
             "bookmark",
             "next-bookmark",
@@ -113,7 +116,7 @@ pub fn show(
 ) {
     MenuBar::new().ui(ui, |ui| {
         for (title, names) in MENUS {
-            ui.menu_button(*title, |ui| menu(ui, names, state, commands));
+            ui.menu_button(*title, |ui| menu(ui, names, state, loaded, commands));
         }
         ui.separator();
         if let Some(loaded) = loaded {
@@ -145,14 +148,14 @@ fn live(ui: &mut Ui, state: &State, commands: &mut Vec<Command>) {
     }
 }
 
-fn menu(ui: &mut Ui, names: &[&str], state: &State, commands: &mut Vec<Command>) {
+fn menu(ui: &mut Ui, names: &[&str], state: &State, loaded: Option<&Loaded>, commands: &mut Vec<Command>) {
     for name in names {
         let Some(named) = NAMED.iter().find(|named| named.name == *name) else {
             ui.separator();
             continue;
         };
         let key = named.keys.first().map(|key| sign(key, ui.ctx().os().is_mac())).unwrap_or_default();
-        let button = Button::new(title(named, state)).shortcut_text(key).selected(is_on(named, state));
+        let button = Button::new(title(named, state)).shortcut_text(key).selected(is_on(named, state, loaded));
         if ui.add(button).clicked() {
             commands.push(named.command.clone());
             ui.close();
@@ -191,13 +194,14 @@ fn title(named: &Named, state: &State) -> String {
 }
 
 /// Whether the command shows something that is shown already.
-fn is_on(named: &Named, state: &State) -> bool {
+fn is_on(named: &Named, state: &State, loaded: Option<&Loaded>) -> bool {
     match named.command {
         Command::ToggleFindings => state.settings.findings,
         Command::ToggleDetails => state.settings.details,
         Command::ToggleEvents => state.settings.events,
         Command::ToggleWaiting => state.settings.waiting,
         Command::ToggleStatistics => state.settings.statistics,
+        Command::ToggleCluster => loaded.is_some_and(|loaded| state.shows_cluster(loaded)),
         Command::ToggleLog => state.settings.log,
         Command::ToggleArrows => state.settings.arrows,
         Command::TogglePast => state.settings.past,

@@ -34,7 +34,7 @@ type Kept = Arc<Mutex<Latest<EventId, Waiting>>>;
 
 /// Shows it in `ui`.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    let Some(event) = last_before(state, loaded) else {
+    let Some(event) = state.cursor(loaded) else {
         ui.weak("the wait-for graph is available once the trace has loaded");
         return;
     };
@@ -51,20 +51,6 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
         draw(ui, state, &waiting, commands);
         focus::follow(ui);
     });
-}
-
-/// The last event that has happened at the moment of what is selected; without anything selected, of the trace.
-fn last_before(state: &State, loaded: &Loaded) -> Option<EventId> {
-    let trace = loaded.run.trace();
-    let last = EventId(trace.len().checked_sub(1)? as u32);
-    if loaded.is_outline() {
-        return None;
-    }
-    let finding = || loaded.report.as_ref()?.findings.get(state.finding?);
-    let witness = || finding()?.witnesses.iter().map(|witness| EventId(witness.event)).max();
-    let times = loaded.scene.times(trace);
-    let asked = state.moment.map(|at| EventId(times.first_since(at.saturating_add(1)).0.saturating_sub(1)));
-    Some(asked.or(state.event).or_else(witness).map_or(last, |event| event.min(last)))
 }
 
 /// The drawing of that moment; until it is there, the one before, and of which moment that is.
