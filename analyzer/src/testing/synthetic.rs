@@ -1,5 +1,6 @@
 //! Traces of any size, for benches: peers that elect, replicate and lock as the Raft lab does.
 
+mod cluster;
 mod raft;
 mod tasks;
 
@@ -14,6 +15,7 @@ use peerscope_format::value::{Term, Value, put_text};
 use peerscope_format::varint::put_u64;
 use peerscope_format::wire::{Context, EventChunk, Image, ImageBuilder, RawRecord, put_context, put_head, put_term};
 
+pub use self::cluster::cluster;
 pub use self::raft::raft;
 pub use self::tasks::{owners, tasks};
 
@@ -141,9 +143,14 @@ impl Lab {
     }
 
     fn numbers(&mut self, peer: u64, task: u64, kind: &str, fields: &[(&str, u64)]) {
+        self.mixed(peer, task, kind, fields, &[]);
+    }
+
+    fn mixed(&mut self, peer: u64, task: u64, kind: &str, numbers: &[(&str, u64)], constants: &[(&str, Value)]) {
         let mut values = Vec::new();
-        fields.iter().for_each(|(_, number)| put_u64(&mut values, *number));
-        let fields: Vec<_> = fields.iter().map(|(name, _)| (*name, Encoding::U64)).collect();
+        numbers.iter().for_each(|(_, number)| put_u64(&mut values, *number));
+        let constants = constants.iter().map(|(name, value)| (*name, Encoding::constant(value)));
+        let fields: Vec<_> = numbers.iter().map(|(name, _)| (*name, Encoding::U64)).chain(constants).collect();
         self.push(peer, task, kind, &fields, &values);
     }
 

@@ -40,11 +40,7 @@ struct Raft {
 
 impl Raft {
     fn deed(&mut self, peer: u64, kind: &str, numbers: &[(&str, u64)], constants: &[(&str, Value)]) {
-        let mut values = Vec::new();
-        numbers.iter().for_each(|(_, number)| put_u64(&mut values, *number));
-        let constants = constants.iter().map(|(name, value)| (*name, Encoding::constant(value)));
-        let fields: Vec<_> = numbers.iter().map(|(name, _)| (*name, Encoding::U64)).chain(constants).collect();
-        self.lab.push(peer, 1 + peer, kind, &fields, &values);
+        self.lab.mixed(peer, 1 + peer, kind, numbers, constants);
     }
 
     fn role(&mut self, peer: u64, role: &str) {
