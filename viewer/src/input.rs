@@ -3,3 +3,4 @@
 pub mod follow;
 pub mod load;
 pub mod memory;
+pub mod remedy;

@@ -34,7 +34,7 @@ pub use self::{
     control::{bookmarks, command, recent, state},
     data::{fold, lane, lanes, run, scene, words},
     export::{raster, svg},
-    input::{follow, load, memory},
+    input::{follow, load, memory, remedy},
     render::{arrangement, colors, layout, paint, picture},
     time::{axis, clock, timescale},
     ui::{app, panels, screenshot, timeline, window},

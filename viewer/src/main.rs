@@ -1,12 +1,10 @@
 //! `peerscope-viewer`: shows a trace in a window, or draws it into a file.
 
 use std::io::{self, Write};
-use std::path::PathBuf;
 use std::process::ExitCode;
 
-use peerscope_analyzer::report::escape::escape;
 use peerscope_viewer::args::{self, Args};
-use peerscope_viewer::{screenshot, window};
+use peerscope_viewer::{remedy, screenshot, window};
 
 fn main() -> ExitCode {
     match run() {
@@ -25,7 +23,8 @@ fn run() -> Result<(), String> {
         Args::Version => say(&format!("peerscope-viewer {}\n", env!("CARGO_PKG_VERSION"))),
         Args::View { wish, screenshot } => {
             if !wish.follow {
-                exist(&wish.traces)?;
+                // A mistyped path is reported in the terminal, not in a window.
+                wish.traces.iter().try_for_each(|path| remedy::check_readable(path))?;
             }
             match screenshot {
                 Some(screenshot) => screenshot::take(wish, &screenshot),
@@ -41,12 +40,4 @@ fn say(text: &str) -> Result<(), String> {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(format!("stdout: {error}")),
         _ => Ok(()),
     }
-}
-
-/// A path that is not there is a slip of the pen: it is said where it was typed, not in a window.
-fn exist(traces: &[PathBuf]) -> Result<(), String> {
-    for path in traces {
-        path.metadata().map_err(|error| format!("{}: {error}", escape(&path.to_string_lossy())))?;
-    }
-    Ok(())
 }

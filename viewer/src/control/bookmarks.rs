@@ -72,6 +72,11 @@ impl Bookmark {
         });
     }
 
+    /// Whether both have the same time, event description and note.
+    pub fn is_stored_as(&self, other: &Bookmark) -> bool {
+        (self.at, &self.what, &self.note) == (other.at, &other.what, &other.note)
+    }
+
     /// Whether it is on an event that the open run does not have.
     pub fn is_lost(&self) -> bool {
         self.what.is_some() && self.event.is_none()

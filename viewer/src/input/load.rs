@@ -19,6 +19,7 @@ use peerscope_analyzer::settings::Settings;
 use crate::data::run::Run;
 use crate::data::scene::Scene;
 use crate::input::memory;
+use crate::input::remedy;
 use crate::time::axis::Axis;
 
 #[cfg(test)]
@@ -176,7 +177,10 @@ impl Job {
             true => read::open_with(&paths, settings.rules(), progress, Some(&mut |outline| self.outline(outline))),
             false => read::open_with(&paths, settings.rules(), progress, None),
         };
-        let reading = reading.map_err(|error| error.to_string())?;
+        let reading = reading.map_err(|error| {
+            let mut unreadable = paths.iter().filter_map(|path| remedy::check_readable(path).err());
+            unreadable.next().unwrap_or_else(|| error.to_string())
+        })?;
         // Whoever dropped the load stopped the read; that may have come just too late for it.
         let stopped = || self.shared.reading.is_stopped();
         if stopped() {

@@ -208,7 +208,7 @@ impl App {
         self.poll_recent(&context);
         self.poll();
         self.keep_up(&context);
-        self.poll_bookmarks();
+        self.poll_bookmarks(&context);
         self.look_back(&context);
         self.poll_editor();
         let mut commands = Vec::new();

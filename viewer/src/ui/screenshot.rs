@@ -15,6 +15,7 @@ use crate::control::state::{Settings, Theme};
 use crate::export::raster::{Image, Raster};
 pub use crate::export::raster::{MOST_PIXELS, SIDES, is_possible, possible};
 use crate::export::svg;
+use crate::input::remedy::describe;
 use crate::ui::app::App;
 
 /// The most pixels that a side of a texture has.
@@ -27,10 +28,9 @@ const PASSES: usize = 8;
 /// # Errors
 /// If the traces cannot be read, there is nothing at that place, or a file cannot be written: one line that says so.
 pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
-    let line = |file: &Path, error: io::Error| format!("{}: {error}", escape(&file.to_string_lossy()));
     // Before anything is read: whoever mistook a name should not wait for it.
     let target = |(file, format): &(PathBuf, Format)| {
-        let target = target::of(file, &wish.traces).map_err(|error| line(file, error))?;
+        let target = target::of(file, &wish.traces).map_err(|error| describe(file, &error))?;
         Ok((target, *format))
     };
     let files = screenshot.files.iter().map(target).collect::<Result<Vec<_>, String>>()?;
@@ -41,7 +41,7 @@ pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
             Format::Png => write(&file, |out| encode(out, &studio.image(shapes.clone()))),
             Format::Svg => write(&file, |out| out.write_all(svg::drawing(&shapes, studio.size, &title).as_bytes())),
         };
-        written.map_err(|error| line(&file, error))?;
+        written.map_err(|error| describe(&file, &error))?;
     }
     Ok(())
 }
@@ -51,7 +51,7 @@ pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
 /// # Errors
 /// If the file is called as no picture is, or cannot be written: one line that says so.
 pub fn save(window: &Context, shapes: Vec<ClippedShape>, file: &Path, traces: &[PathBuf]) -> Result<(), String> {
-    let line = |error: io::Error| format!("{}: {error}", escape(&file.to_string_lossy()));
+    let line = |error: io::Error| describe(file, &error);
     let target = target::of(file, traces).map_err(line)?;
     let is_called = |ending: &str| file.extension().is_some_and(|found| found.eq_ignore_ascii_case(ending));
     if file.extension().is_some() && !is_called("png") && !is_called("svg") {
@@ -254,10 +254,13 @@ mod tests {
         }
         let missing = folder.path().join("missing.pscope");
         let error = take(wish(missing, None), &shot(file.clone(), (300, 200))).expect_err("there is no trace");
-        assert!(error.contains("missing.pscope") && !error.contains('\n'), "{error}");
+        assert!(
+            error.contains("missing.pscope") && error.contains("; check the path") && !error.contains('\n'),
+            "{error}"
+        );
         let nowhere = folder.path().join("no/such/folder.png");
         let error = take(wish(trace(), None), &shot(nowhere, (300, 200))).expect_err("there is no folder");
-        assert!(error.contains("folder.png") && !error.contains('\n'), "{error}");
+        assert!(error.contains("folder.png") && error.contains("folder exists") && !error.contains('\n'), "{error}");
         let at = Some(At::Finding("no-such/9".to_owned()));
         let error = take(wish(trace(), at), &shot(file.clone(), (300, 200))).expect_err("there is no such finding");
         assert!(error.contains("no-such/9") && !error.contains('\n'), "{error}");

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
 use eframe::egui::accesskit::Role;
-use eframe::egui::{Key, Modifiers};
+use eframe::egui::{Event, Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 use peerscope_analyzer::model::EventId;
 use peerscope_viewer::args::At;
@@ -97,6 +97,7 @@ fn a_broken_file_is_named_and_stays_as_it_is() {
     let mut viewer = open(&folder);
     let why = viewer.app().failure().expect("it is said").to_owned();
     assert!(why.contains("lab.jsonl.marks.toml: line 1: ") && why.contains("will not be saved"), "{why}");
+    assert!(why.ends_with("correct the file or move it away, then press F5"), "{why}");
     bookmark(&mut viewer, "for now");
     assert!(says(&viewer, "bookmark: for now"));
     assert_eq!(fs::read_to_string(marks(&folder)).expect("it is there"), "[[bookmark]]\nat = \"soon\"\n");
@@ -106,6 +107,7 @@ fn a_broken_file_is_named_and_stays_as_it_is() {
     viewer.settle();
     let kept = fs::read_to_string(marks(&folder)).expect("it is there");
     assert!(kept.contains("for now") && kept.contains("by hand"), "{kept}");
+    assert_eq!(viewer.app().failure(), None);
 }
 
 #[test]
@@ -130,4 +132,48 @@ fn bookmarks_stored_by_the_first_release_find_their_events() {
     let bookmarks = viewer.app().state.bookmarks.as_ref().expect("the bookmarks are loaded");
     let loaded: Vec<_> = bookmarks.iter().map(|bookmark| (bookmark.event, &*bookmark.note)).collect();
     assert_eq!(loaded, [(Some(EventId(5)), "the \"old\" vote")]);
+}
+
+fn focus(viewer: &mut Viewer) {
+    viewer.0.event(Event::WindowFocused(true));
+    viewer.settle();
+}
+
+fn notes(viewer: &Viewer) -> Vec<&str> {
+    viewer.app().state.bookmarks.iter().flat_map(|all| all.iter()).map(|bookmark| &*bookmark.note).collect()
+}
+
+#[test]
+fn two_windows_keep_each_others_bookmarks_and_deletions() {
+    let folder = Folder::new();
+    let (mut one, mut other) = (open(&folder), open(&folder));
+    bookmark(&mut one, "one");
+    other.press(Key::J);
+    bookmark(&mut other, "other");
+    focus(&mut one);
+    assert_eq!([notes(&one), notes(&other)], [["one", "other"]; 2]);
+    one.press(Key::M);
+    one.0.get_by_label("Delete").click();
+    one.0.run_ok();
+    one.settle();
+    other.press(Key::J);
+    bookmark(&mut other, "third");
+    assert_eq!(notes(&open(&folder)), ["other", "third"]);
+}
+
+#[test]
+fn a_half_typed_note_survives_changes_by_another_window() {
+    let folder = Folder::new();
+    let (mut one, mut other) = (open(&folder), open(&folder));
+    one.press(Key::M);
+    one.0.get_by_label("bookmark note").type_text("draft");
+    one.settle();
+    for (key, note) in [(Key::K, "earlier"), (Key::J, "same event")] {
+        other.press(key);
+        bookmark(&mut other, note);
+        focus(&mut one);
+    }
+    one.press(Key::Enter);
+    one.settle();
+    assert_eq!(notes(&one), ["earlier", "same event", "draft"]);
 }

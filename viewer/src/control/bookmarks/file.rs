@@ -8,9 +8,11 @@
 //! note = "the vote that is counted too late"
 //! ```
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -23,7 +25,7 @@ const ENDS: &str = ".marks.toml";
 /// The largest that is read, in bytes.
 const MAX_BYTES: u64 = 1 << 20;
 /// What stands above all.
-const HEAD: &str = "# peerscope-viewer bookmarks: time (ns), event and note. The viewer overwrites this file.\n";
+const HEAD: &str = "# peerscope-viewer bookmarks: time (ns), event and note. The viewer does not preserve comments.\n";
 
 /// The file for the bookmarks of these traces.
 ///
@@ -33,7 +35,8 @@ pub fn of(traces: &[PathBuf]) -> io::Result<PathBuf> {
     let first = traces.first().ok_or_else(|| io::Error::other("there is no trace"))?;
     // `.` and `..` have none of their own.
     let first = if first.file_name().is_some() { std::path::absolute(first)? } else { fs::canonicalize(first)? };
-    let mut name = first.file_name().ok_or_else(|| io::Error::other("the folder has no name"))?.to_owned();
+    let mut name =
+        first.file_name().ok_or_else(|| io::Error::other("the folder has no name; open its files instead"))?.to_owned();
     name.push(ENDS);
     Ok(first.with_file_name(name))
 }
@@ -46,45 +49,74 @@ pub fn read(file: &Path) -> io::Result<Vec<Bookmark>> {
     match fs::metadata(file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         // A pipe might never end.
-        Ok(there) if !there.is_file() => return Err(io::Error::other("not a regular file")),
+        Ok(there) if !there.is_file() => return Err(io::Error::other("not a regular file; move it away")),
         _ => {}
     }
     let mut text = String::new();
     let length = File::open(file)?.take(MAX_BYTES + 1).read_to_string(&mut text)?;
     if length as u64 > MAX_BYTES {
-        return Err(io::Error::other("the file is larger than 1 MiB"));
+        return Err(io::Error::other("the file is larger than 1 MiB; shorten it or move it away"));
     }
-    parse(&text).map_err(io::Error::other)
+    parse(&text).map_err(|why| io::Error::other(format!("{why}; correct the file or move it away")))
 }
 
-/// Puts `bookmarks` into the place of what `file` has: whoever reads it meanwhile sees all of the one or of the other. Without a
-/// bookmark there is no file.
+/// Applies the changes from `before` to `after` to the bookmarks that `file` has now, and returns the result. Changes by
+/// other windows are kept: if two rewrite the same note, both versions stay. Removing the last bookmark removes the file.
 ///
 /// # Errors
-/// If it cannot be written or removed.
-pub fn write(file: &Path, bookmarks: &[Bookmark]) -> io::Result<()> {
-    if bookmarks.is_empty() {
-        return match fs::remove_file(file) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            _ => Ok(()),
-        };
+/// If the file cannot be read, locked or written, or would exceed its limits. It is then unchanged.
+pub fn update(file: &Path, before: &[Bookmark], after: &[Bookmark]) -> io::Result<Vec<Bookmark>> {
+    let (removed, added) = (without(before.to_vec(), after), without(after.to_vec(), before));
+    if removed.is_empty() && added.is_empty() {
+        return read(file);
     }
-    let mut name = file.file_name().unwrap_or_default().to_owned();
-    name.push(format!(".{}.new", std::process::id()));
-    let new = file.with_file_name(name);
-    let written = fill(&new, &text(bookmarks)).and_then(|()| fs::rename(&new, file));
-    if written.is_err() {
-        // What is left of it helps nobody; that it cannot be removed is no worse than why it was not written.
-        drop(fs::remove_file(&new));
+    // The lock file receives the new content, so one rename both publishes it and unlocks.
+    let lock = file.with_added_extension("lock");
+    let mut out = acquire(&lock)?;
+    let updated = read(file).and_then(|stored| {
+        let mut all = [without(stored, &removed), added].concat();
+        all.sort_by_key(|bookmark| bookmark.at);
+        let text = text(&all);
+        if all.len() > MOST || text.len() as u64 > MAX_BYTES {
+            return Err(io::Error::other(format!("the limit is {MOST} bookmarks and 1 MiB; delete some bookmarks")));
+        }
+        out.write_all(text.as_bytes())?;
+        out.sync_all()?;
+        if !all.is_empty() {
+            fs::rename(&lock, file)?;
+        } else if file.exists() {
+            fs::remove_file(file)?;
+        }
+        Ok(all)
+    });
+    let is_renamed = updated.as_ref().is_ok_and(|all| !all.is_empty());
+    if !is_renamed {
+        // If this fails, the next update reports the leftover lock.
+        drop(fs::remove_file(&lock));
     }
-    written
+    updated
 }
 
-fn fill(new: &Path, text: &str) -> io::Result<()> {
-    // It must not be there: in a folder that others may write to it could be a link.
-    let mut file = OpenOptions::new().write(true).create_new(true).open(new)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()
+/// Removes one equal bookmark from `all` for each of `others`.
+fn without(mut all: Vec<Bookmark>, others: &[Bookmark]) -> Vec<Bookmark> {
+    for other in others {
+        if let Some(index) = all.iter().position(|bookmark| bookmark.is_stored_as(other)) {
+            all.remove(index);
+        }
+    }
+    all
+}
+
+/// Creates the lock file, waiting up to two seconds for another window to finish.
+fn acquire(lock: &Path) -> io::Result<File> {
+    for _ in 0..200 {
+        match File::create_new(lock) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => thread::sleep(Duration::from_millis(10)),
+            created => return created,
+        }
+    }
+    let name = lock.file_name().unwrap_or_default().display();
+    Err(io::Error::other(format!("locked by another window; if none is saving, delete {name}")))
 }
 
 fn text(bookmarks: &[Bookmark]) -> String {

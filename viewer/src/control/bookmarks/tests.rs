@@ -83,14 +83,15 @@ fn what_is_written_is_read_and_nothing_else_is_left_in_the_folder() {
     let one = Bookmark { at: -5, what: Some("peer 1: vote \"x\" \\".into()), note: "Ä → \"b\"".into(), event: None };
     let two = Bookmark { at: i64::MAX, ..Bookmark::default() };
     for bookmarks in [vec![one.clone()], vec![one, two]] {
-        file::write(&path, &bookmarks).expect("written");
+        file::update(&path, &file::read(&path).expect("read"), &bookmarks).expect("written");
         assert_eq!(file::read(&path).expect("read"), bookmarks);
     }
     assert_eq!(fs::read_dir(&folder).expect("a folder").count(), 1);
-    file::write(&path, &[]).expect("removed");
-    file::write(&path, &[]).expect("it is gone already");
+    let all = file::read(&path).expect("read");
+    file::update(&path, &all, &[]).expect("removed");
+    file::update(&path, &all, &[]).expect("it is gone already");
     assert_eq!(fs::read_dir(&folder).expect("a folder").count(), 0);
-    assert!(file::write(&folder.path().join("none/a.marks.toml"), &[Bookmark::default()]).is_err());
+    assert!(file::update(&folder.path().join("none/a.marks.toml"), &[], &[Bookmark::default()]).is_err());
 }
 
 #[test]
@@ -99,7 +100,8 @@ fn a_file_that_is_none_is_refused_with_a_reason() {
     let why = |text: &str| {
         let path = folder.path().join("a.marks.toml");
         fs::write(&path, text).expect("written");
-        file::read(&path).expect_err("it is refused").to_string()
+        let error = file::read(&path).expect_err("it is refused").to_string();
+        error.rsplit_once("; ").expect("a remedy follows the cause").0.to_owned()
     };
     assert!(why("\n\n[[bookmark]\n").starts_with("line 3: "));
     assert_eq!(why("bookmark = 3"), "line 1: expected [[bookmark]]");
@@ -107,7 +109,52 @@ fn a_file_that_is_none_is_refused_with_a_reason() {
     assert_eq!(why(&format!("#{}", "x".repeat(1 << 20))), "the file is larger than 1 MiB");
     assert!(why(&"[[bookmark]]\nat = 1\n".repeat(1_001)).contains("the limit is 1000"));
     assert!(!why(&format!("bookmark = {}", "[".repeat(500_000))).is_empty());
-    assert_eq!(file::read(folder.path()).expect_err("a folder").to_string(), "not a regular file");
+    assert_eq!(file::read(folder.path()).expect_err("a folder").to_string(), "not a regular file; move it away");
+}
+
+fn noted(at: i64, note: &str) -> Bookmark {
+    Bookmark { at, note: note.to_owned(), ..Bookmark::default() }
+}
+
+#[test]
+fn conflicting_changes_lose_no_note() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("a.marks.toml");
+    let base = [noted(1, "both edit"), noted(2, "one edits, one deletes"), noted(3, "one deletes")];
+    file::update(&path, &[], &base).expect("written");
+    file::update(&path, &base, &[noted(1, "first"), noted(2, "edited")]).expect("written");
+    let merged = file::update(&path, &base, &[noted(1, "second"), noted(3, "one deletes")]).expect("written");
+    assert_eq!(merged, [noted(1, "first"), noted(1, "second"), noted(2, "edited")]);
+}
+
+#[test]
+fn simultaneous_writers_lose_nothing() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = &folder.path().join("a.marks.toml");
+    let all: Vec<_> = (0..24).map(|at| noted(at, "")).collect();
+    std::thread::scope(|scope| {
+        for own in all.chunks(6) {
+            scope.spawn(move || {
+                for bookmark in own.chunks(1) {
+                    // A slow disk can outlast the wait for the lock.
+                    assert!((0..10).any(|_| file::update(path, &[], bookmark).is_ok()));
+                }
+            });
+        }
+    });
+    assert_eq!(file::read(path).expect("read"), all);
+}
+
+#[test]
+fn a_full_or_locked_file_is_left_unchanged() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("a.marks.toml");
+    let full = file::update(&path, &[], &vec![noted(1, ""); MOST]).expect("written");
+    let error = || file::update(&path, &[], &[noted(2, "")]).expect_err("refused").to_string();
+    assert!(error().ends_with("delete some bookmarks"));
+    fs::File::create_new(folder.path().join("a.marks.toml.lock")).expect("the lock was released");
+    assert!(error().ends_with("delete a.marks.toml.lock"));
+    assert_eq!(file::update(&path, &[], &[]).expect("reading needs no lock"), full);
 }
 
 proptest! {
@@ -115,12 +162,14 @@ proptest! {
     fn any_note_comes_back_harmless(note in any::<String>(), what in any::<Option<String>>(), at in any::<i64>()) {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("a.marks.toml");
-        file::write(&path, &[Bookmark { at, what: what.clone(), note: note.clone(), event: None }]).expect("written");
+        let bookmark = Bookmark { at, what: what.clone(), note: note.clone(), event: None };
+        file::update(&path, &[], &[bookmark]).expect("written");
         let read = file::read(&path).expect("read");
         let safe = |text: &str| names::safe(text, MAX_NOTE);
         prop_assert_eq!(&read, &[Bookmark { at, what: what.as_deref().map(safe), note: safe(&note), event: None }]);
         // What has been read once stays the same for good.
-        file::write(&path, &read).expect("written");
+        fs::remove_file(&path).expect("removed");
+        file::update(&path, &[], &read).expect("written");
         prop_assert_eq!(file::read(&path).expect("read"), read);
     }
 }

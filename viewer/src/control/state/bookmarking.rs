@@ -23,7 +23,7 @@ impl State {
     pub fn has_bookmarks(&mut self, all: Vec<Bookmark>) {
         // Whoever writes a note goes on with it.
         let noted = self.noting.and_then(|noting| Some((noting, self.bookmarks.as_ref()?.get(noting.place)?)));
-        let place = |old: &Bookmark| all.iter().position(|new| (new.at, &new.what) == (old.at, &old.what));
+        let place = |old: &Bookmark| all.iter().position(|new| new.is_stored_as(old));
         self.noting = noted.and_then(|(noting, old)| Some(Noting { place: place(old)?, ..noting }));
         self.bookmarks = Some(Arc::new(all));
     }

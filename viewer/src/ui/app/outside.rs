@@ -67,7 +67,9 @@ impl App {
         };
         let editor = self.editing.editor();
         let opened = match place(&src) {
-            None => Err(Refusal::Unfit("source file not found under the working directory".into())),
+            None => Err(Refusal::Unfit(
+                "source file not found under the working directory; start the viewer in the project's folder".into(),
+            )),
             Some((file, line)) => editor::open(&editor, &file, line),
         };
         let why = match opened {

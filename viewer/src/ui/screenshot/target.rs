@@ -17,26 +17,31 @@ pub(super) fn of(file: &Path, traces: &[PathBuf]) -> io::Result<PathBuf> {
     let Ok(link) = fs::symlink_metadata(file) else { return named(file) };
     let Ok(target) = fs::canonicalize(file) else {
         return Err(io::Error::other(if link.is_symlink() {
-            "dangling symbolic link"
+            "dangling symbolic link; remove it or choose another name"
         } else {
-            "cannot read the file's metadata"
+            "cannot read the file's metadata; choose another name"
         }));
     };
     let there = fs::metadata(&target)?;
     if !there.is_file() {
-        return Err(io::Error::other("not a regular file; refusing to replace it"));
+        return Err(io::Error::other("not a regular file; choose another name"));
     }
     match traces.iter().find(|trace| is_read(trace, &target, &there)) {
         Some(trace) => {
             let trace = trace.to_string_lossy();
-            Err(io::Error::other(format!("the screenshot would overwrite an open trace ({})", escape(&trace))))
+            Err(io::Error::other(format!(
+                "the screenshot would overwrite an open trace ({}); choose another name",
+                escape(&trace)
+            )))
         }
         None => Ok(target),
     }
 }
 
 fn named(file: &Path) -> io::Result<PathBuf> {
-    file.file_name().map(|_| file.to_owned()).ok_or_else(|| io::Error::other("not a file name"))
+    file.file_name()
+        .map(|_| file.to_owned())
+        .ok_or_else(|| io::Error::other("not a file name; expected FILE.png or FILE.svg"))
 }
 
 /// Whether `trace` is that file, or a folder with it as one of its traces.

@@ -34,7 +34,7 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, commands: &mut Vec<Command>
     let noted = timeline.state.noting.and_then(|noting| Some((noting, all(timeline).get(noting.place)?)));
     let Some((noting, bookmark)) = noted else {
         // Another run may have taken the place of that in which somebody wrote: the next field begins anew.
-        return ui.data_mut(|data| data.remove::<(usize, String)>(note()));
+        return ui.data_mut(|data| data.remove::<(i64, String)>(note()));
     };
     let (left, right) = scale.edges();
     let x = scale.x(on_axis(timeline, bookmark)).clamp(left, right);
@@ -133,9 +133,10 @@ fn place(timeline: &Timeline<'_>, bookmark: &Bookmark) -> String {
 /// The field for the note. Enter and a click elsewhere keep what was written; Escape does not.
 fn write(ui: &Ui, noting: Noting, bookmark: &Bookmark, at: Pos2, commands: &mut Vec<Command>) {
     let id = note();
-    let written = ui.data(|data| data.get_temp::<(usize, String)>(id)).filter(|(place, _)| *place == noting.place);
+    // The draft is keyed by time, because bookmarks from another window shift the index.
+    let written = ui.data(|data| data.get_temp::<(i64, String)>(id)).filter(|(at, _)| *at == bookmark.at);
     let is_open = written.is_some();
-    let (_, mut text) = written.unwrap_or_else(|| (noting.place, bookmark.note.clone()));
+    let (_, mut text) = written.unwrap_or_else(|| (bookmark.at, bookmark.note.clone()));
     let shown = Area::new(id).order(Order::Foreground).fixed_pos(at).constrain(true).show(ui.ctx(), |ui| {
         let framed = Frame::popup(ui.style()).show(ui, |ui| {
             ui.horizontal(|ui| {
@@ -172,11 +173,11 @@ fn write(ui: &Ui, noting: Noting, bookmark: &Bookmark, at: Pos2, commands: &mut 
     let command = shown.inner.or_else(|| is_over.then(|| Command::WriteNote(Some(text.clone()))));
     match command {
         Some(command) => {
-            ui.data_mut(|data| data.remove::<(usize, String)>(id));
+            ui.data_mut(|data| data.remove::<(i64, String)>(id));
             commands.push(command);
         }
         None => {
-            ui.data_mut(|data| data.insert_temp(id, (noting.place, text)));
+            ui.data_mut(|data| data.insert_temp(id, (bookmark.at, text)));
         }
     }
 }
