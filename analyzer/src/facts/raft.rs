@@ -8,6 +8,7 @@ pub(crate) mod configs;
 pub(crate) mod exchanges;
 pub(crate) mod histories;
 pub(crate) mod logs;
+pub(crate) mod outages;
 pub(crate) mod quorums;
 pub(crate) mod roles;
 pub(crate) mod rounds;

@@ -192,6 +192,8 @@ pub enum Command {
     Count(Counted),
     /// Show or hide the arrows of messages.
     ToggleArrows,
+    /// Show or hide routine heartbeats.
+    ToggleHeartbeats,
     /// Go along with the end of a run that grows, or stay where one looks.
     ToggleFollow,
     /// Have what the selected event cannot know of step back, or not.
@@ -306,6 +308,7 @@ pub const NAMED: &[Named] = named! {
     "toggle-log" "Log by peer" ToggleLog [key(Key::Num6)]
     "toggle-cluster" "Cluster state" ToggleCluster [key(Key::Num7)]
     "toggle-arrows" "Messages" ToggleArrows [key(Key::R)]
+    "toggle-heartbeats" "Routine heartbeats" ToggleHeartbeats [with(Modifiers::SHIFT, Key::R)]
     "toggle-follow" "Follow new events" ToggleFollow [key(Key::End)]
     "toggle-past" "Highlight the causal past" TogglePast [key(Key::H)]
     "next-axis" "Next time axis" NextAxis [key(Key::C)]

@@ -72,6 +72,8 @@ pub struct Settings {
     pub log: bool,
     /// Whether the arrows of messages are shown.
     pub arrows: bool,
+    /// Whether the arrows include routine heartbeats.
+    pub heartbeats: bool,
     /// What was opened last, the latest first.
     pub recent: Vec<Recent>,
     /// Whether what the selected event cannot know of steps back.
@@ -93,6 +95,7 @@ impl Default for Settings {
             statistics: false,
             log: false,
             arrows: true,
+            heartbeats: true,
             past: false,
             recent: Vec::new(),
             edges: true,
@@ -335,6 +338,7 @@ impl State {
             Command::Count(counted) => self.counted = *counted,
             Command::ShowFound(found) => self.found = found.clone(),
             Command::ToggleArrows => self.settings.arrows ^= true,
+            Command::ToggleHeartbeats => self.settings.heartbeats ^= true,
             Command::TogglePast => self.toggle_past(loaded),
             Command::ToggleEdges => self.settings.edges ^= true,
             Command::NextGrouping => self.group_findings(self.settings.grouping.next()),

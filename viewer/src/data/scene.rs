@@ -1,10 +1,12 @@
 //! All that can be shown of a run, as plain data: groups of lanes, arrows between them, what is missing.
 
 pub mod fate;
+mod heartbeats;
 mod index;
 mod legs;
 mod marks;
 mod missing;
+mod outages;
 #[cfg(test)]
 mod render;
 mod routes;
@@ -28,6 +30,7 @@ pub use self::fate::Fate;
 use self::index::Index;
 pub use self::legs::Legs;
 pub use self::marks::{Mark, Marks};
+pub use self::outages::Outages;
 pub use self::ties::{Tie, Ties};
 use crate::data::fold::Fold;
 use crate::data::lane::{Lane, Place, Subject};
@@ -113,6 +116,10 @@ pub struct Scene {
     pub lanes: Vec<Lane>,
     /// The messages.
     pub routes: Vec<Route>,
+    /// By route: a copy without its routine heartbeats, if it has any.
+    filtered_routes: Vec<Option<Route>>,
+    /// When each peer was down or unreachable.
+    pub outages: BTreeMap<PeerId, Outages>,
     /// What tasks do for each other without a message.
     pub ties: Ties,
     /// What is missing.
@@ -188,6 +195,8 @@ impl Scene {
         lanes.shrink_to_fit();
         let index = Index::new(trace, &lanes, &shared);
         let missing = missing::missing(facts, times, span, &index);
+        let outages = Outages::by_peer(trace, times);
+        let filtered_routes = heartbeats::filter(facts, times, &routes, &outages);
         let (marks, version) = (Marks::default(), new_version());
         let quiet = if is_adjusted { Vec::new() } else { quiet };
         let has_levels = |lane: &usize| lanes[*lane].tracks.iter().any(|track| track.place == Place::Levels);
@@ -199,6 +208,8 @@ impl Scene {
             groups,
             lanes,
             routes,
+            filtered_routes,
+            outages,
             ties,
             span,
             time,
@@ -236,8 +247,25 @@ impl Scene {
             self.lanes[lane].tracks.iter_mut().for_each(|track| track.mark(&witnesses));
         }
         self.marks = Marks::new(marks, &self.groups, self.times(trace));
-        routes::mark(trace, &mut self.routes, &witnesses);
+        let mut filtered = std::mem::take(&mut self.filtered_routes);
+        heartbeats::restore(trace, self.times(trace), &self.routes, &mut filtered, &witnesses);
+        routes::mark(trace, self.routes.iter_mut().chain(filtered.iter_mut().flatten()), &witnesses);
+        self.filtered_routes = filtered;
         self.version = new_version();
+    }
+
+    /// The routes to draw, each with its number for [`Scene::route`].
+    pub fn shown_routes(&self, hides_heartbeats: bool) -> impl Iterator<Item = (usize, &Route)> {
+        self.routes.iter().zip(&self.filtered_routes).enumerate().map(move |(number, routes)| match routes {
+            (_, Some(filtered)) if hides_heartbeats => (self.routes.len() + number, filtered),
+            (route, _) => (number, route),
+        })
+    }
+
+    /// The route with a number from [`Scene::shown_routes`].
+    pub fn route(&self, number: u32) -> Option<&Route> {
+        let number = number as usize;
+        self.routes.get(number).or_else(|| self.filtered_routes.get(number - self.routes.len())?.as_ref())
     }
 
     /// No two scenes have the same one, nor has one before and after it was marked: whoever keeps something of a scene knows by

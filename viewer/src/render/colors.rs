@@ -11,6 +11,7 @@ mod tests;
 
 use eframe::egui::Color32;
 use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::facts::OutageKind;
 
 pub use self::style::install;
 use crate::data::lane::Look;
@@ -335,6 +336,21 @@ impl Palette {
     /// Slanted lines where events are missing: translucent, for they lie over blocks.
     pub fn hatch(&self) -> Color32 {
         self.pick(rgb(0x5A6270), rgb(0xA9B1BE)).gamma_multiply(0.75)
+    }
+
+    /// The translucent wash over a peer that is unavailable for this share of the time.
+    pub fn shade(&self, coverage: f32) -> Color32 {
+        self.pick(rgb(0x4A4D55), rgb(0xC4C7CE)).gamma_multiply(0.68 * coverage)
+    }
+
+    /// The bar above an outage.
+    pub fn outage(&self, kind: OutageKind) -> Color32 {
+        if kind == OutageKind::Down { self.text_weak() } else { self.point(Look::Fault) }
+    }
+
+    /// `text` if its contrast on `ground` is at least 4.5:1; otherwise black or white, one of which always reaches that.
+    pub fn legible(text: Color32, ground: Color32) -> Color32 {
+        [text, Color32::WHITE].into_iter().find(|text| contrast(*text, ground) >= 4.5).unwrap_or(Color32::BLACK)
     }
 
     /// The line where the trace ends.

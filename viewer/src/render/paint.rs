@@ -14,6 +14,7 @@ mod markers;
 mod past;
 mod patterns;
 mod points;
+mod shades;
 mod ties;
 
 use eframe::egui::{Painter, Rect, pos2, vec2};
@@ -42,9 +43,11 @@ pub fn picture(painter: &Painter, picture: &Picture, palette: Palette, labels: &
     missing(painter, picture, palette);
     focus::step_back(painter, picture, palette);
     past::step_back(painter, picture, palette);
+    shades::paint(painter, picture, palette);
     ties::paint(painter, picture, palette);
     bundles::ends(painter, picture, palette);
     arrows::paint(painter, picture, palette);
+    shades::names(painter, picture, palette);
     past::way(painter, picture, palette);
     focus::paint(painter, picture, palette);
     labels::paint(painter, picture, palette, labels);

@@ -16,6 +16,7 @@ mod marks;
 mod overview;
 mod past;
 mod quiet;
+mod shades;
 mod share;
 #[cfg(test)]
 mod tests;
@@ -26,6 +27,7 @@ pub use self::bundles::{Bundle, Strand};
 pub use self::focus::{Focus, Link};
 pub use self::kept::Kept;
 pub use self::past::Past;
+pub use self::shades::Shade;
 pub use self::way::Stop;
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::model::{EventId, Trace};
@@ -106,7 +108,7 @@ pub struct Row {
 /// A message, or a bundle of messages of one route, in its place.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Arrow {
-    /// The route, as a place in [`Scene::routes`].
+    /// The route, as a number for [`Scene::route`].
     pub route: u32,
     /// Which legs.
     pub piece: Piece,
@@ -228,6 +230,8 @@ pub struct Picture {
     pub ties: Vec<TieLine>,
     /// Where some messages lead on.
     pub exits: Vec<Exit>,
+    /// Where peers are down or unreachable.
+    pub shades: Vec<Shade>,
     /// What is missing.
     pub hatches: Vec<Hatch>,
     /// The witnesses.
@@ -288,6 +292,8 @@ pub struct Emphasis<'a> {
     pub severity: Option<Severity>,
     /// Whether no message is to be seen.
     pub hides_messages: bool,
+    /// Whether routine heartbeats are left out.
+    pub hides_heartbeats: bool,
     /// Whether it is not to be seen what tasks do for each other.
     pub hides_ties: bool,
     /// Whether the trace stops before the program did: what is open at its end may have ended.
@@ -304,7 +310,8 @@ impl Picture {
         emphasis: Emphasis<'_>,
         kept: &mut Kept,
     ) -> Picture {
-        let mut view = View { trace, scene, layout, viewport, peers: Vec::new() };
+        let mut view =
+            View { trace, scene, layout, viewport, peers: Vec::new(), hides_heartbeats: emphasis.hides_heartbeats };
         view.peers = arrows::peers(&view);
         kept.renew(scene);
         let rows: Vec<Row> = view.rows().collect();
@@ -333,6 +340,7 @@ impl Picture {
             arrows,
             bundles,
             ties: ties::place(&view, emphasis),
+            shades: shades::place(&view, &rows),
             hatches: hatches::hatches(&view, &rows),
             markers: marks::markers(&view, &rows, emphasis),
             beyond: marks::beyond(&view, emphasis),
@@ -362,6 +370,7 @@ struct View<'a> {
     viewport: Viewport,
     /// By peer: where it is.
     peers: Vec<arrows::Whereabouts>,
+    hides_heartbeats: bool,
 }
 
 impl View<'_> {

@@ -129,6 +129,7 @@ impl Timeline<'_> {
             only_past: self.state.settings.past,
             severity: self.selected().map(|finding| finding.severity),
             hides_messages: !self.state.settings.arrows,
+            hides_heartbeats: !self.state.settings.heartbeats,
             hides_ties: !self.state.settings.edges,
             stops_early: stops_early(self.loaded.run.problems()),
         };

@@ -410,3 +410,12 @@ fn how_it_came_to_an_event_is_known_soon_after_it_was_selected() {
     viewer.press(Key::Escape);
     assert_eq!(known(&viewer), None);
 }
+
+#[test]
+fn shift_r_hides_heartbeats_and_keeps_other_messages() {
+    let folder = Folder::new();
+    let mut viewer = Viewer::open(&[&folder.file("lab.jsonl", TWO_LEADERS)], None);
+    viewer.press_with(Modifiers::SHIFT, Key::R);
+    let settings = &viewer.app().state.settings;
+    assert!(settings.arrows && !settings.heartbeats);
+}

@@ -9,6 +9,7 @@ use peerscope_analyzer::vocabulary::{Body, Kind};
 
 use super::{Fate, Leg, Legs, Message, Route, fate};
 use crate::data::fold::Fold;
+use crate::data::words::names::rpc_of;
 use crate::time::axis::Times;
 
 type Ends = (Option<PeerId>, Option<PeerId>);
@@ -19,13 +20,20 @@ pub(super) fn routes(facts: &Facts<'_>, times: Times<'_>) -> Vec<Route> {
     let mut legs = Collected::default();
     facts.rpcs().all().for_each(|rpc| rpc_legs(trace, rpc, &mut legs));
     one_way(trace, &mut legs);
-    let routes = legs.by_ends.into_iter().map(|((from, to), legs)| {
-        let legs = Legs::new(legs);
-        let fold = Fold::new(legs.len(), |at| legs.times(times, at));
-        let fold = fold.graded(legs.iter().map(|leg| leg.fate as u8).collect());
-        Route { from, to, legs, fold }
-    });
-    routes.collect()
+    legs.by_ends.into_iter().map(|(ends, legs)| route(ends, legs, times)).collect()
+}
+
+/// Sorts and indexes the legs between two peers.
+pub(super) fn route((from, to): Ends, legs: Vec<Leg>, times: Times<'_>) -> Route {
+    let legs = Legs::new(legs);
+    let fold = Fold::new(legs.len(), |at| legs.times(times, at));
+    let fold = fold.graded(legs.iter().map(|leg| leg.fate as u8).collect());
+    Route { from, to, legs, fold }
+}
+
+/// The RPC or message that `event` is a step of.
+pub(super) fn message_of(event: Event<'_>) -> Option<Message> {
+    rpc_of(event).map(Message::Rpc).or_else(|| Some(Message::OneWay(trip(event.trace(), event)?.message)))
 }
 
 /// Legs, by who sends and who is sent to, in any order.
@@ -126,7 +134,11 @@ fn trip(trace: &Trace, event: Event<'_>) -> Option<Trip> {
 }
 
 /// Gives the legs that one of `witnesses`, sorted by event, sent or received its severity.
-pub(super) fn mark(trace: &Trace, routes: &mut [Route], witnesses: &[(EventId, Severity)]) {
+pub(super) fn mark<'r>(
+    trace: &Trace,
+    routes: impl IntoIterator<Item = &'r mut Route>,
+    witnesses: &[(EventId, Severity)],
+) {
     let of_message = |event: EventId| {
         let kind = trace.event(event).kind();
         kind.is_some_and(|kind| matches!(kind.topic(), "rpc" | "msg"))

@@ -20,8 +20,10 @@ const DASH: (f32, f32) = (4.0, 3.0);
 const LEAST: f32 = 10.0;
 /// How large the dots at their ends are.
 const END: f32 = 3.0;
-/// The most bundles that say how many they are, and how far apart the places are where they may.
-const MOST_WORDS: usize = 40;
+/// Up to this many bundles are opaque and labeled; more of them fade, down to [`FAINTEST`].
+const FEW: f32 = 12.0;
+const FAINTEST: f32 = 0.25;
+/// The distance between candidate positions of a label, in points.
 const APART: f32 = 8.0;
 
 /// Paints the lines, below the blocks: roles and waits are to be seen through them. Of what went wrong a part is dashed, as long
@@ -53,19 +55,20 @@ pub(super) fn ends(painter: &Painter, picture: &Picture, palette: Palette) {
     let (ordinary, wrong) = (palette.fate(Fate::Arrived), palette.fate(Fate::Dropped));
     for bundle in &picture.bundles {
         let (top, bottom) = (pos2(bundle.x, bundle.y.0), pos2(bundle.x, bundle.y.1));
-        let ground = Stroke::new(1.0, palette.background());
+        let ground = Stroke::new(1.0, palette.background().gamma_multiply(strength));
         painter.circle(top, END, ordinary.gamma_multiply(strength), ground);
         if bundle.wrong > 0 {
-            cross(painter, bottom, 0.7, wrong.gamma_multiply(strength), palette.background());
+            cross(painter, bottom, 0.7, wrong.gamma_multiply(strength), ground.color);
         } else {
             painter.circle(bottom, END, ordinary.gamma_multiply(strength), ground);
         }
     }
 }
 
-/// They step back while something else stands out.
+/// Their opacity: lower while something else is highlighted, and lower the more there are, so that roles stay readable.
 fn strength(picture: &Picture) -> f32 {
-    if picture.focus.lanes.is_empty() && picture.past.is_none() { 1.0 } else { BACK }
+    let crowded = (FEW / picture.bundles.len().max(1) as f32).clamp(FAINTEST, 1.0);
+    crowded * if picture.focus.lanes.is_empty() && picture.past.is_none() { 1.0 } else { BACK }
 }
 
 /// A line is broader by as much for each doubling.
@@ -76,14 +79,14 @@ fn width(count: u64) -> f32 {
 /// Writes beside the lines how many messages there are a second, and how many went wrong: of those with the most that went
 /// wrong first, where that hides nothing.
 pub(super) fn words(painter: &Painter, picture: &Picture, palette: Palette) {
-    // While something else stands out, words would stand out as well.
+    // Faded bundles show their rates in the tooltip only.
     if strength(picture) < 1.0 {
         return;
     }
     let mut order: Vec<&Bundle> = picture.bundles.iter().collect();
     order.sort_by_key(|bundle| std::cmp::Reverse((bundle.wrong, bundle.count)));
     let mut taken: Vec<Rect> = Vec::new();
-    for bundle in order.into_iter().take(MOST_WORDS) {
+    for bundle in order {
         taken.extend(write(painter, picture, bundle, &taken, palette));
     }
 }

@@ -1,6 +1,7 @@
 //! What stands in blocks: the longest wording that fits.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Color32, FontId, Galley, Painter, Pos2, Rect, TextFormat, pos2, vec2};
@@ -27,8 +28,6 @@ const MARK: f32 = 6.0;
 const SMALL: f32 = 9.5;
 /// Less room than this is not enough for a cut label.
 const CUT: f32 = 40.0;
-/// How much of what lies below words their ground hides.
-const BACKED: f32 = 0.85;
 /// What stands at the end of a wait or a hold that goes on where the trace ends; and where that ends before the program.
 const NEVER_ENDS: &str = "never ends";
 const NOT_ENDED: &str = "not ended";
@@ -51,13 +50,11 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labe
         } else if has_words {
             let room = beside(&discs, free(picture, &tracks, own, index));
             if room.width() >= NARROW {
-                let is_back = picture.steps_back(index);
-                let color = ink(block, is_back, palette);
-                let is_crossed = !picture.arrows.is_empty() || !picture.way.is_empty();
-                let ground = is_crossed.then(|| ground(block, is_back, palette));
+                let colors = colors(block, picture.steps_back(index), palette);
                 let is_open = block.open && block.look.should_end();
                 let end = is_open.then_some(if picture.stops_early { NOT_ENDED } else { NEVER_ENDS });
-                write(painter, block, room, (color, ground), &labels(block), end);
+                let put = |room, text| put(painter, picture, palette, room, text, colors);
+                write(painter, block, room, colors.0, &labels(block), end, put);
             }
         }
     }
@@ -74,15 +71,11 @@ fn marks(painter: &Painter, picture: &Picture, track: Range<usize>, palette: Pal
         }
         // The last wording is the shortest.
         let Some(words) = labels(mark).pop() else { continue };
-        let color = if picture.focus.steps_back(mark.lane) {
-            palette.text_weak().gamma_multiply(BACK)
-        } else {
-            palette.text_weak()
-        };
+        let color = palette.text_weak();
         let galley = painter.layout_no_wrap(words, FontId::proportional(SMALL), color);
         if galley.size().x <= end - left {
             let room = Rect::from_min_max(pos2(left, mark.top), pos2(end, mark.bottom));
-            painter.galley(pos2(left, middle(painter, room, galley.size().y)), galley, color);
+            put(painter, picture, palette, room, galley, (color, palette.background()));
         }
     }
 }
@@ -107,8 +100,8 @@ fn behind(painter: &Painter, picture: &Picture, last: Rect, discs: &[Pos2], labe
         (galley.size().x <= room.width() - MARGIN).then_some(galley)
     };
     if let Some(galley) = labels.iter().find_map(fits) {
-        let at = pos2(room.left() + MARGIN, middle(painter, room, galley.size().y));
-        painter.galley(at, galley, palette.text());
+        let room = room.with_min_x(room.left() + MARGIN);
+        put(painter, picture, palette, room, galley, (palette.text(), palette.background()));
     }
 }
 
@@ -168,20 +161,29 @@ fn beside(discs: &[Pos2], room: Rect) -> Rect {
     widest(room, &over)
 }
 
-/// The colour of a block's words; paler if it steps back.
-fn ink(block: &Placed, is_back: bool, palette: Palette) -> Color32 {
-    let color = match block.look {
-        Look::Alive => palette.text_weak(),
-        look => palette.fill(look, block.term, block.depth).text,
-    };
-    if is_back { color.gamma_multiply(BACK) } else { color }
+/// The preferred color of a block's text, and the color of the block under it.
+fn colors(block: &Placed, is_dimmed: bool, palette: Palette) -> (Color32, Color32) {
+    let fill = palette.fill(block.look, block.term, block.depth);
+    let text = if is_dimmed || block.look == Look::Alive { palette.text_weak() } else { fill.text };
+    (text, if is_dimmed { mix(palette.background(), fill.color, BACK) } else { fill.color })
 }
 
-/// What lies below a block's words.
-fn ground(block: &Placed, is_back: bool, palette: Palette) -> Color32 {
-    let color = palette.fill(block.look, block.term, block.depth).color;
-    let color = if color.a() == 0 { palette.background() } else { color };
-    if is_back { mix(palette.background(), color, BACK) } else { color }
+/// Draws text at the left of `room`, on an opaque patch of `ground` as shaded there. The patch covers arrows, patterns
+/// and the edges of shades, so the contrast depends on two known colors only.
+pub(super) fn put(
+    painter: &Painter,
+    picture: &Picture,
+    palette: Palette,
+    room: Rect,
+    text: Arc<Galley>,
+    (color, ground): (Color32, Color32),
+) {
+    let rect = Rect::from_min_size(pos2(room.left(), middle(painter, room, text.size().y)), text.size());
+    let shade = picture.shade_at(rect.center().x, rect.center().y);
+    let ground = shade.map_or(ground, |shade| ground.blend(palette.shade(shade.coverage)));
+    let patch = text.mesh_bounds.translate(rect.min.to_vec2()).expand2(vec2(1.5, 0.0));
+    painter.rect_filled(patch, 0.0, ground);
+    painter.galley_with_override_text_color(rect.min, text, Palette::legible(color, ground));
 }
 
 /// Writes the longest of `labels` that fits; `end` is what stands at its right if there is room for both. That is worth a
@@ -190,9 +192,10 @@ fn write(
     painter: &Painter,
     block: &Placed,
     room: Rect,
-    (color, ground): (Color32, Option<Color32>),
+    color: Color32,
     labels: &[String],
     end: Option<&str>,
+    put: impl Fn(Rect, Arc<Galley>),
 ) {
     let font = FontId::proportional(if room.height() >= 18.0 { 13.0 } else { 12.0 });
     // Words stay below the little triangle of a finding.
@@ -218,24 +221,15 @@ fn write(
         job.wrap = TextWrapping::truncate_at_width(right - left);
         painter.layout_job(job)
     });
-    // Arrows lie over blocks; below words there is the quiet ground of the block.
-    let back = |at: Pos2, galley: &Galley| {
-        if let Some(ground) = ground {
-            let words = Rect::from_min_size(at, galley.size()).expand2(vec2(2.0, 0.0)).intersect(room);
-            painter.rect_filled(words, 2.0, ground.gamma_multiply(BACKED));
-        }
-    };
     if let Some(galley) = written.or(cut) {
-        let at = pos2(left, middle(painter, room, galley.size().y));
-        back(at, &galley);
+        let room = room.with_min_x(left);
         left += galley.size().x + 3.0 * MARGIN;
-        painter.galley(at, galley, color);
+        put(room, galley);
     }
     if let Some(galley) = end {
-        let at = pos2(right - galley.size().x - MARGIN, middle(painter, room, galley.size().y));
-        if at.x >= left {
-            back(at, &galley);
-            painter.galley(at, galley, color);
+        let at = right - galley.size().x - MARGIN;
+        if at >= left {
+            put(room.with_min_x(at), galley);
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use std::cell::Cell;
 
-use eframe::egui::{Color32, Context, RawInput, Rect, pos2, vec2};
+use eframe::egui::{Color32, Context, RawInput, Rect, Shape, pos2, vec2};
 use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::facts::OutageKind;
 use peerscope_analyzer::model::EventId;
 
 use super::*;
@@ -11,7 +12,8 @@ use crate::data::fold::Piece;
 use crate::data::lane::Look;
 use crate::data::scene::Fate;
 use crate::export::raster::{Image, Raster};
-use crate::render::picture::Arrow;
+use crate::render::colors::contrast;
+use crate::render::picture::{Arrow, Shade};
 
 const SIZE: (u32, u32) = (400, 200);
 
@@ -120,10 +122,7 @@ fn words_stand_where_they_fit() {
     let wide = block(Look::Held, 10.0, 70.0);
     let (_, silent_shapes) = painted(&of_blocks(vec![wide]), dark(), &silent);
     let (_, shapes) = painted(&of_blocks(vec![wide]), dark(), &labels);
-    assert_eq!(shapes, silent_shapes + 1, "the short name is one shape");
-    let crossed = Picture { arrows: vec![arrow(Fate::Arrived, (0.0, 30.0), (90.0, 30.0))], ..of_blocks(vec![wide]) };
-    let beside = painted(&crossed, dark(), &labels).1 - painted(&crossed, dark(), &silent).1;
-    assert_eq!(beside, 2, "where there are arrows, it has a quiet ground");
+    assert_eq!(shapes, silent_shapes + 2, "the short name and its patch");
     let covered = Placed { track: 1, ..block(Look::WaitsForLock, 12.0, 68.0) };
     let (_, both) = painted(&of_blocks(vec![wide, covered]), dark(), &labels);
     assert_eq!(both, shapes, "what is covered has no words");
@@ -133,7 +132,7 @@ fn words_stand_where_they_fit() {
 fn what_never_ends_says_so_and_what_leads_to_the_end_does_not() {
     let open = |look| Placed { open: true, ..block(look, 10.0, 300.0) };
     let shapes = |look| painted(&of_blocks(vec![open(look)]), dark(), &silent).1;
-    assert_eq!(shapes(Look::WaitsForLock), shapes(Look::Leader) + 1);
+    assert_eq!(shapes(Look::WaitsForLock), shapes(Look::Leader) + 2);
     let ends = Picture { end: Some(300.0), ..of_blocks(vec![open(Look::Leader)]) };
     let (image, _) = painted(&ends, dark(), &silent);
     let edge: Vec<bool> = (22..43).map(|y| pixel(&image, 298, y) == dark().background()).collect();
@@ -362,10 +361,10 @@ fn the_last_role_is_named_behind_it_if_it_is_a_mere_line() {
         painted(&shown, dark(), &|_: &Placed| vec!["leader 2".to_owned()]).1 - painted(&shown, dark(), &silent).1
     };
     let leads = block(Look::Leader, 198.0, 200.0);
-    assert_eq!(shapes(vec![leads]), 1);
-    assert_eq!(shapes(vec![leads, block(Look::Down, 200.0, 202.0)]), 1, "the test ends, and its peers with it");
-    assert_eq!(shapes(vec![leads, block(Look::Down, 200.0, 260.0)]), 1, "only what it says itself");
-    assert_eq!(shapes(vec![leads, block(Look::Follower, 200.0, 204.0)]), 1, "only the last role");
+    assert_eq!(shapes(vec![leads]), 2);
+    assert_eq!(shapes(vec![leads, block(Look::Down, 200.0, 202.0)]), 2, "the test ends, and its peers with it");
+    assert_eq!(shapes(vec![leads, block(Look::Down, 200.0, 260.0)]), 2, "only what it says itself");
+    assert_eq!(shapes(vec![leads, block(Look::Follower, 200.0, 204.0)]), 2, "only the last role");
     assert_eq!(shapes(vec![block(Look::Leader, 390.0, 392.0)]), 0, "there is no room");
     assert_eq!(shapes(vec![block(Look::WaitsForLock, 198.0, 200.0)]), 0, "many may wait there");
 }
@@ -375,5 +374,57 @@ fn lost_messages_are_not_as_red_as_findings() {
     for palette in [Palette::new(true), Palette::new(false)] {
         let (lost, error) = (palette.fate(Fate::Dropped), palette.severity(Severity::Error));
         assert!(lost.b() > lost.r() && error.r() > error.b(), "{lost:?} {error:?}");
+    }
+}
+
+/// For each text of the picture: its lowest contrast against the pixels that are painted under it.
+fn contrasts(context: &Context, raster: &mut Raster, shown: &Picture, palette: Palette) -> Vec<f32> {
+    let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(80.0, 64.0));
+    let labels = |_: &Placed| vec!["leader 1".to_owned()];
+    let mut output = context.run_ui(RawInput::default(), |ui| picture(&ui.painter_at(rect), shown, palette, &labels));
+    raster.update(&output.textures_delta);
+    output.textures_delta.clear();
+    let (texts, rest): (Vec<_>, _) = output.shapes.into_iter().partition(|it| matches!(it.shape, Shape::Text(_)));
+    let image = raster.draw(&context.tessellate(rest, 1.0), 1.0, (80, 64));
+    let lowest = |shape: Shape| {
+        let Shape::Text(text) = shape else { unreachable!("only texts are left") };
+        let color = text.override_text_color.unwrap_or(text.fallback_color);
+        let area = text.visual_bounding_rect().shrink(1.0);
+        let row = |y| (area.left() as u32..area.right() as u32).map(move |x| (x, y));
+        let grounds = (area.top() as u32..area.bottom() as u32).flat_map(row).map(|(x, y)| pixel(&image, x, y));
+        grounds.map(|ground| contrast(ground.blend(color), ground)).reduce(f32::min).expect("the text has an area")
+    };
+    texts.into_iter().map(|text| lowest(text.shape)).collect()
+}
+
+#[test]
+fn text_on_bands_has_enough_contrast_when_dimmed_shaded_and_crossed() {
+    use Look::*;
+    let (context, mut raster) = (Context::default(), Raster::default());
+    let roles = [Leader, Candidate, PreCandidate, Follower, Learner, OtherRole];
+    let roles = roles.into_iter().flat_map(|look| (0..=8).map(move |term| (look, term)));
+    let others = [Down, Alive, WaitsForLock, WaitsForReply, Held, HeldContended, HeldByTwo, Queue, Phase, Fault];
+    let shade = |right, coverage| {
+        let rect = [0.0, 18.0, right, 64.0];
+        vec![Shade { kind: OutageKind::Disconnected, events: (EventId(0), None), count: 1, coverage, rect }]
+    };
+    for (look, term) in roles.chain(others.map(|look| (look, 0))) {
+        // The narrow shade ends under the label. The wide ones have a label of their own.
+        for (shades, texts) in [(Vec::new(), 1), (shade(20.0, 1.0), 1), (shade(80.0, 1.0), 2), (shade(80.0, 0.4), 2)] {
+            for (is_dark, is_dimmed) in [(true, true), (true, false), (false, true), (false, false)] {
+                let shown = Picture {
+                    rows: vec![Row { of: RowOf::Lane(0), top: 18.0, height: 46.0 }],
+                    focus: Focus { lanes: [u32::from(is_dimmed)].into(), ..Focus::default() },
+                    arrows: vec![arrow(Fate::StaleTerm, (30.0, 0.0), (40.0, 63.0))],
+                    shades: shades.clone(),
+                    ..of_blocks(vec![Placed { term, ..block(look, 0.0, 80.0) }])
+                };
+                let found = contrasts(&context, &mut raster, &shown, Palette::new(is_dark));
+                assert!(
+                    found.len() == texts && found.iter().all(|contrast| *contrast >= 4.5),
+                    "{look:?}, term {term}, dark {is_dark}, dimmed {is_dimmed}, {shades:?}: {found:?}"
+                );
+            }
+        }
     }
 }

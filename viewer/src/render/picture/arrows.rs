@@ -29,7 +29,7 @@ pub(super) struct Dressed {
 /// The messages of which a part is visible.
 pub(super) fn place(view: &View<'_>, kept: &mut Folded<Dressed>) -> Vec<Arrow> {
     let routes: Vec<(usize, &Route)> =
-        view.scene.routes.iter().enumerate().filter(|(_, route)| may_be_seen(view, route)).collect();
+        view.scene.shown_routes(view.hides_heartbeats).filter(|(_, route)| may_be_seen(view, route)).collect();
     let grain = Grain::steady(view.viewport.scale.ns(SMALLEST));
     let of = routes.iter().map(|(number, _)| (*number as u32, 0)).collect();
     let key = Key { tile: grain.tiled(view.visible()), grain, of };

@@ -30,7 +30,7 @@ const MOST: usize = 3_000;
 /// What a bundle has of one route: legs that follow each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Strand {
-    /// The route, as a place in [`crate::data::scene::Scene::routes`].
+    /// The route, as a number for [`crate::data::scene::Scene::route`].
     pub route: u32,
     /// Its first leg.
     pub first: u32,
@@ -65,7 +65,7 @@ pub(super) fn place(view: &View<'_>, kept: &mut Folded<Piece>, arrows: &mut Vec<
     // Where a peer has no row a line would lead nowhere: its messages are cut, and each is drawn.
     let has_row = |peer: Option<PeerId>| peer.is_some_and(|peer| row_of(view, peer).is_some());
     let is_seen = |route: &Route| arrows::may_be_seen(view, route) && has_row(route.from) && has_row(route.to);
-    let routes = view.scene.routes.iter().enumerate();
+    let routes = view.scene.shown_routes(view.hides_heartbeats);
     let routes: Vec<_> = routes.filter(|(_, route)| is_between(route) && is_seen(route)).collect();
     let grain = Grain { smallest: i64::MAX, ..Grain::new(view.viewport.scale.ns(WIDE)) };
     let of = routes.iter().map(|(number, _)| (*number as u32, 0)).collect();
@@ -134,7 +134,7 @@ fn bundle(
     let (upper, lower) = if one.0 < other.0 { (one.1, other.0) } else { (other.1, one.0) };
     let is_seen = right - left >= NARROWEST && lower >= top && upper <= bottom;
     let wrong = |strand: &Strand| {
-        let route = view.scene.routes.get(strand.route as usize);
+        let route = view.scene.route(strand.route);
         let legs = strand.first as usize..strand.first as usize + strand.count as usize;
         route.map_or(0, |route| route.legs.wrong_within(legs) as u64)
     };

@@ -49,7 +49,7 @@ fn exit(view: &View<'_>, place: usize, arrow: &Arrow) -> Option<Exit> {
     if !arrow.arrived || arrow.piece.count > 1 {
         return None;
     }
-    let leg = view.scene.routes.get(arrow.route as usize)?.legs.get(arrow.piece.first as usize)?;
+    let leg = view.scene.route(arrow.route)?.legs.get(arrow.piece.first as usize)?;
     let (left, right) = view.viewport.scale.edges();
     let is_in = |(x, _): (f32, f32)| left <= x && x <= right;
     let (inside, outside, event) = match (is_in(arrow.from), is_in(arrow.to)) {

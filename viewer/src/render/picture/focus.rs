@@ -114,7 +114,7 @@ fn is_begun(view: &View<'_>, block: &Placed, witnesses: &BTreeSet<EventId>) -> b
 fn messages(view: &View<'_>, arrows: &[Arrow], witnesses: &BTreeSet<EventId>) -> BTreeSet<usize> {
     let mut sent: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
     let mut is_theirs = |arrow: &Arrow| {
-        let legs = view.scene.routes.get(arrow.route as usize).map(|route| &route.legs);
+        let legs = view.scene.route(arrow.route).map(|route| &route.legs);
         let Some(legs) = legs.filter(|_| arrow.piece.worst.is_some()) else { return false };
         let sent = sent
             .entry(arrow.route)

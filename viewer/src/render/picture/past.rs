@@ -38,7 +38,7 @@ impl Past {
             first += blocks.len();
         }
         let is_known = |arrow: &Arrow| {
-            let route = view.scene.routes.get(arrow.route as usize)?;
+            let route = view.scene.route(arrow.route)?;
             let leg = route.legs.get(arrow.piece.first as usize)?;
             Some(past.contains(view.trace, leg.to.unwrap_or(leg.from)))
         };

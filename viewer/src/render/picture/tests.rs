@@ -6,6 +6,7 @@ mod edges;
 mod focus;
 mod hidden;
 mod levels;
+mod outages;
 mod past;
 mod ties;
 

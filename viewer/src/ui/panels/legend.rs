@@ -2,6 +2,7 @@
 
 use eframe::egui::{Context, Grid, Id, Modal, Rect, RichText, ScrollArea, Sense, Ui, vec2};
 use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::facts::OutageKind;
 use peerscope_analyzer::model::{EventId, PeerId};
 
 use crate::control::command::Command;
@@ -25,6 +26,8 @@ enum Sample {
     Block(Look, &'static str),
     /// A block that goes on where the trace ends.
     Endless(Look, &'static str),
+    /// A role during an outage.
+    Shaded(OutageKind),
     /// Many blocks as one.
     Folded(Look),
     /// A block to which a finding points.
@@ -47,7 +50,7 @@ enum Sample {
     Witness(Option<u32>),
 }
 
-use Sample::{Blamed, Block, Break, Bundle, Cut, Endless, Folded, Message, Missing, Point, Tied, Witness};
+use Sample::{Blamed, Block, Break, Bundle, Cut, Endless, Folded, Message, Missing, Point, Shaded, Tied, Witness};
 
 /// Roles, tasks, locks.
 const BLOCKS: &[(Sample, &str)] = &[
@@ -56,6 +59,8 @@ const BLOCKS: &[(Sample, &str)] = &[
     (Block(Look::PreCandidate, "pre-candidate"), "in the pre-vote phase"),
     (Block(Look::Follower, "follower"), "follower, or a custom role (outlined)"),
     (Block(Look::Down, "stopped"), "the peer is down"),
+    (Shaded(OutageKind::Disconnected), "grayed, under a bar: the peer is disconnected or down"),
+    (Shaded(OutageKind::Partitioned), "dashed bar: the peer is partitioned from the others"),
     (Block(Look::Alive, ""), "a task is alive and not waiting"),
     (Block(Look::Polled, "runs"), "an async task is polled; between polls it is pending"),
     (Block(Look::WaitsForLock, "waits"), "a task waits for a lock"),
@@ -156,6 +161,11 @@ fn picture(sample: Sample, rect: Rect) -> Picture {
         Endless(look, _) => {
             let blocks = vec![Placed { open: true, ..placed(look, rect) }];
             Picture { blocks, end: Some(rect.right() - 3.0), ..Picture::default() }
+        }
+        Shaded(kind) => {
+            let rect = [middle, rect.top(), rect.right() - 3.0, rect.bottom()];
+            let shade = pictures::Shade { kind, events: (EventId(0), None), count: 1, coverage: 1.0, rect };
+            Picture { blocks: block(Look::Follower), shades: vec![shade], ..Picture::default() }
         }
         Folded(look) => {
             let blocks = vec![Placed { piece: piece(40, None), ..placed(look, rect) }];

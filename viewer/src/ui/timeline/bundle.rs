@@ -27,7 +27,7 @@ fn tell(timeline: &Timeline<'_>, bundle: &Bundle) -> Vec<String> {
     let mut fates = [0; Fate::ALL.len()];
     let (mut overtaken, mut copies) = (0, 0);
     for strand in &bundle.strands {
-        let Some(route) = timeline.loaded.scene.routes.get(strand.route as usize) else { continue };
+        let Some(route) = timeline.loaded.scene.route(strand.route) else { continue };
         let legs = strand.first as usize..strand.first as usize + strand.count as usize;
         let disorder = route.legs.disorder_within(legs.clone());
         (overtaken, copies) = (overtaken + disorder.0, copies + disorder.1);

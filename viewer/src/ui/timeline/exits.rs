@@ -64,7 +64,7 @@ fn messages(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter, picture: &Pictu
 /// Where a message leads: "→ handler (12) of peer 2, 12 ms later"; to a hidden lane: "→ peer 2".
 fn told(timeline: &Timeline<'_>, arrow: &Arrow, exit: &Exit) -> Option<String> {
     let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
-    let route = scene.routes.get(arrow.route as usize)?;
+    let route = scene.route(arrow.route)?;
     if let Some(cut) = arrow.cut {
         let more = (arrow.piece.count - 1).saturating_add(arrow.others);
         return Some(words::leg_cut(trace, cut.event, cut.is_sender, route.from == route.to, more));

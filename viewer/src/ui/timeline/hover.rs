@@ -9,7 +9,7 @@ use super::mouse::{NEAR_ARROW, NEAR_BUNDLE, NEAR_MARKER, NEAR_TIE};
 use super::{Timeline, bundle, shortened};
 use crate::data::scene::{Fate, Leg, Route};
 use crate::data::words;
-use crate::render::picture::{Arrow, Break, Picture, Placed};
+use crate::render::picture::{Arrow, Break, Picture, Placed, Shade};
 
 /// So many messages of a bundle are looked at to tell how they fared.
 const MOST_TOLD: usize = 20_000;
@@ -28,7 +28,7 @@ pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) 
     if timeline.state.resting == Some((at.x, at.y)) {
         return;
     }
-    let lines = if let Some(marker) = picture.marker_at(at.x, at.y, NEAR_MARKER) {
+    let mut lines = if let Some(marker) = picture.marker_at(at.x, at.y, NEAR_MARKER) {
         witness(timeline, marker.event.0)
     } else if let Some(arrow) = picture.arrow_at(at.x, at.y, NEAR_ARROW) {
         message(timeline, arrow)
@@ -49,9 +49,23 @@ pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) 
             missing.into_iter().flat_map(|missing| [title.clone(), missing.why.to_string()]).collect()
         })
     };
+    lines.extend(picture.shade_at(at.x, at.y).map(|shade| outage(timeline, shade)));
     let lines = if lines.is_empty() { idle(picture, at.x) } else { lines };
     if !lines.is_empty() {
         strip.on_hover_ui_at_pointer(|ui| tell(ui, lines));
+    }
+}
+
+/// Why the peer is shaded, and for how long.
+fn outage(timeline: &Timeline<'_>, shade: &Shade) -> String {
+    let (times, (begin, end)) = (timeline.loaded.scene.clock_times(timeline.loaded.run.trace()), shade.events);
+    let length = match end {
+        Some(end) => format!("for {}", words::duration(times.at(end).saturating_sub(times.at(begin)))),
+        None => "until the trace ends".to_owned(),
+    };
+    match shade.count {
+        1 => format!("The peer is {} {length}", shade.kind.name()),
+        count => format!("{count} outages; zoom in to separate them. The longest: {} {length}", shade.kind.name()),
     }
 }
 
@@ -88,7 +102,7 @@ fn witness(timeline: &Timeline<'_>, event: u32) -> Vec<String> {
 }
 
 fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
-    let route = timeline.loaded.scene.routes.get(arrow.route as usize);
+    let route = timeline.loaded.scene.route(arrow.route);
     let Some((route, leg)) = route.and_then(|route| Some((route, worst(route, arrow)?))) else { return Vec::new() };
     let times = timeline.loaded.scene.clock_times(timeline.loaded.run.trace());
     let mut story = timeline.loaded.run.facts(|facts| words::leg_story(facts, times, leg));

@@ -67,13 +67,15 @@ fn event_at(timeline: &Timeline<'_>, picture: &Picture, at: Pos2) -> Option<(Eve
         return Some((marker.event, None));
     }
     if let Some(arrow) = picture.arrow_at(at.x, at.y, NEAR_ARROW) {
-        let route = timeline.loaded.scene.routes.get(arrow.route as usize)?;
+        let route = timeline.loaded.scene.route(arrow.route)?;
         return worst(route, arrow).map(|leg| (leg.from, None));
     }
     if let Some(line) = picture.tie_at(at.x, at.y, NEAR_TIE) {
         return Some((line.tie.from, None));
     }
-    let block = picture.block_at(at.x, at.y)?;
+    let Some(block) = picture.block_at(at.x, at.y) else {
+        return picture.shade_at(at.x, at.y).map(|shade| (shade.events.0, None));
+    };
     let lane = timeline.loaded.scene.lanes.get(block.lane as usize)?;
     let track = lane.tracks.get(usize::from(block.track))?;
     Some((track.block(block.piece.longest as usize).begin, Some(block.lane as usize)))

@@ -6,6 +6,24 @@ use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend, RpcRecv, RpcReply, Rp
 use super::Request;
 use crate::model::Event;
 
+/// Whether the events of one RPC or message show a heartbeat that carried no entries, was not rejected, and reached
+/// no peer of another term.
+pub fn is_plain_heartbeat<'t>(events: impl IntoIterator<Item = Event<'t>>) -> bool {
+    let (mut arguments, mut results) = (Arguments::default(), Results::default());
+    let differ = |one: Option<Term>, other: Option<Term>| one.zip(other).is_some_and(|(one, other)| one != other);
+    for event in events {
+        (arguments, results) = (arguments.with(event), results.with(event));
+        let is_receipt = matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv));
+        if arguments.count > Some(0) || is_receipt && differ(arguments.term, event.term()) {
+            return false;
+        }
+    }
+    let is_empty_append = arguments.count == Some(0) && arguments.request() == Some(Request::Append);
+    (is_empty_append || mentions(arguments.method, "heartbeat"))
+        && results.accepted != Some(false)
+        && !differ(arguments.term, results.term.filter(|_| results.accepted.is_none()))
+}
+
 /// Whether the method's name contains `word`, ignoring case.
 pub(super) fn mentions(method: Option<&str>, word: &str) -> bool {
     method

@@ -1,0 +1,41 @@
+//! The outages of each peer, indexed for drawing at any zoom.
+
+use std::collections::BTreeMap;
+
+use peerscope_analyzer::facts::{Outage, outages};
+use peerscope_analyzer::model::{EventId, PeerId, Trace};
+
+use crate::data::fold::Fold;
+use crate::time::axis::Times;
+
+/// The periods in which one peer was down or unreachable.
+#[derive(Debug, Default)]
+pub struct Outages {
+    /// The periods, in order.
+    pub all: Vec<Outage>,
+    /// Merges those that are too short to draw.
+    pub fold: Fold,
+}
+
+impl Outages {
+    pub(super) fn by_peer(trace: &Trace, times: Times<'_>) -> BTreeMap<PeerId, Outages> {
+        let mut peers: BTreeMap<PeerId, Outages> = BTreeMap::new();
+        outages(trace).into_iter().for_each(|outage| peers.entry(outage.peer).or_default().all.push(outage));
+        for peer in peers.values_mut() {
+            peer.fold = Fold::new(peer.all.len(), |index| peer.times(times, index));
+        }
+        peers
+    }
+
+    /// The start and end of the outage at `index`, in ns.
+    pub fn times(&self, times: Times<'_>, index: usize) -> (i64, i64) {
+        let begin = times.at(self.all[index].begin);
+        (begin, times.end(self.all[index].end).max(begin))
+    }
+
+    /// Whether `event` happened during an outage.
+    pub(super) fn contains(&self, event: EventId) -> bool {
+        let begun = &self.all[..self.all.partition_point(|outage| outage.begin <= event)];
+        begun.last().is_some_and(|outage| outage.end.is_none_or(|end| event < end))
+    }
+}

@@ -1,0 +1,78 @@
+//! Outages, placed over the heading and the role band of their peer.
+
+use peerscope_analyzer::facts::OutageKind;
+use peerscope_analyzer::model::EventId;
+
+use super::share::{Source, share};
+use super::{Picture, Row, View};
+use crate::data::fold::Grain;
+use crate::data::lane::Subject;
+use crate::render::layout::RowOf;
+
+/// Outages narrower than this many points are merged.
+const SMALLEST: f32 = 2.0;
+/// The most shades in one frame.
+const MOST: usize = 1_500;
+
+/// An outage on the screen, or several that are too short to draw separately.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Shade {
+    /// The kind of the longest outage.
+    pub kind: OutageKind,
+    /// The events that began and ended the longest outage.
+    pub events: (EventId, Option<EventId>),
+    /// The number of outages.
+    pub count: u32,
+    /// The share of the width that they cover, from 0 to 1.
+    pub coverage: f32,
+    /// Edges in points: left, top, right, bottom.
+    pub rect: [f32; 4],
+}
+
+impl Picture {
+    /// The shade at a position, in points.
+    pub fn shade_at(&self, x: f32, y: f32) -> Option<&Shade> {
+        self.shades.iter().find(|Shade { rect: [left, top, right, bottom], .. }| {
+            (*top..*bottom).contains(&y) && (*left..=*right).contains(&x)
+        })
+    }
+}
+
+/// The shades of all visible peers.
+pub(super) fn place(view: &View<'_>, rows: &[Row]) -> Vec<Shade> {
+    let (scene, scale, times) = (view.scene, view.viewport.scale, view.scene.times(view.trace));
+    let peer = |row: &Row| match row.of {
+        RowOf::Group(group) => scene.groups.get(group)?.peer,
+        RowOf::Lane(lane) => match scene.lanes.get(lane)?.subject {
+            Subject::Role(peer) => Some(peer),
+            _ => None,
+        },
+    };
+    let bands = rows.chunk_by(|one, next| peer(one) == peer(next)).filter_map(|rows| {
+        let (first, last) = (rows.first()?, rows.last()?);
+        Some((scene.outages.get(&peer(first)?)?, first.top, last.top + last.height - 1.0))
+    });
+    let bands: Vec<_> = bands.collect();
+    let sources = bands.iter().map(|&(outages, ..)| Source {
+        fold: &outages.fold,
+        times: Box::new(move |index| outages.times(times, index)),
+    });
+    let pieces = share(&Vec::from_iter(sources), view.visible(), Grain::steady(scale.ns(SMALLEST)), MOST);
+    let (min, max) = scale.edges();
+    let mut shades = Vec::new();
+    for ((outages, top, bottom), pieces) in bands.into_iter().zip(pieces) {
+        shades.extend(pieces.iter().map(|piece| {
+            let longest = outages.all[piece.longest as usize];
+            let [left, right] = [piece.begin, piece.end].map(|at| scale.x(at).clamp(min, max));
+            let length = piece.end.saturating_sub(piece.begin).max(scale.ns(1.0)).max(1);
+            Shade {
+                kind: longest.kind,
+                events: (longest.begin, longest.end),
+                count: piece.count,
+                coverage: (piece.busy as f32 / length as f32).clamp(0.0, 1.0),
+                rect: [left, top, right.max(left + 1.0), bottom],
+            }
+        }));
+    }
+    shades
+}
