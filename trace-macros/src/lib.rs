@@ -27,6 +27,7 @@
 //!   calls.
 //! - [`sync`] and [`thread`] are drop-in replacements for their namesakes in `std`. The features `tokio`, `parking_lot`,
 //!   `crossbeam` and `futures` add modules that replace those crates. [`task`] tracks tasks on any other executor.
+//!   `tokio-stream`, `tokio-util` and `serde` make the tracked types work with those crates.
 //! - [`layer()`] records `tracing` events. Peerscope's own events are mirrored to `tracing` with the target
 //!   `peerscope::TOPIC`.
 //!
@@ -64,11 +65,17 @@ pub mod parking_lot;
 pub mod raft;
 mod recording;
 pub mod rpc;
+#[cfg(feature = "serde")]
+mod serde;
 pub mod sync;
 pub mod task;
 pub mod thread;
 #[cfg(feature = "tokio")]
 pub mod tokio;
+#[cfg(feature = "tokio-stream")]
+pub mod tokio_stream;
+#[cfg(feature = "tokio-util")]
+pub mod tokio_util;
 mod tracking;
 #[cfg_attr(not(feature = "record"), path = "watchdog_off.rs")]
 mod watchdog;
@@ -107,9 +114,7 @@ pub use crate::watchdog::{Watchdog, watchdog};
 /// If a global subscriber is set already; the recorder works all the same.
 #[cfg(feature = "tracing")]
 pub fn init() -> Result<(), tracing::subscriber::SetGlobalDefaultError> {
-    use tracing_subscriber::layer::SubscriberExt as _;
-    is_recording();
-    tracing::subscriber::set_global_default(tracing_subscriber::registry().with(layer()))
+    tracing::subscriber::set_global_default(interop::layer::subscriber())
 }
 
 /// For the macros' expansions only.

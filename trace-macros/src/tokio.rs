@@ -4,7 +4,7 @@
 //! ```
 //! use std::sync::Arc;
 //!
-//! use peerscope::tokio;                        // one more line in each file that names the crate tokio
+//! use peerscope::tokio;                        // one more line in each module that names the crate tokio
 //! use tokio::sync::Mutex;                      // stays as it is, and means the tracked one now
 //!
 //! # fn main() {
@@ -23,7 +23,16 @@
 //! # }
 //! ```
 //!
-//! The import shadows the crate name. Untracked items are re-exported unchanged.
+//! The import shadows the crate name. Untracked items are re-exported unchanged. Repeat the import next to
+//! `use super::*`: a glob import cannot shadow a crate name (error E0659).
+//!
+//! # Conversions
+//! For a library that takes or returns tokio's own types, `into` converts in both directions: `JoinHandle`, `Interval`,
+//! `Handle`, and the senders and receivers of `mpsc` and `oneshot`.
+//!
+//! Converting a channel end spawns a task that relays the values through a second channel. Order is preserved, but values
+//! and closing arrive only when that task runs, and a bounded channel buffers two more values. For `tokio-stream` and
+//! `tokio-util`, use the features of those names, which need no relay.
 //!
 //! # Recorded events
 //! A spawned task keeps its id, peer and term on whichever thread polls it. It records `task.spawn` (in the parent),

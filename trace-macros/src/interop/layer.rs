@@ -9,6 +9,7 @@ mod numbers;
 mod peers;
 mod values;
 
+use std::any::type_name;
 use std::cell::{Cell, RefCell};
 use std::sync::atomic::Ordering;
 
@@ -22,7 +23,7 @@ use tracing::subscriber::Interest;
 use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::filter::Filtered;
 use tracing_subscriber::layer::{Context, Filter, Layer};
-use tracing_subscriber::registry::LookupSpan;
+use tracing_subscriber::registry::{LookupSpan, Registry};
 
 use self::network::Network;
 pub use self::network::SimulatedNetwork;
@@ -46,19 +47,25 @@ use crate::recording::site::Pinning;
 /// let subscriber = tracing_subscriber::registry().with(peerscope::layer());
 /// # drop(subscriber);
 /// ```
-pub fn layer<S>() -> Filtered<PeerscopeLayer, ForeignEvents, S>
+pub fn layer<S>() -> Box<dyn Layer<S> + Send + Sync>
 where
     S: Subscriber + for<'l> LookupSpan<'l>,
 {
-    PeerscopeLayer::builder().build()
+    PeerscopeLayer::builder().boxed()
 }
 
 /// As [`layer`], for foreign events up to `level`.
-pub fn layer_up_to<S>(level: LevelFilter) -> Filtered<PeerscopeLayer, ForeignEvents, S>
+pub fn layer_up_to<S>(level: LevelFilter) -> Box<dyn Layer<S> + Send + Sync>
 where
     S: Subscriber + for<'l> LookupSpan<'l>,
 {
-    PeerscopeLayer::builder().up_to(level).build()
+    PeerscopeLayer::builder().up_to(level).boxed()
+}
+
+/// A subscriber with no other layer, which can therefore disable levels globally.
+pub(crate) fn subscriber() -> impl Subscriber + Send + Sync {
+    let (layer, filter) = PeerscopeLayer::builder().parts();
+    layer.with_filter(ForeignEvents { is_only_layer: true, ..filter }).with_subscriber(tracing_subscriber::registry())
 }
 
 /// What a Layer is to record, and in whose name.
@@ -82,7 +89,7 @@ impl LayerBuilder {
     ///
     /// ```
     /// use tracing_subscriber::layer::SubscriberExt as _;
-    /// let layer = peerscope::PeerscopeLayer::builder().peer_field("id").build();
+    /// let layer = peerscope::PeerscopeLayer::builder().peer_field("id").boxed();
     /// let subscriber = tracing_subscriber::registry().with(layer);
     /// # drop(subscriber);
     /// ```
@@ -97,17 +104,37 @@ impl LayerBuilder {
         LayerBuilder { network: Some(network), ..self }
     }
 
-    /// The Layer.
+    /// Builds the layer, for any subscriber.
+    pub fn boxed<S>(self) -> Box<dyn Layer<S> + Send + Sync>
+    where
+        S: Subscriber + for<'l> LookupSpan<'l>,
+    {
+        let (layer, filter) = self.parts();
+        // Only layers on a bare `Registry` support per-layer filters. Other subscribers panic, and cannot be queried first.
+        if type_name::<S>().trim_end_matches('>').ends_with(type_name::<Registry>()) {
+            Box::new(layer.with_filter(filter))
+        } else {
+            Box::new(PeerscopeLayer { filter: Some(filter), ..layer })
+        }
+    }
+
+    /// Builds the layer with a per-layer filter. Adding it to a subscriber that does not support those, such as
+    /// `fmt().finish()`, panics; prefer [`LayerBuilder::boxed`].
     pub fn build<S>(self) -> Filtered<PeerscopeLayer, ForeignEvents, S>
     where
         S: Subscriber + for<'l> LookupSpan<'l>,
     {
+        let (layer, filter) = self.parts();
+        layer.with_filter(filter)
+    }
+
+    fn parts(self) -> (PeerscopeLayer, ForeignEvents) {
         // Decided now: the filter only looks, since it is asked with tracing's own locks held.
         crate::is_recording();
         LAYER_EXISTS.store(true, Ordering::SeqCst);
         let LayerBuilder { level, peer_field, network } = self;
-        let layer = PeerscopeLayer { level, peer_field, network: network.map(Network::new) };
-        layer.with_filter(ForeignEvents { level, peer_field, network })
+        let layer = PeerscopeLayer { level, peer_field, network: network.map(Network::new), filter: None };
+        (layer, ForeignEvents { level, peer_field, network, is_only_layer: false })
     }
 }
 
@@ -118,6 +145,7 @@ pub struct ForeignEvents {
     level: LevelFilter,
     peer_field: Option<&'static str>,
     network: Option<SimulatedNetwork>,
+    is_only_layer: bool,
 }
 
 impl ForeignEvents {
@@ -151,7 +179,8 @@ impl<S> Filter<S> for ForeignEvents {
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
         let level = if self.network.is_some() { LevelFilter::TRACE } else { self.level };
-        Some(if started().is_some() { level } else { LevelFilter::OFF })
+        // `and_then` applies one layer's hint to the other too.
+        self.is_only_layer.then_some(if started().is_some() { level } else { LevelFilter::OFF })
     }
 }
 
@@ -181,12 +210,18 @@ pub struct PeerscopeLayer {
     level: LevelFilter,
     peer_field: Option<&'static str>,
     network: Option<Network>,
+    /// The filter, if the subscriber cannot apply it.
+    filter: Option<ForeignEvents>,
 }
 
 impl PeerscopeLayer {
     /// A Layer that is told more than [`layer`]'s.
     pub fn builder() -> LayerBuilder {
         LayerBuilder { level: LevelFilter::DEBUG, peer_field: None, network: None }
+    }
+
+    fn ignores<'m>(&self, metadata: impl FnOnce() -> Option<&'m Metadata<'m>>) -> bool {
+        self.filter.as_ref().is_some_and(|filter| !metadata().is_some_and(|metadata| filter.wants(metadata)))
     }
 
     /// Whether an event that is no other deed is a line of the log.
@@ -216,7 +251,7 @@ where
     fn on_event(&self, event: &Event<'_>, context: Context<'_, S>) {
         let Some(recorder) = recorder() else { return };
         // Asked here and not by the filter, which `tracing-log` asks under the target of the record.
-        if hears_log() && is_from_log(event.metadata()) {
+        if hears_log() && is_from_log(event.metadata()) || self.ignores(|| Some(event.metadata())) {
             return;
         }
         let names_peers = self.peer_field.is_some() || self.network.is_some();
@@ -242,7 +277,7 @@ where
     }
 
     fn on_new_span(&self, attributes: &Attributes<'_>, id: &Id, context: Context<'_, S>) {
-        let Some(span) = context.span(id) else { return };
+        let Some(span) = recorder().and_then(|_| context.span(id)) else { return };
         with_values(|values| {
             attributes.record(&mut Named(values));
             span.extensions_mut().replace(SpanFields(values.encoded.clone(), values.count));
@@ -262,7 +297,7 @@ where
     }
 
     fn on_record(&self, id: &Id, record: &Record<'_>, context: Context<'_, S>) {
-        let Some(span) = context.span(id) else { return };
+        let Some(span) = recorder().and_then(|_| context.span(id)) else { return };
         with_values(|values| {
             record.record(&mut Named(values));
             if let Some(fields) = span.extensions_mut().get_mut::<SpanFields>() {
@@ -282,6 +317,9 @@ where
     }
 
     fn on_enter(&self, id: &Id, context: Context<'_, S>) {
+        if self.ignores(|| context.metadata(id)) {
+            return;
+        }
         if !self.is_of_network(id, &context) {
             return record_span(Kind::SpanEnter, id, &context);
         }
@@ -292,6 +330,9 @@ where
     }
 
     fn on_exit(&self, id: &Id, context: Context<'_, S>) {
+        if self.ignores(|| context.metadata(id)) {
+            return;
+        }
         if !self.is_of_network(id, &context) {
             return record_span(Kind::SpanExit, id, &context);
         }

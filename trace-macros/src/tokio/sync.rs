@@ -35,6 +35,7 @@ mod once_cell;
 pub mod oneshot;
 #[cfg_attr(not(feature = "record"), path = "sync/permits_off.rs")]
 mod permits;
+mod relay;
 mod rw_lock;
 mod semaphore;
 mod senders;

@@ -138,6 +138,18 @@ pub struct Interval {
     inner: ::tokio::time::Interval,
 }
 
+impl From<Interval> for ::tokio::time::Interval {
+    fn from(interval: Interval) -> Self {
+        interval.inner
+    }
+}
+
+impl From<::tokio::time::Interval> for Interval {
+    fn from(inner: ::tokio::time::Interval) -> Self {
+        Interval { inner }
+    }
+}
+
 impl Interval {
     /// As [`Interval::tick`](::tokio::time::Interval::tick).
     #[track_caller]

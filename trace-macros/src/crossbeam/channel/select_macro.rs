@@ -91,22 +91,28 @@ macro_rules! __crossbeam_cases {
         )
     }};
 
+    // Everything that borrows the channels is moved before a body runs, so that the body can borrow their owner mutably.
     (@select $select:ident [] $cases:tt) => {{
-        let selected = $select.select();
+        let selected = { $select }.select();
         $crate::__crossbeam_cases!(@complete selected $cases)
     }};
     (@select $select:ident [() ($default:expr)] $cases:tt) => {
-        match $select.try_select() {
-            ::core::result::Result::Ok(selected) => $crate::__crossbeam_cases!(@complete selected $cases),
-            ::core::result::Result::Err(_) => $default,
-        }
+        $crate::__crossbeam_cases!(@or_default ({ $select }.try_select()) ($default) $cases)
     };
     (@select $select:ident [($timeout:expr) ($default:expr)] $cases:tt) => {
-        match $select.select_timeout($timeout) {
-            ::core::result::Result::Ok(selected) => $crate::__crossbeam_cases!(@complete selected $cases),
-            ::core::result::Result::Err(_) => $default,
-        }
+        $crate::__crossbeam_cases!(@or_default ({ $select }.select_timeout($timeout)) ($default) $cases)
     };
+    (@or_default ($attempt:expr) ($default:expr) $cases:tt) => {{
+        let attempt = $attempt;
+        // A `match` would move only a part of it.
+        if attempt.is_ok() {
+            let selected = ::core::result::Result::unwrap(attempt);
+            $crate::__crossbeam_cases!(@complete selected $cases)
+        } else {
+            ::core::mem::drop(attempt);
+            $default
+        }
+    }};
 
     (@complete $selected:ident
         [$({$operation:ident $handle:ident $index:ident ($($value:expr)?) ($result:pat) ($body:expr)})*]

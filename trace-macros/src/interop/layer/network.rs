@@ -54,7 +54,7 @@ impl SimulatedNetwork {
     /// ```
     /// use peerscope::{PeerscopeLayer, SimulatedNetwork};
     /// use tracing_subscriber::layer::SubscriberExt as _;
-    /// let layer = PeerscopeLayer::builder().network(SimulatedNetwork::TURMOIL).build();
+    /// let layer = PeerscopeLayer::builder().network(SimulatedNetwork::TURMOIL).boxed();
     /// let subscriber = tracing_subscriber::registry().with(layer);
     /// # drop(subscriber);
     /// ```

@@ -95,8 +95,8 @@ impl<T> Sender<T> {
 
 /// As [`tokio::sync::broadcast::Receiver`](original::Receiver).
 pub struct Receiver<T> {
-    end: ReceivingEnd,
-    inner: original::Receiver<Item<T>>,
+    pub(crate) end: ReceivingEnd,
+    pub(crate) inner: original::Receiver<Item<T>>,
 }
 
 /// A task that wants to receive.

@@ -45,8 +45,8 @@ macro_rules! senders {
         #[doc = as_original!($sender)]
         pub struct $sender<T> {
             // First, so that it has recorded the close before the receivers can see it.
-            pub(super) end: SendingEnd,
-            pub(super) inner: original::$sender<Item<T>>,
+            pub(crate) end: SendingEnd,
+            pub(crate) inner: original::$sender<Item<T>>,
         }
 
         impl<T> $sender<T> {

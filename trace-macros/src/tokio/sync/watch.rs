@@ -166,10 +166,10 @@ impl<T: Default> Default for Sender<T> {
 
 /// As [`tokio::sync::watch::Receiver`](original::Receiver).
 pub struct Receiver<T> {
-    end: ReceivingEnd,
+    pub(crate) end: ReceivingEnd,
     /// Which value it last said that it has seen.
-    told: Told,
-    inner: original::Receiver<Item<T>>,
+    pub(crate) told: Told,
+    pub(crate) inner: original::Receiver<Item<T>>,
 }
 
 /// A task that waits for a change.

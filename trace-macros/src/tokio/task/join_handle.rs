@@ -55,6 +55,20 @@ impl<T> JoinHandle<T> {
     }
 }
 
+impl<T> From<JoinHandle<T>> for ::tokio::task::JoinHandle<T> {
+    fn from(handle: JoinHandle<T>) -> Self {
+        handle.inner
+    }
+}
+
+/// The task stays untracked.
+impl<T> From<::tokio::task::JoinHandle<T>> for JoinHandle<T> {
+    #[track_caller]
+    fn from(handle: ::tokio::task::JoinHandle<T>) -> Self {
+        JoinHandle::new(handle, Child::new(0))
+    }
+}
+
 impl<T> Future for JoinHandle<T> {
     type Output = Result<T, JoinError>;
 

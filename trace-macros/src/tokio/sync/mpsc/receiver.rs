@@ -130,7 +130,10 @@ macro_rules! receivers {
             #[doc = as_original!($receiver::poll_recv)]
             #[track_caller]
             pub fn poll_recv(&mut self, context: &mut Context<'_>) -> Poll<Option<T>> {
-                let seen = Seen::here();
+                self.poll_recv_as(Seen::here(), context)
+            }
+
+            pub(crate) fn poll_recv_as(&mut self, seen: Option<Seen>, context: &mut Context<'_>) -> Poll<Option<T>> {
                 self.inner.poll_recv(context).map(|item| Receiving(&self.end).ends(seen, item))
             }
 
