@@ -17,7 +17,7 @@ mod tests;
 
 use self::detector::{Detector, Need, Thresholds};
 use self::finding::Gap;
-use self::gaps::{ambiguous, filtered};
+use self::gaps::{ambiguous, filtered, unscoped};
 use self::linker::{Linked, Raised};
 use self::registry::DETECTORS;
 use self::suppress::Allowed;
@@ -63,6 +63,7 @@ pub fn run_unless(
     for (detector, mut outcome) in detectors.into_iter().zip(outcomes) {
         outcome.gaps.extend(filtered::gaps(facts, detector.judges_by));
         ambiguous::apply(facts, detector, &mut outcome);
+        unscoped::apply(facts, detector, &mut outcome);
         if outcome.findings.is_empty() && outcome.gaps.is_empty() {
             match (detector.idle)(facts) {
                 _ if outcome.told_elsewhere => verdict.told_elsewhere.push(detector.name),

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use peerscope_format::header::UNSCOPED_PEERS;
 use peerscope_format::value::{Id, Value};
 use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::{EventChunk, Image, RawRecord, ReadError};
@@ -93,7 +94,9 @@ fn own(mut image: Image, test: &str) -> Own {
         }
     }
     image.chunks = chunks;
-    let is_other = |(key, value): &(String, Value)| key == "test" && !name(value).is_some_and(|it| own.contains(&it));
+    let is_other = |(key, value): &(String, Value)| {
+        key == "test" && !name(value).is_some_and(|it| own.contains(&it)) || is_alone && key == UNSCOPED_PEERS
+    };
     image.tables.meta.retain(|meta| !is_other(meta));
     image.header.meta.retain(|meta| !is_other(meta));
     Own { image, tests: own, is_alone }

@@ -47,7 +47,9 @@ pub(super) fn split(src: &str) -> Option<(&str, usize)> {
 
 /// The file with its links resolved, if it is a source and stands below `root`.
 fn find(root: &Path, file: &str) -> Option<PathBuf> {
-    let path = fs::canonicalize(root.join(file)).ok()?;
+    // The compiler names a member's files from the root of its workspace.
+    let mut bases = root.ancestors().filter(|base| *base == root || base.join("Cargo.toml").is_file());
+    let path = bases.find_map(|base| fs::canonicalize(base.join(file)).ok())?;
     let meta = fs::metadata(&path).ok()?;
     (path.starts_with(root) && meta.is_file() && meta.len() <= MAX_FILE).then_some(path)
 }
@@ -59,6 +61,19 @@ fn read(root: &Path, file: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_member_of_a_workspace_is_quoted_from_either_folder() {
+        let workspace = tempfile::tempdir().expect("a folder");
+        let member = workspace.path().join("raft");
+        fs::create_dir(&member).expect("a folder");
+        fs::write(workspace.path().join("Cargo.toml"), "[workspace]").expect("a file");
+        fs::write(member.join("lib.rs"), "vote();").expect("a file");
+        for root in [workspace.path(), &member] {
+            assert_eq!(Excerpts::new(Some(root)).line("raft/lib.rs:1").as_deref(), Some("vote();"));
+        }
+        assert_eq!(Excerpts::new(Some(&member)).line("Cargo.toml:1"), None);
+    }
 
     #[test]
     fn only_what_stands_below_the_root_is_quoted() {

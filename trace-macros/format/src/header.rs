@@ -37,6 +37,12 @@ pub const RUN: &str = "run";
 /// the events, so JSON output omits it.
 pub const AMBIGUOUS: &str = "peerscope.ambiguous";
 
+/// The `meta` key that a test program sets if peers started outside any test's scope. Unless its last value is
+/// [`UNSCOPED_ONE_TEST`], they may belong to different tests.
+pub const UNSCOPED_PEERS: &str = "unscoped_peers";
+/// The value of [`UNSCOPED_PEERS`] if all such peers belong to the same test.
+pub const UNSCOPED_ONE_TEST: &str = "one-test";
+
 const STOPPED_AT: &str = "stopped_at";
 const STOPPED_WHY: &str = "stopped_why";
 

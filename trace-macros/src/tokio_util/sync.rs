@@ -93,7 +93,12 @@ impl<T: Send> PollSender<T> {
 
 impl<T> Clone for PollSender<T> {
     fn clone(&self) -> Self {
-        Self { sender: self.sender.clone().filter(|_| self.is_open), is_reserved: false, inner: self.inner.clone(), ..*self }
+        Self {
+            sender: self.sender.clone().filter(|_| self.is_open),
+            is_reserved: false,
+            inner: self.inner.clone(),
+            ..*self
+        }
     }
 }
 

@@ -40,7 +40,11 @@ impl TaskTracker {
 
     /// As [`TaskTracker::spawn_on`](original::TaskTracker::spawn_on).
     #[track_caller]
-    pub fn spawn_on<F: Future<Output: Send> + Send + 'static>(&self, task: F, handle: &Handle) -> JoinHandle<F::Output> {
+    pub fn spawn_on<F: Future<Output: Send> + Send + 'static>(
+        &self,
+        task: F,
+        handle: &Handle,
+    ) -> JoinHandle<F::Output> {
         handle.spawn(self.track_future(task))
     }
 
@@ -64,7 +68,11 @@ impl TaskTracker {
 
     /// As [`TaskTracker::spawn_blocking_on`](original::TaskTracker::spawn_blocking_on).
     #[track_caller]
-    pub fn spawn_blocking_on<F: FnOnce() -> T + Send + 'static, T: Send + 'static>(&self, task: F, handle: &Handle) -> JoinHandle<T> {
+    pub fn spawn_blocking_on<F: FnOnce() -> T + Send + 'static, T: Send + 'static>(
+        &self,
+        task: F,
+        handle: &Handle,
+    ) -> JoinHandle<T> {
         handle.spawn_blocking(self.track_closure(task))
     }
 

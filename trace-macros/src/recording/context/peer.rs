@@ -216,6 +216,10 @@ impl PeerBuilder {
     #[track_caller]
     pub fn start(self) -> Peer {
         let test = scope::current().and_then(|scope| scope.test.clone());
+        #[cfg(feature = "record")]
+        if test.is_none() {
+            super::unscoped::peer_starts();
+        }
         let key = key(test.as_deref(), self.cluster.as_ref(), &self.id);
         let (peer, incarnation) = {
             let mut latest = latest();

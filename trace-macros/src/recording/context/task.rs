@@ -299,6 +299,14 @@ pub(crate) const NOBODY: u64 = u64::MAX;
 
 /// Makes this thread the task that its parent announced as `id`.
 pub(crate) fn become_task(id: u64) {
+    set_id(id);
+    #[cfg(feature = "record")]
+    if id != NOBODY {
+        super::unscoped::exclude_thread();
+    }
+}
+
+fn set_id(id: u64) {
     THREADS.fetch_add(1, Ordering::Relaxed);
     OWN.with(|own| {
         own.id.set(id);
@@ -352,17 +360,17 @@ pub(crate) fn epoch() -> Option<(u64, u64)> {
 /// A thread that was not spawned through us says its first word.
 #[cold]
 fn first() {
-    become_task(allocate());
+    set_id(allocate());
     let thread = std::thread::current();
     // The main thread ends with the process, which has a last word of its own.
     ENDS_UNSEEN.set(thread.name() != Some("main"));
-    // A test is a path of Rust; `tokio-runtime-worker` is none.
-    let is_path = |name: &&str| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_' || byte == b':');
-    let test = thread.name().filter(|name| *name != "main").filter(is_path);
-    if let Some(test) = test.filter(|_| super::test_scope::is_test_program()) {
+    if let Some(test) = thread.name().filter(|name| super::harness::is_test_thread(name)) {
         IS_TEST.set(true);
         RUNS_TESTS.store(true, Ordering::Relaxed);
         super::scope::stay_in_test(test);
+    } else {
+        #[cfg(feature = "record")]
+        super::unscoped::exclude_thread();
     }
     crate::recording::lifecycle::begin_untracked(thread.name(), IS_WORKER.get());
 }

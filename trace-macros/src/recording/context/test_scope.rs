@@ -3,7 +3,6 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::panic::Location;
-use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use peerscope_format::vocabulary::Kind;
@@ -12,28 +11,6 @@ use super::peer::{InScope, ScopeRef};
 use super::scope::{self, Entered, Scope};
 use crate::recording::recorder::{meta, recorder};
 use crate::recording::site::Site;
-
-/// Whether this is a program of `cargo test`, whose threads bear the names of their tests: the peers of two tests that run at
-/// once are kept apart even if nobody begins a [`Test`].
-pub(crate) fn is_test_program() -> bool {
-    const UNKNOWN: u8 = 0;
-    const YES: u8 = 1;
-    const NO: u8 = 2;
-    // Without a lock, which another thread could hold when the process forks.
-    static ANSWER: AtomicU8 = AtomicU8::new(UNKNOWN);
-    let known = ANSWER.load(Ordering::Relaxed);
-    if known != UNKNOWN {
-        return known == YES;
-    }
-    let path = std::env::current_exe().unwrap_or_default();
-    let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    let in_deps = path.parent().and_then(|folder| folder.file_name()).is_some_and(|folder| folder == "deps");
-    // As cargo names it: `deps/name-0123456789abcdef`.
-    let hash = name.rsplit_once('-').map_or("", |(_, hash)| hash);
-    let answer = in_deps && hash.len() == 16 && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
-    ANSWER.store(if answer { YES } else { NO }, Ordering::Relaxed);
-    answer
-}
 
 thread_local! {
     /// The message of this thread's latest panic, set by the recorder's panic hook.

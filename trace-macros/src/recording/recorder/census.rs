@@ -13,7 +13,7 @@ use std::time::Duration;
 use peerscope_format::wire::Census;
 
 use self::threads::Threads;
-pub(crate) use self::threads::{Role, enroll};
+pub(crate) use self::threads::{Role, enroll, thread_id};
 use super::{Recorder, started};
 
 /// Set to `off` for programs that must stay single-threaded.

@@ -37,10 +37,21 @@ impl Place {
     /// The file of this process; `folder` is where paths begin that do not say so.
     pub(super) fn file(&self, folder: &Path) -> PathBuf {
         match self {
-            Place::Pattern(pattern) => trace_file(pattern, folder),
+            Place::Pattern(pattern) => trace_file(pattern, cargo_invoked_in().as_deref().unwrap_or(folder)),
             Place::Path(path) => in_folder(folder.join(path)),
         }
     }
+}
+
+/// The folder of the workspace in which the user ran `cargo test`, which starts each test program in its own package instead.
+fn cargo_invoked_in() -> Option<PathBuf> {
+    let folder = |variable| std::fs::canonicalize(std::env::var_os(variable)?).ok();
+    let (package, shell) = (folder("CARGO_MANIFEST_DIR")?, folder("PWD")?);
+    let is_test = crate::recording::context::harness::is_test_program() || program() == "rust_out";
+    let is_moved = is_test && shell != package && std::fs::canonicalize(".").ok()? == package;
+    // Only shells update `PWD`, so a value outside the workspace may be stale.
+    let contains_shell = |root: &Path| shell.starts_with(root) && root.join("Cargo.toml").is_file();
+    (is_moved && package.ancestors().any(contains_shell)).then_some(shell)
 }
 
 /// The file that `pattern` stands for: `%p` becomes the process id, `%n` the program's name, `%%` a percent sign. A folder,

@@ -7,6 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use peerscope_format::wire::Census;
 
+pub(crate) use self::system::thread_id;
+
 /// What a thread is to the trace.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
@@ -36,7 +38,7 @@ pub(crate) fn enroll(role: Role) {
         Role::Task(task) => (2, task),
         Role::Worker(task) => (3, task),
     };
-    let thread = system::thread_id();
+    let thread = thread_id();
     ROLES[thread as usize % ROLES.len()].store((thread << 2 | tag) << TASK_BITS | task & TASK_MASK, Ordering::Relaxed);
 }
 
@@ -121,7 +123,7 @@ mod system {
 
     /// Called at the start and end of every thread, so it avoids a system call: the C library computes the id of a thread's CPU
     /// clock from its cached thread id, and the kernel's ABI defines that as `!tid << 3 | 6`.
-    pub(super) fn thread_id() -> u64 {
+    pub(crate) fn thread_id() -> u64 {
         let mut clock = 0;
         // SAFETY: the calling thread is alive, and `clock` is writable.
         if unsafe { libc::pthread_getcpuclockid(libc::pthread_self(), &raw mut clock) } == 0 && clock & 7 == 6 {
@@ -150,7 +152,7 @@ mod system {
 
 #[cfg(not(target_os = "linux"))]
 mod system {
-    pub(super) fn thread_id() -> u64 {
+    pub(crate) fn thread_id() -> u64 {
         0
     }
 
