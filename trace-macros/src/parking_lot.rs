@@ -3,6 +3,7 @@
 //!
 //! # Differences from `parking_lot`
 //! - Locks are distinct types that dereference to those of `lock_api`: write `lock.read()`, not `RwLock::read(&lock)`.
+//!   Functions that return a guard's lock return the `lock_api` type; `into` converts it.
 //! - The features `arc_lock` and `send_guard` are not supported.
 //! - `bump` is a fair unlock followed by a lock.
 //! - Up to 32 simultaneous read locks per thread are recorded; further ones are counted as lost. A thread's read locks

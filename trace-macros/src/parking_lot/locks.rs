@@ -58,6 +58,14 @@ macro_rules! lock {
             }
         }
 
+        /// For the lock that a guard returns, as in `MutexGuard::mutex(&guard).into()`.
+        impl<'a, T: ?Sized> From<&'a $inner> for &'a $name<T> {
+            fn from(inner: &'a $inner) -> Self {
+                // SAFETY: the wrapper is `repr(transparent)` and has no invariant of its own.
+                unsafe { &*(std::ptr::from_ref(inner) as *const $name<T>) }
+            }
+        }
+
         crate::forward::lock_traits!($name => 0);
 
         #[doc = concat!("As [`", stringify!($name), "::new`], by the original's other name.")]

@@ -35,6 +35,13 @@ fn a_select_arm_can_mutate_the_owner_of_the_channel() {
     (1..3).for_each(|message| sender.send(message).expect("it is open"));
     select! { recv(node.0) -> message => node.step(message.ok()) }
     select! { recv(node.0) -> message => node.step(message.ok()), default => node.step(None) }
-    select! { recv(node.0) -> message => node.step(message.ok()), default(Duration::ZERO) => node.step(None) }
+    select! { recv(node.0) -> message => node.step(message.ok()), default(Duration::ZERO,) => node.step(None) }
     assert_eq!(node.1, [Some(1), Some(2), None]);
+}
+
+#[test]
+fn a_guard_leads_back_to_its_lock() {
+    let lock = parking_lot::RwLock::new(0);
+    let found: &parking_lot::RwLock<_> = parking_lot::RwLockReadGuard::rwlock(&lock.read()).into();
+    assert!(std::ptr::eq(found, &lock));
 }

@@ -45,8 +45,11 @@ fn wrappers_record_with_the_line_that_created_them() {
     #[allow(clippy::redundant_closure, reason = "its type names the test")]
     let trace = recorded(|| program());
     let events = trace.of_topic("chan");
-    let with_item: Vec<_> =
-        events.iter().filter(|event| event.says().contains("item=")).map(|event| event.src()).collect();
+    let with_item: Vec<_> = events
+        .iter()
+        .filter(|event| event.field::<u64>("item").or(event.field("seq")).is_some())
+        .map(|event| event.src())
+        .collect();
     for mark in ["sink", "queue", "watch", "broadcast"] {
         assert!(with_item.contains(&&*marked(file!(), mark)), "{mark}: {:?}", trace.lines_of("chan"));
     }

@@ -44,13 +44,13 @@ mod tests {
             ("one-test", test, "", (false, true)),
             ("unknown", test, test, (true, false)),
         ] {
-            let (trace, problems) = trace_from_jsonl(&format!(
+            let trace = trace_from_jsonl(&format!(
                 r#"{{"peerscope":1,"unit":"ns","meta":{{"unscoped_peers":"{mark}"}}}}
                 {{"ts":1,{first}"peer":0,"term":1,"kind":"role","role":"leader"}}
                 {{"ts":2,{second}"peer":1,"term":1,"kind":"role","role":"leader"}}
                 {END}"#
             ));
-            let verdict = detect_all(&trace, &problems);
+            let verdict = detect_all(&trace, &[]);
             let found = verdict.findings.iter().any(|finding| finding.detector == "two-leaders-in-term");
             let has_gap = verdict.gaps.iter().any(|(name, _)| *name == "two-leaders-in-term");
             assert_eq!((found, has_gap), expected, "{mark} {first} {second}");

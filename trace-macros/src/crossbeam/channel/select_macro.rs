@@ -49,13 +49,13 @@ macro_rules! __crossbeam_cases {
     (@parse $new:ident $cases:tt $default:tt send($channel:expr, $value:expr $(,)?) -> $result:pat => $body:expr) => {
         $crate::__crossbeam_cases!(@add $new $cases $default {send handle index ($channel) ($value) ($result) ($body)})
     };
-    (@parse $new:ident $cases:tt [] default $(($($timeout:expr)?))? => $body:expr, $($rest:tt)*) => {
+    (@parse $new:ident $cases:tt [] default $(($($timeout:expr $(,)?)?))? => $body:expr, $($rest:tt)*) => {
         $crate::__crossbeam_cases!(@parse $new $cases [($($($timeout)?)?) ($body)] $($rest)*)
     };
-    (@parse $new:ident $cases:tt [] default $(($($timeout:expr)?))? => $body:block $($rest:tt)*) => {
+    (@parse $new:ident $cases:tt [] default $(($($timeout:expr $(,)?)?))? => $body:block $($rest:tt)*) => {
         $crate::__crossbeam_cases!(@parse $new $cases [($($($timeout)?)?) ($body)] $($rest)*)
     };
-    (@parse $new:ident $cases:tt [] default $(($($timeout:expr)?))? => $body:expr) => {
+    (@parse $new:ident $cases:tt [] default $(($($timeout:expr $(,)?)?))? => $body:expr) => {
         $crate::__crossbeam_cases!(@parse $new $cases [($($($timeout)?)?) ($body)])
     };
     (@parse $new:ident $cases:tt $default:tt) => {

@@ -32,7 +32,7 @@ pub(crate) fn is_test_thread(name: &str) -> bool {
         return test == name;
     }
     // The first backtrace loads the symbols, so avoid it where the answer is obvious or is not recorded.
-    if name.contains("tests::") || !crate::recording::recorder::is_recording() {
+    if name.contains("tests::") || name.contains("test::") || !crate::recording::recorder::is_recording() {
         return true;
     }
     // Every spawned thread has one such frame, and the harness adds another. A stripped program shows none.
