@@ -80,28 +80,28 @@ lock!(
     Mutex,
     const_mutex,
     lock_api::Mutex<RawMutex, T>,
-    |raw, value| lock_api::Mutex::const_new(raw, value),
+    |raw, value| lock_api::Mutex::from_raw(raw, value),
     RawMutex
 );
 lock!(
     FairMutex,
     const_fair_mutex,
     lock_api::Mutex<RawFairMutex, T>,
-    |raw, value| lock_api::Mutex::const_new(raw, value),
+    |raw, value| lock_api::Mutex::from_raw(raw, value),
     RawFairMutex
 );
 lock!(
     RwLock,
     const_rwlock,
     lock_api::RwLock<RawRwLock, T>,
-    |raw, value| lock_api::RwLock::const_new(raw, value),
+    |raw, value| lock_api::RwLock::from_raw(raw, value),
     RawRwLock
 );
 lock!(
     ReentrantMutex,
     const_reentrant_mutex,
     lock_api::ReentrantMutex<RawMutex, RawThreadId, T>,
-    |raw, value| lock_api::ReentrantMutex::const_new(raw, RawThreadId::INIT, value),
+    |raw, value| lock_api::ReentrantMutex::from_raw(raw, RawThreadId::INIT, value),
     RawMutex
 );
 

@@ -27,7 +27,7 @@ pub struct TrackedMutex<R> {
 impl<R: lock_api::RawMutex> TrackedMutex<R> {
     #[track_caller]
     pub(super) const fn new(name: Name) -> Self {
-        TrackedMutex { tracked: Tracked::mutex(name), inner: lock_api::Mutex::const_new(R::INIT, ()) }
+        TrackedMutex { tracked: Tracked::mutex(name), inner: lock_api::Mutex::from_raw(R::INIT, ()) }
     }
 
     fn raw(&self) -> &R {

@@ -179,7 +179,7 @@ fn tests_that_run_at_once_do_not_mix() {
 #[test]
 fn tests_of_cargo_test_are_kept_apart_by_the_names_of_their_threads() {
     let trace = recorded(|| {
-        for name in ["re_election", "agreement"] {
+        for name in ["tests::a", "tests::b"] {
             let test = std::thread::Builder::new().name(name.into()).spawn(|| {
                 let peer = Peer::new(0);
                 dprintf!(peer, log, "in the test");
@@ -189,7 +189,7 @@ fn tests_of_cargo_test_are_kept_apart_by_the_names_of_their_threads() {
         }
     });
     let whose: Vec<_> = trace.of_topic("log").iter().map(|event| event.whose()).collect();
-    assert_eq!(whose, ["re_election//0.0", "re_election//", "agreement//0.0", "agreement//"]);
+    assert_eq!(whose, ["tests::a//0.0", "tests::a//", "tests::b//0.0", "tests::b//"]);
     let how: Vec<_> = trace.of_topic("peer").iter().map(|event| event.says()).collect();
     assert_eq!(how, ["peer.start how=fresh"; 2], "the second test's peer is no restart of the first one's");
 }
@@ -228,13 +228,13 @@ fn the_first_word_of_a_test_is_the_tests_already() {
             dprintf!("first");
             dprintf!("second");
         };
-        for name in ["elections::first", "tokio-runtime-worker"] {
+        for name in ["tests::first", "tokio-runtime-worker"] {
             let thread = std::thread::Builder::new().name(name.into()).spawn(speak);
             thread.expect("a thread").join().expect("it ends well");
         }
     });
     let whose: Vec<_> = trace.of_topic("log").iter().map(|event| event.whose()).collect();
-    assert_eq!(whose, ["elections::first//", "elections::first//", "//", "//"]);
+    assert_eq!(whose, ["tests::first//", "tests::first//", "//", "//"]);
 }
 
 #[test]

@@ -28,12 +28,12 @@ pub(crate) fn is_test_thread(name: &str) -> bool {
     if !is_test_name(name) || !is_test_program() {
         return false;
     }
-    if let Some(test) = only_test() {
-        return test == name;
-    }
     // The first backtrace loads the symbols, so avoid it where the answer is obvious or is not recorded.
     if name.contains("tests::") || name.contains("test::") || !crate::recording::recorder::is_recording() {
         return true;
+    }
+    if let Some(test) = only_test() {
+        return test == name;
     }
     // Every spawned thread has one such frame, and the harness adds another. A stripped program shows none.
     Backtrace::force_capture().to_string().matches("__rust_begin_short_backtrace").count() != 1
