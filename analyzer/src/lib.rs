@@ -30,6 +30,7 @@ mod describe;
 pub mod detect;
 pub mod diff;
 pub mod facts;
+pub mod html;
 pub mod linearizability;
 pub mod model;
 pub mod order;

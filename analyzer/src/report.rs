@@ -5,7 +5,7 @@
 //! trace produces the same bytes.
 
 mod build;
-mod ci;
+pub(crate) mod ci;
 pub mod custom;
 pub mod escape;
 mod excerpt;
@@ -23,8 +23,10 @@ pub mod state;
 pub mod stuck;
 mod style;
 pub mod template;
-mod text;
+pub(crate) mod text;
 mod unseen;
+#[doc(hidden)]
+pub mod verdicts;
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -70,7 +72,7 @@ impl Options {
         (self.only.is_empty() || self.only.iter().any(|name| detector.matches(name))) && !self.skips(detector)
     }
 
-    fn fails_on(&self, finding: &FindingNote) -> bool {
+    pub(crate) fn fails_on(&self, finding: &FindingNote) -> bool {
         let is_denied = |name: &str| self.deny.iter().any(|denied| denied == name);
         match finding.severity {
             Severity::Error => true,

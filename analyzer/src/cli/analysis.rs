@@ -1,17 +1,13 @@
-//! The check that `check`, `test` and `soak` share.
+//! The check that `test` and `soak` share.
 
-#[cfg(unix)]
 use std::collections::BTreeSet;
-#[cfg(unix)]
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::read;
-#[cfg(unix)]
 pub(super) use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
 use peerscope_analyzer::report::{self, Report};
 use peerscope_analyzer::settings::Settings;
-#[cfg(unix)]
 use peerscope_analyzer::vocabulary::Kind;
 
 pub(super) fn check(trace: &mut Trace, problems: &[read::Problem], settings: &Settings) -> Report {
@@ -23,7 +19,6 @@ pub(super) fn check(trace: &mut Trace, problems: &[read::Problem], settings: &Se
 ///
 /// If every process begins its own tests, as in `go test ./...`, each is checked separately, because packages reuse test
 /// names. Otherwise the processes are one run.
-#[cfg(unix)]
 pub(super) fn check_tests(
     traces: &[PathBuf],
     races: &[PathBuf],
@@ -46,7 +41,6 @@ pub(super) fn check_tests(
 }
 
 /// The process id in `NAME.PID.EXTENSION`.
-#[cfg(unix)]
 pub(super) fn process_of(file: &Path) -> Option<u32> {
     Path::new(file.file_stem()?).extension()?.to_str()?.parse().ok()
 }

@@ -3,19 +3,22 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::PossibleValuesParser;
+use peerscope_analyzer::facts::Facts;
+use peerscope_analyzer::html::Page;
 use peerscope_analyzer::read::{self, Reading};
-use peerscope_analyzer::report::{FORMATS, Format, Invocation, Report, custom};
+use peerscope_analyzer::report::{FORMATS, Invocation, Report, check_facts, custom};
 use peerscope_analyzer::settings::Settings;
 
 use super::selection::{self, Selection};
-use super::{Exit, Failure, analysis, input, output, progress};
+use super::{Exit, Failure, input, output, progress};
 
 const HELP: &str = "\
 Examples:
   peerscope check run.pscope
   peerscope check traces --only raft --skip raft/liveness
   peerscope check traces --each --deny warning --format json
+  peerscope check run.pscope --format html > report.html
 
 Exit status:
   0  no errors or denied findings
@@ -42,7 +45,7 @@ pub(super) struct Args {
     verbose: bool,
     /// Select the output format
     #[arg(long, default_value = FORMATS[0].name, value_parser = formats())]
-    format: &'static Format,
+    format: String,
     /// Exit with status 3 if there are coverage gaps but no errors
     #[arg(long)]
     strict: bool,
@@ -56,9 +59,9 @@ pub(super) struct Args {
     selection: Selection,
 }
 
-fn formats() -> impl TypedValueParser<Value = &'static Format> {
-    PossibleValuesParser::new(FORMATS.iter().map(|format| format.name))
-        .try_map(|name| FORMATS.iter().find(|format| format.name == name).ok_or("unknown format"))
+/// `html` is not in [`FORMATS`], because it needs the traces as well as the report.
+fn formats() -> PossibleValuesParser {
+    PossibleValuesParser::new(FORMATS.iter().map(|format| format.name).chain(["html"]))
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
@@ -72,10 +75,13 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         ));
     }
     let mut invocation = Invocation::new(settings.options.clone());
+    (invocation.detail.all, invocation.detail.verbose) = (args.all, args.verbose);
+    let format = FORMATS.iter().find(|format| format.name == args.format);
+    let mut page = format.is_none().then(Page::default);
     let (report, unreadable) = if args.each {
-        check_each(&traces, &settings, &mut invocation)?
+        check_each(&traces, &settings, &mut invocation, &mut page)?
     } else {
-        (check(&traces, &findings, &settings, &mut invocation)?, Vec::new())
+        (check(&traces, &findings, &settings, &mut invocation, &mut page)?, Vec::new())
     };
     let mut empty: Vec<_> = report.traces.iter().filter(|trace| trace.events == 0).collect();
     if !args.each && empty.len() < report.traces.len() {
@@ -96,9 +102,11 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     if report.traces.is_empty() {
         return Ok(exit);
     }
-    (invocation.detail.all, invocation.detail.verbose) = (args.all, args.verbose);
     (invocation.strict, invocation.unreadable) = (args.strict, unreadable);
-    output::print(exit, |out| args.format.write_for(&report, out, output::style(), &invocation))
+    output::print(exit, |out| match format {
+        Some(format) => format.write_for(&report, out, output::style(), &invocation),
+        None => page.unwrap_or_default().write(&report, out, &invocation),
+    })
 }
 
 /// The verdict on `paths` as one run.
@@ -107,6 +115,7 @@ fn check(
     findings: &[PathBuf],
     settings: &Settings,
     invocation: &mut Invocation,
+    page: &mut Option<Page>,
 ) -> Result<Report, Failure> {
     let Reading { mut trace, problems, .. } = input::open_even_if_empty(paths, settings)?;
     let invalid = |error: custom::Error| Failure::Input(error.to_string());
@@ -119,8 +128,13 @@ fn check(
     invocation.add_passed_tests(&trace);
     let events = trace.len();
     let say = || format!("checking {events} events");
-    let mut report = progress::told(say, || analysis::check(&mut trace, &problems, settings));
+    settings.complete(&mut trace);
+    let facts = Facts::new(&trace, &problems);
+    let mut report = progress::told(say, || check_facts(&facts, &settings.options));
     report.add_invariants(&trace, &invariants, &settings.options).map_err(invalid)?;
+    if let Some(page) = page {
+        page.add_run(&facts, &report, invocation);
+    }
     Ok(report)
 }
 
@@ -129,6 +143,7 @@ fn check_each(
     paths: &[PathBuf],
     settings: &Settings,
     invocation: &mut Invocation,
+    page: &mut Option<Page>,
 ) -> Result<(Report, Vec<String>), Failure> {
     let mut unreadable = Vec::new();
     let mut told = |failure: &Failure| {
@@ -149,7 +164,7 @@ fn check_each(
     input::say(&notes);
     let mut all = Report { simulated: settings.options.simulated, ..Report::default() };
     for file in files {
-        match check(std::slice::from_ref(&file), &[], settings, invocation) {
+        match check(std::slice::from_ref(&file), &[], settings, invocation, page) {
             Ok(report) => all.append(report),
             Err(failure) => told(&failure),
         }

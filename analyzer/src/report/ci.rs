@@ -54,12 +54,12 @@ impl Invocation {
         }
     }
 
-    fn groups(&self, report: &Report) -> Vec<Group> {
+    pub(crate) fn groups(&self, report: &Report) -> Vec<Group> {
         if self.detail.all { report.ungrouped() } else { report.groups() }
     }
 
     /// The severity of `group`; an error if it is denied.
-    fn severity(&self, report: &Report, group: &Group) -> Severity {
+    pub(crate) fn severity(&self, report: &Report, group: &Group) -> Severity {
         let fails = group.occurrences.iter().any(|index| self.options.fails_on(&report.findings[*index]));
         if fails { Severity::Error } else { report.findings[group.shown].severity }
     }
@@ -87,7 +87,7 @@ fn trace_of<'r>(report: &'r Report, group: &Group) -> Option<&'r str> {
 }
 
 /// One line for each reason why the check is incomplete. Empty exactly if [`Report::is_complete`].
-pub(super) fn gaps(report: &Report) -> Vec<String> {
+pub(crate) fn gaps(report: &Report) -> Vec<String> {
     let mut lines = Vec::new();
     for (gap, detectors) in report.not_checked() {
         let trace = gap.traces.first().and_then(|trace| report.traces.get(*trace));

@@ -92,7 +92,7 @@ impl Options {
     }
 
     /// The time that was asked for; nothing where an event has none. One that was corrected, and can be off, is marked.
-    fn stamp(&self, event: Event<'_>) -> String {
+    pub(crate) fn stamp(&self, event: Event<'_>) -> String {
         if self.simulated {
             return event.sim().map_or_else(String::new, timestamp);
         }

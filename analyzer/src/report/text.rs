@@ -1,7 +1,7 @@
 //! The text report: the verdict, each root cause with its consequences, then what was not checked.
 
-mod coverage;
-mod finding;
+pub(crate) mod coverage;
+pub(crate) mod finding;
 mod lanes;
 
 use std::collections::BTreeSet;
@@ -69,10 +69,19 @@ pub(super) fn group(report: &Report, group: &Group, out: &mut dyn Write, style: 
     finding::fix(&mut pen, &report.findings[group.shown], 4)
 }
 
-/// The first line: `2 errors, 1 warning; first: double-vote at raft.rs:88`.
 fn verdict(pen: &mut Pen<'_>, report: &Report, groups: &[Group]) -> io::Result<()> {
-    if groups.is_empty() && !report.traces.is_empty() && report.traces.iter().all(|trace| trace.events == 0) {
-        return pen.line(Ink::Of(Severity::Error), "nothing was checked: no usable event");
+    let worst = report.worst().or(has_no_events(report).then_some(Severity::Error));
+    pen.line(worst.map_or(Ink::Good, Ink::Of), headline(report, groups))
+}
+
+fn has_no_events(report: &Report) -> bool {
+    !report.traces.is_empty() && report.traces.iter().all(|trace| trace.events == 0)
+}
+
+/// The first line: `2 errors, 1 warning; first: double-vote at raft.rs:88`.
+pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
+    if groups.is_empty() && has_no_events(report) {
+        return "nothing was checked: no usable event".into();
     }
     let mut parts = Vec::new();
     for severity in [Severity::Error, Severity::Warning, Severity::Info] {
@@ -97,11 +106,11 @@ fn verdict(pen: &mut Pen<'_>, report: &Report, groups: &[Group]) -> io::Result<(
     if report.suppressed > 0 {
         line.push_str(&format!(" ({} suppressed by the program)", report.suppressed));
     }
-    pen.line(report.worst().map_or(Ink::Good, Ink::Of), line)
+    line
 }
 
 /// Whether there is an error other than a failed test, which a warning alone may or may not explain.
-fn has_proven_error(report: &Report, groups: &[Group]) -> bool {
+pub(crate) fn has_proven_error(report: &Report, groups: &[Group]) -> bool {
     let mut shown = groups.iter().map(|group| &report.findings[group.shown]);
     shown.any(|finding| finding.severity == Severity::Error && finding.detector != TEST_FAILED)
 }

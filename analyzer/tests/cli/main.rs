@@ -8,6 +8,7 @@ mod diff;
 mod docs;
 mod files;
 mod formats;
+mod html;
 mod imports;
 mod invariants;
 mod machines;

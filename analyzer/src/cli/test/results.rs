@@ -6,38 +6,17 @@ use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::facts::WAITING_KINDS;
-use peerscope_analyzer::model::{EventId, Trace};
+use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
+use peerscope_analyzer::report::verdicts::{self, TestResult, Verdict};
 use peerscope_analyzer::report::{Options, Report, duration};
 use peerscope_analyzer::settings::Settings;
-use peerscope_analyzer::vocabulary::{Body, Kind};
 
 use crate::cli::launch::captured::{OUTPUT, Tail};
 use crate::cli::launch::go::races;
 use crate::cli::launch::place::Place;
 use crate::cli::launch::supervisor::End;
 use crate::cli::{Exit, Failure, analysis, os, output};
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Verdict {
-    Passed,
-    Skipped,
-    /// No error was found, but the test did not finish or did not record its result.
-    Unknown,
-    Failed,
-}
-
-impl Verdict {
-    /// The label of a test's line, and the words in the summary.
-    fn words(self) -> (&'static str, &'static str) {
-        match self {
-            Verdict::Passed => ("ok", "passed"),
-            Verdict::Skipped => ("skip", "skipped"),
-            Verdict::Unknown => ("?", "without a recorded result"),
-            Verdict::Failed => ("FAIL", "failed"),
-        }
-    }
-}
 
 struct Test {
     name: String,
@@ -193,52 +172,27 @@ fn shows_blocked_task(report: &Report) -> bool {
 }
 
 fn tests_of(trace: &Trace, report: &Report, end: End, tail: &Tail, options: &Options) -> Vec<Test> {
-    let (mut begins, mut ends) = (BTreeMap::new(), BTreeMap::new());
-    for event in trace.events_of(&[Kind::TestBegin, Kind::TestEnd]) {
-        let begin = *begins.entry(event.test()).or_insert(event.ts());
-        if let Body::TestEnd(body) = event.body() {
-            let verdict = match body.verdict {
-                Some("pass") => Verdict::Passed,
-                Some("skip") => Verdict::Skipped,
-                Some("fail") => Verdict::Failed,
-                _ => Verdict::Unknown,
-            };
-            let result = (verdict, event.ts().saturating_sub(begin));
-            ends.entry(event.test()).and_modify(|worst| *worst = result.max(*worst)).or_insert(result);
-        }
-    }
-    let mut reports: BTreeMap<_, Report> = BTreeMap::new();
-    for finding in &report.findings {
-        // Repetitions of a test share its name, so the witnesses identify it.
-        let mut tests = finding.witnesses.iter().rev().filter_map(|witness| trace.event(EventId(witness.event)).test());
-        let name = finding.test.as_deref();
-        let is_named = |test: &_| Some(&*trace.tests().name(*test)) == name;
-        let test = tests.find(is_named).or_else(|| trace.tests().ids().find(is_named));
-        reports.entry(test).or_default().findings.push(finding.clone());
-    }
     let printed = cargo_verdicts(tail);
-    let mut ids: Vec<_> = trace.tests().ids().collect();
-    ids.sort_by_key(|id| begins.get(&Some(*id)));
-    let test = |id| {
+    let test = |TestResult { id, recorded, findings }| {
         let name = trace.tests().name(id).into_owned();
-        let (mut verdict, mut notes) = match ends.get(&Some(id)) {
-            Some((verdict, ns)) => (*verdict, vec![duration::format(*ns)]),
+        let (mut verdict, mut notes) = match recorded {
+            Some((verdict, ns)) => (verdict, vec![duration::format(ns)]),
             None if end == End::Status(0) => (Verdict::Passed, Vec::new()),
             None => (printed.get(name.as_str()).copied().unwrap_or(Verdict::Unknown), Vec::new()),
         };
-        if let Some(own) = reports.get(&Some(id)) {
-            if let Some(finding) = own.first_failure(options) {
-                if matches!(end, End::Hung(_)) && verdict == Verdict::Unknown && shows_blocked_task(own) {
-                    notes.push("deadlock".into());
-                }
-                let prefix = if verdict == Verdict::Passed { "its assertions passed, but found " } else { "" };
-                notes.push(format!("{prefix}{}", finding.detector));
-                verdict = Verdict::Failed;
-            } else if own.worst() == Some(Severity::Warning) {
-                notes.push("with warnings".into());
+        let findings = findings.iter().map(|index| report.findings[*index].clone()).collect();
+        let own = Report { findings, ..Report::default() };
+        if let Some(finding) = own.first_failure(options) {
+            if matches!(end, End::Hung(_)) && verdict == Verdict::Unknown && shows_blocked_task(&own) {
+                notes.push("deadlock".into());
             }
+            let prefix = if verdict == Verdict::Passed { "its assertions passed, but found " } else { "" };
+            notes.push(format!("{prefix}{}", finding.detector));
+            verdict = Verdict::Failed;
+        } else if own.worst() == Some(Severity::Warning) {
+            notes.push("with warnings".into());
         }
         Test { name, verdict, notes }
     };
-    ids.into_iter().map(test).collect()
+    verdicts::of_tests(trace, report).into_iter().map(test).collect()
 }

@@ -52,7 +52,7 @@ fn gap(gap: &GapNote, detectors: &[&str], verbose: bool) -> String {
 }
 
 /// The detectors that do not apply to this trace, by reason.
-fn inapplicable(report: &Report, verbose: bool) -> Vec<String> {
+pub(crate) fn inapplicable(report: &Report, verbose: bool) -> Vec<String> {
     let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
     for (name, why) in &report.idle {
         match reasons.iter_mut().find(|(other, _)| other == why) {

@@ -24,6 +24,17 @@ pub(super) fn title(pen: &mut Pen<'_>, report: &Report, group: &Group, indent: u
     pen.plain(format_args!("{:indent$}", ""))?;
     pen.put(Ink::Of(note.severity), note.severity.name())?;
     pen.put(Ink::Faint, format_args!(" [{}]", note.id))?;
+    let location = location(report, group);
+    if !location.is_empty() {
+        pen.plain(format_args!(" {location}"))?;
+    }
+    pen.end()?;
+    pen.paragraph(Ink::Strong, indent + 2, WIDTH, &clip(&note.title, MAX_TITLE))
+}
+
+/// `raft.rs:88, 3 times, peers 0, 2`.
+pub(crate) fn location(report: &Report, group: &Group) -> String {
+    let note = &report.findings[group.shown];
     let mut parts: Vec<String> = note.src().map(|src| clip(src, 120).into_owned()).into_iter().collect();
     if group.count > 1 {
         let tests: BTreeSet<_> = group.occurrences.iter().flat_map(|index| &report.findings[*index].test).collect();
@@ -31,20 +42,22 @@ pub(super) fn title(pen: &mut Pen<'_>, report: &Report, group: &Group, indent: u
         parts.push(format!("{} times{tests}", group.count));
         parts.extend((group.peers.len() > 1).then(|| format!("peers {}", clip(&group.peers.join(", "), 40))));
     }
-    if !parts.is_empty() {
-        pen.plain(format_args!(" {}", parts.join(", ")))?;
+    parts.join(", ")
+}
+
+/// `happened, at 1.512 ms, test "election"`.
+pub(crate) fn context(report: &Report, note: &FindingNote) -> String {
+    let mut context = format!("{}, at {}", note.class.name(), stamp(report, note.ts, note.sim));
+    for (what, name) in [("test", &note.test), ("cluster", &note.cluster), ("phase", &note.phase)] {
+        context.extend(name.as_ref().map(|name| format!(", {what} \"{name}\"")));
     }
-    pen.end()?;
-    pen.paragraph(Ink::Strong, indent + 2, WIDTH, &clip(&note.title, MAX_TITLE))
+    context
 }
 
 /// When and where the shown occurrence happened, and its witnesses.
 pub(super) fn proof(pen: &mut Pen<'_>, report: &Report, group: &Group, indent: usize, in_full: bool) -> io::Result<()> {
     let note = &report.findings[group.shown];
-    let mut context = format!("{}, at {}", note.class.name(), stamp(report, note.ts, note.sim));
-    for (what, name) in [("test", &note.test), ("cluster", &note.cluster), ("phase", &note.phase)] {
-        context.extend(name.as_ref().map(|name| format!(", {what} \"{name}\"")));
-    }
+    let mut context = context(report, note);
     if in_full && !group.causes.is_empty() {
         let causes: Vec<_> = group.causes.iter().map(|cause| &*report.findings[*cause].id).collect();
         context.push_str(&format!(", caused by {}", causes.join(", ")));

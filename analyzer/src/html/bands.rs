@@ -1,0 +1,159 @@
+//! The role, term and network state of each peer over time, and how the figures draw them.
+
+use peerscope_format::vocabulary::{Body, Kind};
+
+use super::markup::Markup;
+use crate::facts::{Facts, Link, PeerStates};
+use crate::model::{Dense, EventId, PeerId};
+
+/// The number of colors in the style sheet, which the attribute `data-c` selects.
+pub(super) const COLORS: u64 = 8;
+
+/// The color of a term. Values from [`COLORS`] up are gray.
+pub(super) fn color(term: Option<u64>) -> u64 {
+    term.and_then(|term| term.checked_sub(1)).map_or(COLORS, |term| term % COLORS)
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Band<'a> {
+    pub(super) role: Option<&'a str>,
+    pub(super) term: Option<u64>,
+    pub(super) fault: Option<&'static str>,
+}
+
+impl Band<'_> {
+    /// The shape for its role; `None` if nothing is known.
+    pub(super) fn shape(self) -> Option<&'static str> {
+        match self.role {
+            Some("leader") => Some("rect.leader"),
+            Some("candidate" | "precandidate") => Some("rect.candidate"),
+            _ => (self.role.is_some() || self.term.is_some()).then_some("rect.follower"),
+        }
+    }
+
+    pub(super) fn fault_shape(self) -> Option<&'static str> {
+        self.fault.map(|fault| if fault == "stopped" { "rect.stopped" } else { "rect.offline" })
+    }
+
+    pub(super) fn text_shape(self) -> &'static str {
+        if self.role == Some("leader") { "text.inverse" } else { "text" }
+    }
+
+    /// `L3` for the leader of term 3.
+    pub(super) fn label(self) -> String {
+        let letter = match self.role {
+            Some("leader") => "L",
+            Some("candidate") => "C",
+            Some("precandidate") => "P",
+            Some("follower") => "F",
+            _ => "",
+        };
+        self.term.map_or(letter.into(), |term| format!("{letter}{term}"))
+    }
+}
+
+/// The changes of each peer.
+pub(super) struct Bands<'a>(Vec<Vec<(EventId, Band<'a>)>>);
+
+impl<'a> Bands<'a> {
+    pub(super) fn new(facts: &'a Facts<'_>) -> Self {
+        let trace = facts.trace();
+        let (mut states, mut bands) = (PeerStates::new(trace), Bands(vec![Vec::new(); trace.peers().len()]));
+        let kinds =
+            [Kind::PeerStart, Kind::PeerStop, Kind::Fault, Kind::Role, Kind::TermChange, Kind::Vote, Kind::Lost];
+        for event in trace.events_of(&kinds) {
+            states.update(event);
+            let peers = match event.body() {
+                Body::Fault(fault) => PeerStates::affected(event, fault),
+                Body::Lost(_) => trace.peers().ids().collect(),
+                _ => Vec::from_iter(event.peer()),
+            };
+            for peer in peers {
+                let state = states.get(peer);
+                let role = facts.roles().stated_at(peer, state.incarnation, event.id());
+                let role = role.filter(|role| role.covers(event.id())).map(|role| &*role.role);
+                let band = match state.link {
+                    _ if state.is_stopped => Band { fault: Some("stopped"), ..Band::default() },
+                    Some(Link::Disconnected) => Band { role, term: state.term, fault: Some("disconnected") },
+                    Some(Link::Partitioned) => Band { role, term: state.term, fault: Some("partitioned") },
+                    _ => Band { role, term: state.term, fault: None },
+                };
+                if bands.at(peer, event.id()) != band {
+                    bands.0[peer.index()].push((event.id(), band));
+                }
+            }
+        }
+        bands
+    }
+
+    pub(super) fn of(&self, peer: PeerId) -> &[(EventId, Band<'a>)] {
+        &self.0[peer.index()]
+    }
+
+    /// The band just after `event`.
+    pub(super) fn at(&self, peer: PeerId, event: EventId) -> Band<'a> {
+        let changes = self.of(peer);
+        changes[..changes.partition_point(|(at, _)| *at <= event)].last().map(|(_, band)| *band).unwrap_or_default()
+    }
+}
+
+/// The keys for the shapes that a figure uses.
+#[derive(Default)]
+pub(super) struct Legend(Vec<(&'static str, u64, String)>);
+
+impl Legend {
+    pub(super) fn add(&mut self, shape: &'static str, color: u64, text: &str) {
+        if !self.0.iter().any(|key| (key.0, key.1, &*key.2) == (shape, color, text)) {
+            self.0.push((shape, color, text.into()));
+        }
+    }
+
+    pub(super) fn add_band(&mut self, band: Band<'_>) {
+        if let Some(shape) = band.shape() {
+            let text = match band.role {
+                Some("leader") => "L1: leader in term 1",
+                Some("candidate") => "C: candidate",
+                Some("precandidate") => "P: pre-candidate",
+                Some("follower") => "F: follower",
+                _ => "no letter: other or unknown role",
+            };
+            self.add(shape, color(Some(1)), text);
+        }
+        if let Some((shape, text)) = band.fault_shape().zip(band.fault) {
+            self.add(shape, COLORS, text);
+        }
+    }
+
+    pub(super) fn write(mut self, out: &mut Markup, note: &str) {
+        self.0.sort();
+        out.nest("p.caption", |out| {
+            for (shape, color, text) in &self.0 {
+                out.nest("span.key", |out| {
+                    out.element("svg", &[("data-c", color)], |out| match shape.starts_with("line") {
+                        true => out.empty(shape, &[("x2", &20), ("y1", &6), ("y2", &6)]),
+                        false => out.empty(shape, &[("width", &20), ("height", &12)]),
+                    });
+                    out.text(text);
+                });
+            }
+            out.leaf("span", note);
+        });
+    }
+}
+
+/// The hatching and arrowheads that the style sheet refers to.
+pub(super) fn definitions(out: &mut Markup) {
+    out.element("svg.definitions", &[("aria-hidden", &true)], |out| {
+        let (units, slant) = ("userSpaceOnUse", "rotate(45)");
+        out.element(
+            "pattern",
+            &[("id", &"hatch"), ("width", &5), ("height", &5), ("patternUnits", &units), ("patternTransform", &slant)],
+            |out| out.empty("rect", &[("width", &1.5), ("height", &5)]),
+        );
+        for id in ["head", "blocked"] {
+            out.element("marker", &[("id", &id), ("refX", &13), ("orient", &"auto")], |out| {
+                out.empty("path", &[("d", &"M0 -3L7 0L0 3z")]);
+            });
+        }
+    });
+}

@@ -1,0 +1,94 @@
+//! The events around a proof, in one column per lane.
+
+use std::collections::BTreeSet;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::Run;
+use super::lanes::{Lane, Lanes, is_synchronization};
+use super::markup::Markup;
+use super::steps::Step;
+use crate::model::{Event, EventId};
+use crate::words::event_text;
+use crate::words::names::count;
+
+/// The approximate number of rows, which the witnesses share.
+const ROWS: usize = 150;
+/// How many events on each side of a witness are searched for neighbors.
+const MAX_SCAN: usize = 5000;
+
+pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>]) {
+    let trace = run.facts.trace();
+    let events = select(run, lanes, steps);
+    out.details(format_args!("Surrounding log ({})", count(events.len(), "event")), false, |out| {
+        out.nest("div.scroll.tall", |out| {
+            out.nest("table.log", |out| {
+                out.nest("tr", |out| {
+                    out.leaf("th.time", "event");
+                    out.leaf("th.time", "time");
+                    lanes.write_headings(out, trace, "th");
+                });
+                let mut previous = None;
+                for id in &events {
+                    let between = previous.replace(id.0).map_or(0..0, |previous| previous + 1..id.0);
+                    let is_listed = |other| is_relevant(lanes, trace.event(EventId(other)));
+                    if between.len() > MAX_SCAN || between.clone().any(is_listed) {
+                        let text = format!("{} omitted", count(between.len(), "event"));
+                        out.nest("tr.skip", |out| out.leaf_with("td", &[("colspan", &(lanes.all.len() + 2))], text));
+                    }
+                    let witness = steps.iter().find(|step| step.event.id() == *id).and_then(|step| step.witness);
+                    row(out, run, lanes, trace.event(*id), witness.map(|(number, _)| number));
+                }
+            });
+        });
+        let hidden = if lanes.cluster.is_some() {
+            "Task, lock, channel and variable events, and peers or clients without a column,"
+        } else {
+            "Other tasks"
+        };
+        out.nest("p.caption", |out| {
+            out.prose(&format!("{hidden} are not listed; `peerscope log` prints every event."))
+        });
+    });
+}
+
+fn is_relevant(lanes: &Lanes<'_>, event: Event<'_>) -> bool {
+    let in_test = || lanes.witnesses.last().is_some_and(|witness| witness.test() == event.test());
+    match lanes.column(event).map(|column| lanes.all[column]) {
+        _ if lanes.cluster.is_some() && is_synchronization(event) => false,
+        Some(Lane::Other) => in_test(),
+        Some(_) => true,
+        None if lanes.owner(event) == Lane::Other => in_test(),
+        None => matches!(event.kind(), Some(Kind::Fault | Kind::TestPhase | Kind::TestEnd | Kind::Lost)) && in_test(),
+    }
+}
+
+/// The steps, and the neighbors of each witness.
+fn select(run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>]) -> BTreeSet<EventId> {
+    let trace = run.facts.trace();
+    let mut events: BTreeSet<_> = steps.iter().map(|step| step.event.id()).collect();
+    let after = (ROWS / 3 / lanes.witnesses.len().max(1)).max(1);
+    for Step { event, .. } in steps.iter().filter(|step| step.witness.is_some()) {
+        let keep = |id: &EventId| is_relevant(lanes, trace.event(*id));
+        events.extend((0..event.id().0).rev().take(MAX_SCAN).map(EventId).filter(keep).take(2 * after));
+        events.extend((event.id().0 + 1..trace.len() as u32).take(MAX_SCAN).map(EventId).filter(keep).take(after));
+    }
+    events
+}
+
+fn row(out: &mut Markup, run: &Run<'_, '_>, lanes: &Lanes<'_>, event: Event<'_>, number: Option<usize>) {
+    let content = |out: &mut Markup| {
+        number.into_iter().for_each(|number| out.leaf("b.number", number));
+        out.text(event_text(run.facts, event.id()));
+    };
+    out.nest(if number.is_some() { "tr.witness" } else { "tr" }, |out| {
+        out.leaf("td.time", format_args!("#{}", event.id().0));
+        out.leaf("td.time", run.time(event));
+        let Some(own) = lanes.column(event) else {
+            return out.element("td.across", &[("colspan", &lanes.all.len())], content);
+        };
+        (0..own).for_each(|_| out.empty("td", &[]));
+        out.element("td", &[("title", &event.src().unwrap_or_default())], content);
+        (own + 1..lanes.all.len()).for_each(|_| out.empty("td", &[]));
+    });
+}

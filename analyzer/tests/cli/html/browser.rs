@@ -1,0 +1,44 @@
+//! The HTML report in headless Chromium: its policy, layout and contrast.
+
+use std::process::Command;
+
+use serde_json::json;
+
+use super::{MARKUP, page, trace_with};
+use crate::common::{CLEAN, Folder, TWO_LEADERS, json};
+
+const FLAGS: &str = "--headless --disable-gpu --disable-quic --no-first-run --disable-background-networking \
+    --disable-component-update --disable-sync --enable-logging=stderr --timeout=120000 --dump-dom";
+
+#[test]
+#[ignore = "needs `chromium` on PATH; .ci/run installs it"]
+fn pages_render_in_chromium() {
+    let folder = Folder::new();
+    let traces = [(TWO_LEADERS, 1), (CLEAN, 0), (&trace_with(MARKUP), 1)];
+    let pages = traces.map(|(trace, status)| page(&[&folder.file("t.jsonl", trace)], status));
+    // A report cannot run scripts, so an outer page inspects it in frames.
+    let input = json!({"pages": pages, "markup": MARKUP}).to_string().replace('<', "\\u003c");
+    let script = include_str!("inspect.js");
+    let outer = format!("<!DOCTYPE html><meta charset=utf-8><body><script>const input = {input};\n{script}</script>");
+
+    let mut chromium = Command::new("chromium");
+    chromium.args(FLAGS.split(' ')).arg(format!("--user-data-dir={}", folder.path("profile")));
+    // Chromium's sandbox does not start as root.
+    #[cfg(unix)]
+    chromium.args(rustix::process::geteuid().is_root().then_some("--no-sandbox"));
+    let output = chromium.arg(folder.file("outer.html", outer)).output().expect("`chromium` is on PATH");
+    let (dom, console) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let results = dom.split_once("<body>").and_then(|(_, rest)| rest.split_once("</body>"));
+    let results = results.map(|(body, _)| body).filter(|body| body.starts_with('['));
+    let results = json(results.unwrap_or_else(|| panic!("no results: {console}")));
+
+    assert_eq!(results.as_array().unwrap().len(), pages.len() * 2);
+    for (index, result) in results.as_array().unwrap().iter().enumerate() {
+        assert_eq!(result["styled"], true, "update STYLE_HASH in analyzer/src/html.rs: {console}");
+        let expected = json!({
+            "styled": true, "dark": index % 2 == 1, "showsMarkup": index / 2 == 2, "overflows": false, "activeElements": 0,
+            "lowContrast": [], "misplacedMarks": 0, "hasMarks": index / 2 != 1, "runsScripts": false, "allowsStyles": false,
+        });
+        assert_eq!(*result, expected, "frame {index}");
+    }
+}
