@@ -12,22 +12,18 @@ mod follow;
 mod generate;
 mod info;
 mod input;
-#[cfg(unix)]
 mod launch;
 mod live;
 mod log;
 mod os;
 mod output;
 mod progress;
-#[cfg(unix)]
 mod run;
 mod selection;
-#[cfg(unix)]
 mod soak;
 mod state;
 mod stats;
 mod stuck;
-#[cfg(unix)]
 mod test;
 mod view;
 
@@ -49,7 +45,6 @@ pub(crate) enum Exit {
     /// With `--strict`: nothing, but not everything could be checked.
     Unchecked,
     /// As a program ended that was run.
-    #[cfg(unix)]
     Status(u8),
 }
 
@@ -61,7 +56,6 @@ impl Exit {
             Exit::Found => 1,
             Exit::Unusable => 2,
             Exit::Unchecked => 3,
-            #[cfg(unix)]
             Exit::Status(status) => status,
         }
     }
@@ -113,7 +107,6 @@ struct Cli {
 
 #[derive(clap::Subcommand)]
 enum Command {
-    #[cfg(unix)]
     Test(test::Args),
     Check(check::Args),
     View(view::Args),
@@ -125,9 +118,7 @@ enum Command {
     Info(info::Args),
     Explain(explain::Args),
     Convert(convert::Args),
-    #[cfg(unix)]
     Run(run::Args),
-    #[cfg(unix)]
     Soak(soak::Args),
     Diff(diff::Args),
     Completions(generate::Completions),
@@ -145,6 +136,8 @@ fn definition() -> clap::Command {
 /// Runs the command line `args`, which starts with the program's name.
 pub(crate) fn dispatch(args: &[OsString]) -> Exit {
     os::tune_allocator();
+    #[cfg(windows)]
+    os::enable_escape_sequences();
     // Accept the spellings that clap rejects: `--` before the command, and surplus arguments to `help`.
     let args = match args {
         [_, first, ..] if first == "--" => &args[1..],
@@ -164,7 +157,6 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
     let result = match cli.command {
         Command::View(args) if args.wants_help() => Ok(dispatch(&["peerscope", "help", "view"].map(OsString::from))),
         Command::View(args) => view::run(args),
-        #[cfg(unix)]
         Command::Test(args) => test::run(args),
         Command::Check(args) => check::run(args),
         Command::Stuck(args) => stuck::run(args),
@@ -175,9 +167,7 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
         Command::Info(args) => info::run(args),
         Command::Explain(args) => explain::run(args),
         Command::Convert(args) => convert::run(args),
-        #[cfg(unix)]
         Command::Run(args) => run::run(args),
-        #[cfg(unix)]
         Command::Soak(args) => soak::run(args),
         Command::Diff(args) => diff::run(args),
         Command::Completions(args) => args.run(definition()),
@@ -197,7 +187,6 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
 fn failure_status(args: &[OsString]) -> Exit {
     let is_command = |pair: &&[OsString]| pair[0] != "--color" && !pair[1].to_string_lossy().starts_with("--color");
     match args.windows(2).find(is_command) {
-        #[cfg(unix)]
         Some(pair) if pair[1] == "run" => run::FAILED,
         _ => Exit::Unusable,
     }

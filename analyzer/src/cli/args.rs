@@ -36,7 +36,6 @@ pub(crate) fn names(text: &str) -> Result<Names, String> {
 }
 
 /// Parses a duration with a unit.
-#[cfg(unix)]
 pub(crate) fn duration(text: &str) -> Result<std::time::Duration, &'static str> {
     let ns = peerscope_analyzer::report::duration::parse(text).filter(|ns| *ns >= 1_000_000);
     ns.map(std::time::Duration::from_nanos).ok_or("expected a duration of at least 1ms, such as 300ms, 5s or 2min")

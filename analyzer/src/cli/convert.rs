@@ -10,7 +10,6 @@ use std::path::{Path, PathBuf};
 use peerscope_analyzer::read;
 
 use self::export::Exporter;
-#[cfg(unix)]
 use super::os::{SIGHUP, SIGINT, SIGTERM, Signals};
 use super::output::backup;
 use super::{Exit, Failure, output};
@@ -74,7 +73,6 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         }
     }
     let beside = jobs[0].1.with_file_name(format!(".peerscope.{}.tmp", std::process::id()));
-    #[cfg(unix)]
     remove_if_interrupted(Signals::block(&[SIGINT, SIGTERM, SIGHUP]), beside.clone());
     jobs.iter().try_for_each(|(from, to)| replace(from, &beside, to, exporter))?;
     Ok(Exit::Clean)
@@ -100,7 +98,6 @@ fn replace(from: &[PathBuf], beside: &Path, to: &Path, exporter: &Exporter) -> R
 }
 
 /// Whoever presses Ctrl-C finds no half of a file, under whatever name.
-#[cfg(unix)]
 fn remove_if_interrupted(signals: Signals, path: PathBuf) {
     // It ends with the program, which ends once the file is written.
     std::thread::spawn(move || {

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use peerscope_analyzer::{diff, read, report};
 
 use super::args::Format;
-#[cfg(unix)]
 use super::soak::kept_runs;
 use super::{Exit, Failure, output, progress, selection};
 
@@ -80,11 +79,6 @@ fn list(path: &Path, prefer_failing: bool) -> Result<(Runs, bool), Failure> {
     }
     let runs = read::list_runs(path).map_err(|error| Failure::Input(error.to_string()))?;
     Ok((runs.into_iter().map(|run| run.files).collect(), false))
-}
-
-#[cfg(not(unix))]
-fn kept_runs(_: &Path) -> Result<Option<[Runs; 2]>, Failure> {
-    Ok(None)
 }
 
 /// Removes `inner` from `runs` if it is a proper subset, as in `diff runs runs/7`.

@@ -1,14 +1,11 @@
 //! The stuck report of programs that still run.
 
-#[cfg(unix)]
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::model::Source;
 use peerscope_analyzer::read::{self, Reading, Writers};
-#[cfg(unix)]
-use peerscope_analyzer::report::stuck;
-use peerscope_analyzer::report::stuck::{Evidence, StuckReport};
+use peerscope_analyzer::report::stuck::{self, Evidence, StuckReport};
 
 use super::os;
 
@@ -55,7 +52,6 @@ fn reading(files: &[PathBuf], with_events: bool) -> Result<(Reading, Evidence), 
 }
 
 /// The processes that write `files`, by the ids that they have themselves.
-#[cfg(unix)]
 pub(super) fn processes(files: &[PathBuf]) -> Vec<os::ProcessId> {
     let Ok((reading, _)) = reading(files, false) else { return Vec::new() };
     let ids = reading.trace.sources().iter().filter_map(|source| source.header.pid);
@@ -83,7 +79,6 @@ pub(super) fn running(path: &Path) -> (Vec<PathBuf>, Writers) {
 
 /// Writes to stderr, in one piece, so that the program's own words do not come between; lines are as long as the terminal
 /// has room for.
-#[cfg(unix)]
 pub(super) fn tell(report: &StuckReport) {
     let width = os::terminal_size(io::stderr()).map_or(stuck::WIDTH, |(columns, _)| columns);
     let style = super::output::style_of(&io::stderr());

@@ -23,12 +23,13 @@ use super::{Exit, Failure, args, input, live, selection};
 
 const HELP: &str = "\
 Ctrl-\\ (SIGQUIT) prints the wait-for graph to stderr: what each task waits for, where and for how long, and which \
-locks it holds. The program itself ignores SIGQUIT.
+locks it holds. The program itself ignores SIGQUIT. On Windows, run `peerscope stuck --follow` in another terminal.
 
 A task is hung if nothing can end its wait, by the same rule as in `check`; idle workers and slow tasks are not. \
 Each hang is reported once, and again only if it clears and recurs.
 
-SIGTERM, SIGHUP, SIGINT, SIGUSR1 and SIGUSR2 are forwarded to the program. Killing peerscope kills the program too.
+SIGTERM, SIGHUP, SIGINT, SIGUSR1 and SIGUSR2 are forwarded to the program. Killing peerscope kills the program too, \
+except on macOS.
 
 Examples:
   peerscope run --stall 5s -o traces -- cargo test
@@ -90,12 +91,14 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
             return Ok(exit);
         }
     };
-    say(&format!("recording to {} (Ctrl-\\ prints the wait-for graph)", place.path().display()));
+    let trigger =
+        if cfg!(unix) { "Ctrl-\\".into() } else { format!("`peerscope stuck --follow {}`", quoted(place.path())) };
+    say(&format!("recording to {} ({trigger} prints the wait-for graph)", place.path().display()));
     if place.traces_before() > 0 {
         let number = place.traces_before();
         say(&format!("the directory has older traces ({number}); `check` will treat them as part of this run"));
     }
-    let id = family.id();
+    let id = family.job.id();
     let ended = watch(family, &signals, &place, &args);
     let recorded = place.traces().len();
     if overlay.is_some() {
@@ -106,7 +109,10 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         }
     }
     summarize(&place, recorded, id, &ended, begin.elapsed());
-    place.leave();
+    // A survivor may not have started recording yet.
+    if ended.left.is_empty() {
+        place.leave();
+    }
     Ok(Exit::Status(ended.status))
 }
 
@@ -124,9 +130,9 @@ fn move_old_trace(path: &Path) -> Result<(), Failure> {
 fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> Ended {
     const PAUSE: Duration = Duration::from_millis(100);
     let mut supervisor = Supervisor::new(args.stall);
-    let stacks_too = || {
+    let stacks_too = |job: &os::Job| {
         if args.native_stacks {
-            stacks::tell(&place.files_of_running(), signals);
+            stacks::tell(&place.files_of_running(), job, signals);
         }
     };
     loop {
@@ -141,14 +147,14 @@ fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> E
                 }
                 if caught.signal == os::SIGQUIT {
                     report(place);
-                    stacks_too();
+                    stacks_too(&family.job);
                 }
             }
             None => {
                 if let Some(report) = supervisor.poll(place) {
                     head("stalled");
                     live::tell(&report);
-                    stacks_too();
+                    stacks_too(&family.job);
                 }
             }
         }

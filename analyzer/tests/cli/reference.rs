@@ -38,7 +38,7 @@ fn the_cli_page_is_current() {
     let mut page = String::from(
         "# Command line\n\n\
          List options (`--only`, `--peer`, ...) take comma-separated values and can be repeated, as can `--threshold` and `--where`.\n\
-         For other options, the last value wins. `test`, `run` and `soak` require Unix. See also\n\
+         For other options, the last value wins. See also\n\
          [detectors and families](detectors.md), [configuration](configuration.md) and [JSON output](json-output.md).\n",
     );
     page += &help(&["--help"]);

@@ -21,11 +21,11 @@ struct Terminal {
 
 impl Terminal {
     fn start(mut command: Command) -> Terminal {
-        let size = libc::winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 };
+        let mut size = libc::winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 };
         let (mut outer, mut inner) = (0, 0);
         // SAFETY: the pointers lead to values that outlive the call; those that are null are allowed to be.
         let failed = unsafe {
-            libc::openpty(&raw mut outer, &raw mut inner, std::ptr::null_mut(), std::ptr::null(), &raw const size)
+            libc::openpty(&raw mut outer, &raw mut inner, std::ptr::null_mut(), std::ptr::null_mut(), &raw mut size)
         };
         assert_eq!(failed, 0, "there are terminals");
         // SAFETY: the call has just opened both, for us alone.
@@ -36,7 +36,7 @@ impl Terminal {
         unsafe {
             command.pre_exec(|| {
                 libc::setsid();
-                libc::ioctl(0, libc::TIOCSCTTY, 0);
+                libc::ioctl(0, libc::TIOCSCTTY as _, 0);
                 Ok(())
             });
         }

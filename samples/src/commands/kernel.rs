@@ -71,6 +71,10 @@ fn record(kernel: &Kernel, variant: &str, path: &Path) -> Result<bool, String> {
 fn until_still(child: &mut Child, trace: &Path) -> std::io::Result<bool> {
     /// How often it is looked. What is seen decides, not how long it takes.
     const PACE: Duration = Duration::from_millis(1);
+    if !cfg!(target_os = "linux") {
+        child.kill()?;
+        return Err(std::io::Error::other("recording a kernel requires Linux, where a hang shows in /proc"));
+    }
     let mut before = None;
     while child.try_wait()?.is_none() {
         let now = all_asleep(child.id());

@@ -437,8 +437,13 @@ pub(crate) fn fields(names: &[&str], layouts: &[Layout]) -> Box<[Field]> {
 
 /// Where something is said, as `file:line`. Of a crate from a registry, without the way to the place where this machine keeps it.
 pub(crate) fn source_line(file: &str, line: u32) -> String {
-    let kept = file.split_once("/registry/src/").and_then(|(_, kept)| kept.split_once('/'));
-    format!("{}:{line}", kept.map_or(file, |(_, file)| file))
+    format!("{}:{line}", in_registry(file).unwrap_or(file))
+}
+
+/// The path from the crate's directory on, if `file` belongs to a crate from a registry.
+pub(crate) fn in_registry(file: &str) -> Option<&str> {
+    let (_, rest) = file.split_once("/registry/src/").or_else(|| file.split_once(r"\registry\src\"))?;
+    Some(rest.split_once(['/', '\\'])?.1)
 }
 
 /// A constant of a call site, as it stands in the shape.
@@ -454,6 +459,7 @@ mod tests {
     fn the_sources_of_crates_are_told_without_their_place_on_this_machine() {
         let of_crate = "/home/me/.cargo/registry/src/index-1949cf8c/turmoil-0.7.2/src/top.rs";
         assert_eq!(source_line(of_crate, 346), "turmoil-0.7.2/src/top.rs:346");
+        assert_eq!(source_line(&of_crate.replace('/', r"\"), 346), r"turmoil-0.7.2\src\top.rs:346");
         assert_eq!(source_line("src/registry/src/main.rs", 1), "src/registry/src/main.rs:1");
         assert_eq!(source_line("/work/app/src/main.rs", 2), "/work/app/src/main.rs:2");
     }

@@ -4,6 +4,8 @@
 pub(crate) mod census;
 mod claim;
 mod definitions;
+#[cfg(windows)]
+mod detach;
 mod file;
 #[cfg_attr(not(unix), path = "recorder/fork_off.rs")]
 mod fork;
@@ -367,6 +369,8 @@ impl Builder {
         settings::let_debuggers_look();
         // Before anybody can have said something.
         os::at_exit(at_exit);
+        #[cfg(windows)]
+        detach::watch();
         STATE.now.store(ON, Ordering::SeqCst);
         debug_assert!(recorder.file.path().exists());
         Ok(Begun::Anew)

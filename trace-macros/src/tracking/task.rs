@@ -296,7 +296,8 @@ impl Turns {
 #[cfg(any(feature = "futures", feature = "tokio"))]
 pub(crate) fn awaited_at(caller: &'static Location<'static>, made: super::seen::Line) -> Option<Seen> {
     let file = caller.file();
-    let of_library = file.ends_with("core/src/future/future.rs") || file.contains("/registry/src/");
+    let of_library = ["core/src/future/future.rs", r"core\src\future\future.rs"].iter().any(|end| file.ends_with(end))
+        || crate::recording::arg::in_registry(file).is_some();
     // `block_on(receiver)` polls from this file.
     if of_library || file == file!() { made.seen() } else { Seen::at(caller) }
 }

@@ -97,6 +97,33 @@ fn a_forked_child_has_a_file_of_its_own_and_knows_what_it_holds() {
     assert_eq!(stage.files().len(), 3);
 }
 
+/// Apple silicon rejects mappings that are not aligned to 16 KiB.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_child_remaps_several_chunks_of_slots_in_whole_16_kib_pages() {
+    const HOLDERS: usize = 100;
+    let stage = Stage::new(|| {
+        for _ in 0..HOLDERS {
+            let hold_forever = || std::mem::forget(Box::leak(Box::new(Mutex::new(()))).lock());
+            thread::spawn(hold_forever).join().expect("no panic");
+        }
+        let child = forked(|| {
+            dprintf!("child");
+            let maps = std::fs::read_to_string("/proc/self/maps").expect("a system with /proc");
+            let own = maps.lines().filter(|line| line.ends_with(&format!(".{}.pscope", std::process::id())));
+            let offsets: Vec<_> =
+                own.filter_map(|line| u64::from_str_radix(line.split(' ').nth(2)?, 16).ok()).collect();
+            assert!(offsets.len() > 1 && offsets.iter().all(|offset| offset % (16 << 10) == 0), "{maps}");
+        });
+        tell(&child.to_string());
+    });
+    let child = ids(&stage)[0];
+    for path in [stage.trace_file(), stage.path(&format!("trace.{child}.pscope"))] {
+        let holds = Trace::of(&path).lines().into_iter().filter(|line| line.starts_with("lock.acquire"));
+        assert_eq!(holds.count(), HOLDERS);
+    }
+}
+
 #[test]
 fn a_child_finds_its_place_by_the_same_words_or_by_its_own() {
     let stage = Stage::new(|| {

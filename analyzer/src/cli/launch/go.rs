@@ -54,7 +54,8 @@ impl Args {
 }
 
 fn program_name(command: &[OsString]) -> &str {
-    command.first().and_then(|program| Path::new(program).file_name()?.to_str()).unwrap_or_default()
+    let name = command.first().and_then(|program| Path::new(program).file_name()?.to_str()).unwrap_or_default();
+    name.strip_suffix(env::consts::EXE_SUFFIX).unwrap_or(name)
 }
 
 /// Where a command builds Go code, and with which `go`.
@@ -118,6 +119,11 @@ impl Project {
 
     /// Runs the rewriter and returns its standard output, preceded by the mapping if that is requested.
     fn rewrite(&self, settings: &Settings, print_mapping: bool) -> Result<String, Failure> {
+        if cfg!(windows) {
+            return Err(Failure::Input(
+                "Go instrumentation requires Linux or macOS; run peerscope and Go in WSL".into(),
+            ));
+        }
         if !self.directory.is_dir() {
             return Err(Failure::Input(format!("{}: no such directory", self.directory.display())));
         }

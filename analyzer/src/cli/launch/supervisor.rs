@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use peerscope_analyzer::report::stuck::{Stalls, StuckReport};
@@ -12,7 +11,7 @@ use peerscope_format::header::{StopReason, Stopped};
 use peerscope_format::wire::{Image, ReadError};
 
 use super::place::Place;
-use crate::cli::os::{self, ProcessId};
+use crate::cli::os::{self, Job};
 use crate::cli::{input, live};
 
 /// How a run ended.
@@ -35,12 +34,6 @@ impl End {
             End::Hung(time) => format!("stood still for {time:?}"),
             other => other.to_string(),
         }
-    }
-
-    pub(crate) fn of(status: ExitStatus) -> End {
-        use std::os::unix::process::ExitStatusExt as _;
-        let by_signal = || status.signal().map(|signal| 128 + signal);
-        End::Status(status.code().or_else(by_signal).unwrap_or(1))
     }
 }
 
@@ -88,19 +81,19 @@ impl Supervisor {
         hang
     }
 
-    /// Kills the process group led by `leader` if the run hangs or has exceeded `time_limit`, and returns the reason.
-    pub(crate) fn enforce(&mut self, place: &Place, leader: ProcessId, time_limit: Duration) -> Option<End> {
+    /// Kills `job` if the run hangs or has exceeded `time_limit`, and returns the reason.
+    pub(crate) fn enforce(&mut self, place: &Place, job: &Job, time_limit: Duration) -> Option<End> {
         let hang = self.poll(place).and(self.stall).map(|stall| (StopReason::Hang, End::Hung(stall)));
         let is_late = self.begin.elapsed() >= time_limit;
         let (why, end) = hang.or(is_late.then_some((StopReason::TimeLimit, End::TookTooLong(time_limit))))?;
-        self.kill(place, leader, why);
+        self.kill(place, job, why);
         Some(end)
     }
 
-    /// Kills the process group led by `leader`, and records the reason in its traces.
-    pub(crate) fn kill(&mut self, place: &Place, leader: ProcessId, why: StopReason) {
+    /// Kills `job`, and records the reason in its traces.
+    pub(crate) fn kill(&mut self, place: &Place, job: &Job, why: StopReason) {
         let files = self.running(place);
-        os::kill_group(leader);
+        job.kill();
         self.record(&files, why);
     }
 

@@ -4,12 +4,11 @@
 //! Ctrl-Z reach it and us alike, and the shell sees one job. What a process sends to us alone, we hand on. If we are
 //! killed, so is the command. What the command leaves behind becomes our child (on Linux); if we were told to end, so are these.
 
-use std::fs;
 use std::io;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use crate::cli::os::{self, Caught, ProcessId, Signals};
+use crate::cli::os::{self, Caught, Job, ProcessId, Signals};
 
 /// What we fetch instead of obeying.
 pub(super) const FETCHED: &[i32] =
@@ -20,7 +19,7 @@ const GRACE: Duration = Duration::from_secs(2);
 
 /// The command that runs.
 pub(super) struct Family {
-    command: ProcessId,
+    pub(super) job: Job,
     /// The signal by which somebody wanted us to end.
     told: Option<i32>,
     /// Ctrl-C, which ends the command or not.
@@ -42,16 +41,8 @@ impl Family {
     ///
     /// # Errors
     /// If it cannot be executed.
-    pub(super) fn start(mut command: Command, signals: &Signals) -> io::Result<Family> {
-        os::adopt_orphans();
-        os::prepare(&mut command, signals);
-        let command = command.spawn()?.id() as ProcessId;
-        Ok(Family { command, told: None, interrupted: false })
-    }
-
-    /// The command's process id.
-    pub(super) fn id(&self) -> ProcessId {
-        self.command
+    pub(super) fn start(command: Command, signals: &Signals) -> io::Result<Family> {
+        Ok(Family { job: Job::foreground(command, signals)?, told: None, interrupted: false })
     }
 
     /// Does what a signal asks for, other than a report; says whether the command has ended.
@@ -66,7 +57,7 @@ impl Family {
                 }
                 // What the terminal sends, all in its foreground have got already.
                 if caught.by_process {
-                    os::send(self.command, signal);
+                    self.job.send(self.job.id(), signal);
                 }
             }
         }
@@ -74,29 +65,26 @@ impl Family {
     }
 
     fn bury(&self) -> Option<Ended> {
-        let mut ended = None;
-        while let Some((id, status)) = os::reap_child() {
-            if id == self.command {
-                ended = Some(status);
-            }
-        }
-        let status = ended?;
+        // Windows has 32-bit statuses, and truncating one could turn a failure into 0.
+        let status = u8::try_from(self.job.reap()?).unwrap_or(u8::MAX);
         let by_ctrl_c = self.interrupted && i32::from(status) == 128 + os::SIGINT;
         if let Some(signal) = self.told.or(by_ctrl_c.then_some(os::SIGINT)) {
-            end_others(signal);
+            end_others(&self.job, signal);
         }
         let by_request = by_ctrl_c || self.told.is_some() && status > 128;
-        Some(Ended { status, by_request, left: others() })
+        let mut left = self.job.survivors();
+        left.sort_unstable();
+        Some(Ended { status, by_request, left })
     }
 }
 
 /// Ends all that the command left behind: first by `signal`, then by force.
-fn end_others(signal: i32) {
+fn end_others(job: &Job, signal: i32) {
     let begin = Instant::now();
     let mut sent = Vec::new();
     loop {
-        while os::reap_child().is_some() {}
-        let others = others();
+        job.reap();
+        let others = job.survivors();
         let elapsed = begin.elapsed();
         // Whoever is stuck within the kernel cannot be killed, and shall not hold us up.
         if others.is_empty() || elapsed > 2 * GRACE {
@@ -104,39 +92,13 @@ fn end_others(signal: i32) {
         }
         for other in others {
             if elapsed > GRACE {
-                os::send(other, os::SIGKILL);
+                job.send(other, os::SIGKILL);
             } else if !sent.contains(&other) {
                 // Those below it become our children when it ends.
-                os::send(other, signal);
+                job.send(other, signal);
                 sent.push(other);
             }
         }
         std::thread::sleep(Duration::from_millis(10));
     }
-}
-
-/// Our children: what the command left behind, since it is buried itself.
-fn others() -> Vec<ProcessId> {
-    let own = std::process::id();
-    let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<ProcessId>().ok());
-    let mut children: Vec<_> = ids.filter(|id| parent(*id) == Some(own)).collect();
-    children.sort_unstable();
-    children
-}
-
-/// Whether a process was started by us, or by one that was.
-pub(super) fn is_below_us(process: ProcessId) -> bool {
-    let own = std::process::id();
-    let above = std::iter::successors(parent(process), |id| parent(ProcessId::try_from(*id).ok()?));
-    above.take_while(|id| *id > 1).any(|id| id == own)
-}
-
-/// The parent of a process that has not ended.
-fn parent(id: ProcessId) -> Option<u32> {
-    let stat = fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
-    // `id (name) state parent ...`, and the name may contain anything.
-    let mut fields = stat.rsplit_once(") ")?.1.split(' ');
-    let state = fields.next()?;
-    if state == "Z" { None } else { fields.next()?.parse().ok() }
 }

@@ -8,9 +8,8 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use super::children::is_below_us;
 use crate::cli::live;
-use crate::cli::os::{self, ProcessId, Signals};
+use crate::cli::os::{self, Job, ProcessId, Signals};
 
 /// Names the process whose debuggers a program that records lets near it, where the system asks for that (Linux with Yama).
 pub(super) const DEBUGGER_VARIABLE: &str = "PEERSCOPE_DEBUGGER";
@@ -20,10 +19,10 @@ const DEBUGGERS: &[(&str, &[&str])] =
     &[("gdb", &["-nx", "-q", "-batch", "-ex", "thread apply all backtrace", "-p"]), ("eu-stack", &["-i", "-p"])];
 
 /// Writes the stacks of all processes that record into `files` to stderr.
-pub(super) fn tell(files: &[PathBuf], signals: &Signals) {
+pub(super) fn tell(files: &[PathBuf], job: &Job, signals: &Signals) {
     for process in live::processes(files) {
         // In a container of its own it counts its processes from 1, and here the number is somebody else's.
-        if !is_below_us(process) {
+        if !job.contains(process) {
             super::say(&format!(
                 "no stacks for process {process}: no child process has that ID; is it in a container?"
             ));

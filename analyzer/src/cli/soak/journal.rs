@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
-use std::io::{self, Write};
+use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::causes::Cause;
-use crate::cli::Failure;
+use crate::cli::{Failure, os};
 
 /// Not `.jsonl`, which would be read as a trace.
 pub(super) const JOURNAL: &str = "journal.ndjson";
@@ -56,8 +56,9 @@ impl Journal {
     pub(super) fn open(folder: &Path, command: &[String], resume: bool) -> Result<(Journal, Records), Failure> {
         let path = folder.join(JOURNAL);
         let refuse = |why: &str| Err(Failure::Input(format!("{} {why}, or choose another -o", folder.display())));
-        let file = File::options().append(true).create(true).open(&path).map_err(unusable(&path))?;
-        if let Err(TryLockError::WouldBlock) = file.try_lock() {
+        // Windows cannot truncate a file that is opened for appending.
+        let mut file = File::options().write(true).create(true).truncate(false).open(&path).map_err(unusable(&path))?;
+        if let Err(TryLockError::WouldBlock) = os::try_lock(&file) {
             return refuse("is in use by another soak; wait for it");
         }
         let (earlier, records, length) = parse(&path)?;
@@ -68,6 +69,7 @@ impl Journal {
             return refuse(&format!("holds a soak of `{}`; repeat that command", earlier.join(" ")));
         }
         file.set_len(if records.is_empty() { 0 } else { length }).map_err(unusable(&path))?;
+        file.seek(SeekFrom::End(0)).map_err(unusable(&path))?;
         let journal = Journal { file, path };
         if records.is_empty() {
             journal.append(&Header { command: command.to_vec() })?;

@@ -1,17 +1,16 @@
 //! The runs: several at once, each with its trace and its output in a folder of its own, ended if it hangs, and judged.
 //!
 //! One thread for each run that goes on at the same time starts a process, waits for it and judges its trace. Another one watches
-//! them all, and ends those that stand still. So that all of a run's processes can be ended, each is a process group.
+//! them all, and ends those that stand still. So that all of a run's processes can be ended, each is a [`Job`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -26,7 +25,7 @@ use crate::cli::launch::captured::{OUTPUT, Tail};
 use crate::cli::launch::go::{self, Overlay, races};
 use crate::cli::launch::place::{self, Place};
 use crate::cli::launch::supervisor::{End, Supervisor};
-use crate::cli::os::{self, ProcessId, Signals};
+use crate::cli::os::{self, Job, Signals};
 use crate::cli::{Failure, analysis, input, progress};
 
 /// How many passing runs are kept for `diff` by default.
@@ -54,7 +53,7 @@ pub(super) struct Plan {
 
 /// A run that goes on.
 struct Running {
-    process: ProcessId,
+    job: Arc<Job>,
     place: Place,
     supervisor: Supervisor,
     /// Why we have ended it.
@@ -115,6 +114,8 @@ pub(super) fn all(plan: &Plan) -> Result<Summary, Failure> {
     let is_complete = result.is_ok() && !summary.is_interrupted;
     let is_clean = summary.records.values().all(|record| record.cause.is_none() && !record.unchecked);
     if summary.records.is_empty() || is_complete && is_clean && !is_wanted {
+        // On Windows, an open file can keep its directory from being removed.
+        drop(soak.journal);
         layout::clean(&plan.folder, &summary.records);
     }
     result.map(|()| summary)
@@ -175,26 +176,21 @@ impl Soak<'_> {
         if let Some(overlay) = &plan.overlay {
             overlay.apply(&mut command, &place);
         }
-        os::prepare(&mut command, signals);
-        command.process_group(0);
-        let mut child = match command.spawn() {
-            Ok(child) => child,
+        let job = match Job::background(command, signals) {
+            Ok(job) => Arc::new(job),
             Err(error) => {
                 let _ = fs::remove_dir_all(&folder);
                 return Err(Failure::Input(format!("{}: {error}", Path::new(&plan.program).display())));
             }
         };
-        let process = child.id() as ProcessId;
-        let running = Running { process, place, supervisor: Supervisor::new(Some(plan.stall)), ended: None };
+        let running = Running { job: job.clone(), place, supervisor: Supervisor::new(Some(plan.stall)), ended: None };
         lock(&self.running).insert(number, running);
-        // As long as it is not buried, its number can be nobody else's, and it can be ended safely.
-        os::wait_for_end(&child);
+        job.wait();
+        // The watcher must not kill a finished job, whose ID may be reused.
         let running = lock(&self.running).remove(&number);
-        // Whatever it has started does not outlive it.
-        os::kill_group(process);
-        let status = child.wait().map_err(unusable)?;
+        let status = job.finish().map_err(unusable)?;
         let Some(running) = running else { return Ok(()) };
-        let end = running.ended.unwrap_or_else(|| End::of(status));
+        let end = running.ended.unwrap_or(End::Status(status));
         if end == End::Interrupted {
             let has_traces = layout::has_unchecked(&folder, &[]);
             let done = if has_traces { layout::set_aside(&plan.folder, number) } else { fs::remove_dir_all(&folder) };
@@ -235,7 +231,8 @@ impl Soak<'_> {
         let (files, races) = (layout::traces(place.path()), races::convert(place, root)?);
         let recorded = !files.is_empty() || !races.is_empty();
         // A record must stay valid when its run is moved to another directory or machine.
-        let relative = |error: read::Error| error.to_string().replacen(&format!("{}/", place.path().display()), "", 1);
+        let relative =
+            |error: read::Error| error.to_string().replacen(&*place.path().join("").to_string_lossy(), "", 1);
         let report = recorded.then(|| self.check(&files, &races).map_err(relative));
         let (cause, title) = causes::of(end, report, &self.plan.settings.options).unzip();
         Ok(Record {
@@ -275,10 +272,10 @@ impl Soak<'_> {
         let is_over = lock(&self.summary).is_interrupted;
         for running in lock(&self.running).values_mut().filter(|running| running.ended.is_none()) {
             running.ended = if is_over {
-                os::kill_group(running.process);
+                running.job.kill();
                 Some(End::Interrupted)
             } else {
-                running.supervisor.enforce(&running.place, running.process, self.plan.time_limit)
+                running.supervisor.enforce(&running.place, &running.job, self.plan.time_limit)
             };
         }
     }

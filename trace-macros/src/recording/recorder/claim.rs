@@ -4,10 +4,12 @@ use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
+use peerscope_format::header::RUN;
 use peerscope_format::value::Value;
 use peerscope_format::wire::{FILE_HEAD, FileHead, Image};
 
 use super::os;
+use super::settings::RUN_VARIABLE;
 
 /// Under which key a trace says when its process began, as the system counts that: together with its id and the machine's boot it
 /// names the process for good.
@@ -27,7 +29,8 @@ pub(super) struct Claimed {
 /// somebody would miss it; then ours gets the process id into its name, and a number if that is taken as well. Missed would be
 /// - one that another process records into at this moment: that process has it mapped, and cutting it short would cost both;
 /// - `of_parent`, an absolute path: that of the process from which this one was forked;
-/// - one of this very process, which has become another program since (`exec`).
+/// - one of this very process, which has become another program since (`exec`);
+/// - one of an earlier process of this run with the same ID, which Windows reuses quickly.
 pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::Result<Claimed> {
     let (mut path, mut names) = (path.to_owned(), 0);
     let names_from = path.clone();
@@ -37,8 +40,8 @@ pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::
         }
         match os::create_private(&path, shared) {
             Ok(lock) => {
-                lock.lock()?;
-                let file = os::open_again(&lock, &path);
+                os::lock(&lock)?;
+                let file = File::options().read(true).write(true).open(&path);
                 // Until it was locked, a process that began at the same moment could take it for an old one.
                 if os::is_at(&lock, &path)
                     && let Ok(file) = file
@@ -52,7 +55,7 @@ pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::
                     Ok(other) if other.try_lock().is_err() => path = other_name(&names_from, &mut names),
                     // Removed under its lock, so that no two processes remove, and no new one is taken for it.
                     Ok(other) if os::is_at(&other, &path) => match Found::in_file(&other)? {
-                        Found::OfThisProcess => path = other_name(&names_from, &mut names),
+                        Found::OfThisRun => path = other_name(&names_from, &mut names),
                         Found::Old => std::fs::remove_file(&path)?,
                         Found::NoTrace => {
                             return Err(io::Error::other("refusing to overwrite a file that is not a trace"));
@@ -77,8 +80,8 @@ enum Found {
     NoTrace,
     /// A trace whose process is over, or nothing at all.
     Old,
-    /// What this process recorded before it became another program.
-    OfThisProcess,
+    /// A trace of this process before `exec`, or of a process of this run that had the same ID.
+    OfThisRun,
 }
 
 impl Found {
@@ -93,12 +96,16 @@ impl Found {
             head.header.pid == pid && boot.is_some() && head.header.boot == boot
         });
         // Ids of processes are given again, in a container even the same one each time.
-        let start = os::process_start().filter(|_| is_ours).map(Value::U64);
+        let start = os::process_start().map(Value::U64);
+        let run = std::env::var(RUN_VARIABLE).ok().map(Value::Text);
         file.seek(SeekFrom::Start(0))?;
-        let is_same = start.is_some_and(|start| {
-            Image::read_slots(&mut file).is_ok_and(|(image, _)| image.header.meta(PROCESS_START) == Some(&start))
-        });
-        Ok(if is_same { Found::OfThisProcess } else { Found::Old })
+        let is_same = is_ours
+            && Image::read_slots(&mut file).is_ok_and(|(image, _)| {
+                [(PROCESS_START, start), (RUN, run)]
+                    .iter()
+                    .any(|(key, own)| own.is_some() && image.header.meta(key) == own.as_ref())
+            });
+        Ok(if is_same { Found::OfThisRun } else { Found::Old })
     }
 }
 

@@ -21,7 +21,7 @@ use crate::recording::arg::source_line;
 /// The writer of definitions.
 #[derive(Default)]
 pub(crate) struct Definitions {
-    tables: Mutex<Tables>,
+    pub(super) tables: Mutex<Tables>,
     lines: Lines,
 }
 

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering, fence};
+use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, AtomicU64, Ordering, fence};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -22,17 +22,18 @@ pub(crate) const CHUNK_SIZE: usize = 32 << 10;
 const TRY_AGAIN: u64 = 4096;
 
 /// The file of a recorder. Its mappings live as long as the process: a thread may write until the very end.
+#[cfg_attr(not(unix), expect(dead_code, reason = "only a forked child reads some fields"))]
 pub(crate) struct TraceFile {
     path: Mutex<PathBuf>,
     /// Everybody may read it.
     shared: bool,
     /// What its head said when it began.
     begin: FileHead,
-    /// Where that is mapped: for the life of the process, and of children that it forks.
-    head: *mut u8,
+    /// Where that is mapped: for the life of the process. A forked child points it at its own file.
+    head: AtomicPtr<u8>,
     file: File,
     lock: File,
-    growing: Mutex<Growing>,
+    pub(super) growing: Mutex<Growing>,
     /// No chunk is to be had any more: whoever asks need not wait for the lock to learn it.
     full: AtomicBool,
     /// The trace is complete: what threads still do while the process ends is none of it, and so no loss.
@@ -69,7 +70,7 @@ impl TraceFile {
             path: Mutex::new(path),
             shared,
             begin: head.clone(),
-            head: std::ptr::null_mut(),
+            head: AtomicPtr::default(),
             file,
             lock,
             growing: Mutex::new(Growing::new(size_limit, ring)),
@@ -79,7 +80,7 @@ impl TraceFile {
             closed_until: AtomicU64::new(0),
         };
         let growing = trace.growing.get_mut().unwrap_or_else(PoisonError::into_inner);
-        trace.head = growing.begin(&trace.file, head)?;
+        trace.head = growing.begin(&trace.file, head)?.into();
         Ok(trace)
     }
 
@@ -105,8 +106,7 @@ impl TraceFile {
         growing.forget();
         let mut head = self.begin.clone();
         head.header.pid = Some(u64::from(std::process::id()));
-        growing.begin(&self.file, &head)?;
-        os::map_over(self.head, FILE_HEAD, &self.file, 0)?;
+        self.head.store(growing.begin(&self.file, &head)?, Ordering::Release);
         *self.path.lock().unwrap_or_else(PoisonError::into_inner) = path;
         self.headless.store(0, Ordering::Relaxed);
         self.complete.store(false, Ordering::Relaxed);
@@ -115,6 +115,9 @@ impl TraceFile {
     }
 
     /// In a forked child: what leads to `old`, a chunk of the parent's file, leads to `new` from now on.
+    ///
+    /// Chunks are not page-aligned everywhere, so this also replaces the edges of both neighbors. Definitions must have been copied
+    /// already, and adjacent chunks must be replaced by adjacent chunks.
     #[cfg(unix)]
     pub(super) fn put_over(&self, old: &Chunk, new: &Chunk) -> io::Result<()> {
         let number = new.u32_at(chunk_offset::NUMBER).load(Ordering::Relaxed);
@@ -185,7 +188,7 @@ impl TraceFile {
         }
         if !is_ours() {
             // What is lost is counted where it does no harm.
-            holes::cover_head(self.head);
+            holes::cover_head(self.head.load(Ordering::Acquire));
         }
         if !std::mem::replace(&mut growing.is_cut, true) {
             let path = self.path.lock().unwrap_or_else(PoisonError::into_inner);
@@ -275,13 +278,13 @@ impl TraceFile {
     fn u32_at(&self, offset: usize) -> &AtomicU32 {
         debug_assert!(offset.is_multiple_of(4) && offset + 4 <= FILE_HEAD);
         // SAFETY: the head is mapped for the life of the process; the offset is a multiple of 4 within it.
-        unsafe { AtomicU32::from_ptr(self.head.add(offset).cast()) }
+        unsafe { AtomicU32::from_ptr(self.head.load(Ordering::Acquire).add(offset).cast()) }
     }
 
     fn u64_at(&self, offset: usize) -> &AtomicU64 {
         debug_assert!(offset.is_multiple_of(8) && offset + 8 <= FILE_HEAD);
         // SAFETY: as above, with a multiple of 8.
-        unsafe { AtomicU64::from_ptr(self.head.add(offset).cast()) }
+        unsafe { AtomicU64::from_ptr(self.head.load(Ordering::Acquire).add(offset).cast()) }
     }
 
     /// There may be room again.

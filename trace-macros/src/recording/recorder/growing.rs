@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::io;
 
-use memmap2::{MmapOptions, MmapRaw};
 use peerscope_format::wire::{FILE_HEAD, FileHead, HEAD_CRC_OFFSET};
 
 use super::file::{CHUNK_SIZE, Chunk};
@@ -16,7 +15,8 @@ const LAST_STRETCH: u32 = 2048;
 
 /// What is known of a file that grows, under its lock.
 pub(super) struct Growing {
-    stretches: Vec<MmapRaw>,
+    /// How many stretches are mapped.
+    stretches: u32,
     /// Where the next chunk goes, and how many are left in the last stretch.
     next: *mut u8,
     left: u32,
@@ -90,8 +90,7 @@ impl Growing {
     pub(super) fn new(size_limit: u64, ring: Option<u64>) -> Self {
         let limit = u32::try_from(size_limit.saturating_sub(FILE_HEAD as u64) / CHUNK_SIZE as u64).unwrap_or(u32::MAX);
         Growing {
-            // So that growing later does not allocate.
-            stretches: Vec::with_capacity(Growing::most_stretches(limit)),
+            stretches: 0,
             next: std::ptr::null_mut(),
             left: 0,
             used: 0,
@@ -121,8 +120,7 @@ impl Growing {
     /// Makes the first stretch, and writes `head` at its begin, which is returned.
     pub(super) fn begin(&mut self, file: &File, head: &FileHead) -> io::Result<*mut u8> {
         holes::begin(Self::most_stretches(self.limit));
-        self.grow(file)?;
-        let (start, head) = (self.stretches[0].as_mut_ptr(), head.encode());
+        let (start, head) = (self.grow(file)?, head.encode());
         // SAFETY: the first stretch is longer than the head, nobody else knows it yet, and bytes do not overlap.
         unsafe { std::ptr::copy_nonoverlapping(head.as_ptr(), start, FILE_HEAD) };
         let crc = &head[HEAD_CRC_OFFSET..];
@@ -133,7 +131,7 @@ impl Growing {
     /// All that it says is of a file that is another process's.
     #[cfg(unix)]
     pub(super) fn forget(&mut self) {
-        self.stretches.drain(..).for_each(std::mem::forget);
+        self.stretches = 0;
         self.spare.clear();
         if let Some(ring) = &mut self.ring {
             ring.closed.clear();
@@ -167,9 +165,10 @@ impl Growing {
         Ok(Some(place))
     }
 
-    fn grow(&mut self, file: &File) -> io::Result<()> {
-        let chunks = (FIRST_STRETCH << self.stretches.len().min(16)).min(LAST_STRETCH).min(self.limit - self.used);
-        let head = if self.stretches.is_empty() { FILE_HEAD } else { 0 };
+    /// Adds a stretch and returns its start.
+    fn grow(&mut self, file: &File) -> io::Result<*mut u8> {
+        let chunks = (FIRST_STRETCH << self.stretches.min(16)).min(LAST_STRETCH).min(self.limit - self.used);
+        let head = if self.stretches == 0 { FILE_HEAD } else { 0 };
         let len = head + chunks as usize * CHUNK_SIZE;
         let offset = match self.used {
             0 => 0,
@@ -180,13 +179,13 @@ impl Growing {
             return Err(io::ErrorKind::FileTooLarge.into());
         }
         os::reserve(file, offset, offset + len as u64)?;
-        let stretch = MmapOptions::new().offset(offset).len(len).map_raw(file)?;
-        holes::cover(stretch.as_mut_ptr(), len);
-        self.next = stretch.as_mut_ptr().wrapping_add(head);
+        let stretch = os::map(file, offset, len)?;
+        holes::cover(stretch, len);
+        self.next = stretch.wrapping_add(head);
         self.left = chunks;
         self.len = offset + len as u64;
-        self.stretches.push(stretch);
-        Ok(())
+        self.stretches += 1;
+        Ok(stretch)
     }
 }
 

@@ -1,6 +1,8 @@
 //! All that is particular to an operating system or processor; every function has a correct path everywhere. (Signals have a file
 //! of their own: `holes.rs`.)
 
+mod machine;
+
 use std::fmt;
 use std::fs::File;
 use std::io;
@@ -9,6 +11,12 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant, SystemTime};
 
 use peerscope_format::wire::Tick;
+
+pub(crate) use self::machine::{boot, host, monotonic_ns};
+
+/// Mappings start and end at multiples of this in the file, so that a forked child can replace parts of them. It is the page size of
+/// Apple silicon. Windows has no fork, and cannot map beyond the end of a file.
+const MAPPING_UNIT: usize = if cfg!(unix) { 16 << 10 } else { 4 << 10 };
 
 /// The clock of a trace: cheap ticks, and nanoseconds since its start for calibration.
 #[derive(Debug)]
@@ -56,19 +64,6 @@ impl RecorderClock {
         let (_, ticks, ns) = [read(), read(), read()].into_iter().min().unwrap_or_default();
         if self.tick == Tick::Nanosecond { (ns, ns) } else { (ticks, ns) }
     }
-}
-
-/// The machine's monotonic clock, in ns: what other processes of this boot can compare.
-pub(crate) fn monotonic_ns() -> Option<u64> {
-    #[cfg(unix)]
-    {
-        let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-        // SAFETY: the pointer leads to a valid `timespec` for the time of the call.
-        let failed = unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &raw mut now) };
-        (failed == 0).then_some(now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64)
-    }
-    #[cfg(not(unix))]
-    None
 }
 
 /// The processor's counter of constant rate.
@@ -247,7 +242,12 @@ pub(crate) fn process_start() -> Option<u64> {
 
 /// Whether the process has no more than so many threads; no where the system does not say it, as Linux does.
 pub(crate) fn has_threads_at_most(most: usize) -> bool {
-    std::fs::read_dir("/proc/self/task").is_ok_and(|threads| threads.count() <= most)
+    threads().is_some_and(|threads| threads.count() <= most)
+}
+
+/// The directories of this process's threads, on Linux. Wine also exposes them, but with unrelated IDs.
+pub(crate) fn threads() -> Option<std::fs::ReadDir> {
+    if cfg!(target_os = "linux") { std::fs::read_dir("/proc/self/task").ok() } else { None }
 }
 
 /// Creates a file that only its owner can read, or everybody if `shared`; an existing one is replaced, never written into.
@@ -264,10 +264,21 @@ pub(crate) fn create_private(path: &Path, shared: bool) -> io::Result<File> {
     options.open(path)
 }
 
-/// Opens the file that was created at `path` another time, for reading and writing.
-pub(crate) fn open_again(file: &File, path: &Path) -> io::Result<File> {
-    // Elsewhere, a lock shuts out all but the one who has it.
-    if cfg!(unix) { File::options().read(true).write(true).open(path) } else { file.try_clone() }
+/// Marks `file` as being recorded until it is closed. Readers test for that with a shared lock on the whole file.
+pub(crate) fn lock(file: &File) -> io::Result<()> {
+    #[cfg(windows)]
+    {
+        use std::os::windows::io::AsRawHandle;
+        use windows_sys::Win32::Storage::FileSystem::{LOCKFILE_EXCLUSIVE_LOCK, LockFileEx};
+        // Locked bytes cannot be read through other handles, so the lock covers one byte far beyond the contents.
+        let mut position = windows_sys::Win32::System::IO::OVERLAPPED::default();
+        position.Anonymous.Anonymous.OffsetHigh = 1 << 30;
+        // SAFETY: the handle is open and synchronous, so `position` is not used after the call.
+        let locked = unsafe { LockFileEx(file.as_raw_handle(), LOCKFILE_EXCLUSIVE_LOCK, 0, 1, 0, &raw mut position) };
+        if locked == 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
+    }
+    #[cfg(not(windows))]
+    file.lock()
 }
 
 /// Whether `file` is the one that `path` names now.
@@ -283,20 +294,6 @@ pub(crate) fn is_at(file: &File, path: &Path) -> bool {
         let _ = file;
         path.exists()
     }
-}
-
-/// The machine's name.
-pub(crate) fn host() -> Option<String> {
-    read_line("/proc/sys/kernel/hostname").or_else(|| std::env::var("HOSTNAME").ok())
-}
-
-/// The id of the machine's boot: two traces of one boot share a clock.
-pub(crate) fn boot() -> Option<String> {
-    read_line("/proc/sys/kernel/random/boot_id")
-}
-
-fn read_line(path: &str) -> Option<String> {
-    std::fs::read_to_string(path).ok().map(|text| text.trim().to_owned())
 }
 
 /// Calls `hook` with the exit status, where it is known, when the process ends by itself.
@@ -328,7 +325,7 @@ pub(crate) fn at_exit(hook: fn(Option<i32>)) {
         // SAFETY: `run` is a function for the whole life of the process and takes no argument.
         unsafe { on_exit(run, std::ptr::null_mut()) };
     }
-    #[cfg(all(unix, not(all(target_os = "linux", target_env = "gnu"))))]
+    #[cfg(all(any(unix, windows), not(all(target_os = "linux", target_env = "gnu"))))]
     {
         extern "C" fn run() {
             if let Some(hook) = HOOK.get() {
@@ -342,21 +339,17 @@ pub(crate) fn at_exit(hook: fn(Option<i32>)) {
 
 /// Calls `before` whenever this process forks, then `in_parent` and, before anything else runs there, `in_child`. (A child by a
 /// bare system call goes unseen.)
+#[cfg(unix)]
 pub(crate) fn around_forks(before: extern "C" fn(), in_parent: extern "C" fn(), in_child: extern "C" fn()) {
-    #[cfg(unix)]
-    {
-        unsafe extern "C" {
-            fn pthread_atfork(
-                prepare: Option<extern "C" fn()>,
-                parent: Option<extern "C" fn()>,
-                child: Option<extern "C" fn()>,
-            ) -> libc::c_int;
-        }
-        // SAFETY: these are functions for the whole life of the process. Failure means no memory for the list.
-        unsafe { pthread_atfork(Some(before), Some(in_parent), Some(in_child)) };
+    unsafe extern "C" {
+        fn pthread_atfork(
+            prepare: Option<extern "C" fn()>,
+            parent: Option<extern "C" fn()>,
+            child: Option<extern "C" fn()>,
+        ) -> libc::c_int;
     }
-    #[cfg(not(unix))]
-    let _ = (before, in_parent, in_child);
+    // SAFETY: these are functions for the whole life of the process. Failure means no memory for the list.
+    unsafe { pthread_atfork(Some(before), Some(in_parent), Some(in_child)) };
 }
 
 /// Has the system empty `page` in every child that is forked, where it can: whoever looks there notices.
@@ -398,10 +391,26 @@ pub(crate) fn replace(old: &File, new: &File) -> io::Result<()> {
     if failed { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 
-/// Maps `len` bytes of `file` at an address where something of ours is mapped already, and takes its place.
+/// Widens a range of the file to whole mapping units. Returns the number of bytes added before it, and the new length.
+fn widen(offset: u64, len: usize) -> (usize, usize) {
+    let before = offset as usize % MAPPING_UNIT;
+    (before, (before + len).next_multiple_of(MAPPING_UNIT))
+}
+
+/// Maps a range of `file` for the life of the process.
+pub(crate) fn map(file: &File, offset: u64, len: usize) -> io::Result<*mut u8> {
+    let (before, len) = widen(offset, len);
+    let mapping = memmap2::MmapOptions::new().offset(offset - before as u64).len(len).map_raw(file)?;
+    Ok(std::mem::ManuallyDrop::new(mapping).as_mut_ptr().wrapping_add(before))
+}
+
+/// Replaces a range from [`map`] with a range of `file` at the same position within a mapping unit. The rest of the first and
+/// last unit is replaced too.
 #[cfg(unix)]
 pub(crate) fn map_over(start: *mut u8, len: usize, file: &File, offset: u64) -> io::Result<()> {
     use std::os::fd::AsRawFd;
+    let (before, len) = widen(offset, len);
+    let (start, offset) = (start.wrapping_sub(before), offset - before as u64);
     let (access, sort) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_FIXED);
     // SAFETY: the range is mapped shared already, and used as bytes that anybody may change at any time.
     let mapped = unsafe { libc::mmap(start.cast(), len, access, sort, file.as_raw_fd(), offset as libc::off_t) };

@@ -51,6 +51,7 @@ pub(crate) fn own(owner: &AtomicU64, task: u64) {
 }
 
 /// What a pin of this process keeps: `take` loads its parts as atomics (*relaxed*). `None` if it is empty, or changes meanwhile.
+#[cfg_attr(not(unix), allow(dead_code))]
 #[inline]
 pub(crate) fn look<T>(state: &AtomicU64, take: impl FnOnce(u64) -> T) -> Option<T> {
     let before = state.load(Ordering::Acquire);

@@ -24,7 +24,9 @@ use peerscope_format::wire::slot::{
 
 #[cfg(unix)]
 use self::at_fork::Remembered;
-pub(super) use self::objects::{Objects, Pinned};
+pub(super) use self::objects::Objects;
+#[cfg(unix)]
+pub(super) use self::objects::Pinned;
 pub(super) use self::spare::keep as keep_slot;
 use super::file::Chunk;
 use super::{Packed, Recorder, busy, protocol, started};
@@ -341,7 +343,7 @@ impl Slot {
 
 /// All slots that have been handed out, but for those that are in use.
 #[derive(Default)]
-pub(super) struct Slots(Mutex<Returned>);
+pub(super) struct Slots(pub(super) Mutex<Returned>);
 
 #[derive(Default)]
 pub(super) struct Returned {

@@ -342,6 +342,7 @@ impl Pool {
     }
 
     /// The chunks are gone, or closed; what remains are the slots that were left with them.
+    #[cfg(unix)]
     pub(super) fn forget(&mut self) -> Vec<Slot> {
         self.0.drain(..).filter_map(|continued| continued.slot).collect()
     }

@@ -68,6 +68,10 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let Operations { mut objects, unreadable } = Operations::new(facts.trace());
     outcome.gaps.extend(unreadable.into_iter().map(Gap::everywhere));
     let time = RealTime::new(facts.trace());
+    if time.splits_a_machine() {
+        let why = "client processes on one machine recorded no common clock, so only messages order their operations";
+        outcome.gaps.push(Gap::everywhere(why).advise("on Linux, mount /proc; or run the clients in one process"));
+    }
     let mut steps = thresholds.value(&STEPS);
     let bytes = usize::try_from(thresholds.value(&MEMORY)).unwrap_or(usize::MAX).saturating_mul(1 << 20);
     let (mut unknown, mut before, mut held_before) = (Vec::new(), Vec::new(), None);

@@ -70,7 +70,7 @@ impl Threads {
     /// Fills in `census` and returns the number of threads. Threads are read one by one, so one counts as parked only if it has not
     /// run since the previous count.
     pub(super) fn count(&mut self, census: &mut Census) -> u32 {
-        let Ok(threads) = fs::read_dir("/proc/self/task") else { return 0 };
+        let Some(threads) = crate::recording::recorder::os::threads() else { return 0 };
         let before = std::mem::take(&mut self.0);
         let (mut count, mut running, mut has_states) = (0, 0, false);
         for entry in threads.flatten() {

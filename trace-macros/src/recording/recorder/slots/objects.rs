@@ -16,7 +16,7 @@ use crate::recording::recorder::{Recorder, protocol};
 
 /// The objects of a trace that keeps its latest events only.
 pub(in crate::recording::recorder) struct Objects {
-    pinned: Mutex<Pinned>,
+    pub(in crate::recording::recorder) pinned: Mutex<Pinned>,
     /// Bytes that objects may still take of which nobody knows when they are gone.
     left: AtomicU64,
 }

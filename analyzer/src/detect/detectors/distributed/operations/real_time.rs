@@ -1,6 +1,6 @@
 //! What came before what between the operations of clients: by the time of one clock; between clocks only as far as messages say.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use peerscope_format::vocabulary::Kind;
@@ -53,6 +53,15 @@ impl<'t> RealTime<'t> {
             time.hear();
         }
         time
+    }
+
+    /// Whether several files of one host have client operations but no boot ID, which would give them a common clock.
+    pub(crate) fn splits_a_machine(&self) -> bool {
+        let mut hosts = BTreeSet::new();
+        self.trace.sources().iter().zip(&self.clocks).any(|(source, clock)| {
+            let is_isolated = source.header.boot.is_none() && !self.moments[*clock].is_empty();
+            is_isolated && source.header.host.as_ref().is_some_and(|host| !hosts.insert(host))
+        })
     }
 
     /// The event with this id.

@@ -1,0 +1,221 @@
+//! Linux and macOS.
+//!
+//! Signals are blocked and then fetched one by one ([`Signals::wait`]), so nothing here runs in a signal handler. Signal masks and
+//! dispositions use `libc`, because `rustix` does not cover them.
+
+use std::fs::{self, File, TryLockError};
+use std::io;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use std::time::Duration;
+
+pub(crate) use libc::{SIGCHLD, SIGHUP, SIGINT, SIGKILL, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, pid_t as ProcessId};
+use rustix::process::{self, Pid, Signal, WaitId, WaitIdOptions, WaitOptions, WaitStatus};
+
+use super::Caught;
+
+/// Signals that this process no longer obeys, but fetches. Threads that are started later do as the main thread does.
+pub(crate) struct Signals {
+    set: libc::sigset_t,
+    /// What was blocked before, and is for those whom we start.
+    before: libc::sigset_t,
+}
+
+impl Signals {
+    /// Blocks `signals`. To be called before there are other threads: they would obey them.
+    pub(crate) fn block(signals: &[i32]) -> Signals {
+        // SAFETY: both sets are initialised by the calls that get them; a number that is no signal is refused.
+        unsafe {
+            let mut set = std::mem::zeroed::<libc::sigset_t>();
+            let mut before = std::mem::zeroed::<libc::sigset_t>();
+            libc::sigemptyset(&raw mut set);
+            for signal in signals {
+                libc::sigaddset(&raw mut set, *signal);
+            }
+            libc::pthread_sigmask(libc::SIG_BLOCK, &raw const set, &raw mut before);
+            if signals.contains(&SIGCHLD) {
+                // The signal is discarded if our parent ignored it, and on macOS also under `SIG_DFL`.
+                extern "C" fn keep_pending(_: libc::c_int) {}
+                libc::signal(SIGCHLD, keep_pending as *const () as libc::sighandler_t);
+            }
+            Signals { set, before }
+        }
+    }
+
+    /// Lets the signals take effect again.
+    pub(crate) fn restore(self) {
+        // SAFETY: the set was initialised by `block`.
+        unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, &raw const self.before, std::ptr::null_mut()) };
+    }
+
+    /// The next of them; `None` if none came within `timeout`.
+    #[cfg(target_os = "linux")]
+    pub(crate) fn wait(&self, timeout: Duration) -> Option<Caught> {
+        let timeout = libc::timespec {
+            tv_sec: timeout.as_secs().min(1 << 30) as libc::time_t,
+            tv_nsec: timeout.subsec_nanos().into(),
+        };
+        // SAFETY: the set was initialised by `block`, and all pointers lead to values that outlive the call.
+        unsafe {
+            let mut info = std::mem::zeroed::<libc::siginfo_t>();
+            let signal = libc::sigtimedwait(&raw const self.set, &raw mut info, &raw const timeout);
+            // What the terminal sends comes from the kernel.
+            (signal > 0).then_some(Caught { signal, by_process: info.si_code <= 0 })
+        }
+    }
+
+    /// The next of them; `None` if none came within `timeout`. Who sent it cannot be told here.
+    #[cfg(not(target_os = "linux"))]
+    pub(crate) fn wait(&self, timeout: Duration) -> Option<Caught> {
+        let begin = std::time::Instant::now();
+        loop {
+            // SAFETY: the sets are initialised, by `block` and by the call itself; `sigwait` takes only what is
+            // pending, so that it returns at once.
+            unsafe {
+                let mut pending = std::mem::zeroed::<libc::sigset_t>();
+                libc::sigpending(&raw mut pending);
+                if (1..32).any(|one| {
+                    libc::sigismember(&raw const pending, one) == 1 && libc::sigismember(&raw const self.set, one) == 1
+                }) {
+                    let mut signal = 0;
+                    libc::sigwait(&raw const self.set, &raw mut signal);
+                    return (signal > 0).then_some(Caught { signal, by_process: signal != SIGINT });
+                }
+            }
+            let left = timeout.checked_sub(begin.elapsed())?;
+            std::thread::sleep(left.min(Duration::from_millis(20)));
+        }
+    }
+}
+
+/// Makes `command` start with the signals as we got them, but SIGQUIT ignored, and end when this thread ends, however
+/// that comes about.
+pub(crate) fn prepare(command: &mut Command, signals: &Signals) {
+    let (before, own) = (signals.before, process::getpid());
+    let between_fork_and_exec = move || {
+        // SAFETY: these are system calls with valid arguments; they allocate nothing and take no lock.
+        unsafe {
+            libc::signal(SIGQUIT, libc::SIG_IGN);
+            libc::pthread_sigmask(libc::SIG_SETMASK, &raw const before, std::ptr::null_mut());
+        }
+        #[cfg(target_os = "linux")]
+        let _ = process::set_parent_process_death_signal(Some(Signal::KILL));
+        // The parent may have exited before the death signal was set.
+        if process::getppid() != Some(own) {
+            return Err(rustix::io::Errno::SRCH.into());
+        }
+        Ok(())
+    };
+    // SAFETY: the closure only makes system calls, which is allowed between fork and exec.
+    unsafe { command.pre_exec(between_fork_and_exec) };
+}
+
+/// A command and the processes that it starts. Statuses are as a shell reports them: 128 + N for signal N.
+pub(crate) struct Job(Pid);
+
+impl Job {
+    /// Starts `command` in its own process group, out of reach of the terminal's signals. End it with [`Job::finish`].
+    pub(crate) fn background(mut command: Command, signals: &Signals) -> io::Result<Job> {
+        prepare(&mut command, signals);
+        Ok(Job(Pid::from_child(&command.process_group(0).spawn()?)))
+    }
+
+    /// Starts `command` as our only child, in our process group. Call [`Job::reap`] after each `SIGCHLD`.
+    pub(crate) fn foreground(mut command: Command, signals: &Signals) -> io::Result<Job> {
+        // Orphans become our children. If the kernel does not support this, they go to init.
+        #[cfg(target_os = "linux")]
+        let _ = process::set_child_subreaper(Some(process::getpid()));
+        prepare(&mut command, signals);
+        Ok(Job(Pid::from_child(&command.spawn()?)))
+    }
+
+    /// The command's process ID.
+    pub(crate) fn id(&self) -> ProcessId {
+        self.0.as_raw_nonzero().get()
+    }
+
+    /// Waits until the command has exited. It is not reaped, so its ID cannot be reused yet.
+    pub(crate) fn wait(&self) {
+        let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        // `finish` reports any error.
+        let _ = rustix::io::retry_on_intr(|| process::waitid(WaitId::Pid(self.0), options));
+    }
+
+    /// Kills all processes of a background job. Must not be called after [`Job::finish`].
+    pub(crate) fn kill(&self) {
+        let _ = process::kill_process_group(self.0, Signal::KILL);
+    }
+
+    /// Kills what is left of a background job, and returns the command's status.
+    pub(crate) fn finish(&self) -> io::Result<i32> {
+        self.kill();
+        let exit = rustix::io::retry_on_intr(|| process::waitpid(Some(self.0), WaitOptions::empty()))?;
+        Ok(exit.map_or(1, |(_, status)| shell_status(status)))
+    }
+
+    /// Reaps the exited processes of a foreground job, and returns the command's status if it is among them.
+    pub(crate) fn reap(&self) -> Option<i32> {
+        let exits = std::iter::from_fn(|| process::wait(WaitOptions::NOHANG).ok()?);
+        exits.filter(|(id, _)| *id == self.0).last().map(|(_, status)| shell_status(status))
+    }
+
+    /// Signals the command or a survivor. It must not have been reaped, or its ID could belong to another process.
+    pub(crate) fn send(&self, member: ProcessId, signal: i32) {
+        if let Some((member, signal)) = Pid::from_raw(member).zip(Signal::from_named_raw(signal)) {
+            // It may have exited already.
+            let _ = process::kill_process(member, signal);
+        }
+    }
+
+    /// The processes that outlived the command of a foreground job. Unknown without `/proc`.
+    pub(crate) fn survivors(&self) -> Vec<ProcessId> {
+        let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
+        let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+        ids.filter(|id| parent(*id) == Some(std::process::id())).collect()
+    }
+
+    /// Whether a process belongs to this foreground job.
+    pub(crate) fn contains(&self, id: ProcessId) -> bool {
+        if !cfg!(target_os = "linux") {
+            return id > 0 && process::getpgid(Pid::from_raw(id)) == Ok(process::getpgrp());
+        }
+        let ancestors = std::iter::successors(parent(id), |id| parent(ProcessId::try_from(*id).ok()?));
+        ancestors.take_while(|id| *id > 1).any(|id| id == std::process::id())
+    }
+}
+
+fn shell_status(status: WaitStatus) -> i32 {
+    status.terminating_signal().map(|signal| 128 + signal).or(status.exit_status()).unwrap_or(1)
+}
+
+/// The parent of a process that has not ended.
+fn parent(id: ProcessId) -> Option<u32> {
+    let stat = fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
+    // `id (name) state parent ...`, and the name may contain anything.
+    let mut fields = stat.rsplit_once(") ")?.1.split(' ');
+    let state = fields.next()?;
+    if state == "Z" { None } else { fields.next()?.parse().ok() }
+}
+
+/// Marks `file` as in use until it is closed. Others can still read and write it.
+pub(crate) fn try_lock(file: &File) -> Result<(), TryLockError> {
+    file.try_lock()
+}
+
+/// The monotonic clock that recorders use for their start time, in ns.
+pub(crate) fn monotonic_ns() -> Option<u64> {
+    let clock = cfg_select! {
+        target_vendor = "apple" => libc::CLOCK_UPTIME_RAW,
+        _ => libc::CLOCK_MONOTONIC,
+    };
+    let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: `now` outlives the call.
+    let failed = unsafe { libc::clock_gettime(clock, &raw mut now) };
+    (failed == 0).then_some(now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64)
+}
+
+/// The columns and rows of `stream`, if it is a terminal.
+pub(crate) fn terminal_size(stream: impl std::os::fd::AsFd) -> Option<(usize, usize)> {
+    let size = rustix::termios::tcgetwinsize(stream).ok()?;
+    (size.ws_col > 0).then_some((size.ws_col.into(), size.ws_row.into()))
+}
