@@ -100,8 +100,8 @@ func encodeFileHead() []byte {
 	host, _ := os.Hostname()
 	fields := Fields{"tick", "ns", "clock", "monotonic", "one_writer", true, "host", host, "pid", os.Getpid(),
 		"start", time.Now().UTC().Format(time.RFC3339Nano)}
-	if boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil {
-		fields = append(fields, "boot", strings.TrimSpace(string(boot)))
+	if boot, err := bootID(); err == nil {
+		fields = append(fields, "boot", strings.TrimSpace(boot))
 	}
 	head := make([]byte, fileHead)
 	body := encoder{bytes: head[bodyOffset:censusOffset]}

@@ -1,0 +1,5 @@
+package rt
+
+import "syscall"
+
+func bootID() (string, error) { return syscall.Sysctl("kern.bootsessionuuid") }
