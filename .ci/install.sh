@@ -1,0 +1,45 @@
+# shellcheck shell=bash
+# Installs the tools that the scripts in this directory need. Source it.
+
+cache="${XDG_CACHE_HOME:-$HOME/.cache}/peerscope-ci"
+
+fail() {
+  echo ".ci/${0##*/}: $*" >&2
+  exit 1
+}
+
+# apt_install CHECK PACKAGE...: installs Debian packages, unless the function CHECK succeeds.
+apt_install() {
+  local check=$1 apt=(env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300)
+  shift
+  "$check" >/dev/null && return
+  [ "$(id -u)" = 0 ] || apt=(sudo -n "${apt[@]}")
+  "${apt[@]}" update && "${apt[@]}" install -y --no-install-recommends "$@" && "$check" >/dev/null && return
+  fail "packages are missing; run as root: apt-get install --no-install-recommends $*"
+}
+
+# conda_install CHECK NAME PACKAGE...: puts conda-forge packages first on the PATH, unless the function CHECK succeeds.
+conda_install() {
+  local check=$1 prefix=$cache/$2
+  shift 2
+  "$check" && return
+  export PATH="$prefix/bin:$PATH"
+  "$check" && return
+  command -v micromamba >/dev/null || return
+  rm -rf "$prefix"
+  micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@" && hash -r && "$check"
+}
+
+macos=aarch64-apple-darwin
+windows=x86_64-pc-windows-msvc
+
+has_rust_targets() {
+  [ -d "$(rustc --print target-libdir --target $macos)" ] && [ -d "$(rustc --print target-libdir --target $windows)" ]
+}
+
+# Puts a Rust on the PATH that has the standard libraries of both targets.
+install_rust_targets() {
+  conda_install has_rust_targets rust {rust,rust-std-$macos,rust-std-$windows}=1.96 \
+    || rustup target add $macos $windows \
+    || fail "cannot install Rust for $macos and $windows; install rustup or micromamba"
+}
