@@ -66,6 +66,20 @@ fn agree() -> Result<f64, String> {
 }
 
 /// Processor time of this process so far.
+#[cfg(windows)]
+fn processor_ns() -> u64 {
+    unsafe extern "system" {
+        fn GetProcessTimes(process: isize, start: &mut u64, end: &mut u64, kernel: &mut u64, user: &mut u64) -> i32;
+    }
+    const THIS_PROCESS: isize = -1;
+    let (mut kernel, mut user) = (0, 0);
+    // SAFETY: the call writes one 64-bit time to each argument.
+    unsafe { GetProcessTimes(THIS_PROCESS, &mut 0, &mut 0, &mut kernel, &mut user) };
+    (kernel + user) * 100
+}
+
+/// Processor time of this process so far.
+#[cfg(unix)]
 fn processor_ns() -> u64 {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: the call fills in the structure that it is given.

@@ -281,6 +281,7 @@ fn a_thread_that_forks_ends_twice() {
     }
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn a_child_by_a_bare_system_call_notices_and_records_nothing() {
     let stage = Stage::new(|| {

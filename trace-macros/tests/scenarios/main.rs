@@ -8,6 +8,8 @@ mod common;
 
 mod condvar;
 mod dprintf;
+// Injects faults with seccomp.
+#[cfg(target_os = "linux")]
 mod faults;
 mod files;
 mod filters;
