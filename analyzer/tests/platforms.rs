@@ -101,7 +101,7 @@ fn run_returns_the_status_and_leaves_a_complete_trace() {
         let report = expect(stage.peerscope("check run.pscope"), 0, "");
         assert!(!report.contains("truncated"), "{role}: {report}");
         let events = expect(stage.peerscope("convert run.pscope -"), 0, "01999");
-        assert_eq!(events.matches("process.end").count(), 1, "{role}");
+        assert_eq!(events.matches("\"process.end\"").count(), 1, "{role}");
     }
     expect(stage.peerscope("run -- no-such-program"), 127, "no-such-program");
 }
@@ -315,7 +315,7 @@ fn ctrl_break_is_not_recorded_as_a_normal_exit() {
         return;
     };
     stage.supervise("run -o run.pscope", "any").output().unwrap();
-    assert!(!expect(stage.peerscope("convert run.pscope -"), 0, "started").contains("process.end"));
+    assert!(!expect(stage.peerscope("convert run.pscope -"), 0, "started").contains("\"process.end\""));
 }
 
 #[cfg(windows)]

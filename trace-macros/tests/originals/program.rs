@@ -255,7 +255,10 @@ fn is_moved<T: Send>() {}
 
 /// Whatever may be sent, shared or caught with the originals may be so here.
 pub(crate) fn are_shared_as_before() {
-    is_shared::<(Mutex<u32>, RwLock<u32>, Condvar, Barrier, Once, OnceLock<u32>)>();
+    is_shared::<(Mutex<u32>, RwLock<u32>, Condvar, Once, OnceLock<u32>)>();
+    // On macOS, the original is not `UnwindSafe`.
+    #[cfg(not(target_vendor = "apple"))]
+    is_shared::<Barrier>();
     is_shared::<LazyLock<u32>>();
     is_looked_at::<MutexGuard<'_, u32>>();
     is_looked_at::<RwLockReadGuard<'_, u32>>();
