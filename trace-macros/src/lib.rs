@@ -87,7 +87,9 @@ pub use crate::interop::bridge::LogBridge;
 #[cfg(feature = "slog")]
 pub use crate::interop::bridge::SlogDrain;
 #[cfg(feature = "tracing")]
-pub use crate::interop::layer::{ForeignEvents, LayerBuilder, PeerscopeLayer, SimulatedNetwork, layer, layer_up_to};
+pub use crate::interop::layer::{
+    ForeignEvents, LayerBuilder, PeerscopeLayer, SimulatedNetwork, boxed_layer, layer, layer_up_to,
+};
 #[doc(hidden)]
 pub use crate::recording::arg;
 pub use crate::recording::arg::LogEntry;

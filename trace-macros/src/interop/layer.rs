@@ -47,7 +47,18 @@ use crate::recording::site::Pinning;
 /// let subscriber = tracing_subscriber::registry().with(peerscope::layer());
 /// # drop(subscriber);
 /// ```
-pub fn layer<S>() -> Box<dyn Layer<S> + Send + Sync>
+///
+/// # Panics
+/// Adding it to a subscriber without per-layer filters, such as `fmt().finish()`, panics. Use [`boxed_layer`] there.
+pub fn layer<S>() -> Filtered<PeerscopeLayer, ForeignEvents, S>
+where
+    S: Subscriber + for<'l> LookupSpan<'l>,
+{
+    PeerscopeLayer::builder().build()
+}
+
+/// As [`layer`], for any subscriber.
+pub fn boxed_layer<S>() -> Box<dyn Layer<S> + Send + Sync>
 where
     S: Subscriber + for<'l> LookupSpan<'l>,
 {
@@ -55,11 +66,11 @@ where
 }
 
 /// As [`layer`], for foreign events up to `level`.
-pub fn layer_up_to<S>(level: LevelFilter) -> Box<dyn Layer<S> + Send + Sync>
+pub fn layer_up_to<S>(level: LevelFilter) -> Filtered<PeerscopeLayer, ForeignEvents, S>
 where
     S: Subscriber + for<'l> LookupSpan<'l>,
 {
-    PeerscopeLayer::builder().up_to(level).boxed()
+    PeerscopeLayer::builder().up_to(level).build()
 }
 
 /// A subscriber with no other layer, which can therefore disable levels globally.

@@ -2,9 +2,10 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-use peerscope::layer;
+use peerscope::{ForeignEvents, PeerscopeLayer, boxed_layer, layer};
 use peerscope_format::vocabulary::Kind;
 use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::filter::Filtered;
 use tracing_subscriber::layer::Context;
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{Layer, fmt, registry};
@@ -45,8 +46,9 @@ combinations! {
     before: registry().with(layer()).with(Counter);
     and_then_after: registry().with(Counter.and_then(layer()));
     and_then_before: registry().with(layer().and_then(Counter));
-    in_a_vec: registry().with(vec![Counter.boxed(), layer()]);
+    in_a_vec: registry().with(vec![Counter.boxed(), boxed_layer()]);
+    released_type: registry().with::<Filtered<PeerscopeLayer, ForeignEvents, _>>(layer()).with(Counter);
     optional: registry().with(Counter).with(Some(layer()));
-    on_fmt: fmt().with_max_level(Level::TRACE).finish().with(layer()).with(Counter);
-    above_fmt: fmt().with_max_level(Level::TRACE).finish().with(Counter).with(layer());
+    on_fmt: fmt().with_max_level(Level::TRACE).finish().with(boxed_layer()).with(Counter);
+    above_fmt: fmt().with_max_level(Level::TRACE).finish().with(Counter).with(boxed_layer());
 }
