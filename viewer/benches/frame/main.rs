@@ -4,6 +4,7 @@
 //! - a search: how long until something is found, and until all is;
 //! - a [`Picture`]: how long, how many blocks and arrows;
 //! - a whole frame of a window of 1600 x 900 points, from the state to triangles, without a driver: how long, how many shapes;
+//! - the same while the cursor jumps to another event in every frame, with the cluster state panel open;
 //! - the same with 100,000 witnesses of findings;
 //! - 12, 1,000 and 50,000 lanes, scrolled through;
 //! - at the end all of it as a table, with the growth from the smallest trace to the largest, which should be none.
@@ -12,7 +13,7 @@
 //! was to draw: a cost grows with what is drawn, and only views that are equally full can be compared.
 //!
 //! `cargo bench -p peerscope-viewer`; with a file, what it costs to open that; with a number, only a trace of that size (`-- 10000000`); with a second one, so many
-//! frames each, for a profiler. Figures are medians. The traces are synthetic.
+//! frames each, for a profiler. Figures are medians. The traces are [`synthetic::cluster`].
 //!
 //! A frame is measured while the view moves to and fro by a point, and while it zooms in and out by a twentieth: frames keep
 //! what they folded for the next ones. What those cost that find nothing there is said as well: one in ten, and a picture alone.
@@ -23,6 +24,7 @@ mod counting;
 mod table;
 
 use std::fmt::Write as _;
+use std::fs::File;
 use std::hint::black_box;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -30,7 +32,7 @@ use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
 use eframe::egui::epaint::Primitive;
-use eframe::egui::{Context, Pos2, RawInput, Rect, vec2};
+use eframe::egui::{ClippedPrimitive, Context, Pos2, RawInput, Rect, vec2};
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::model::{EventId, Trace};
 use peerscope_analyzer::read::{self, Reading};
@@ -51,13 +53,14 @@ use peerscope_viewer::timescale::{Span, TimeScale};
 use self::counting::kept;
 
 const SIZES: [u64; 4] = [10_000, 100_000, 1_000_000, 10_000_000];
-/// How many events are in sight; `None` = all.
-const ZOOMS: [(&str, Option<usize>); 3] = [("all", None), ("10,000", Some(10_000)), ("300", Some(300))];
+/// How many events are in sight; `None` = all. The first view has the lanes as opened; the others expand all peers.
+const ZOOMS: [(&str, Option<usize>); 4] =
+    [("as opened", None), ("all", None), ("10,000", Some(10_000)), ("300", Some(300))];
 /// So many witnesses must not slow a frame.
 const MANY_WITNESSES: usize = 100_000;
 /// So many tasks that all live, each on a lane of its own: with that of the lock they wait for as many lanes as are asked for.
 const LANES: [usize; 3] = [12, 1_000, 50_000];
-/// One event in 65 is of that sort.
+/// A query with matches throughout the trace.
 const SOUGHT: &str = "kind:commit peer:2";
 const ROUNDS: usize = 41;
 const WINDOW: (f32, f32) = (1_600.0, 900.0);
@@ -85,6 +88,8 @@ struct Cost {
     placed: usize,
     /// While the view moves, and while it zooms.
     frames: [Duration; 2],
+    /// While the cursor moves with the cluster state open; zero for a trace without Raft state.
+    cursor: Duration,
     shapes: usize,
 }
 
@@ -115,13 +120,16 @@ fn ms(time: Duration) -> f64 {
 fn of_size(size: u64) -> (Opening, [Cost; ZOOMS.len()]) {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("lab.pscope");
-    synthetic::write(&path, size).expect("room for a trace");
+    File::create(&path).and_then(|mut file| synthetic::cluster(size).write_to(&mut file)).expect("room for a trace");
     let mut app = App::new(Settings::default());
     let (loaded, opening) = open(&path, Some(size));
     app.state.opened(&loaded);
-    unfold(&mut app, &loaded);
     app.loaded = Some(loaded);
-    let costs = ZOOMS.map(|(name, events)| view(name, events, &mut app));
+    let costs = ZOOMS.map(|(name, events)| {
+        let cost = view(name, events, &mut app);
+        unfold(&mut app);
+        cost
+    });
     // Witnesses of many findings, all over the trace.
     let loaded = app.loaded.as_mut().expect("it was opened");
     let trace = loaded.run.trace();
@@ -134,7 +142,7 @@ fn of_size(size: u64) -> (Opening, [Cost; ZOOMS.len()]) {
     let marks: Vec<Mark> = marks.collect();
     println!("  with {} witnesses", marks.len());
     loaded.scene.marks = Marks::new(marks, &loaded.scene.groups, loaded.scene.times(trace));
-    for (name, events) in ZOOMS {
+    for (name, events) in ZOOMS.into_iter().skip(1) {
         view(name, events, &mut app);
     }
     (opening, costs)
@@ -152,11 +160,10 @@ fn view(name: &str, events: Option<usize>, app: &mut App) -> Cost {
             Span::new(times.at(EventId(first as u32)), times.at(EventId((first + events) as u32)))
         }
     };
-    let layout = Layout::new(scene, &Shown { room: STRIP.1, ..Shown::default() });
-    let (picture, placed) = picture(name, trace, scene, &layout, visible, 0.0);
-    app.state.apply(&Command::Show(visible), app.loaded.as_ref());
+    app.state.apply(&Command::Show(visible), Some(loaded));
+    let (picture, placed) = picture(name, trace, scene, &app.state.layout, visible, 0.0);
     let (frames, shapes) = frame(name, app);
-    Cost { picture, placed, frames, shapes }
+    Cost { picture, placed, frames, cursor: cursor(name, app), shapes }
 }
 
 fn open(path: &Path, size: Option<u64>) -> (Loaded, Opening) {
@@ -231,19 +238,51 @@ fn search(loaded: &Loaded) -> [Duration; 2] {
     }
 }
 
-/// A whole frame of the window, from the state to triangles, while the view moves and while it zooms; and its shapes.
-fn frame(name: &str, app: &mut App) -> ([Duration; 2], usize) {
+/// Returns a warmed-up window: each call builds one frame, and gives its number of shapes and its triangles.
+fn window(app: &mut App) -> impl FnMut(&mut App) -> (usize, Vec<ClippedPrimitive>) + use<> {
     let context = Context::default();
     let screen_rect = Some(Rect::from_min_size(Pos2::ZERO, vec2(WINDOW.0, WINDOW.1)));
     let mut number = 0;
-    let mut build = |app: &mut App| {
+    let mut build = move |app: &mut App| {
         number += 1;
         let input = RawInput { screen_rect, time: Some(f64::from(number) / 60.0), ..RawInput::default() };
-        let output = context.run_ui(input, |ui| app.show(ui));
+        let mut output = context.run_ui(input, |ui| app.show(ui));
+        output.textures_delta.clear();
         (output.shapes.len(), context.tessellate(output.shapes, output.pixels_per_point))
     };
     // Panels take their sizes from the frame before; letters are drawn into their texture once.
     (0..4).for_each(|_| drop(build(app)));
+    build
+}
+
+/// A frame that selects another of the visible events, with the cluster state open. Long jumps defeat any cache.
+fn cursor(name: &str, app: &mut App) -> Duration {
+    let (before, loaded) = (app.state.clone(), app.loaded.as_ref().expect("it was opened"));
+    let times = loaded.scene.times(loaded.run.trace());
+    let [first, end] = [before.view.begin, before.view.end].map(|at| times.first_since(at).0);
+    if !app.state.shows_cluster(loaded) {
+        app.state.apply(&Command::ToggleCluster, Some(loaded));
+    }
+    let (mut build, mut position) = (window(app), 0.0);
+    let mut jump = || {
+        position = (position + 0.618) % 1.0;
+        let event = EventId(first + (f64::from(end - first) * position) as u32);
+        app.state.apply(&Command::Select(event), app.loaded.as_ref());
+        black_box(build(app));
+    };
+    // The first selections rasterize the glyphs of the panels.
+    (0..8).for_each(|_| jump());
+    let [median, slow] = median_and_slow(jump);
+    let loaded = app.loaded.as_ref().expect("it was opened");
+    assert!(app.state.shows_cluster(loaded) && app.state.cluster_state(loaded, 80).is_some(), "the panel is empty");
+    app.state = before;
+    println!("  {name:<10} {:8.3} ms a frame that moves the cursor (target 4; one in ten {:.3})", ms(median), ms(slow));
+    median
+}
+
+/// A whole frame of the window, from the state to triangles, while the view moves and while it zooms; and its shapes.
+fn frame(name: &str, app: &mut App) -> ([Duration; 2], usize) {
+    let mut build = window(app);
     let (shapes, primitives) = build(app);
     let vertices = primitives.iter().map(|primitive| match &primitive.primitive {
         Primitive::Mesh(mesh) => mesh.vertices.len(),
@@ -326,8 +365,8 @@ fn many_lanes(lanes: usize) -> [Cost; 3] {
     let mut app = App::new(Settings::default());
     let loaded = Loaded::new(Vec::new(), Arc::new(run), scene);
     app.state.opened(&loaded);
-    unfold(&mut app, &loaded);
     app.loaded = Some(loaded);
+    unfold(&mut app);
     [("top", 0.0), ("middle", 0.5), ("bottom", 1.0)].map(|(name, share)| {
         let loaded = app.loaded.as_ref().expect("it was opened");
         let scroll = (layout.height() - f64::from(STRIP.1)).max(0.0) * share;
@@ -336,14 +375,15 @@ fn many_lanes(lanes: usize) -> [Cost; 3] {
         let by = scroll - app.state.scroll;
         app.state.apply(&Command::ScrollBy(by), app.loaded.as_ref());
         let (frames, shapes) = frame(name, &mut app);
-        Cost { picture, placed, frames, shapes }
+        Cost { picture, placed, frames, cursor: Duration::ZERO, shapes }
     })
 }
 
-/// Shows all rows, whether they fit or not: first it folds them all, which is what the command does to unfolded ones.
-fn unfold(app: &mut App, loaded: &Loaded) {
-    for _ in 0..2 {
-        app.state.apply(&Command::ToggleAllGroups, Some(loaded));
+/// Expands all groups, whether they fit or not. The command first collapses them if any is expanded.
+fn unfold(app: &mut App) {
+    app.state.apply(&Command::ToggleAllGroups, app.loaded.as_ref());
+    if !app.state.collapsed.is_empty() {
+        app.state.apply(&Command::ToggleAllGroups, app.loaded.as_ref());
     }
 }
 

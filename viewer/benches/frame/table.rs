@@ -15,9 +15,10 @@ pub(super) fn print(sizes: &[Sized; SIZES.len()], lanes: &[[Cost; 3]; LANES.len(
     row("resident, bytes an event", sizes.map(|(opening, _)| opening.resident));
     for (zoom, (name, _)) in ZOOMS.iter().enumerate() {
         let of = |value: fn(&Cost) -> f64| sizes.map(|(_, costs)| value(&costs[zoom]));
-        println!("{name} events in sight");
+        println!("events in sight: {name}");
         row("  frame that moves, ms (target 4)", of(|cost| ms(cost.frames[0])));
         row("  frame that zooms, ms", of(|cost| ms(cost.frames[1])));
+        row("  cursor and state, ms (target 4)", of(|cost| ms(cost.cursor)));
         row("  picture alone, anew, ms", of(|cost| ms(cost.picture)));
         row("  blocks and arrows", of(|cost| cost.placed as f64));
         row("  shapes (target 15000)", of(|cost| cost.shapes as f64));
