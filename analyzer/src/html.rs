@@ -27,7 +27,7 @@ use crate::report::{self, Invocation, Report};
 const STYLE: &str = include_str!("html/page.css");
 /// The policy allows nothing but this style sheet. After editing it, update the hash:
 /// `openssl dgst -sha256 -binary analyzer/src/html/page.css | base64`
-const STYLE_HASH: &str = "3lplub+QQaABZV8T0xibBpcA6x/Xq9MjuzVudTaGg4Q=";
+const STYLE_HASH: &str = "zqv+SjdF6ecfzPBlVEe8EO0MkL0r2dQa8aJzTQQwb/M=";
 
 // With the style sheet and five lists, these limits keep a page below 2 MB.
 const FINDINGS_BYTES: usize = 1_300_000;

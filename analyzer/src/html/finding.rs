@@ -4,7 +4,7 @@ use super::lanes::Lanes;
 use super::markup::Markup;
 use super::steps::{self, MAX_WITNESSES};
 use super::{LIST_BYTES, Run, log, proof, state};
-use crate::detect::finding::{Class, Severity};
+use crate::detect::finding::{Class, Severity, TEST_FAILED};
 use crate::detect::registry;
 use crate::report::text::finding::{context, location};
 use crate::report::text::has_proven_error;
@@ -50,7 +50,8 @@ pub(super) fn evidence(out: &mut Markup, run: &Run<'_, '_>, finding: &FindingNot
         );
     }
     state::write(out, run, finding, lanes.cluster.is_some());
-    log::write(out, run, &lanes, &steps);
+    // The log is the only lead for a failed test without a known cause.
+    log::write(out, run, &lanes, &steps, finding.detector == TEST_FAILED && finding.caused_by.is_empty());
 }
 
 pub(super) fn write(

@@ -17,10 +17,10 @@ const ROWS: usize = 150;
 /// How many events on each side of a witness are searched for neighbors.
 const MAX_SCAN: usize = 5000;
 
-pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>]) {
+pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>], is_open: bool) {
     let trace = run.facts.trace();
     let events = select(run, lanes, steps);
-    out.details(format_args!("Surrounding log ({})", count(events.len(), "event")), false, |out| {
+    out.details(format_args!("Surrounding log ({})", count(events.len(), "event")), is_open, |out| {
         out.nest("div.scroll.tall", |out| {
             out.nest("table.log", |out| {
                 out.nest("tr", |out| {
@@ -41,10 +41,10 @@ pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, lanes: &Lanes<'_>, step
                 }
             });
         });
-        let hidden = if lanes.cluster.is_some() {
-            "Task, lock, channel and variable events, and peers or clients without a column,"
-        } else {
-            "Other tasks"
+        let hidden = match lanes.cluster {
+            Some(_) => "Task, lock, channel and variable events, and peers or clients without a column,",
+            None if lanes.all.len() == 1 => "Other tests",
+            None => "Other tasks",
         };
         out.nest("p.caption", |out| {
             out.prose(&format!("{hidden} are not listed; `peerscope log` prints every event."))
@@ -58,7 +58,8 @@ fn is_relevant(lanes: &Lanes<'_>, event: Event<'_>) -> bool {
         _ if lanes.cluster.is_some() && is_synchronization(event) => false,
         Some(Lane::Other) => in_test(),
         Some(_) => true,
-        None if lanes.owner(event) == Lane::Other => in_test(),
+        // The cause of a failure in a single task is often in another.
+        None if lanes.all.len() == 1 || lanes.owner(event) == Lane::Other => in_test(),
         None => matches!(event.kind(), Some(Kind::Fault | Kind::TestPhase | Kind::TestEnd | Kind::Lost)) && in_test(),
     }
 }
@@ -79,6 +80,9 @@ fn select(run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>]) -> BTreeSet<
 fn row(out: &mut Markup, run: &Run<'_, '_>, lanes: &Lanes<'_>, event: Event<'_>, number: Option<usize>) {
     let content = |out: &mut Markup| {
         number.into_iter().for_each(|number| out.leaf("b.number", number));
+        if lanes.column(event).is_none() && lanes.owner(event) != Lane::Other {
+            out.leaf("span.faint", format_args!("{}: ", lanes.owner(event).name(event.trace())));
+        }
         out.text(event_text(run.facts, event.id()));
     };
     out.nest(if number.is_some() { "tr.witness" } else { "tr" }, |out| {

@@ -15,8 +15,7 @@ pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, finding: &FindingNote, 
     let Some(state) = finding.cluster_state(run.facts, WIDTH) else { return };
     let rows: Vec<_> = state.rows.iter().take(MAX_ROWS).map(|row| (row, row.fields())).collect();
     let recorded = || (1..Row::HEADINGS.len()).filter(|field| rows.iter().any(|(_, fields)| fields[*field] != "-"));
-    let time = run.time(run.facts.trace().event(state.event));
-    out.details(format_args!("Cluster state at {time} (after #{})", state.event.0), is_open, |out| {
+    out.details(format_args!("Cluster state after event #{}", state.event.0), is_open, |out| {
         out.nest("div.scroll", |out| {
             out.nest("table.state", |out| {
                 out.nest("tr", |out| {

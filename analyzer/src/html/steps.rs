@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend};
 
 use super::lanes::Lanes;
 use crate::facts::Facts;
@@ -16,8 +16,8 @@ pub(super) const MAX_WITNESSES: usize = 40;
 const MAX_CONTEXT: usize = 12;
 /// How many events of a task are searched for the message that it is handling.
 const MAX_HANDLER: usize = 24;
-/// How many events are searched for the other end of a client operation.
-const MAX_OPERATION: usize = 100_000;
+/// How many events are searched for the other end of a message or client operation.
+const MAX_SEARCH: usize = 100_000;
 
 pub(super) struct Step<'a> {
     pub(super) event: Event<'a>,
@@ -51,7 +51,8 @@ pub(super) fn steps<'a>(facts: &'a Facts<'_>, finding: &'a FindingNote, lanes: &
 
 /// The events of other tasks that `event` directly follows, such as the send of a receive.
 pub(super) fn sources(facts: &Facts<'_>, event: Event<'_>) -> Vec<EventId> {
-    let trace = facts.trace();
+    let edges = facts.trace().follows_from(event.id()).take_while(|(_, to)| *to == event.id());
+    let edges: Vec<_> = edges.map(|(from, _)| from).collect();
     // A simulator runs both ends of a message in one task, and the trace has no edges within a task.
     let rpc = names::rpc_of(event).map(|rpc| facts.rpcs().get(rpc)).filter(|rpc| !rpc.ambiguous);
     match (event.kind(), rpc) {
@@ -59,8 +60,18 @@ pub(super) fn sources(facts: &Facts<'_>, event: Event<'_>) -> Vec<EventId> {
         (Some(Kind::RpcReturn), Some(rpc)) if rpc.outcome == Some("ok") && rpc.replies.len() == 1 => {
             rpc.replies.to_vec()
         }
-        _ => trace.follows_from(event.id()).take_while(|(_, to)| *to == event.id()).map(|(from, _)| from).collect(),
+        (Some(Kind::MsgRecv), _) if edges.is_empty() => Vec::from_iter(send_in_same_task(event)),
+        _ => edges,
     }
+}
+
+/// The send of a one-way message, unless several sends have its id.
+fn send_in_same_task(receive: Event<'_>) -> Option<EventId> {
+    let (trace, message) = (receive.trace(), receive.typed::<MsgRecv<'_>>()?.msg?);
+    let earlier = trace.line_events(receive.line()?).before(receive.id()).iter().rev().take(MAX_SEARCH);
+    let mut sends =
+        earlier.filter(|id| trace.event(*id).typed::<MsgSend<'_>>().is_some_and(|send| send.msg == Some(message)));
+    sends.next().filter(|_| sends.next().is_none())
 }
 
 fn related(facts: &Facts<'_>, event: Event<'_>, by_peer: bool) -> Vec<EventId> {
@@ -93,8 +104,8 @@ pub(super) fn other_end(trace: &Trace, event: Event<'_>) -> Option<EventId> {
     let client = names::client_of(event);
     let is_own = |id: &u32| names::client_of(trace.event(EventId(*id))) == client;
     let found = match event.kind()? {
-        Kind::OpCall => (event.id().0 + 1..trace.len() as u32).take(MAX_OPERATION).find(is_own),
-        _ => (0..event.id().0).rev().take(MAX_OPERATION).find(is_own),
+        Kind::OpCall => (event.id().0 + 1..trace.len() as u32).take(MAX_SEARCH).find(is_own),
+        _ => (0..event.id().0).rev().take(MAX_SEARCH).find(is_own),
     };
     found.map(EventId).filter(|id| trace.event(*id).kind() != event.kind())
 }

@@ -43,8 +43,8 @@ struct Timeline<'a, 't> {
 
 pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, extent: &Extent) {
     let (trace, lanes) = (run.facts.trace(), lanes(run, extent));
-    if lanes.is_empty() {
-        return out.leaf("p.caption", "No roles or tasks were recorded.");
+    if lanes.is_empty() || trace.event(extent.first).ts() == trace.event(extent.last).ts() {
+        return out.leaf("p.caption", "There is no timeline: it needs roles or tasks, and timestamps.");
     }
     let mut simulated = (extent.first.0..=extent.last.0).filter_map(|id| trace.event(EventId(id)).sim());
     let simulated = run.report.simulated.then(|| Some(simulated.next()?..simulated.next_back()?)).flatten();
@@ -149,7 +149,10 @@ impl Timeline<'_, '_> {
         for (index, (begin, band)) in changes.iter().enumerate() {
             pixels[self.range(*begin, changes.get(index + 1).map(|(end, _)| *end))].fill(*band);
         }
-        // Even the shortest leadership stays visible.
+        // Even the shortest crash or leadership stays visible.
+        for (begin, band) in changes.iter().filter(|(_, band)| band.fault == Some("stopped")) {
+            pixels[self.x(*begin)] = *band;
+        }
         for role in self.run.facts.roles().of_peer(peer).filter(|role| &*role.role == "leader") {
             pixels[self.x(role.begin)] = self.run.bands.at(peer, role.begin);
         }

@@ -142,6 +142,23 @@ fn a_raft_proof_has_peers_roles_and_both_directions_of_its_rpc() {
 }
 
 #[test]
+fn messages_are_drawn_when_one_task_simulates_all_peers() {
+    let message = |kind, peer| json!({"kind": kind, "task": 1, "peer": peer, "msg": 7});
+    let vote = |candidate| json!({"kind": "vote", "task": 1, "peer": 0, "term": 1, "for": candidate});
+    let events = [vote(0), message("msg.send", 1), message("msg.recv", 0), vote(1)];
+    let page = page(&[&Folder::new().file("t.jsonl", trace(events)), "--only", "double-vote"], 1);
+    assert_eq!(texts(&page, "proof head").len(), 1);
+}
+
+#[test]
+fn an_unexplained_failure_shows_the_log_of_other_tasks() {
+    let log = json!({"kind": "log", "test": "t", "task": 2, "msg": "giving up"});
+    let end = json!({"kind": "test.end", "test": "t", "task": 1, "verdict": "fail"});
+    let page = page(&[&Folder::new().file("t.jsonl", trace([log, end]))], 1);
+    assert_eq!(texts(&page, "log across"), ["task 2: giving up"]);
+}
+
+#[test]
 fn a_deadlock_has_tasks_holds_and_an_arrow_to_each_holder() {
     let steps = [(1, "acquire", "a"), (2, "acquire", "b"), (1, "wait", "b"), (2, "wait", "a")];
     let events = steps.map(|(task, kind, lock)| json!({"task": task, "kind": format!("lock.{kind}"), "lock": lock}));
