@@ -11,7 +11,7 @@ pub use self::state::{Cell, ClusterState, Column, Persisted, Row};
 use crate::facts::raft::timeline::{Group, value_at};
 use crate::facts::{Facts, Link, PeerState, Voted, canonical_role};
 use crate::model::{Event, EventId, PeerId};
-use crate::vocabulary::Body;
+use crate::vocabulary::{Body, Kind};
 
 impl ClusterState {
     /// The state just after `event`, of its peer's Raft group or else the one in its test that changed last. `None` if there
@@ -44,9 +44,11 @@ impl ClusterState {
     fn of(facts: &Facts<'_>, group: &Group, event: EventId, focus: &[u64], width: usize) -> ClusterState {
         let (timeline, cause) = (facts.timeline(), facts.trace().event(event));
         let (mut rows, logs): (Vec<_>, Vec<_>) = group.peers.iter().map(|peer| row(facts, *peer, event)).unzip();
-        // A deposed leader's indexes are shown at its own events.
+        // A deposed leader's indexes are shown where it changes or uses them, and in findings about it.
+        let is_relevant = !focus.is_empty() || matches!(cause.kind(), Some(Kind::Progress | Kind::Commit));
         let leaders = rows.iter().enumerate().filter(|(_, row)| row.role.as_deref() == Some("leader"));
-        let leader = leaders.max_by_key(|(_, row)| (Some(row.peer) == cause.peer(), row.term)).map(|(at, _)| at);
+        let leader =
+            leaders.max_by_key(|(_, row)| (is_relevant && Some(row.peer) == cause.peer(), row.term)).map(|(at, _)| at);
         if let Some(&Row { peer, term, .. }) = leader.map(|leader| &rows[leader]) {
             for row in &mut rows {
                 let progress = timeline.progress(peer, term, row.peer, event).unwrap_or_default();
@@ -56,6 +58,9 @@ impl ClusterState {
         let mut focus = focus.to_vec();
         if focus.is_empty() && rows.iter().any(|row| Some(row.peer) == cause.peer()) {
             focus.extend(index_of(cause).filter(|index| *index > 0));
+        }
+        for (row, log) in rows.iter_mut().zip(&logs) {
+            row.removed.extend(focus.iter().filter_map(|index| log.log?.removed(*index)));
         }
         let [divergence, decrease] =
             [&group.divergences, &group.term_decreases].map(|all| value_at(all, event).flatten());
@@ -101,6 +106,7 @@ fn row<'f>(facts: &'f Facts<'_>, peer: PeerId, event: EventId) -> (Row, PeerLog<
         next_index: None,
         match_index: None,
         persisted,
+        removed: Vec::new(),
         cells: Vec::new(),
     };
     (row, PeerLog { log, snapshot })

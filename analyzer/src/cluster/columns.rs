@@ -81,6 +81,9 @@ pub(super) fn fold(rows: &mut [Row], logs: &[PeerLog<'_>], pinned: &[u64], width
             break;
         }
     }
+    for pair in cuts.columns().filter(|column| column.last - column.first == 1).collect::<Vec<_>>() {
+        cuts.add(&[pair.first]);
+    }
     let mut columns: Vec<_> = cuts.columns().collect();
     for column in &mut columns {
         for (row, log) in rows.iter_mut().zip(logs) {

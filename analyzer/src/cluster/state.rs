@@ -53,6 +53,8 @@ pub struct Row {
     pub match_index: Option<u64>,
     /// What it last persisted.
     pub persisted: Option<Persisted>,
+    /// The entries in focus that it has removed from the end of its log.
+    pub removed: Vec<Entry>,
     /// One cell per column.
     pub cells: Vec<Cell>,
 }
@@ -67,7 +69,7 @@ pub struct Persisted {
     pub vote: Option<String>,
     /// The index of the last entry.
     pub last_index: Option<u64>,
-    /// Whether one of these differs from the value in memory.
+    /// Whether one of these differs from the row's current term, vote or last index.
     pub is_stale: bool,
 }
 
@@ -95,6 +97,16 @@ pub enum Cell {
     Snapshot(EventId),
     /// The first and last entry in the column, which are the same unless it is folded.
     Entries(Entry, Entry),
+}
+
+impl ClusterState {
+    /// Whether the entries at the divergence have the same term, so that only their commands differ.
+    pub fn diverges_within_term(&self) -> bool {
+        self.columns.iter().position(|column| Some(column.first) == self.divergence).is_some_and(|column| {
+            let terms = || self.rows.iter().filter_map(|row| row.cells[column].terms()[0]);
+            terms().min() == terms().max()
+        })
+    }
 }
 
 impl Column {

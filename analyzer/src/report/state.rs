@@ -79,7 +79,7 @@ pub fn write_text(trace: &Trace, states: &[ClusterState], out: &mut dyn Write, s
         pen.end()?;
     }
     pen.line(Ink::Faint, "log: each entry's term; | commit index, S snapshot, ? not recorded")?;
-    pen.line(Ink::Faint, "persisted: term/vote/last index; * differs from memory")
+    pen.line(Ink::Faint, "persisted: term/vote/last index; * differs from the current values")
 }
 
 fn shown(name: &str) -> String {
@@ -130,16 +130,21 @@ fn write_logs(pen: &mut Pen<'_>, state: &ClusterState) -> io::Result<()> {
         }
         pen.end()?;
     }
-    let focus = state
-        .focus
-        .iter()
-        .filter(|index| Some(**index) != state.divergence)
-        .map(|index| (*index, Ink::Strong, "index"));
-    let divergence = state.divergence.map(|index| (index, Ink::Of(Severity::Error), "first divergence, at index"));
-    for (index, ink, label) in focus.chain(divergence) {
-        let end: usize =
-            state.columns.iter().take_while(|column| column.first <= index).map(|column| column.width).sum();
-        pen.line(ink, format_args!("{:>1$} {label} {index}", "^", margin + end))?;
+    let mut end = margin;
+    for &Column { first: index, width, .. } in &state.columns {
+        end += width;
+        if state.divergence == Some(index) {
+            let how = if state.diverges_within_term() { ": the commands differ" } else { "" };
+            pen.line(Ink::Of(Severity::Error), format_args!("{:>end$} first divergence, at index {index}{how}", "^"))?;
+        } else if state.focus.contains(&index) {
+            pen.line(Ink::Strong, format_args!("{:>end$} this event concerns index {index}", "^"))?;
+        }
+    }
+    for (row, name) in state.rows.iter().zip(&names) {
+        for entry in &row.removed {
+            let term = Cell::Entries(*entry, *entry).label();
+            pen.line(Ink::Plain, format_args!("{name} has removed entry {} of term {term}", entry.index))?;
+        }
     }
     Ok(())
 }

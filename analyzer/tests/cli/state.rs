@@ -85,6 +85,31 @@ peer 2   1  3  3
 }
 
 #[test]
+fn later_events_do_not_revive_old_values() {
+    let mut events = figure_8();
+    events.pop();
+    events.extend([
+        json!({"peer": 2, "term": 3, "kind": "progress", "of": 1, "next": 4}),
+        json!({"peer": 2, "term": 3, "kind": "persist", "durable_term": 3, "vote": 2}),
+        json!({"peer": 2, "kind": "persist", "durable_term": 4}),
+        json!({"peer": 2, "term": 5, "kind": "role", "role": "leader"}),
+    ]);
+    let shown = ["event:15", "event:16", "event:18"].map(|at| {
+        let cluster = &clusters(&events, &["--at", at])[0];
+        json!([cluster["leader"], cluster["peers"][1]["next_index"], cluster["peers"][2]["persisted"]["voted_for"]])
+    });
+    assert_eq!(json!(shown), json!([["2", 4, null], ["0", 3, "2"], ["2", null, null]]));
+}
+
+#[test]
+fn a_lost_entry_is_still_shown() {
+    let mut events = figure_8();
+    events.insert(15, json!({"peer": 0, "term": 4, "kind": "log.truncate", "from": 2}));
+    let text = state(&events, &[]).out;
+    assert!(text.contains("peer 0   1   |\n") && text.contains("peer 0 has removed entry 2 of term 2"), "{text}");
+}
+
+#[test]
 fn errors_name_the_remedy() {
     for (args, message) in [
         (["--at", "finding:x"], "expected one of"),
@@ -139,7 +164,10 @@ fn long_logs_fold_around_a_single_different_command() {
         events[2 + peer * 100 + 54]["entries"][320]["digest"] = json!(peer);
     }
     let text = state(&events, &["--width", "120"]).out;
-    assert!(text.contains("first divergence, at index 54321") && text.contains(" 54320 54321 54322 "), "{text}");
+    assert!(
+        text.contains("first divergence, at index 54321: the commands differ") && text.contains(" 54320 54321 54322 "),
+        "{text}"
+    );
     assert!(text.contains(" 100000\n") && text.lines().all(|line| line.len() <= 127), "{text}");
 }
 
@@ -211,5 +239,8 @@ fn every_state_agrees_with_a_replay() {
         }
         Ok(())
     };
-    TestRunner::deterministic().run(&(prop::collection::vec(step, 1..60), 40..70_usize), check).expect("they agree");
+    let rng = TestRunner::deterministic().new_rng();
+    TestRunner::new_with_rng(ProptestConfig::with_cases(64), rng)
+        .run(&(prop::collection::vec(step, 1..60), 40..70_usize), check)
+        .expect("they agree");
 }

@@ -322,6 +322,11 @@ impl Log<'_> {
         self.extent.start..self.extent.certain
     }
 
+    /// The entry that it last held at `index`, if it now ends before that.
+    pub(crate) fn removed(&self, index: u64) -> Option<Entry> {
+        last(self.rows, index, self.event).filter(|_| self.slot(index) == Slot::Absent).map(Row::entry)
+    }
+
     /// What stands at `index`.
     pub fn slot(&self, index: u64) -> Slot {
         let Extent { start, certain, next, bounded } = self.extent;

@@ -126,10 +126,11 @@ impl<'t> Timeline<'t> {
             Body::Persist(_) if before.is_stopped => return false,
             Body::Persist(body) => {
                 let old = history.disk.last().and_then(|(_, disk)| *disk);
+                let term = body.durable_term.map(|term| term.0).or(old.and_then(|old| old.term));
                 let disk = Disk {
-                    term: body.durable_term.map(|term| term.0).or(old.and_then(|old| old.term)),
+                    term,
                     vote: match (Voted::of(event), old) {
-                        (Voted::Unrecorded, Some(old)) => old.vote,
+                        (Voted::Unrecorded, Some(old)) if old.term == term => old.vote,
                         (vote, _) => vote,
                     },
                     last_index: body.last_index.map(|index| index.0).or(old.and_then(|old| old.last_index)),

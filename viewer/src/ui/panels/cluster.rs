@@ -140,7 +140,7 @@ fn show_fields(ui: &Ui, Content { cluster, fields }: &Content, area: Rect) {
         response.widget_info(|| WidgetInfo::labeled(Role::Label, true, label()));
         response.on_hover_ui(|ui| {
             ui.label(label());
-            ui.weak("persisted: term/vote/last index; * differs from memory");
+            ui.weak("persisted: term/vote/last index; * differs from the current values");
         });
     }
 }

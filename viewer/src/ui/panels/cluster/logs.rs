@@ -51,7 +51,8 @@ impl Mark {
 
 /// Adds the legend to a right-to-left layout.
 pub(super) fn legend(ui: &mut Ui, cluster: &ClusterState) {
-    let divergence = cluster.divergence.map(|index| format!("logs diverge at {index}"));
+    let what = if cluster.diverges_within_term() { "commands" } else { "logs" };
+    let divergence = cluster.divergence.map(|index| format!("{what} diverge at {index}"));
     let marks =
         [(Mark::Next, "nextIndex"), (Mark::Match, "matchIndex"), (Mark::Applied, "applied"), (Mark::Commit, "commit")];
     ui.spacing_mut().item_spacing.x = 4.0;
@@ -118,6 +119,8 @@ pub(super) fn show(ui: &Ui, cluster: &ClusterState, trace: &Trace, area: Rect, c
             continue;
         }
         for ((cell, column), span) in row.cells.iter().zip(&cluster.columns).zip(&spans) {
+            let removed = row.removed.iter().find(|entry| entry.index == column.first && *cell == Cell::Absent);
+            let cell = &removed.map_or(*cell, |entry| Cell::Entries(*entry, *entry));
             let span = match cell {
                 Cell::Absent => continue,
                 Cell::Entries(_, last) if last.index < column.last => scale.span(column.first, last.index),
@@ -125,6 +128,12 @@ pub(super) fn show(ui: &Ui, cluster: &ClusterState, trace: &Trace, area: Rect, c
             };
             let rect = place(Rangef::new(span.min + 1.5, (span.max - 1.5).max(span.min + 4.0)));
             paint_cell(painter, palette, row, cell, column.is_folded(), rect);
+            if removed.is_some() {
+                painter.line_segment(
+                    [rect.left_bottom(), rect.right_top()],
+                    Stroke::new(1.5, palette.severity(Severity::Error)),
+                );
+            }
             // Entries are not tab stops: the keys that step through changes reach the same events.
             let response = ui.interact(rect, ui.scope_id().with(("entry", number, column.first)), Sense::CLICK);
             response.widget_info(|| WidgetInfo::labeled(Role::Button, true, describe(trace, row, cell, column)));
@@ -154,6 +163,7 @@ fn paint_cell(painter: &Painter, palette: Palette, row: &Row, cell: &Cell, is_fo
     let [first, last] = cell.terms();
     let term = first.filter(|_| first == last).unwrap_or(0);
     let look = match cell {
+        Cell::Entries(entry, _) if row.removed.contains(entry) => Look::Sleeps,
         Cell::Entries(_, last) if Some(last.index) <= row.commit => Look::Leader,
         Cell::Entries(..) => Look::OtherRole,
         Cell::Snapshot(_) => Look::Phase,
@@ -170,6 +180,9 @@ fn paint_cell(painter: &Painter, palette: Palette, row: &Row, cell: &Cell, is_fo
 
 fn describe(trace: &Trace, row: &Row, cell: &Cell, column: &Column) -> String {
     let what = match cell {
+        Cell::Entries(entry, _) if row.removed.contains(entry) => {
+            format!("removed entry {} of term {},", entry.index, cell.label())
+        }
         Cell::Entries(first, last) if first == last => format!("entry {} of term {},", first.index, cell.label()),
         Cell::Entries(first, last) => {
             format!("entries {} to {} of term {}, the first", first.index, last.index, cell.label())
