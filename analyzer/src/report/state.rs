@@ -87,9 +87,13 @@ fn shown(name: &str) -> String {
 }
 
 fn write_peers(pen: &mut Pen<'_>, state: &ClusterState) -> io::Result<()> {
-    let mut lines = vec![Row::HEADINGS.iter().chain(&["last", ""]).map(|it| shown(it)).collect::<Vec<_>>()];
+    let has_snapshot = state.rows.iter().any(|row| row.snapshot.is_some());
+    let more: &[_] = if has_snapshot { &["last", "snapshot", ""] } else { &["last", ""] };
+    let mut lines = vec![Row::HEADINGS.iter().chain(more).map(|it| shown(it)).collect::<Vec<_>>()];
     for row in &state.rows {
-        let more = [row.last_index.map_or("-".into(), |last| last.to_string()), row.fault.unwrap_or_default().into()];
+        let indexes = [row.last_index].into_iter().chain(has_snapshot.then_some(row.snapshot));
+        let mut more: Vec<_> = indexes.map(|index| index.map_or("-".into(), |index| index.to_string())).collect();
+        more.push(row.fault.unwrap_or_default().into());
         lines.push(row.fields().iter().chain(&more).map(|it| shown(it)).collect());
     }
     let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0);

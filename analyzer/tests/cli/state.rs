@@ -153,6 +153,8 @@ fn a_restart_keeps_only_durable_state() {
     let peer = &clusters(&events, &["--at", "event:6"])[0]["peers"][0];
     assert_eq!(json!([peer["commit_index"], peer["last_index"], peer["persisted"]["stale"]]), json!([null, 2, false]));
     assert_eq!([0, 1, 2].map(|column| &peer["log"][column]["kind"]), ["snapshot", "entries", "unknown"]);
+    let text = state(&events, &[]).out;
+    assert!(text.contains("last  snapshot\n") && text.contains("1/-/2      2     1\n"), "{text}");
 }
 
 #[test]

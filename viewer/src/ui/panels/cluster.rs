@@ -140,6 +140,9 @@ fn show_fields(ui: &Ui, Content { cluster, fields }: &Content, area: Rect) {
         response.widget_info(|| WidgetInfo::labeled(Role::Label, true, label()));
         response.on_hover_ui(|ui| {
             ui.label(label());
+            if let Some(index) = row.snapshot {
+                ui.label(format!("snapshot up to index {index}"));
+            }
             ui.weak("persisted: term/vote/last index; * differs from the current values");
         });
     }

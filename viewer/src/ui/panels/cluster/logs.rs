@@ -35,11 +35,10 @@ impl Mark {
         let (ink, below) = (palette.text_strong(), rect.bottom() + 3.5);
         painter.add(match self {
             Mark::Commit => Shape::vline(rect.right(), rect.y_range().expand(1.0), Stroke::new(3.0, ink)),
-            Mark::Applied => Shape::circle_filled(pos2(rect.right() - 6.0, below), 2.5, ink),
+            Mark::Applied => Shape::circle_filled(pos2(rect.right() - 4.0, below), 2.5, ink),
             Mark::Match => Shape::hline(rect.x_range(), below - 0.5, Stroke::new(2.0, palette.text_weak())),
             Mark::Next => {
-                let corners =
-                    [(0.0, -3.0), (4.0, 3.0), (-4.0, 3.0)].map(|(x, y)| pos2(rect.left() + 7.0 + x, below + y));
+                let corners = [(0.0, -3.0), (4.0, 3.0), (-4.0, 3.0)].map(|(x, y)| pos2(rect.center().x + x, below + y));
                 Shape::convex_polygon(corners.to_vec(), ink, Stroke::NONE)
             }
             Mark::Divergence => {
@@ -126,7 +125,15 @@ pub(super) fn show(ui: &Ui, cluster: &ClusterState, trace: &Trace, area: Rect, c
                 Cell::Entries(_, last) if last.index < column.last => scale.span(column.first, last.index),
                 _ => *span,
             };
-            let rect = place(Rangef::new(span.min + 1.5, (span.max - 1.5).max(span.min + 4.0)));
+            let mut rect = place(Rangef::new(span.min + 1.5, (span.max - 1.5).max(span.min + 4.0)));
+            if let (Cell::Entries(first, _), Some(index)) = (cell, row.snapshot)
+                && (column.first..first.index).contains(&index)
+            {
+                // The snapshot ends inside this fold.
+                let snapshot;
+                (snapshot, rect) = rect.split_left_right_at_x((rect.left() + 2.0 * CHAR_WIDTH).min(rect.center().x));
+                paint_cell(painter, palette, row, &Cell::Snapshot(first.event), true, snapshot);
+            }
             paint_cell(painter, palette, row, cell, column.is_folded(), rect);
             if removed.is_some() {
                 painter.line_segment(
@@ -153,7 +160,9 @@ pub(super) fn show(ui: &Ui, cluster: &ClusterState, trace: &Trace, area: Rect, c
         for (mark, index) in marks {
             let Some(index @ 1..) = index else { continue };
             let first = if matches!(mark, Mark::Match) { 0 } else { index };
-            mark.paint(painter, palette, place(scale.span(first, index)));
+            let is_past_end = cluster.columns.last().is_some_and(|column| column.last < index);
+            let offset = vec2(if is_past_end { CHAR_WIDTH } else { 0.0 }, 0.0);
+            mark.paint(painter, palette, place(scale.span(first, index)).translate(offset));
         }
     }
 }
