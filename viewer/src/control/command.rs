@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use eframe::egui::{Key, KeyboardShortcut, ModifierNames, Modifiers};
-use peerscope_analyzer::model::EventId;
+use peerscope_analyzer::model::{EventId, TestId};
 
 use crate::analysis::found::Found;
 use crate::analysis::statistics::Counted;
@@ -168,6 +168,10 @@ pub enum Command {
     MoveDown,
     /// Show only the heading of a group (a place in the scene), or all of it again.
     ToggleGroup(usize),
+    /// Fold or unfold the tasks that this lane summarizes.
+    ToggleSite(usize),
+    /// Show one test, at its first error or warning, or all tests.
+    PickTest(Option<TestId>),
     /// Only headings, or all groups again.
     ToggleAllGroups,
     /// Show or hide the findings.

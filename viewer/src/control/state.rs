@@ -10,6 +10,7 @@ mod following;
 mod grouping;
 mod loaded;
 mod navigation;
+mod picking;
 mod selection;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -90,7 +91,7 @@ impl Default for Settings {
             theme: Theme::System,
             findings: true,
             details: true,
-            events: true,
+            events: false,
             waiting: false,
             statistics: false,
             log: false,
@@ -138,7 +139,7 @@ pub struct State {
     pub found: Found,
     /// Which calls, waits and holds are counted.
     pub counted: Counted,
-    /// Groups of which only the heading is shown.
+    /// The collapsed groups.
     pub collapsed: Folded,
     /// Which lanes are hidden, and in what order groups stand.
     pub arranged: Arrangement,
@@ -264,42 +265,26 @@ impl State {
         let (live, at_end, palette) = (self.live, self.at_end, self.palette);
         let axis = loaded.scene.axis();
         *self = State { strip, help, legend, palette, live, at_end, axis, ..State::new(settings) };
-        self.lay_out(loaded);
         self.view = navigation::whole(&loaded.scene);
-        self.folding = Folding::undecided();
-        self.fold_what_is_high(loaded);
+        self.lay_out(loaded);
     }
 
-    /// Takes note that the report is there. If the user has not gone anywhere yet, the first cause is framed: that shows
-    /// the bug fastest, and [`Command::Back`] leads to the whole trace. `again` names the finding that was selected before
-    /// the run was read again.
+    /// Takes note that the report is there, and opens the first view unless the user has already navigated. `again` names
+    /// the finding that was selected before the run was read again.
     pub fn judged(&mut self, loaded: &Loaded, again: Option<&str>) {
         let Some(report) = &loaded.report else { return };
         if let Some(id) = again {
             self.finding = report.findings.iter().position(|finding| finding.id == id);
-            // Whoever had only its lanes before him still has.
-            if self.alone {
-                self.rearrange(loaded, |_| {});
-            }
-        } else if !self.touched
-            && !self.live
-            && let Some(first) = loaded.told().first()
-        {
-            self.select_finding(loaded, first.finding);
+        } else if !self.touched && !self.live {
+            self.open_first_view(loaded);
         }
+        self.update_rows(loaded);
     }
 
-    /// Takes note of how large the timeline's strip is on the screen, in points; gives whether the rows became others by
-    /// that, so that the next frame is another picture.
+    /// Takes note of the size of the timeline's strip, in points. Returns whether the rows changed.
     pub fn measured(&mut self, strip: (f32, f32), loaded: &Loaded) -> bool {
-        let is_other = self.strip.1 != strip.1 && !self.collapsed.is_empty();
-        self.strip = strip;
-        let before = self.layout.height();
-        if is_other {
-            self.lay_out(loaded);
-        }
-        self.set_scroll(self.scroll);
-        self.fold_what_is_high(loaded) || self.layout.height() != before
+        let before = std::mem::replace(&mut self.strip, strip);
+        before.1 != strip.1 && self.update_rows(loaded)
     }
 
     /// Whether one is on the way back to what was visible on another axis.

@@ -184,7 +184,7 @@ impl Track {
     /// How many at once `piece` shows, of which `block` is the one that stands for all; and its share of the height.
     pub fn depth(&self, piece: Piece, block: Block) -> (u8, f32) {
         match (self.deepest, block.look) {
-            (1.., Look::Stored) => (piece.grade, f32::from(piece.grade) / f32::from(self.deepest)),
+            (1.., Look::Stored | Look::Tasks) => (piece.grade, f32::from(piece.grade) / f32::from(self.deepest)),
             _ => (block.depth, 1.0),
         }
     }
@@ -285,6 +285,11 @@ pub enum Subject {
     Role(PeerId),
     /// Tasks that follow each other, named by the first.
     Tasks(TaskId),
+    /// The summary of the overlapping tasks of one spawn site.
+    Site {
+        /// How many of the following lanes fold into it.
+        lanes: u32,
+    },
     /// Events of a peer that name no task.
     Untasked(Option<PeerId>),
     /// A lock.

@@ -6,6 +6,7 @@ pub mod levels;
 pub mod locks;
 pub mod material;
 pub mod operations;
+pub mod owners;
 pub mod phases;
 pub mod roles;
 pub mod shelf;

@@ -7,6 +7,7 @@ mod legs;
 mod marks;
 mod missing;
 mod outages;
+mod occupancy;
 #[cfg(test)]
 mod render;
 mod routes;
@@ -23,7 +24,7 @@ use std::thread;
 
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{EventId, LockId, MessageId, PeerId, RpcId, TaskId, Trace};
+use peerscope_analyzer::model::{EventId, LockId, MessageId, PeerId, RpcId, TestId, Trace};
 use peerscope_analyzer::report::Report;
 
 pub use self::fate::Fate;
@@ -46,6 +47,10 @@ use crate::time::timescale::Span;
 pub struct Group {
     /// What stands above them: "peer 0".
     pub label: String,
+    /// The label without the test.
+    pub name: String,
+    /// The test that the peer runs in.
+    pub test: Option<TestId>,
     /// Whose they are.
     pub peer: Option<PeerId>,
     /// Places in [`Scene::lanes`].
@@ -138,6 +143,8 @@ pub struct Scene {
     /// Stretches without any event, in the order of time; those that are very short beside the trace are left out.
     /// None on an axis that is not to scale.
     pub quiet: Vec<Span>,
+    /// The lanes that summarize spawn sites, in ascending order.
+    pub sites: Vec<usize>,
     index: Index,
     with_levels: Vec<usize>,
     places: Option<Places>,
@@ -190,10 +197,12 @@ impl Scene {
         for (whose, mut own) in whose.into_iter().zip(built).filter(|(_, own)| !own.is_empty()) {
             let first = lanes.len();
             lanes.append(&mut own);
-            groups.push(Group { label: label(trace, whose), peer: whose.peer(), lanes: first..lanes.len() });
+            let test = whose.peer().and_then(|peer| trace.peers().scope(peer).test);
+            let (name, label) = (label(trace, whose, None), label(trace, whose, test));
+            groups.push(Group { label, name, test, peer: whose.peer(), lanes: first..lanes.len() });
         }
         lanes.shrink_to_fit();
-        let index = Index::new(trace, &lanes, &shared);
+        let index = Index::new(trace, &lanes, shared);
         let missing = missing::missing(facts, times, span, &index);
         let outages = Outages::by_peer(trace, times);
         let filtered_routes = heartbeats::filter(facts, times, &routes, &outages);
@@ -201,7 +210,9 @@ impl Scene {
         let quiet = if is_adjusted { Vec::new() } else { quiet };
         let has_levels = |lane: &usize| lanes[*lane].tracks.iter().any(|track| track.place == Place::Levels);
         let with_levels = (0..lanes.len()).filter(has_levels).collect();
+        let sites = (0..lanes.len()).filter(|lane| matches!(lanes[*lane].subject, Subject::Site { .. })).collect();
         Scene {
+            sites,
             missing,
             index,
             with_levels,
@@ -251,6 +262,9 @@ impl Scene {
         heartbeats::restore(trace, self.times(trace), &self.routes, &mut filtered, &witnesses);
         routes::mark(trace, self.routes.iter_mut().chain(filtered.iter_mut().flatten()), &witnesses);
         self.filtered_routes = filtered;
+        for site in &self.sites {
+            self.marks.summarize(*site, self.members(*site));
+        }
         self.version = new_version();
     }
 
@@ -285,7 +299,7 @@ impl Scene {
             Shelf::Test(test) => self.index.test(test),
             Shelf::Role(peer) => self.lane_of_role(peer),
             Shelf::Client(client) => self.index.thing(Subject::Client(client)),
-            Shelf::Task(task) => self.lane_of_task(task),
+            Shelf::Task(_) => self.index.task(trace.event(event)),
             Shelf::Untasked(peer) => self.index.untasked(peer),
         }
     }
@@ -298,9 +312,24 @@ impl Scene {
         lanes
     }
 
-    /// The lane of `task`; `None` if it wrote nothing.
-    pub fn lane_of_task(&self, task: TaskId) -> Option<usize> {
-        self.index.task(task)
+    /// The group that contains `lane`.
+    pub fn group_of(&self, lane: usize) -> Option<usize> {
+        let group = self.groups.partition_point(|group| group.lanes.end <= lane);
+        (group < self.groups.len()).then_some(group)
+    }
+
+    /// The lanes that fold into `lane`: none unless it summarizes a spawn site.
+    pub fn members(&self, lane: usize) -> Range<usize> {
+        match self.lanes.get(lane).map(|lane| lane.subject) {
+            Some(Subject::Site { lanes }) => lane + 1..lane + 1 + lanes as usize,
+            _ => 0..0,
+        }
+    }
+
+    /// The summary into which `lane` folds.
+    pub fn site_of(&self, lane: usize) -> Option<usize> {
+        let before = &self.sites[..self.sites.partition_point(|site| *site < lane)];
+        before.last().copied().filter(|site| self.members(*site).contains(&lane))
     }
 
     /// The lane of `lock`; `None` if nobody ever took it or waited for it.
@@ -353,14 +382,14 @@ fn counts(times: impl Iterator<Item = i64>, span: Span) -> Vec<u32> {
 }
 
 /// What stands above a group's lanes.
-fn label(trace: &Trace, whose: Whose) -> String {
+fn label(trace: &Trace, whose: Whose, test: Option<TestId>) -> String {
     let Whose::Peer(peer) = whose else {
         let nobodys = if trace.peers().is_empty() { "tasks and locks" } else { "no peer" };
         return if whose == Whose::Tests { "tests" } else { nobodys }.to_owned();
     };
     let scope = trace.peers().scope(peer);
     let mut label = format!("peer {}", shown(&trace.peers().name(peer)));
-    if let Some(test) = scope.test.filter(|_| trace.tests().len() > 1) {
+    if let Some(test) = test.filter(|_| trace.tests().len() > 1) {
         label.push_str(&format!(" · test \"{}\"", shown(&trace.tests().name(test))));
     }
     if let Some(cluster) = scope.cluster.filter(|_| trace.clusters().len() > 1) {

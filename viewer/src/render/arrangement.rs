@@ -5,6 +5,8 @@ mod tests;
 
 use std::sync::Arc;
 
+use peerscope_analyzer::model::TestId;
+
 use crate::data::scene::Scene;
 
 /// So much of what a lane says is looked through, in bytes.
@@ -64,12 +66,19 @@ pub struct Arrangement {
     pub found: Option<Arc<Lanes>>,
     /// The groups in their order; none if that is the scene's.
     pub order: Arc<Vec<usize>>,
+    /// The test picked among several. The peers of the others have no rows.
+    pub test: Option<TestId>,
 }
 
 impl Arrangement {
     /// Whether `lane` is to be seen.
     pub fn shows(&self, lane: usize) -> bool {
         !self.hidden.contains(lane) && self.found.as_ref().is_none_or(|found| found.contains(lane))
+    }
+
+    /// Whether `test` is excluded because another one is picked.
+    pub fn excludes(&self, test: Option<TestId>) -> bool {
+        self.test.zip(test).is_some_and(|(picked, test)| picked != test)
     }
 
     /// Leaves only the lanes that say `text`.

@@ -102,6 +102,7 @@ impl Palette {
                 self.block(self.term(term), 0.2, Pattern::Plain).outlined(mix(self.background(), self.term(term), 0.5))
             }
             Look::Down => self.empty(self.pick(rgb(0x8A93A3), rgb(0x6B7380)), Pattern::Hatched),
+            Look::Tasks => self.block(self.term(0), 0.35, Pattern::Plain),
             Look::Alive => self.block(self.term(0), 0.16, Pattern::Plain),
             Look::Polled => self.block(self.term(0), 0.34, Pattern::Plain),
             Look::WaitsForLock => {

@@ -1,4 +1,7 @@
 //! Which rows stand where, from top to bottom, in points.
+//!
+//! A collapsed group is a heading that shows one lane, its band, followed by its pinned lanes. Bands get as much detail as fits.
+//! A lane without a row is represented by its site's summary or its group's heading, where its messages and witnesses appear.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -21,6 +24,8 @@ const LEVELS: f32 = 18.0;
 const MOST_STRIPS: usize = 6;
 /// The most room below a folded peer, in points: messages to the next one are seen there, and what became of them.
 const MOST_AIR: f64 = 28.0;
+/// At most this many lanes are checked for being empty, which bounds the cost of panning. Further lanes keep their rows.
+const MOST_CHECKED: usize = 500;
 /// What has no row.
 const NONE: u32 = u32::MAX;
 /// With this bit a lane has none, and the rest is the place of the row that would follow it.
@@ -46,14 +51,18 @@ pub struct RowPlace {
     pub height: f32,
 }
 
-/// Groups of which only the heading is shown. Shared, since the way back keeps many of them.
+/// Collapsed groups.
 pub type Folded = Arc<BTreeSet<usize>>;
 
 /// What of a scene is to be seen: all that decides which row stands where.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Shown {
-    /// Groups of which only the heading is.
+    /// The collapsed groups.
     pub folded: Folded,
+    /// The summaries of spawn sites whose lanes are folded into them.
+    pub sites: Lanes,
+    /// Lanes that get a row even if they are collapsed, folded or empty; the most important first.
+    pub pinned: Vec<usize>,
     /// If only some lanes are wanted: those.
     pub only: Option<Lanes>,
     /// What the user made of them.
@@ -69,62 +78,177 @@ pub struct Layout {
     /// By lane, and by group: a place in `rows`, [`HIDDEN`] or [`NONE`].
     row_of_lane: Vec<u32>,
     row_of_group: Vec<u32>,
+    /// By group: the lane that its heading shows.
+    bands: Vec<Option<usize>>,
     /// How many lanes are not to be seen.
     hidden: usize,
     height: f64,
+    /// The inputs: what was requested, and which of the lanes checked were occupied.
+    shown: Shown,
+    checked: Vec<(usize, bool)>,
+}
+
+/// How much of its band a heading shows.
+#[derive(Clone, Copy)]
+enum Detail {
+    /// Only the role.
+    Low,
+    /// The role and the log's progress.
+    Medium,
+    /// The whole lane.
+    Full,
 }
 
 impl Layout {
-    /// The rows of `scene`. A group of which no lane is to be seen has no heading either.
+    /// The rows of `scene`, empty lanes included.
     pub fn new(scene: &Scene, shown: &Shown) -> Layout {
-        let (row_of_lane, row_of_group) = (vec![NONE; scene.lanes.len()], vec![NONE; scene.groups.len()]);
-        let mut layout = Layout { row_of_lane, row_of_group, hidden: scene.lanes.len(), ..Layout::default() };
-        let is_shown =
-            |lane: &usize| shown.only.as_ref().is_none_or(|only| only.contains(*lane)) && shown.arranged.shows(*lane);
-        for place in shown.arranged.groups(scene.groups.len()) {
-            let Some(group) = scene.groups.get(place) else { continue };
-            if !group.lanes.is_empty() && !group.lanes.clone().any(|lane| is_shown(&lane)) {
-                layout.hide(group.lanes.clone());
-                continue;
-            }
-            let is_folded = shown.folded.contains(&place);
-            let role = scene.lanes.get(group.lanes.start).filter(|_| is_folded);
-            let heading = layout.push(RowOf::Group(place), HEADING + role.map_or(0.0, levels_height));
-            layout.row_of_group[place] = heading;
-            for lane in group.lanes.clone() {
-                let Some(what) = scene.lanes.get(lane) else { break };
-                if !is_shown(&lane) {
-                    layout.hide(lane..lane + 1);
-                    continue;
-                }
-                layout.hidden -= 1;
-                layout.row_of_lane[lane] =
-                    if is_folded { heading } else { layout.push(RowOf::Lane(lane), height_of(what)) };
-            }
-            // The heading of a folded peer shows its role, whatever else is hidden.
-            if let Some(first) =
-                layout.row_of_lane.get_mut(group.lanes.start).filter(|_| is_folded && !group.lanes.is_empty())
-            {
-                *first = heading;
+        Layout::of_occupied(scene, shown, &|_| true)
+    }
+
+    /// The rows of the lanes that are occupied. To fit the room, bands lose detail first, and then pinned lanes their rows.
+    pub fn of_occupied(scene: &Scene, shown: &Shown, is_occupied: &dyn Fn(usize) -> bool) -> Layout {
+        let with = |pinned: &[usize]| Layout::choose_rows(scene, shown, &pinned.iter().copied().collect(), is_occupied);
+        let spare = |layout: &Layout, detail| {
+            let heights = layout.rows.iter().map(|row| f64::from(layout.row_height(scene, row.of, detail)));
+            f64::from(shown.room) - heights.sum::<f64>()
+        };
+        let mut layout = with(&shown.pinned);
+        if !shown.pinned.is_empty() && spare(&layout, Detail::Low) < 0.0 {
+            let bare = with(&[]);
+            let mut left = spare(&bare, Detail::Low);
+            // If the rows have to scroll anyway, dropping some gains nothing.
+            if left >= 0.0 {
+                let fitting = shown.pinned.iter().take_while(|lane| {
+                    if bare.is_collapsed(**lane) && !layout.is_collapsed(**lane) {
+                        left -= f64::from(height_of(&scene.lanes[**lane]));
+                    }
+                    left >= 0.0
+                });
+                layout = with(&shown.pinned[..fitting.count()]);
             }
         }
-        layout.give_air(shown.room, |row| {
-            matches!(row, RowOf::Group(group) if shown.folded.contains(&group) && scene.groups[group].peer.is_some())
-        });
+        let fits = |detail: &Detail| spare(&layout, *detail) >= 0.0;
+        let detail = [Detail::Full, Detail::Medium, Detail::Low].into_iter().find(fits).unwrap_or(Detail::Medium);
+        let spare = spare(&layout, detail);
+        layout.stack(scene, detail, spare);
         layout
     }
 
-    /// Shares what is left of `room` among the rows below which `has_air`.
-    fn give_air(&mut self, room: f32, has_air: impl Fn(RowOf) -> bool) {
-        let rows = self.rows.iter().filter(|row| has_air(row.of)).count();
-        // Whole points: rows keep sharp edges.
-        let air = ((f64::from(room) - self.height) / rows.max(1) as f64).clamp(0.0, MOST_AIR).floor();
-        let mut moved = 0.0;
-        for row in &mut self.rows {
-            row.top += moved;
-            moved += if has_air(row.of) { air } else { 0.0 };
+    /// Whether [`Layout::of_occupied`] would return the same rows for the same scene.
+    pub fn is_current(&self, shown: &Shown, is_occupied: &dyn Fn(usize) -> bool) -> bool {
+        self.shown == *shown && self.checked.iter().all(|(lane, was)| is_occupied(*lane) == *was)
+    }
+
+    /// Decides which rows there are, without placing them.
+    fn choose_rows(scene: &Scene, shown: &Shown, pinned: &Lanes, is_occupied: &dyn Fn(usize) -> bool) -> Layout {
+        let mut layout = Layout {
+            row_of_lane: vec![NONE; scene.lanes.len()],
+            row_of_group: vec![NONE; scene.groups.len()],
+            bands: vec![None; scene.groups.len()],
+            shown: shown.clone(),
+            ..Layout::default()
+        };
+        let is_shown =
+            |lane: usize| shown.only.as_ref().is_none_or(|only| only.contains(lane)) && shown.arranged.shows(lane);
+        let is_in_test =
+            |lane: &usize| !matches!(scene.lanes[*lane].subject, Subject::Test(test) if shown.arranged.excludes(test));
+        for place in shown.arranged.groups(scene.groups.len()) {
+            let Some(group) = scene.groups.get(place) else { continue };
+            layout.hide(group.lanes.clone());
+            if shown.arranged.excludes(group.test) {
+                continue;
+            }
+            let lanes = group.lanes.clone().filter(is_in_test);
+            layout.hidden += lanes.clone().filter(|lane| !is_shown(*lane)).count();
+            if !lanes.clone().any(is_shown) {
+                continue;
+            }
+            let is_open = !shown.folded.contains(&place);
+            let band = match scene.lanes[group.lanes.start].subject {
+                _ if is_open => None,
+                Subject::Test(_) => lanes.clone().next_back(),
+                Subject::Role(_) => Some(group.lanes.start),
+                _ => group.peer.map(|_| group.lanes.start).filter(|lane| !pinned.contains(*lane)),
+            };
+            let heading = layout.push(RowOf::Group(place));
+            (layout.row_of_group[place], layout.bands[place]) = (heading, band);
+            // The lanes of the last folded site, and the row that represents them.
+            let mut site = (0..0, heading);
+            for lane in lanes {
+                let row = if band == Some(lane) {
+                    heading
+                } else if !is_shown(lane) {
+                    layout.hide(lane..lane + 1);
+                    continue;
+                } else if pinned.contains(lane) {
+                    layout.push(RowOf::Lane(lane))
+                } else if site.0.contains(&lane) {
+                    site.1
+                } else if is_open && layout.check(lane, is_occupied) {
+                    layout.push(RowOf::Lane(lane))
+                } else {
+                    heading
+                };
+                layout.row_of_lane[lane] = row;
+                if shown.sites.contains(lane) {
+                    site = (scene.members(lane), row);
+                }
+            }
         }
-        self.height += moved;
+        layout
+    }
+
+    fn check(&mut self, lane: usize, is_occupied: &dyn Fn(usize) -> bool) -> bool {
+        if self.checked.len() == MOST_CHECKED {
+            return true;
+        }
+        let is_occupied = is_occupied(lane);
+        self.checked.push((lane, is_occupied));
+        is_occupied
+    }
+
+    fn row_height(&self, scene: &Scene, row: RowOf, detail: Detail) -> f32 {
+        match (row, self.lane_on(row).map(|lane| &scene.lanes[lane]), detail) {
+            (RowOf::Lane(_), Some(lane), _) => height_of(lane),
+            (_, Some(band), Detail::Full) => height_of(band).max(HEADING),
+            (_, Some(band), Detail::Medium) => HEADING + levels_height(band),
+            _ => HEADING,
+        }
+    }
+
+    /// Places the rows, and shares `spare` points among the gaps below collapsed peers.
+    fn stack(&mut self, scene: &Scene, detail: Detail, spare: f64) {
+        let folded = Arc::clone(&self.shown.folded);
+        let has_air = |row: RowOf| matches!(row, RowOf::Group(group) if folded.contains(&group) && scene.groups[group].peer.is_some());
+        let gaps = self.rows.iter().filter(|row| has_air(row.of)).count();
+        // Whole points: rows keep sharp edges.
+        let air = (spare / gaps.max(1) as f64).clamp(0.0, MOST_AIR).floor();
+        let mut gap = 0.0;
+        for place in 0..self.rows.len() {
+            let of = self.rows[place].of;
+            if matches!(of, RowOf::Group(_)) {
+                self.height += std::mem::replace(&mut gap, if has_air(of) { air } else { 0.0 });
+            }
+            let height = self.row_height(scene, of, detail);
+            self.rows[place] = RowPlace { of, top: self.height, height };
+            self.height += f64::from(height);
+        }
+    }
+
+    /// The lane whose blocks `row` shows.
+    pub fn lane_on(&self, row: RowOf) -> Option<usize> {
+        match row {
+            RowOf::Lane(lane) => Some(lane),
+            RowOf::Group(group) => *self.bands.get(group)?,
+        }
+    }
+
+    /// Whether `row` is a collapsed group or the summary of a folded site.
+    pub fn is_folded(&self, row: RowOf) -> bool {
+        match row {
+            RowOf::Lane(lane) => self.shown.sites.contains(lane),
+            RowOf::Group(group) => self.shown.folded.contains(&group),
+        }
     }
 
     /// The rows that show something between `top` and `bottom`, from top to bottom.
@@ -134,7 +258,7 @@ impl Layout {
         self.rows.get(first..end).unwrap_or_default()
     }
 
-    /// The row that stands for the lane: its own, or its group's heading if that is collapsed.
+    /// The row that stands for the lane: its own, its site's summary, or its group's heading.
     pub fn row_of_lane(&self, lane: usize) -> Option<RowPlace> {
         self.rows.get(*self.row_of_lane.get(lane)? as usize).copied()
     }
@@ -158,7 +282,8 @@ impl Layout {
         let own = self.rows.get(*self.row_of_group.get(group)? as usize..)?;
         let (heading, behind) = own.split_first()?;
         let shown = behind.partition_point(|row| matches!(row.of, RowOf::Lane(lane) if lanes.contains(&lane)));
-        Some((*behind[..shown].first().unwrap_or(heading), own[shown]))
+        let first = behind[..shown].first().filter(|_| !self.is_folded(heading.of));
+        Some((*first.unwrap_or(heading), own[shown]))
     }
 
     /// The gap between groups that is nearest to `y`, in points below the first row's upper edge: where it is, and the group
@@ -177,9 +302,9 @@ impl Layout {
         self.hidden
     }
 
-    /// Whether of the lane only its group's heading is shown.
+    /// Whether another row represents the lane.
     pub fn is_collapsed(&self, lane: usize) -> bool {
-        self.row_of_lane(lane).is_some_and(|row| matches!(row.of, RowOf::Group(_)))
+        self.row_of_lane(lane).is_some_and(|row| row.of != RowOf::Lane(lane))
     }
 
     /// How high all rows are together, in points.
@@ -197,9 +322,8 @@ impl Layout {
         self.row_of_lane.get_mut(lanes).into_iter().flatten().for_each(|row| *row = next);
     }
 
-    fn push(&mut self, of: RowOf, height: f32) -> u32 {
-        self.rows.push(RowPlace { of, top: self.height, height });
-        self.height += f64::from(height);
+    fn push(&mut self, of: RowOf) -> u32 {
+        self.rows.push(RowPlace { of, top: 0.0, height: 0.0 });
         self.rows.len() as u32 - 1
     }
 }
@@ -216,8 +340,16 @@ fn height_of(lane: &Lane) -> f32 {
 
 /// Where in the row the lane's events stand, in points below its upper edge: in the middle, but of a role and of a heading above
 /// what tells of the log.
-pub fn middle(scene: &Scene, row: RowOf) -> f32 {
+pub fn middle(scene: &Scene, row: RowOf, height: f32) -> f32 {
     match row {
+        RowOf::Group(group)
+            if scene.groups.get(group).is_some_and(|group| {
+                let band = &scene.lanes[group.lanes.start];
+                matches!(band.subject, Subject::Role(_)) && height == height_of(band)
+            }) =>
+        {
+            ROLE / 2.0
+        }
         RowOf::Group(_) => HEADING / 2.0,
         RowOf::Lane(lane) => scene.lanes.get(lane).map_or(0.0, |lane| match lane.subject {
             Subject::Role(_) => ROLE / 2.0,
@@ -231,9 +363,11 @@ fn levels_height(lane: &Lane) -> f32 {
     if has_levels { LEVELS } else { 0.0 }
 }
 
-/// Upper and lower edge of what the heading of a folded group shows of its first lane; `None` if it does not show it.
-pub fn extent_in_heading(place: Place) -> Option<(f32, f32)> {
+/// Like [`extent`], in a row of this `height`, which for a heading may be too low to show `place`.
+pub fn extent_in_row(lane: &Lane, place: Place, height: f32) -> Option<(f32, f32)> {
     match place {
+        _ if height == height_of(lane) => Some(extent(lane, place)),
+        Place::Levels if height <= HEADING => None,
         Place::Main => Some((2.0, HEADING - 2.0)),
         Place::Levels => Some((HEADING - 1.0, HEADING + LEVELS - 3.0)),
         Place::Strip(_) | Place::Points => None,

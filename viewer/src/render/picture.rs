@@ -388,7 +388,7 @@ impl View<'_> {
     /// Where the lane's events stand on the screen.
     fn middle_of(&self, lane: usize) -> Option<f32> {
         let row = self.layout.row_of_lane(lane)?;
-        Some(self.on_screen(row.top + f64::from(middle(self.scene, row.of))))
+        Some(self.on_screen(row.top + f64::from(middle(self.scene, row.of, row.height))))
     }
 
     /// Where a lane would stand on the screen that is not to be seen.

@@ -447,8 +447,12 @@ impl App {
         let settings = &state.settings;
         if settings.findings && settings.details && places.is_one_column() {
             whole(places.column(), ui, |ui| {
-                whole(places.details_below(), ui, |ui| details::show(ui, state, loaded, commands));
-                findings::show(ui, state, loaded, commands);
+                let above = places.findings_above(|width| findings::height(loaded, width));
+                whole(above, ui, |ui| findings::show(ui, state, loaded, commands));
+                let rule = (1.0, Palette::of(ui.visuals()).text_weak());
+                ui.painter().hline(ui.max_rect().x_range(), ui.cursor().top(), rule);
+                ui.add_space(8.0);
+                details::show(ui, state, loaded, commands);
             });
         } else {
             if settings.findings {

@@ -10,6 +10,7 @@ pub mod help;
 pub mod legend;
 pub mod log;
 pub mod palette;
+mod picker;
 mod prose;
 mod rows;
 pub mod search;

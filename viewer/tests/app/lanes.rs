@@ -74,3 +74,23 @@ fn peers_are_moved_by_keys() {
     viewer.press_with(Modifiers::ALT, Key::ArrowUp);
     assert!(top(&viewer, &moved) < top(&viewer, &other));
 }
+
+#[test]
+fn the_picker_lists_verdicts_and_switches_tests() {
+    let story = r#"{"peerscope":1,"unit":"ns"}
+{"ts":1,"test":"elect","kind":"test.begin","name":"elect"}
+{"ts":2,"test":"elect","peer":0,"term":1,"kind":"role","role":"follower"}
+{"ts":3,"test":"elect","kind":"test.end","verdict":"pass"}
+{"ts":4,"test":"rejoin","kind":"test.begin","name":"rejoin"}
+{"ts":5,"test":"rejoin","peer":1,"term":1,"kind":"role","role":"follower"}
+{"ts":6,"test":"rejoin","kind":"test.end","verdict":"fail"}
+"#;
+    let folder = Folder::new();
+    let mut viewer = Viewer::open(&[&folder.file("tests.jsonl", story)], None);
+    assert!(says(&viewer, "group peer 1") && !says(&viewer, "group peer 0"));
+    viewer.0.get_by_value("rejoin: failed, 1 error").click();
+    viewer.0.run_ok();
+    viewer.0.get_by_label("elect: passed").click();
+    viewer.0.run_ok();
+    assert!(says(&viewer, "group peer 0") && !says(&viewer, "group peer 1"));
+}

@@ -43,3 +43,12 @@ fn both_leaders_are_seen_in_a_small_window() {
         assert!(seen, "the role of {} is out of sight", group.label);
     }
 }
+
+#[test]
+fn the_timeline_gets_most_of_a_laptop_screen() {
+    let folder = Folder::new();
+    let mut viewer = Viewer::of_size([1280.0, 720.0]);
+    viewer.load(&[&folder.file("lab.jsonl", TWO_LEADERS)], None);
+    let (width, height) = viewer.app().state.strip;
+    assert!(width >= 760.0 && height >= 620.0, "{width}x{height}");
+}

@@ -2,17 +2,16 @@
 //! outline, or it is shown on another axis. Nothing moves that is there in both.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use peerscope_analyzer::model::{Dense, EventId, PeerId, Trace};
+use peerscope_analyzer::model::{Dense, EventId, PeerId, TestId, Trace};
 
 use super::navigation::{History, Place, Step};
 use super::{Loaded, State, navigation};
 use crate::data::scene::Scene;
 use crate::render::arrangement::{Arrangement, Lanes};
-use crate::render::layout::Folded;
 use crate::time::axis::{Axis, Times};
 use crate::time::clock;
 use crate::time::timescale::Span;
@@ -33,7 +32,10 @@ impl State {
     pub fn reopened(&mut self, before: &Loaded, loaded: &Loaded) {
         let (old, new) = (before.run.trace(), loaded.run.trace());
         let anchor = self.top_row(before);
-        let groups = Groups::new(&before.scene, &loaded.scene, before.is_outline());
+        let groups = Groups::new(&before.scene, &loaded.scene);
+        let test = |test: TestId| new.tests().ids().find(|now| new.tests().id(*now) == old.tests().id(test));
+        let arranged =
+            |before: &Arrangement| Arrangement { test: before.test.and_then(test), ..groups.arranged(before) };
         self.event = self.event.and_then(|event| again(old, new, event));
         self.lane = None;
         self.finding = None;
@@ -47,11 +49,8 @@ impl State {
         // Events and peers may have other numbers now.
         self.found = self.found.moved(|event| again(old, new, event));
         self.counted.peer = self.counted.peer.and_then(|peer| groups.peer(peer, &before.scene, &loaded.scene));
-        self.folding = self.folding.moved(&|group| groups.now(group), &groups.unknown);
-        self.collapsed = groups.folded(&self.collapsed);
-        self.arranged = groups.arranged(&self.arranged);
-        self.note_found(loaded);
-        self.lay_out(loaded);
+        self.move_folding(&groups, loaded);
+        self.arranged = arranged(&self.arranged);
         let is_other = before.scene.axis() != loaded.scene.axis();
         let is_placed = !is_other && loaded.scene.idle().is_none();
         // Other stretches may be left out by now: the same times stay in sight and marked, not the same places.
@@ -63,6 +62,7 @@ impl State {
             false => span(self.view),
         };
         self.view = navigation::valid(&loaded.scene, view);
+        self.lay_out(loaded);
         let scroll = anchor.and_then(|anchor| self.anchored(&anchor, before, loaded));
         self.set_scroll(scroll.unwrap_or(self.scroll));
         // Findings that stand in the way back are others in another report; an outline had none. Of a run that grows, which is
@@ -70,18 +70,27 @@ impl State {
         self.history = if before.is_outline() || self.live {
             let event = |event: Option<EventId>| event.and_then(|event| again(old, new, event));
             let moved = |place: Place| {
-                let (event, folded) = (event(place.event), groups.folded(&place.folded));
-                let arranged = groups.arranged(&place.arranged);
+                let (event, arranged) = (event(place.event), arranged(&place.arranged));
                 let (view, range) = match !is_other && place.axis == loaded.scene.axis() {
                     true => (span(place.view), place.range.map(span)),
                     false => (place.view, place.range),
                 };
-                Place { event, folded, arranged, view, range, lane: None, finding: None, alone: false, ..place }
+                Place { event, arranged, view, range, lane: None, finding: None, alone: false, ..place }
             };
             std::mem::take(&mut self.history).moved(moved)
         } else {
             History::default()
         };
+    }
+
+    /// Carries over what the user folded and visited.
+    fn move_folding(&mut self, groups: &Groups<'_>, loaded: &Loaded) {
+        let folding = &mut self.folding;
+        let by_hand = folding.by_hand.iter().filter_map(|(group, is_folded)| Some((groups.now(*group)?, *is_folded)));
+        folding.by_hand = by_hand.collect();
+        folding.sites = groups.hidden(&folding.sites);
+        folding.visited =
+            folding.visited.and(self.event).and_then(|event| loaded.scene.lane_of(loaded.run.trace(), event));
     }
 
     /// Takes note that one is on the way to another axis no more.
@@ -105,16 +114,17 @@ impl State {
         Around { axis: self.axis, view: self.view, moment: self.moment, range: self.range } = there;
         // Which tasks share a lane is a matter of time.
         self.lane = None;
-        let groups = Groups::new(before, &loaded.scene, false);
+        let groups = Groups::new(before, &loaded.scene);
+        self.move_folding(&groups, loaded);
         self.arranged = groups.arranged(&self.arranged);
         self.lay_out(loaded);
-        self.set_scroll(self.scroll);
         let arranged = |place: Place| Place { arranged: groups.arranged(&place.arranged), ..place };
         self.history = std::mem::take(&mut self.history).moved(arranged);
         match self.coming.take().filter(|coming| coming.axis == self.axis) {
             Some(coming) => {
                 self.set_view(loaded, coming.view);
                 self.range = coming.range;
+                self.update_rows(loaded);
             }
             None => self.remember(arranged(place), Step::Large),
         }
@@ -158,20 +168,15 @@ struct Groups<'a> {
     arranged: RefCell<(Arrangement, Arrangement)>,
     /// By place before: the place now.
     now: Vec<Option<usize>>,
-    /// Peers of which an outline knew nothing: they are folded as its others are.
-    unknown: BTreeSet<usize>,
 }
 
 impl<'a> Groups<'a> {
     /// Groups are told by their names: a peer more, or a test, moves the places of the others.
-    fn new(before: &'a Scene, now: &'a Scene, is_outline: bool) -> Groups<'a> {
+    fn new(before: &'a Scene, now: &'a Scene) -> Groups<'a> {
         let names = now.groups.iter().enumerate().rev().map(|(place, group)| (group.label.as_str(), place));
         let places: BTreeMap<&str, usize> = names.collect();
         let now_at: Vec<_> = before.groups.iter().map(|group| places.get(group.label.as_str()).copied()).collect();
-        let known: BTreeSet<usize> = now_at.iter().flatten().copied().collect();
-        let is_unknown = |place: &usize| is_outline && now.groups[*place].peer.is_some() && !known.contains(place);
-        let unknown = (0..now.groups.len()).filter(is_unknown).collect();
-        Groups { scenes: (before, now), arranged: RefCell::default(), now: now_at, unknown }
+        Groups { scenes: (before, now), arranged: RefCell::default(), now: now_at }
     }
 
     fn now(&self, group: usize) -> Option<usize> {
@@ -183,16 +188,13 @@ impl<'a> Groups<'a> {
         now.groups[self.now(place)?].peer
     }
 
-    fn folded(&self, before: &Folded) -> Folded {
-        Arc::new(before.iter().filter_map(|group| self.now(*group)).chain(self.unknown.iter().copied()).collect())
-    }
-
     /// What the user made of the lanes: the same lanes are hidden, and what was typed is looked for anew. Lanes to which he went
     /// since then stay.
     fn arranged(&self, before: &Arrangement) -> Arrangement {
         let mut last = self.arranged.borrow_mut();
         if last.0 != *before {
             let mut now = Arrangement { hidden: Arc::new(self.hidden(&before.hidden)), ..Arrangement::default() };
+            now.test = before.test;
             now.order = Arc::new(self.order(&before.order));
             now.find(self.scenes.1, &before.text);
             if let (Some(seen), Some(found)) = (&before.found, &mut now.found) {
@@ -249,6 +251,8 @@ impl<'a> Groups<'a> {
 fn named(scene: &Scene, lanes: Range<usize>) -> impl Iterator<Item = ((&str, usize), usize)> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     lanes.filter_map(|lane| Some((scene.lanes.get(lane)?.label.as_str(), lane))).map(move |(name, lane)| {
+        // The number of tasks on a lane changes as the run grows.
+        let name = name.split(" ×").next().unwrap_or(name);
         let count = counts.entry(name).or_default();
         *count += 1;
         ((name, *count), lane)

@@ -1,7 +1,6 @@
 //! What the user makes of the lanes: hides them, leaves only those that say something, moves their groups. Nothing of it stands in the
 //! way of whoever goes to a lane: it comes back.
 
-use super::folding::group_of;
 use super::{Loaded, State};
 use crate::control::command::Command;
 use crate::render::arrangement::Lanes;
@@ -24,22 +23,16 @@ impl State {
             },
             Command::ShowAllLanes => {
                 self.alone = false;
-                self.rearrange(loaded, |state| {
-                    state.arranged.hidden = Default::default();
-                    state.arranged.find(&loaded.scene, "");
-                });
-                self.unfold_found(loaded);
+                self.arranged.hidden = Default::default();
+                self.arranged.find(&loaded.scene, "");
             }
-            Command::FilterLanes(text) => {
-                self.rearrange(loaded, |state| state.arranged.find(&loaded.scene, text));
-                self.unfold_found(loaded);
-            }
+            Command::FilterLanes(text) => self.arranged.find(&loaded.scene, text),
             Command::PutGroup { group, before } if is_there(&RowOf::Group(*group)) => {
                 self.put(loaded, *group, *before);
             }
             Command::MoveGroup { group, down } => self.move_group(loaded, *group, *down),
             Command::MoveUp | Command::MoveDown => {
-                let group = self.current(loaded).and_then(|(_, lane)| group_of(&loaded.scene, lane));
+                let group = self.current(loaded).and_then(|(_, lane)| loaded.scene.group_of(lane));
                 match group {
                     Some(group) => self.move_group(loaded, group, *command == Command::MoveDown),
                     None => self.select_first(loaded),
@@ -49,26 +42,18 @@ impl State {
         }
     }
 
-    /// Shows `lanes` again if they were hidden or do not say what was typed.
-    pub(super) fn bring_back(&mut self, loaded: &Loaded, lanes: &[usize]) {
-        let hidden = lanes.iter().filter(|lane| self.arranged.bring_back(**lane)).count();
-        if hidden > 0 {
-            self.lay_out(loaded);
-        }
-    }
-
     /// The lanes for which a row stands, if it is that of a group all of the group's.
     fn lanes_under(&self, loaded: &Loaded, row: RowOf) -> Lanes {
         match row {
             RowOf::Group(group) => loaded.scene.groups[group].lanes.clone().collect(),
-            RowOf::Lane(lane) => [lane].into_iter().collect(),
+            RowOf::Lane(lane) => loaded.scene.members(lane).chain([lane]).collect(),
         }
     }
 
     fn hide(&mut self, loaded: &Loaded, row: RowOf) {
         let gone = self.lanes_under(loaded, row);
         let hidden = self.arranged.hidden.iter().chain(gone.iter()).collect();
-        self.rearrange(loaded, |state| state.arranged.hidden = std::sync::Arc::new(hidden));
+        self.arranged.hidden = std::sync::Arc::new(hidden);
         // Who hides what is selected goes on with something that is seen.
         if self.current(loaded).is_some_and(|(_, lane)| gone.contains(lane)) {
             (self.event, self.lane) = (None, None);
@@ -79,7 +64,7 @@ impl State {
         let stays = self.lanes_under(loaded, row);
         let is_gone = |lane: &usize| self.arranged.hidden.contains(*lane) || !stays.contains(*lane);
         let hidden = (0..loaded.scene.lanes.len()).filter(is_gone).collect();
-        self.rearrange(loaded, |state| state.arranged.hidden = std::sync::Arc::new(hidden));
+        self.arranged.hidden = std::sync::Arc::new(hidden);
         if self.current(loaded).is_some_and(|(_, lane)| !stays.contains(lane)) {
             (self.event, self.lane) = (None, None);
         }
@@ -123,20 +108,10 @@ impl State {
             return;
         }
         self.arranged.put(loaded.scene.groups.len(), group, before);
-        self.lay_out(loaded);
-        self.set_scroll(self.scroll);
+        let scroll = self.scroll;
+        self.update_rows(loaded);
+        self.set_scroll(scroll);
         let heading = self.layout.rows().iter().find(|row| row.of == RowOf::Group(group)).copied();
         heading.into_iter().for_each(|row| self.reveal_row(row));
-    }
-
-    /// Changes which lanes are seen; the uppermost row that stays does not move.
-    pub(super) fn rearrange(&mut self, loaded: &Loaded, change: impl FnOnce(&mut State)) {
-        let seen = self.layout.visible(self.scroll, self.scroll + f64::from(self.strip.1));
-        let seen: Vec<(RowOf, f64)> = seen.iter().map(|row| (row.of, row.top - self.scroll)).collect();
-        change(self);
-        self.lay_out(loaded);
-        let place = |(of, above): &(RowOf, f64)| Some(self.layout.place_of(*of)?.top - above);
-        let scroll = seen.iter().find_map(place);
-        self.set_scroll(scroll.unwrap_or(self.scroll));
     }
 }

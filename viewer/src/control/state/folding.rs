@@ -1,268 +1,188 @@
-//! Which groups are folded. A run that is higher than the strip opens with its peers folded: their headings show their
-//! roles, so that all of them are seen at once. What is selected unfolds its groups, and what it unfolded folds again when
-//! something else is selected. What the user folds or unfolds by hand stays so.
+//! Which lanes have rows. A run that is taller than the strip has its groups collapsed and its spawn sites folded, so
+//! that all peers are in view. The selection pins its lanes under their headings; it never expands a group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::selection::lanes_of_witnesses;
+use peerscope_analyzer::model::TestId;
+
+use super::selection::{lanes_of_witnesses, witnesses};
 use super::{Loaded, State};
+use crate::data::lane::Subject;
 use crate::data::scene::Scene;
 use crate::render::arrangement::Lanes;
-use crate::render::layout::{Folded, Layout, RowOf, RowPlace, Shown};
+use crate::render::layout::{HEADING, Layout, RowOf, RowPlace, Shown};
 
-/// Who folded what, and why.
+/// At most this many witnesses pin their lanes.
+const MOST_WITNESSES: usize = 100;
+/// The clients of a collapsed group that are pinned while no finding is selected.
+const CLIENTS: usize = 8;
+
+/// What is folded.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Folding {
-    /// Whether the rows of a run that was just opened wait for the strip to be measured.
-    undecided: bool,
-    /// The groups that are folded unless something in them is selected.
-    at_rest: BTreeSet<usize>,
-    /// What the user did by hand: whether the group is folded.
-    by_hand: BTreeMap<usize, bool>,
-    /// The groups of the lanes that were looked for: they are unfolded as long as only those are seen.
-    found: BTreeSet<usize>,
-}
-
-impl Folding {
-    /// That of a run that was just opened.
-    pub(super) fn undecided() -> Folding {
-        Folding { undecided: true, ..Folding::default() }
-    }
-
-    /// The same for a run in which groups have other places; `now` gives them, and none for those that are gone. Those in
-    /// `more` are new, and folded.
-    pub(super) fn moved(&self, now: &dyn Fn(usize) -> Option<usize>, more: &BTreeSet<usize>) -> Folding {
-        let at_rest = self.at_rest.iter().filter_map(|group| now(*group)).chain(more.iter().copied()).collect();
-        let by_hand = self.by_hand.iter().filter_map(|(group, is_folded)| Some((now(*group)?, *is_folded))).collect();
-        let found = self.found.iter().filter_map(|group| now(*group)).collect();
-        Folding { undecided: self.undecided, at_rest, by_hand, found }
-    }
-
-    /// `folded`, but for what the user wants otherwise.
-    fn with_hand(&self, mut folded: BTreeSet<usize>) -> BTreeSet<usize> {
-        for (group, is_folded) in &self.by_hand {
-            if *is_folded {
-                folded.insert(*group);
-            } else {
-                folded.remove(group);
-            }
-        }
-        folded
-    }
-
-    /// What is folded while something in `wanted` is selected.
-    fn around(&self, wanted: &BTreeSet<usize>) -> BTreeSet<usize> {
-        let is_folded = |group: &&usize| !wanted.contains(*group) && !self.found.contains(*group);
-        self.with_hand(self.at_rest.iter().filter(is_folded).copied().collect())
-    }
+    /// The height that all lanes would need, in points.
+    full_height: f64,
+    /// The groups that the user collapsed (`true`) or expanded.
+    pub(super) by_hand: BTreeMap<usize, bool>,
+    /// The summaries of the sites that the user toggled.
+    pub(super) sites: Lanes,
+    /// The lane that the user navigated to. Unlike the selected lane it survives a click, which must not move any row.
+    pub(super) visited: Option<usize>,
 }
 
 impl State {
-    /// Folds the peers of a run that was just opened if its rows are higher than the strip; gives whether it did. The rows of
-    /// an outline are: of what it will have it knows but a part, and nothing is to move when the rest comes.
-    pub(super) fn fold_what_is_high(&mut self, loaded: &Loaded) -> bool {
-        if self.strip.1 <= 0.0 || !std::mem::take(&mut self.folding.undecided) {
-            return false;
-        }
-        if self.layout.height() <= f64::from(self.strip.1) && !loaded.is_outline() {
-            return false;
-        }
-        self.folding.at_rest =
-            (0..).zip(&loaded.scene.groups).filter(|(_, of)| of.peer.is_some()).map(|it| it.0).collect();
-        self.fold(loaded, self.folding.around(&BTreeSet::new()));
-        !self.folding.at_rest.is_empty()
-    }
-
-    /// Places the rows anew.
+    /// Rebuilds the rows for a new scene.
     pub(super) fn lay_out(&mut self, loaded: &Loaded) {
-        let lanes = self.finding.filter(|_| self.alone).map(|finding| lanes_of_witnesses(loaded, finding));
-        // Without its role nobody knows what a peer was at the time.
-        let role = |lane: &usize| Some(loaded.scene.groups.get(group_of(&loaded.scene, *lane)?)?.lanes.start);
-        let only: Option<Lanes> =
-            lanes.map(|lanes| lanes.iter().filter_map(role).chain(lanes.iter().copied()).collect());
-        let (folded, arranged) = (Arc::clone(&self.collapsed), self.arranged.clone());
-        self.layout = Layout::new(&loaded.scene, &Shown { folded, only, arranged, room: self.strip.1 });
+        // An outline counts as tall from then on, so that nothing moves when the other lanes arrive.
+        let height =
+            if loaded.is_outline() { f64::INFINITY } else { Layout::new(&loaded.scene, &Shown::default()).height() };
+        self.folding.full_height = self.folding.full_height.max(height);
+        self.layout = Layout::default();
+        self.update_rows(loaded);
     }
 
-    /// Places the rows anew if others are to be seen than `before`: whether only a finding's are, and which that is.
-    pub(super) fn show_alone(&mut self, loaded: &Loaded, before: (bool, Option<usize>)) {
-        let now = (self.alone, self.finding);
-        if now != before && (before.0 || now.0) {
-            self.lay_out(loaded);
-            self.set_scroll(self.scroll);
-            let lanes = self.finding.map(|finding| lanes_of_witnesses(loaded, finding)).unwrap_or_default();
-            if self.finding.is_some() && self.event.is_none() {
-                self.reveal_lanes(loaded, &lanes);
-            } else if self.alone {
-                // Whoever wants to see only these wants to see all of them.
-                self.bring_back(loaded, &lanes);
-            }
+    /// Updates the rows after any change of state, and returns whether they changed. The topmost row that remains keeps its
+    /// place on the screen.
+    pub(super) fn update_rows(&mut self, loaded: &Loaded) -> bool {
+        let (scene, view, test) = (&loaded.scene, self.view, self.arranged.test);
+        let shown = self.shown(loaded);
+        let is_occupied = |lane| scene.is_occupied(loaded.run.trace(), lane, view, test);
+        if !self.layout.rows().is_empty() && self.layout.is_current(&shown, &is_occupied) {
+            return false;
+        }
+        let before = std::mem::replace(&mut self.layout, Layout::of_occupied(scene, &shown, &is_occupied));
+        self.collapsed = shown.folded;
+        let seen = before.visible(self.scroll, self.scroll + f64::from(self.strip.1));
+        let shift = |row: &RowPlace| Some(self.layout.place_of(row.of).filter(|now| now.of == row.of)?.top - row.top);
+        let shift = seen.iter().find_map(shift).filter(|_| self.scroll > 0.0);
+        self.set_scroll(self.scroll + shift.unwrap_or(0.0));
+        before.rows() != self.layout.rows()
+    }
+
+    fn shown(&self, loaded: &Loaded) -> Shown {
+        let scene = &loaded.scene;
+        let is_tall = self.strip.1 > 0.0 && self.folding.full_height > f64::from(self.strip.1);
+        let has_peers = scene.groups.iter().any(|group| group.peer.is_some());
+        let is_compact = is_tall && self.arranged.found.is_none() && (has_peers || self.finding.is_some());
+        // A heading can show only one test.
+        let lists_tests = |group: usize| {
+            let is_tests = matches!(scene.lanes[scene.groups[group].lanes.start].subject, Subject::Test(_));
+            is_tests && self.arranged.test.is_none() && loaded.tests().len() > 1
+        };
+        let is_folded =
+            |group: &usize| self.folding.by_hand.get(group).copied().unwrap_or(is_compact && !lists_tests(*group));
+        let only = self.finding.filter(|_| self.alone).map(|finding| {
+            let lanes = lanes_of_witnesses(loaded, finding);
+            let role = |lane: &usize| Some(scene.groups[scene.group_of(*lane)?].lanes.start);
+            lanes.iter().filter_map(role).chain(lanes.iter().copied()).collect()
+        });
+        Shown {
+            folded: Arc::new((0..scene.groups.len()).filter(is_folded).collect()),
+            sites: scene.sites.iter().copied().filter(|site| is_tall != self.folding.sites.contains(*site)).collect(),
+            pinned: self.pinned(loaded),
+            only,
+            arranged: self.arranged.clone(),
+            room: self.strip.1,
         }
     }
 
-    /// Shows only the headings of `folded`.
-    fn fold(&mut self, loaded: &Loaded, folded: BTreeSet<usize>) {
-        if *self.collapsed != folded {
-            self.collapsed = Arc::new(folded);
-            self.lay_out(loaded);
+    /// By importance: the visited lane, the witnesses, their locks, channels and variables, and the next consequence.
+    fn pinned(&self, loaded: &Loaded) -> Vec<usize> {
+        let (scene, trace) = (&loaded.scene, loaded.run.trace());
+        let mut lanes = Vec::from_iter(self.folding.visited);
+        if let Some(finding) = self.finding {
+            let events = |finding: usize| witnesses(loaded, finding).into_iter().take(MOST_WITNESSES);
+            lanes.extend(events(finding).filter_map(|event| scene.lane_of(trace, event)));
+            lanes.extend(events(finding).flat_map(|event| scene.lanes_of(trace, event)));
+            let effects = loaded.chains().effects(finding).iter().take(1).flat_map(|effect| events(*effect));
+            lanes.extend(effects.filter_map(|event| scene.lane_of(trace, event)));
+        } else if let Some((last, group)) = scene.groups.iter().enumerate().next_back()
+            && !self.folding.by_hand.contains_key(&last)
+        {
+            let is_client = |lane: &usize| matches!(scene.lanes[*lane].subject, Subject::Client(_));
+            let clients = group.lanes.clone().take(CLIENTS).filter(is_client);
+            lanes.extend(clients.filter(|lane| scene.is_occupied(trace, *lane, self.view, self.arranged.test)));
         }
-        self.set_scroll(self.scroll);
+        let mut seen = BTreeSet::new();
+        lanes.retain(|lane| *lane < scene.lanes.len() && seen.insert(*lane));
+        lanes
     }
 
-    /// Folds what was folded at some time before; what the user did by hand since then stays.
-    pub(super) fn fold_as_before(&mut self, loaded: &Loaded, folded: &Folded) {
-        self.fold(loaded, self.folding.with_hand(folded.as_ref().clone()));
-    }
-
-    /// Unfolds the groups of the lanes that were looked for; if none are, folds them again but for what is selected.
-    pub(super) fn unfold_found(&mut self, loaded: &Loaded) {
-        self.note_found(loaded);
-        let mut wanted = self.groups_of_witnesses(loaded);
-        wanted.extend(self.lane.and_then(|lane| group_of(&loaded.scene, lane)));
-        self.fold(loaded, self.folding.around(&wanted));
-    }
-
-    /// Takes note of the groups that have lanes that were looked for.
-    pub(super) fn note_found(&mut self, loaded: &Loaded) {
-        let found = self.arranged.found.iter().flat_map(|found| found.iter());
-        self.folding.found = found.filter_map(|lane| group_of(&loaded.scene, lane)).collect();
-    }
-
-    /// Folds or unfolds a group by hand.
+    /// Collapses or expands a group.
     pub(super) fn toggle_group(&mut self, group: usize, loaded: &Loaded) {
-        if group >= loaded.scene.groups.len() {
-            return;
-        }
         self.folding.by_hand.insert(group, !self.collapsed.contains(&group));
-        self.fold(loaded, self.folding.with_hand(self.collapsed.as_ref().clone()));
+        self.update_rows(loaded);
     }
 
-    /// Folds all peers, or unfolds all groups if all peers are folded; what was uppermost stays so.
+    /// Folds or unfolds the site that the lane `site` summarizes.
+    pub(super) fn toggle_site(&mut self, site: usize, loaded: &Loaded) {
+        if self.folding.sites.contains(site) {
+            self.folding.sites.remove(site);
+        } else if !loaded.scene.members(site).is_empty() {
+            self.folding.sites.insert(site);
+        }
+        self.update_rows(loaded);
+    }
+
+    /// Collapses all groups, or expands them if all peers are collapsed.
     pub(super) fn toggle_all_groups(&mut self, loaded: &Loaded) {
         let groups = &loaded.scene.groups;
-        let of_peers: BTreeSet<usize> = (0..groups.len()).filter(|group| groups[*group].peer.is_some()).collect();
-        let all = if of_peers.is_empty() { (0..groups.len()).collect() } else { of_peers };
-        let first = self.layout.visible(self.scroll, self.scroll + 1.0).first().and_then(|row| match row.of {
-            RowOf::Group(group) => Some(group),
-            RowOf::Lane(lane) => group_of(&loaded.scene, lane),
-        });
-        let is_folded = all.is_subset(&self.collapsed);
-        self.folding = Folding { at_rest: if is_folded { BTreeSet::new() } else { all }, ..Folding::default() };
-        self.fold(loaded, self.folding.around(&BTreeSet::new()));
-        let heading = self.layout.rows().iter().find(|row| first.is_some_and(|first| row.of == RowOf::Group(first)));
-        self.set_scroll(heading.map_or(0.0, |row| row.top));
+        let has_peers = groups.iter().any(|group| group.peer.is_some());
+        let is_open = |group: usize| groups[group].peer.is_some() == has_peers && !self.collapsed.contains(&group);
+        let collapses = (0..groups.len()).any(is_open);
+        self.folding.by_hand = (0..groups.len()).map(|group| (group, collapses)).collect();
+        self.update_rows(loaded);
     }
 
-    /// Unfolds the group of `lane`, and scrolls no further than needed for the lane to be seen whole. The groups of the
-    /// selected finding's witnesses stay as they are.
+    /// Pins `lane`, and scrolls no further than needed to show it.
     pub(super) fn reveal_lane(&mut self, loaded: &Loaded, lane: usize) {
-        let Some(group) = group_of(&loaded.scene, lane) else { return };
+        self.folding.visited = Some(lane);
         self.bring_back(loaded, &[lane]);
         if self.alone && self.layout.row_of_lane(lane).is_none() {
-            // Whoever goes there wants to see it.
             self.alone = false;
-            self.lay_out(loaded);
-        }
-        if self.collapsed.contains(&group) {
-            let before = self.layout.row_of_lane(lane).map_or(0.0, |row| row.top - self.scroll);
-            let mut wanted = self.groups_of_witnesses(loaded);
-            wanted.insert(group);
-            self.fold(loaded, self.folding.around(&wanted));
-            // What folds above it must not move it away from where the user looks.
-            if let Some(row) = self.layout.row_of_lane(lane) {
-                self.set_scroll(row.top - before);
-            }
+            self.update_rows(loaded);
         }
         if let Some(row) = self.layout.row_of_lane(lane) {
             self.reveal_row(row);
         }
     }
 
-    /// The groups that the witnesses of the selected finding have unfolded.
-    fn groups_of_witnesses(&self, loaded: &Loaded) -> BTreeSet<usize> {
+    /// Scrolls to the witnesses of the selected finding. If they do not all fit, the first ones are in view.
+    pub(super) fn reveal_witnesses(&mut self, loaded: &Loaded) {
         let lanes = self.finding.map(|finding| lanes_of_witnesses(loaded, finding)).unwrap_or_default();
-        let groups = lanes.iter().filter_map(|lane| group_of(&loaded.scene, *lane));
-        groups.filter(|group| !self.collapsed.contains(group)).collect()
-    }
-
-    /// Scrolls no further than needed for the row to be seen whole.
-    pub(super) fn reveal_row(&mut self, row: RowPlace) {
-        let (top, bottom) = edges(row);
-        if top < self.scroll {
-            self.set_scroll(top);
-        } else if bottom > self.scroll + f64::from(self.strip.1) {
-            self.set_scroll(bottom - f64::from(self.strip.1));
-        }
-    }
-
-    /// Unfolds the groups of `lanes` and folds those that were unfolded for what was selected before; then scrolls so that
-    /// as many of `lanes` as possible are seen, all of them in the middle if they fit. Where they do not fit, groups of
-    /// which only the role is wanted stay folded, since their headings show it.
-    pub(super) fn reveal_lanes(&mut self, loaded: &Loaded, lanes: &[usize]) {
-        self.bring_back(loaded, lanes);
-        let groups = |lane: &usize| Some((group_of(&loaded.scene, *lane)?, *lane));
-        let wanted: BTreeSet<usize> = lanes.iter().filter_map(groups).map(|(group, _)| group).collect();
-        let is_deep = |(group, lane): &(usize, usize)| loaded.scene.groups[*group].lanes.start != *lane;
-        let deep: BTreeSet<usize> = lanes.iter().filter_map(groups).filter(is_deep).map(|(group, _)| group).collect();
-        self.fold(loaded, self.folding.around(&wanted));
-        let mut best = self.best_place(lanes);
-        if deep != wanted && best.is_some_and(|best| best.seen < best.all) {
-            self.fold(loaded, self.folding.around(&deep));
-            let folded = self.best_place(lanes);
-            if folded.map(|place| place.all - place.seen) < best.map(|place| place.all - place.seen) {
-                best = folded;
-            } else {
-                self.fold(loaded, self.folding.around(&wanted));
+        self.bring_back(loaded, &lanes);
+        for lane in lanes.into_iter().rev() {
+            if let Some(row) = self.layout.row_of_lane(lane) {
+                self.reveal_row(row);
             }
         }
-        let Some(best) = best else { return };
-        let height = f64::from(self.strip.1);
-        // Nobody likes to be moved without need.
-        if best.top < self.scroll || best.bottom > self.scroll + height {
-            self.set_scroll(best.top - ((height - (best.bottom - best.top)) / 2.0).max(0.0));
+    }
+
+    /// Scrolls no further than needed to show the whole row.
+    pub(super) fn reveal_row(&mut self, row: RowPlace) {
+        let least = row.top + f64::from(row.height - self.strip.1);
+        // The heading of its group stays at the top of the gutter, and must not cover the lane's name.
+        let heading = if matches!(row.of, RowOf::Lane(_)) { HEADING } else { 0.0 };
+        self.set_scroll(self.scroll.min(row.top - f64::from(heading)).max(least));
+    }
+
+    /// Undoes whatever hides `lanes`: the user, the filter, or the choice of another test.
+    fn bring_back(&mut self, loaded: &Loaded, lanes: &[usize]) {
+        for lane in lanes {
+            self.arranged.bring_back(*lane);
         }
-    }
-
-    /// The place in which most rows of `lanes` are seen; the first lane's decides between places that show equally many.
-    fn best_place(&self, lanes: &[usize]) -> Option<Seen> {
-        let mut rows: Vec<(f64, f64)> =
-            lanes.iter().filter_map(|lane| self.layout.row_of_lane(*lane)).map(edges).collect();
-        let first = *rows.first()?;
-        rows.sort_by(|one, other| one.0.total_cmp(&other.0));
-        rows.dedup();
-        let height = f64::from(self.strip.1);
-        // The rows that are seen from a row on stand side by side in the sorted list.
-        let place = |(from, row): (usize, &(f64, f64))| {
-            let seen = rows[from..].partition_point(|other| other.1 <= row.0 + height);
-            let bottom = rows[from..from + seen].last().map_or(row.0, |last| last.1);
-            Seen { top: row.0, bottom, seen, all: rows.len() }
-        };
-        let has_first = |place: &Seen| place.top <= first.0 && first.1 <= place.bottom;
-        let places = rows.iter().enumerate().map(place);
-        places.max_by(|one, other| {
-            (one.seen, has_first(one)).cmp(&(other.seen, has_first(other))).then(other.top.total_cmp(&one.top))
-        })
+        let tests: BTreeSet<TestId> = lanes.iter().filter_map(|lane| test_of(&loaded.scene, *lane)).collect();
+        if tests.iter().any(|test| self.arranged.excludes(Some(*test))) {
+            self.arranged.test = tests.first().copied().filter(|_| tests.len() == 1);
+        }
+        self.update_rows(loaded);
     }
 }
 
-/// What is seen from some place on.
-#[derive(Clone, Copy)]
-struct Seen {
-    /// Upper edge of the first row that is seen, and lower edge of the last.
-    top: f64,
-    bottom: f64,
-    /// How many rows that is, and how many there are.
-    seen: usize,
-    all: usize,
-}
-
-fn edges(row: RowPlace) -> (f64, f64) {
-    (row.top, row.top + f64::from(row.height))
-}
-
-/// The group that has `lane`.
-pub(super) fn group_of(scene: &Scene, lane: usize) -> Option<usize> {
-    let group = scene.groups.partition_point(|group| group.lanes.end <= lane);
-    scene.groups.get(group).filter(|found| found.lanes.contains(&lane)).map(|_| group)
+fn test_of(scene: &Scene, lane: usize) -> Option<TestId> {
+    match scene.lanes.get(lane)?.subject {
+        Subject::Test(test) => test,
+        _ => scene.groups[scene.group_of(lane)?].test,
+    }
 }

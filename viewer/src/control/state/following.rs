@@ -3,7 +3,6 @@
 use peerscope_analyzer::model::EventId;
 
 use super::again::again;
-use super::folding::group_of;
 use super::navigation::whole;
 use super::{Loaded, State};
 use crate::data::scene::Scene;
@@ -26,12 +25,14 @@ impl State {
         if self.at_end && !self.view.contains(end) {
             let before = (self.view.length() as f64 * END) as i64;
             self.set_view(loaded, self.view.panned(end.saturating_sub(before).saturating_sub(self.view.begin)));
+            self.update_rows(loaded);
         }
     }
 
     /// Takes note that the user went somewhere: who leaves the end does not want to be led back.
     pub(super) fn went(&mut self, loaded: &Loaded) {
         self.at_end &= self.view.contains(loaded.scene.span.end);
+        self.update_rows(loaded);
     }
 
     /// The view of a run that has grown since `before`.
@@ -52,7 +53,9 @@ impl State {
             RowOf::Group(group) => (before.scene.groups.get(group)?.lanes.start, true),
             RowOf::Lane(lane) => (lane, false),
         };
-        let what = before.scene.lanes.get(lane)?;
+        // No event belongs to a summary, but its first member starts with the same one.
+        let members = before.scene.members(lane);
+        let what = before.scene.lanes.get(members.min().unwrap_or(lane))?;
         // The first thing on a lane stays on it, whatever comes behind.
         let track = what.tracks.iter().find(|track| !track.is_empty())?;
         let subject = std::mem::discriminant(&what.subject);
@@ -65,7 +68,7 @@ impl State {
         let lanes = loaded.scene.lanes_of(new, again(old, new, anchor.first)?);
         let is_it = |lane: &usize| std::mem::discriminant(&loaded.scene.lanes[*lane].subject) == anchor.subject;
         let lane = lanes.into_iter().find(is_it)?;
-        let group = group_of(&loaded.scene, lane)?;
+        let group = loaded.scene.group_of(lane)?;
         let heading = || self.layout.rows().iter().find(|row| row.of == RowOf::Group(group)).copied();
         let row = if anchor.is_heading { heading()? } else { self.layout.row_of_lane(lane)? };
         Some(row.top + anchor.below)

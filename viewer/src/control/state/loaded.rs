@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use peerscope_analyzer::model::{EventId, Trace};
 use peerscope_analyzer::report::Report;
+use peerscope_analyzer::report::verdicts::{self, TestResult};
 use peerscope_analyzer::vocabulary::Kind;
 
 use super::{Chains, FindingGroup, Grouping, Told, grouping, told};
@@ -30,6 +31,7 @@ pub struct Loaded {
     /// The findings by [`Grouping`]; made when it is first asked for.
     pub(super) groups: [OnceLock<Vec<FindingGroup>>; Grouping::ALL.len()],
     pub(super) failed: Vec<EventId>,
+    tests: Vec<TestResult>,
     pub(super) gave_up: bool,
     pub(super) is_simulated: bool,
     /// What happened before the selected event, or before the one that was selected just now.
@@ -46,7 +48,21 @@ impl Loaded {
         let is_simulated = run.trace().is_simulated();
         let (gave_up, groups) = (false, Default::default());
         let (report, past, outline_of) = (None, None, None);
-        Loaded { paths, run, scene, report, told, chains, groups, failed, gave_up, is_simulated, past, outline_of }
+        Loaded {
+            paths,
+            run,
+            scene,
+            report,
+            told,
+            chains,
+            groups,
+            failed,
+            tests: Vec::new(),
+            gave_up,
+            is_simulated,
+            past,
+            outline_of,
+        }
     }
 
     /// Whether it can be shown on that axis.
@@ -85,6 +101,7 @@ impl Loaded {
     /// Takes in what a check found: the scene shows it, and its findings are told.
     pub fn judge(&mut self, report: Report) {
         self.scene.mark(self.run.trace(), &report);
+        self.tests = verdicts::of_tests(self.run.trace(), &report);
         self.told = told(&report);
         self.chains = Chains::new(&report);
         self.groups = Default::default();
@@ -113,6 +130,11 @@ impl Loaded {
             (false, true) => "not checked yet",
             (false, false) => "checking…",
         }
+    }
+
+    /// The tests in the order in which they began; none until there is a report.
+    pub fn tests(&self) -> &[TestResult] {
+        &self.tests
     }
 
     /// The ends of tests that failed, in the order of the trace.

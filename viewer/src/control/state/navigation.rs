@@ -9,7 +9,6 @@ use super::{Effect, Loaded, State};
 use crate::control::command::Command;
 use crate::data::scene::Scene;
 use crate::render::arrangement::Arrangement;
-use crate::render::layout::Folded;
 use crate::time::axis::{Axis, Times};
 use crate::time::timescale::Span;
 
@@ -26,7 +25,6 @@ pub(super) struct Place {
     pub(super) axis: Axis,
     pub(super) view: Span,
     pub(super) scroll: f64,
-    pub(super) folded: Folded,
     pub(super) event: Option<EventId>,
     pub(super) lane: Option<usize>,
     pub(super) finding: Option<usize>,
@@ -102,7 +100,6 @@ impl State {
     /// Carries out a command that needs a run.
     pub(super) fn navigate(&mut self, command: &Command, loaded: &Loaded) -> Option<Effect> {
         let before = self.place();
-        let shown = (self.alone, self.finding);
         match command {
             Command::Back => return self.travel(loaded, true),
             Command::Forward => return self.travel(loaded, false),
@@ -110,6 +107,11 @@ impl State {
                 self.toggle_group(*group, loaded);
                 return None;
             }
+            Command::ToggleSite(site) => {
+                self.toggle_site(*site, loaded);
+                return None;
+            }
+            Command::PickTest(test) => self.pick_test(loaded, *test),
             Command::ToggleAllGroups => {
                 self.toggle_all_groups(loaded);
                 return None;
@@ -124,7 +126,7 @@ impl State {
             Command::ScrollBy(by) => self.set_scroll(self.scroll + by),
             Command::ScrollUp => self.set_scroll(self.scroll - self.page()),
             Command::ScrollDown => self.set_scroll(self.scroll + self.page()),
-            Command::Fit => self.set_view(loaded, whole(&loaded.scene)),
+            Command::Fit => self.fit(loaded),
             Command::GoTo(at) => self.center(loaded, *at),
             Command::Mark(at) => {
                 self.moment = Some(*at);
@@ -144,13 +146,16 @@ impl State {
             | Command::MoveGroup { .. }
             | Command::MoveUp
             | Command::MoveDown => self.arrange(command, loaded),
-            Command::ToggleAlone => self.alone = !self.alone && self.finding.is_some(),
+            Command::ToggleAlone => {
+                self.alone = !self.alone && self.finding.is_some();
+                self.reveal_witnesses(loaded);
+            }
             selecting => {
                 self.moment = None;
                 self.select_by(selecting, loaded);
             }
         }
-        self.show_alone(loaded, shown);
+        self.update_rows(loaded);
         self.remember(before, Step::of(command));
         None
     }
@@ -180,7 +185,6 @@ impl State {
             axis,
             view,
             scroll: self.scroll,
-            folded: self.collapsed.clone(),
             event,
             lane,
             finding,
@@ -218,7 +222,6 @@ impl State {
             history.past.push_back(here);
         }
         history.last = Step::Large;
-        let shown = (self.alone, self.finding);
         (self.alone, self.finding) = (there.alone, there.finding);
         let is_here = there.axis == self.axis;
         // Whoever turns back on the way to another axis stays where he is.
@@ -229,15 +232,11 @@ impl State {
             self.set_view(loaded, view);
             self.range = range;
         }
-        let is_arranged = self.arranged != there.arranged;
         self.arranged = there.arranged;
-        if is_arranged || shown != (self.alone, self.finding) && (shown.0 || self.alone) {
-            self.note_found(loaded);
-            self.lay_out(loaded);
-        }
-        self.fold_as_before(loaded, &there.folded);
+        (self.event, self.lane) = (there.event, there.lane.filter(|_| is_here));
+        self.folding.visited = self.lane;
+        self.update_rows(loaded);
         self.set_scroll(there.scroll);
-        (self.event, self.lane, self.finding) = (there.event, there.lane.filter(|_| is_here), there.finding);
         (!is_drawn).then_some(Effect::DrawOn(there.axis))
     }
 

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use peerscope_analyzer::model::{Dense, EventId, Trace};
 
 use super::navigation::Step;
+use super::picking::test_of_finding;
 use super::{Loaded, State};
 use crate::analysis::found::Found;
 use crate::control::command::Command;
@@ -56,18 +57,11 @@ impl State {
                     self.finding = None;
                     self.found = Found::default();
                 }
-                (self.event, self.lane) = (None, None);
+                (self.event, self.lane, self.folding.visited) = (None, None, None);
             }
             // The rest is carried out elsewhere, and selects nothing.
             _ => {}
         }
-    }
-
-    /// Selects a finding and frames its witnesses; the way back leads to what was visible before.
-    pub(super) fn select_finding(&mut self, loaded: &Loaded, finding: usize) {
-        let before = self.place();
-        self.frame_finding(loaded, finding);
-        self.remember(before, Step::Large);
     }
 
     /// Selects `event`, reached on `lane` if that is known, and moves the view only if the event is out of sight.
@@ -202,7 +196,7 @@ impl State {
         let times = loaded.scene.times(loaded.run.trace());
         let at = times.at(event);
         let nearest = |row: &RowPlace| {
-            self.lanes_of_row(loaded, row).filter(|other| *other != lane).find_map(|other| {
+            self.lane_of_row(loaded, row).filter(|other| *other != lane).and_then(|other| {
                 // Of two that are equally near, the earlier one.
                 let near =
                     around(&loaded.scene.lanes[other], event).min_by_key(|near| (times.at(*near).abs_diff(at), *near));
@@ -230,21 +224,19 @@ impl State {
             let first = tracks.filter_map(|track| first_of(track, times, self.view)).min();
             first.map(|event| (event, lane))
         };
-        let found = rows.iter().find_map(|row| self.lanes_of_row(loaded, row).find_map(first));
+        let found = rows.iter().find_map(|row| self.lane_of_row(loaded, row).and_then(first));
         if let Some((event, lane)) = found {
             self.select(loaded, event, Some(lane));
         }
     }
 
-    /// The lanes for which a row stands: one, or those of a group of which only the heading is shown; none that is hidden.
-    fn lanes_of_row(&self, loaded: &Loaded, row: &RowPlace) -> impl Iterator<Item = usize> {
-        let lanes = match row.of {
-            RowOf::Lane(lane) => lane..lane + 1,
-            RowOf::Group(group) if self.collapsed.contains(&group) => loaded.scene.groups[group].lanes.clone(),
-            RowOf::Group(_) => 0..0,
+    /// The lane that the arrow keys reach on `row`. They enter a collapsed group without a band at its first lane.
+    fn lane_of_row(&self, loaded: &Loaded, row: &RowPlace) -> Option<usize> {
+        let first = match row.of {
+            RowOf::Group(group) if self.collapsed.contains(&group) => Some(loaded.scene.groups[group].lanes.start),
+            _ => None,
         };
-        let lanes = lanes.start..lanes.end.min(loaded.scene.lanes.len());
-        lanes.filter(|lane| self.arranged.shows(*lane))
+        self.layout.lane_on(row.of).or(first).filter(|lane| self.arranged.shows(*lane))
     }
 
     fn step_to_finding(&mut self, loaded: &Loaded, forward: bool) {
@@ -272,14 +264,14 @@ impl State {
         }
     }
 
-    fn frame_finding(&mut self, loaded: &Loaded, finding: usize) {
+    pub(super) fn frame_finding(&mut self, loaded: &Loaded, finding: usize) {
         let known = loaded.report.as_ref().is_some_and(|report| finding < report.findings.len());
         if !known {
             return;
         }
         self.finding = Some(finding);
         self.unfold_finding(loaded, finding);
-        (self.event, self.lane) = (None, None);
+        (self.event, self.lane, self.folding.visited) = (None, None, None);
         let trace = loaded.run.trace();
         let times = loaded.scene.times(trace);
         let witnesses = witnesses(loaded, finding);
@@ -293,8 +285,8 @@ impl State {
             .any(|(_, end)| end.is_none());
         let behind = if endless { ENDLESS_MARGIN } else { FRAME_MARGIN };
         self.set_view(loaded, widened(span, FRAME_MARGIN, behind, MIN_FRAME));
-        let lanes: Vec<usize> = lanes.into_iter().flatten().collect();
-        self.reveal_lanes(loaded, &lanes);
+        self.arranged.test = test_of_finding(loaded, finding).filter(|_| loaded.tests().len() > 1);
+        self.reveal_witnesses(loaded);
     }
 
     /// Frames what was chosen last: a time, an event, a finding.
@@ -323,7 +315,7 @@ impl State {
 }
 
 /// The witnesses of a finding that the trace has.
-fn witnesses(loaded: &Loaded, finding: usize) -> Vec<EventId> {
+pub(super) fn witnesses(loaded: &Loaded, finding: usize) -> Vec<EventId> {
     let known = loaded.run.trace().len();
     let note = loaded.report.as_ref().and_then(|report| report.findings.get(finding));
     let events = note.into_iter().flat_map(|note| &note.witnesses).map(|witness| EventId(witness.event));

@@ -2,6 +2,7 @@
 
 mod arranging;
 mod bookmarking;
+mod first_view;
 mod folding;
 mod marking;
 mod navigation;
@@ -246,7 +247,7 @@ fn arrows_reach_every_lane_with_events() {
             lanes.push(state.lane);
         }
     }
-    let with_events = |lane: &usize| loaded.scene.lanes[*lane].tracks.iter().any(|track| !track.is_empty());
+    let with_events = |lane: &usize| loaded.scene.is_occupied(loaded.run.trace(), *lane, state.view, None);
     let expected: Vec<Option<usize>> = (0..loaded.scene.lanes.len()).filter(with_events).map(Some).collect();
     assert_eq!(lanes, expected);
     for lane in expected.iter().rev().skip(1) {
@@ -445,6 +446,7 @@ fn any_command() -> impl Strategy<Value = Command> {
         }),
         1 => (0_usize..6).prop_map(Command::SelectFinding),
         1 => (0_usize..6).prop_map(Command::ToggleGroup),
+        1 => (0_usize..20).prop_map(Command::ToggleSite),
         2 => (0_usize..20).prop_map(|lane| Command::Hide(RowOf::Lane(lane))),
         1 => (0_usize..6).prop_map(|group| Command::HideOthers(RowOf::Group(group))),
         1 => "[a-z -]{0,3}".prop_map(Command::FilterLanes),

@@ -20,6 +20,8 @@ pub enum Look {
     Down,
     /// A task lives.
     Alive,
+    /// Tasks of one spawn site are alive; `Block::depth` and the height show how many.
+    Tasks,
     /// An async task is polled: it runs.
     Polled,
     /// A task waits for a lock.

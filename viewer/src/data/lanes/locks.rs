@@ -144,6 +144,14 @@ pub(super) fn queue(waits: impl Iterator<Item = Wait>, look: Look, steps: &mut V
     sweep(steps, blocks, |now| if now.known > 0 { look } else { Look::Missing });
 }
 
+/// How many of `spans` overlap at each moment, as blocks of that look.
+pub(super) fn overlap(spans: impl Iterator<Item = Block>, look: Look) -> Vec<Block> {
+    let (mut steps, mut blocks) = (Vec::new(), Vec::new());
+    spans.for_each(|one| span(&mut steps, one.begin, one.end, |at, sign| Step { known: sign, ..Step::none(at) }));
+    sweep(&mut steps, &mut blocks, |_| look);
+    blocks
+}
+
 fn unknown(at: EventId, sign: i32) -> Step {
     Step { unknown: sign, ..Step::none(at) }
 }

@@ -5,13 +5,14 @@ mod contention;
 
 use peerscope_analyzer::facts::{Facts, Hold, Wait, WaitOn};
 use peerscope_analyzer::model::{
-    ChannelId, ClientId, Dense, Event, EventId, Grouped, LockId, PeerId, TaskId, TestId, Trace, VariableId,
+    ChannelId, ClientId, Dense, Event, EventId, Grouped, LockId, PeerId, TestId, Trace, VariableId,
 };
 use peerscope_analyzer::value::Term;
 use peerscope_analyzer::vocabulary::{Body, Kind};
 
 use self::contention::contended;
 use super::known::{self, Known};
+use super::owners::{Job, Owners, Writer};
 use super::shelf::{Shelf, shelf};
 use super::tasks::point_look;
 use super::things::Things;
@@ -32,6 +33,7 @@ pub struct Material<'f, 't> {
     pub times: Times<'f>,
     /// What of it is known to go on.
     known: Known,
+    owners: Owners,
     /// All holds and waits. The facts keep them packed, and here each is looked at several times.
     holds: Vec<Hold>,
     waits: Vec<Wait>,
@@ -48,12 +50,12 @@ pub struct Material<'f, 't> {
     /// By group (see [`group`]).
     untasked: Grouped<EventId>,
     untasked_holds: Grouped<u32>,
-    tasks: Grouped<TaskId>,
+    jobs: Grouped<Job>,
     locks: Grouped<LockId>,
-    /// By task, by lock: places in the lists of all holds and waits.
-    task_holds: Grouped<u32>,
-    task_waits: Grouped<u32>,
-    /// By task.
+    /// By job, by lock: places in the lists of all holds and waits.
+    job_holds: Grouped<u32>,
+    job_waits: Grouped<u32>,
+    /// By job.
     points: Grouped<EventId>,
     polls: Grouped<EventId>,
     lock_holds: Grouped<u32>,
@@ -68,17 +70,23 @@ pub struct Material<'f, 't> {
     pub clients: Things<ClientId>,
     /// By lock: the event that made it.
     made: Vec<Option<EventId>>,
-    /// By task: the event up to which it or what it holds goes on.
-    until: Vec<EventId>,
     /// By hold: whether somebody waited for the lock meanwhile.
     contended: Vec<bool>,
 }
 
-/// By task: its polls, and their ends.
-fn polls(trace: &Trace) -> Grouped<EventId> {
-    let events = trace.events_of(&[Kind::TaskPoll, Kind::TaskPend]);
-    let found: Vec<_> = events.filter_map(|event| Some((event.task()?.index(), event.id()))).collect();
-    Grouped::new(trace.tasks().len(), || found.iter().copied())
+/// By job: its polls, and their ends.
+fn polls(trace: &Trace, owners: &Owners) -> Grouped<EventId> {
+    let mut polled = vec![None; trace.tasks().len()];
+    let found = trace.events_of(&[Kind::TaskPoll, Kind::TaskPend]).filter_map(|event| {
+        // A poll ends in the job in which it began.
+        let job = &mut polled[event.task()?.index()];
+        if event.kind() == Some(Kind::TaskPoll) {
+            *job = owners.job(event);
+        }
+        Some(((*job)?, event.id()))
+    });
+    let found: Vec<_> = found.collect();
+    Grouped::new(owners.jobs(), || found.iter().copied())
 }
 
 /// By thing: the one after which its lane is named; `None` if it has no lane.
@@ -90,6 +98,8 @@ pub struct Shared {
     pub variables: Vec<Option<VariableId>>,
     /// Clients.
     pub clients: Vec<Option<ClientId>>,
+    /// The job of each event.
+    pub owners: Owners,
 }
 
 /// The number of a group: 0 = nobody's, else that after the peer's.
@@ -106,7 +116,8 @@ impl<'f, 't> Material<'f, 't> {
         let known = Known::new(facts);
         let (holds, waits) = (Vec::from_iter(facts.holds().all()), Vec::from_iter(facts.waits().all()));
         let locks = trace.locks().len();
-        let tasks = trace.tasks().len();
+        let (owners, jobs) = Owners::new(facts, &holds, &shelves.writers);
+        let job = |event: EventId| owners.job(trace.event(event));
         let lock_holds = grouped(locks, &holds, |hold| Some(hold.lock.index()));
         let lock_waits = grouped(locks, &waits, |wait| match wait.on {
             WaitOn::Lock(lock) => Some(lock.index()),
@@ -127,13 +138,10 @@ impl<'f, 't> Material<'f, 't> {
             untasked_holds: grouped(peers + 1, &holds, |hold| {
                 hold.task.is_none().then(|| group(trace.event(hold.acquire).peer()))
             }),
-            tasks: Grouped::new(peers + 1, || {
-                let writers = trace.tasks().ids().filter(|task| trace.task(*task).first.is_some());
-                writers.map(|task| (group(shelves.writers[task.index()].peer()), task))
-            }),
-            locks: Grouped::new(peers + 1, || used.iter().map(|lock| (group(facts.holds().owner(*lock)), *lock))),
-            task_holds: grouped(tasks, &holds, |hold| hold.task.map(Dense::index)),
-            task_waits: grouped(tasks, &waits, |wait| Some(wait.task.index())),
+            jobs: Grouped::new(peers + 1, || jobs.iter().map(|job| (group(job.peer), *job))),
+            locks: Grouped::new(peers + 1, || used.iter().map(|lock| (group(owners.lock(*lock)), *lock))),
+            job_holds: grouped(owners.jobs(), &holds, |hold| job(hold.acquire)),
+            job_waits: grouped(owners.jobs(), &waits, |wait| job(wait.begin)),
             channels: channels::things(trace),
             variables: variables::things(trace),
             clients: operations::things(trace),
@@ -141,15 +149,17 @@ impl<'f, 't> Material<'f, 't> {
                 WaitOn::Channel { channel, .. } => Some(channel.index()),
                 _ => None,
             }),
-            points: Grouped::new(tasks, || shelves.points.iter().copied()),
-            polls: polls(trace),
+            points: Grouped::new(owners.jobs(), || {
+                shelves.points.iter().filter_map(|event| Some((job(*event)?, *event)))
+            }),
+            polls: polls(trace, &owners),
             contended: contended(trace, &known, (&holds, &lock_holds), (&waits, &lock_waits)),
             lock_holds,
             lock_waits,
-            until: until(trace, &known, &holds, &waits),
             made: shelves.made,
             words: if known.is_whole() { Grouped::default() } else { words(trace) },
             known,
+            owners,
             holds,
             waits,
         }
@@ -168,11 +178,12 @@ impl<'f, 't> Material<'f, 't> {
     }
 
     /// Which things share lanes.
-    pub fn shared(&self) -> Shared {
+    pub fn shared(self) -> Shared {
         Shared {
             channels: self.channels.namesakes(),
             variables: self.variables.namesakes(),
             clients: self.clients.namesakes(),
+            owners: self.owners,
         }
     }
 
@@ -214,10 +225,12 @@ impl<'f, 't> Material<'f, 't> {
         may_lack.then(|| known::last_word(last, begin, end)).flatten()
     }
 
-    /// Whether `task` is known to live where the trace ends: it said when it began and never that it ended, and its end
-    /// cannot be among what is missing. Any other lives as long as it writes.
-    pub fn is_alive_at_end(&self, task: TaskId) -> bool {
-        is_alive_at_end(self.trace, &self.known, task)
+    /// Whether `job` is known to be running where the trace ends: it has the last event of a task that began, never ended,
+    /// and whose end cannot be among the missing events.
+    pub fn is_alive_at_end(&self, job: Job) -> bool {
+        let life = self.trace.task(job.task);
+        let is_whole = |begin| !self.known.may_lack(self.trace.event(begin));
+        life.end.is_none() && life.last == Some(job.last) && life.begin.is_some_and(is_whole)
     }
 
     /// Events of the peer, or of nobody, that name no task.
@@ -230,9 +243,9 @@ impl<'f, 't> Material<'f, 't> {
         self.holds(self.untasked_holds.of(group(peer)))
     }
 
-    /// The tasks of the peer, or of nobody, that wrote anything.
-    pub fn tasks(&self, peer: Option<PeerId>) -> &[TaskId] {
-        self.tasks.of(group(peer))
+    /// The jobs that served the peer, or no peer.
+    pub fn jobs(&self, peer: Option<PeerId>) -> &[Job] {
+        self.jobs.of(group(peer))
     }
 
     /// The locks of the peer, or of nobody, that anybody took or waited for, in the order of their ids.
@@ -240,9 +253,9 @@ impl<'f, 't> Material<'f, 't> {
         self.locks.of(group(peer))
     }
 
-    /// What `task` held, in the order of the acquires; and whether somebody waited for that meanwhile.
-    pub fn holds_of_task(&self, task: TaskId) -> impl Iterator<Item = (Hold, bool)> {
-        self.holds(self.task_holds.of(task.index()))
+    /// What `job` held, in the order of the acquires; and whether somebody waited for that meanwhile.
+    pub fn holds_of_job(&self, job: Job) -> impl Iterator<Item = (Hold, bool)> {
+        self.holds(self.job_holds.of(job.id))
     }
 
     /// Who held `lock`, in the order of the acquires; and whether somebody waited for it meanwhile.
@@ -250,19 +263,19 @@ impl<'f, 't> Material<'f, 't> {
         self.holds(self.lock_holds.of(lock.index()))
     }
 
-    /// The events of `task` for which no block and no arrow stands, in the trace's order.
-    pub fn points_of_task(&self, task: TaskId) -> &[EventId] {
-        self.points.of(task.index())
+    /// The events of `job` for which no block and no arrow stands, in the trace's order.
+    pub fn points_of_job(&self, job: Job) -> &[EventId] {
+        self.points.of(job.id)
     }
 
-    /// When `task` was polled and when it was pending again, if it is an async one.
-    pub fn polls_of_task(&self, task: TaskId) -> &[EventId] {
-        self.polls.of(task.index())
+    /// When `job` was polled and when it was pending again, if it is an async one.
+    pub fn polls_of_job(&self, job: Job) -> &[EventId] {
+        self.polls.of(job.id)
     }
 
-    /// What `task` waited for, in the order of the begins.
-    pub fn waits_of_task(&self, task: TaskId) -> impl Iterator<Item = Wait> {
-        self.waits(self.task_waits.of(task.index()))
+    /// What `job` waited for, in the order of the begins.
+    pub fn waits_of_job(&self, job: Job) -> impl Iterator<Item = Wait> {
+        self.waits(self.job_waits.of(job.id))
     }
 
     /// Who waited for `lock`, in the order of the begins.
@@ -284,10 +297,13 @@ impl<'f, 't> Material<'f, 't> {
         if self.known.may_lack(event) { Some(event.id()) } else { next }
     }
 
-    /// The last event of `task`, or the one that ended the last of what it held, whichever is later; [`NEVER`] if the task
+    /// The last event of `job`, or the one that ended the last of what it held, whichever is later; [`NEVER`] if the task
     /// or something of its goes on where the trace ends.
-    pub fn until(&self, task: TaskId) -> EventId {
-        self.until[task.index()]
+    pub fn until(&self, job: Job) -> EventId {
+        let releases = self.job_holds.of(job.id).iter().map(|hold| self.holds[*hold as usize].release);
+        let wakeups = self.job_waits.of(job.id).iter().map(|wait| self.waits[*wait as usize].end);
+        let last = if self.is_alive_at_end(job) { NEVER } else { job.last };
+        releases.chain(wakeups).map(|end| end.unwrap_or(NEVER)).fold(last, EventId::max)
     }
 
     fn holds(&self, places: &[u32]) -> impl Iterator<Item = (Hold, bool)> {
@@ -304,59 +320,10 @@ fn grouped<T>(count: usize, all: &[T], group_of: impl Fn(&T) -> Option<usize>) -
     Grouped::new(count, || all.iter().zip(0_u32..).filter_map(|(item, place)| Some((group_of(item)?, place))))
 }
 
-fn is_alive_at_end(trace: &Trace, known: &Known, task: TaskId) -> bool {
-    let life = trace.task(task);
-    life.end.is_none() && life.begin.is_some_and(|begin| !known.may_lack(trace.event(begin)))
-}
-
 /// By peer: its events.
 fn words(trace: &Trace) -> Grouped<EventId> {
     let events = || trace.events().filter_map(|event| Some((event.peer()?.index(), event.id())));
     Grouped::new(trace.peers().len(), events)
-}
-
-fn until(trace: &Trace, known: &Known, holds: &[Hold], waits: &[Wait]) -> Vec<EventId> {
-    let last = |task| match trace.task(task).last {
-        Some(last) if !is_alive_at_end(trace, known, task) => last,
-        _ => NEVER,
-    };
-    let mut until: Vec<EventId> = trace.tasks().ids().map(last).collect();
-    let mut extend = |task: TaskId, end: Option<EventId>| {
-        let until = &mut until[task.index()];
-        *until = (*until).max(end.unwrap_or(NEVER));
-    };
-    holds.iter().for_each(|hold| hold.task.into_iter().for_each(|task| extend(task, hold.release)));
-    waits.iter().for_each(|wait| extend(wait.task, wait.end));
-    until
-}
-
-/// In whose name a task wrote.
-#[derive(Clone, Copy, Default)]
-struct Writer {
-    peer: Option<PeerId>,
-    several: bool,
-    own: u32,
-    nobodys: u32,
-}
-
-impl Writer {
-    fn add(&mut self, event: Event<'_>) {
-        match event.peer() {
-            Some(peer) => {
-                self.several |= self.peer.is_some_and(|other| other != peer);
-                self.peer = Some(peer);
-                self.own += 1;
-            }
-            // A thread of a pool begins and ends outside the peer for which it works.
-            None if matches!(event.kind(), Some(Kind::TaskBegin | Kind::TaskEnd)) => {}
-            None => self.nobodys += 1,
-        }
-    }
-
-    /// The one peer for which it worked, if it did so most of the time: a test that starts peers is none of them.
-    fn peer(self) -> Option<PeerId> {
-        self.peer.filter(|_| !self.several && self.own >= self.nobodys)
-    }
 }
 
 /// What a peer's last event said at its head.
@@ -391,7 +358,7 @@ struct Shelves {
     /// All losses, by file.
     losses: Vec<(usize, EventId)>,
     untasked: Vec<(usize, EventId)>,
-    points: Vec<(usize, EventId)>,
+    points: Vec<EventId>,
     writers: Vec<Writer>,
     made: Vec<Option<EventId>>,
 }
@@ -429,8 +396,8 @@ impl Shelves {
                 Shelf::Role(peer) => shelves.roles.push((peer.index(), event.id())),
                 Shelf::Untasked(peer) => shelves.untasked.push((group(peer), event.id())),
                 // Most events of tasks have blocks or arrows. Here they pass by in their order; by task they lie far apart.
-                Shelf::Task(task) if point_look(event.kind()).is_some() => {
-                    shelves.points.push((task.index(), event.id()));
+                Shelf::Task(_) if point_look(event.kind()).is_some() => {
+                    shelves.points.push(event.id());
                 }
                 // Those of clients are sorted with the clients.
                 Shelf::Task(_) | Shelf::Client(_) => {}

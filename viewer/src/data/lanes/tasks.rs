@@ -1,61 +1,85 @@
 //! The lanes of tasks: when they lived, for what they waited, what they held, what they wrote.
 //!
-//! A lab spawns thousands of short tasks. Those of one peer with the same name, but for its numbers, that follow each other
-//! share a lane.
+//! A lab spawns thousands of short tasks. Successive tasks of one peer and spawn site share a lane. If a site still needs
+//! several lanes, a summary lane precedes them, into which they fold.
 
 pub(super) mod names;
 mod pack;
 
 use peerscope_analyzer::facts::{Hold, WaitOn};
-use peerscope_analyzer::model::{EventId, TaskId};
+use peerscope_analyzer::model::EventId;
 use peerscope_analyzer::vocabulary::Kind;
 
-use self::names::words;
+use self::names::{Site, sites, words};
 use self::pack::pack;
-use super::locks::hold_blocks;
+use super::locks::{hold_blocks, overlap};
 use super::material::{Material, NEVER};
+use super::owners::Job;
 use super::{Whose, push_track};
 use crate::data::lane::{Block, Lane, Look, Place, Subject, Track};
 
-/// The lanes of the tasks that work for the peer, or for nobody; in the order in which their first tasks begin.
+/// A site with no more tasks than this has no summary.
+const FEW: usize = 4;
+
+/// The lanes of the tasks that work for the peer, or for none, site by site.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     if whose == Whose::Tests {
         return;
     }
-    let mut blocks = Vec::new();
-    for tasks in pack(material, material.tasks(whose.peer())) {
-        let mut tracks = Vec::new();
-        let (label, about) = words(material, &tasks);
-        blocks.extend(tasks.iter().filter_map(|task| alive(material, *task)));
-        push_track(&mut tracks, Place::Main, material.times, &mut blocks);
-        tasks.iter().for_each(|task| polls(material, *task, &mut blocks));
-        push_track(&mut tracks, Place::Main, material.times, &mut blocks);
-        tasks.iter().for_each(|task| waits(material, *task, &mut blocks));
-        push_track(&mut tracks, Place::Main, material.times, &mut blocks);
-        let mut strips = Strips::default();
-        let holds = tasks.iter().flat_map(|task| material.holds_of_task(*task));
-        holds.for_each(|(hold, contended)| strips.add(material, &hold, contended));
-        strips.finish(material, &mut tracks);
-        tasks.iter().for_each(|task| points(material, *task, &mut blocks));
-        push_track(&mut tracks, Place::Points, material.times, &mut blocks);
-        lanes.push(Lane { subject: Subject::Tasks(tasks[0]), label, about, tracks });
+    for site in sites(material, material.jobs(whose.peer())) {
+        let packed = pack(material, &site.jobs);
+        if packed.len() > 1 && site.jobs.len() > FEW {
+            lanes.push(summary(material, &site, packed.len()));
+        }
+        lanes.extend(packed.iter().map(|jobs| lane(material, &site, jobs)));
     }
 }
 
-fn alive(material: &Material<'_, '_>, task: TaskId) -> Option<Block> {
-    let life = material.trace.task(task);
-    let end = if material.is_alive_at_end(task) || waits_at_end(material, task) { None } else { life.last };
-    Some(Block::new(life.first?, end, Look::Alive))
+/// The lane that stands for the next `lanes` lanes: how many of their tasks are alive, and what they record.
+fn summary(material: &Material<'_, '_>, site: &Site, lanes: usize) -> Lane {
+    let mut blocks = overlap(site.jobs.iter().map(|job| alive(material, *job)), Look::Tasks);
+    let mut tracks = Vec::new();
+    if !blocks.is_empty() {
+        tracks.push(Track::new(Place::Main, material.times, &blocks).with_heights());
+        blocks.clear();
+    }
+    site.jobs.iter().for_each(|job| points(material, *job, &mut blocks));
+    push_track(&mut tracks, Place::Points, material.times, &mut blocks);
+    let (label, about) = words(material, site, &site.jobs, "overlapping");
+    Lane { subject: Subject::Site { lanes: lanes as u32 }, label, about, tracks }
 }
 
-fn waits_at_end(material: &Material<'_, '_>, task: TaskId) -> bool {
-    material.trace.task(task).end.is_none() && material.waits_of_task(task).any(|wait| wait.is_open())
+fn lane(material: &Material<'_, '_>, site: &Site, jobs: &[Job]) -> Lane {
+    let mut tracks = Vec::new();
+    let mut blocks = jobs.iter().map(|job| alive(material, *job)).collect();
+    push_track(&mut tracks, Place::Main, material.times, &mut blocks);
+    jobs.iter().for_each(|job| polls(material, *job, &mut blocks));
+    push_track(&mut tracks, Place::Main, material.times, &mut blocks);
+    jobs.iter().for_each(|job| waits(material, *job, &mut blocks));
+    push_track(&mut tracks, Place::Main, material.times, &mut blocks);
+    let mut strips = Strips::default();
+    let holds = jobs.iter().flat_map(|job| material.holds_of_job(*job));
+    holds.for_each(|(hold, contended)| strips.add(material, &hold, contended));
+    strips.finish(material, &mut tracks);
+    jobs.iter().for_each(|job| points(material, *job, &mut blocks));
+    push_track(&mut tracks, Place::Points, material.times, &mut blocks);
+    let (label, about) = words(material, site, jobs, "successive");
+    Lane { subject: Subject::Tasks(jobs[0].task), label, about, tracks }
 }
 
-/// Appends when `task` ran, if it is an async one: from each poll until it was pending again, or over.
-fn polls(material: &Material<'_, '_>, task: TaskId, blocks: &mut Vec<Block>) {
-    let events = material.polls_of_task(task);
-    let over = alive(material, task).and_then(|alive| alive.end);
+fn alive(material: &Material<'_, '_>, job: Job) -> Block {
+    let is_open = material.is_alive_at_end(job) || waits_at_end(material, job);
+    Block::new(job.first, (!is_open).then_some(job.last), Look::Alive)
+}
+
+fn waits_at_end(material: &Material<'_, '_>, job: Job) -> bool {
+    material.trace.task(job.task).end.is_none() && material.waits_of_job(job).any(|wait| wait.is_open())
+}
+
+/// Appends when `job` ran, if it is an async one: from each poll until it was pending again, or over.
+fn polls(material: &Material<'_, '_>, job: Job, blocks: &mut Vec<Block>) {
+    let events = material.polls_of_job(job);
+    let over = alive(material, job).end;
     for (place, event) in events.iter().enumerate() {
         // If it is not told when it was pending, it was so before the next poll.
         let end = events.get(place + 1).copied().or(over);
@@ -65,10 +89,10 @@ fn polls(material: &Material<'_, '_>, task: TaskId, blocks: &mut Vec<Block>) {
     }
 }
 
-/// Appends what `task` waited for. The cases of a select end together: the first stands for all.
-fn waits(material: &Material<'_, '_>, task: TaskId, blocks: &mut Vec<Block>) {
+/// Appends what `job` waited for. The cases of a select end together: the first stands for all.
+fn waits(material: &Material<'_, '_>, job: Job, blocks: &mut Vec<Block>) {
     let mut last_end = None;
-    for wait in material.waits_of_task(task) {
+    for wait in material.waits_of_job(job) {
         if last_end.is_some_and(|end| wait.begin < end) {
             continue;
         }
@@ -92,10 +116,10 @@ fn wait_look(on: WaitOn) -> Look {
     }
 }
 
-/// Appends the events of `task` for which no block and no arrow stands.
-fn points(material: &Material<'_, '_>, task: TaskId, blocks: &mut Vec<Block>) {
+/// Appends the events of `job` for which no block and no arrow stands.
+fn points(material: &Material<'_, '_>, job: Job, blocks: &mut Vec<Block>) {
     let point = |id: &EventId| Some(Block::point(*id, point_look(material.trace.event(*id).kind())?));
-    blocks.extend(material.points_of_task(task).iter().filter_map(point));
+    blocks.extend(material.points_of_job(job).iter().filter_map(point));
 }
 
 /// How an event of a task looks, unless a block or an arrow stands for it.

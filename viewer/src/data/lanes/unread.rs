@@ -7,7 +7,7 @@ use crate::data::lane::{Lane, Subject};
 /// The row that stands for the tasks and locks of the peer, or of nobody, if there may be any.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     let peer = whose.peer();
-    if whose == Whose::Tests || (material.tasks(peer).is_empty() && material.untasked(peer).is_empty()) {
+    if whose == Whose::Tests || (material.jobs(peer).is_empty() && material.untasked(peer).is_empty()) {
         return;
     }
     lanes.push(Lane {

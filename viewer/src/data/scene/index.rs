@@ -1,9 +1,10 @@
 //! Where what has a lane of its own is shown, by its id.
 
-use peerscope_analyzer::model::{Dense, Event, LockId, PeerId, TaskId, TestId, Trace};
+use peerscope_analyzer::model::{Dense, Event, LockId, PeerId, TestId, Trace};
 
 use crate::data::lane::{Lane, Subject};
 use crate::data::lanes::material::Shared;
+use crate::data::lanes::owners::Owners;
 use crate::data::words::names;
 
 const NONE: u32 = u32::MAX;
@@ -11,7 +12,8 @@ const NONE: u32 = u32::MAX;
 /// By id: a place in the scene's lanes.
 #[derive(Debug)]
 pub(super) struct Index {
-    tasks: Vec<u32>,
+    owners: Owners,
+    jobs: Vec<u32>,
     locks: Vec<u32>,
     channels: Vec<u32>,
     variables: Vec<u32>,
@@ -25,10 +27,11 @@ pub(super) struct Index {
 
 impl Index {
     /// That of `lanes`; `shared` tells which things are on a lane that is named after another one.
-    pub(super) fn new(trace: &Trace, lanes: &[Lane], shared: &Shared) -> Index {
+    pub(super) fn new(trace: &Trace, lanes: &[Lane], shared: Shared) -> Index {
         let none = |count: usize| vec![NONE; count];
         let mut index = Index {
-            tasks: none(trace.tasks().len()),
+            jobs: none(shared.owners.jobs()),
+            owners: shared.owners,
             locks: none(trace.locks().len()),
             channels: none(trace.tables().channels.len()),
             variables: none(trace.tables().variables.len()),
@@ -46,12 +49,13 @@ impl Index {
                 Subject::Channel(channel) => index.channels[channel.index()] = place,
                 Subject::Variable(variable) => index.variables[variable.index()] = place,
                 Subject::Client(client) => index.clients[client.index()] = place,
+                Subject::Site { .. } => {}
                 Subject::Tasks(_) => {
                     // The first track has a block for each task that shares the lane, which its first event begins.
                     let lives =
                         lane.tracks.first().into_iter().flat_map(|track| (0..track.len()).map(|at| track.block(at)));
-                    for task in lives.filter_map(|life| trace.event(life.begin).task()) {
-                        index.tasks[task.index()] = place;
+                    for job in lives.filter_map(|life| index.owners.job(trace.event(life.begin))) {
+                        index.jobs[job] = place;
                     }
                 }
             }
@@ -62,8 +66,8 @@ impl Index {
         index
     }
 
-    pub(super) fn task(&self, task: TaskId) -> Option<usize> {
-        get(&self.tasks, task.index())
+    pub(super) fn task(&self, event: Event<'_>) -> Option<usize> {
+        get(&self.jobs, self.owners.job(event)?)
     }
 
     pub(super) fn lock(&self, lock: LockId) -> Option<usize> {

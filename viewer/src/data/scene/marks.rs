@@ -1,6 +1,7 @@
 //! The witnesses of all findings, and those of a row by time, so that a frame looks at no more of them than it shows.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::model::EventId;
@@ -44,6 +45,18 @@ impl Marks {
         // The trace's order is nearly that of times, but clocks disagree.
         marks.lanes.values_mut().chain(marks.groups.values_mut()).for_each(|line| line.sort_unstable());
         Marks { all, ..marks }
+    }
+
+    /// Repeats the marks of the lanes in `members` on the lane `summary`.
+    pub(super) fn summarize(&mut self, summary: usize, members: Range<usize>) {
+        // `Error` is the least severity in the order of the keys.
+        let keys = (members.start, Severity::Error)..(members.end, Severity::Error);
+        let mut lines: BTreeMap<(usize, Severity), Line> = BTreeMap::new();
+        for ((_, severity), line) in self.lanes.range(keys) {
+            lines.entry((summary, *severity)).or_default().extend(line);
+        }
+        lines.values_mut().for_each(|line| line.sort_unstable());
+        self.lanes.extend(lines);
     }
 
     /// All, in the trace's order.

@@ -35,7 +35,7 @@ fn told(trace: &Trace, times: Times<'_>, span: Span, index: &Index) -> Vec<Missi
                 (None, Some(_)) => trace.previous_in_line(event.id()).map(|before| times.at(before)),
                 (None, None) => of_file[event.source().index()],
             };
-            let lane = event.task().filter(|_| event.peer().is_none()).and_then(|task| index.task(task));
+            let lane = index.task(event).filter(|_| event.peer().is_none());
             let span = Span::new(before.unwrap_or(span.begin).min(at), at);
             found.push(Missing { peer: event.peer(), lane, is_placed: true, span, why });
         }

@@ -222,7 +222,8 @@ fn tasks_of_one_name_that_follow_each_other_share_a_lane() {
     assert_eq!(labels, ["vote ×2", "vote (2)", "append (4)", "tick ×2"]);
     let lives = render_lane(&trace, &scene.lanes[0]);
     assert_eq!(lives, "vote ×2\n  main: Alive 0-2 | Alive 3-5\n");
-    let lanes: Vec<Option<usize>> = trace.tasks().ids().map(|task| scene.lane_of_task(task)).collect();
+    let lanes: Vec<Option<usize>> =
+        trace.tasks().ids().map(|task| scene.lane_of(&trace, trace.task(task).first?)).collect();
     assert_eq!(lanes, [Some(0), Some(1), Some(0), Some(2), Some(3), Some(3)]);
 }
 

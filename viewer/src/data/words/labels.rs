@@ -58,6 +58,8 @@ pub fn block_labels(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String>
         Look::Missing => vec!["events are missing".into(), "missing".into(), "?".into()],
         // The bar of a task's life has its name before it, in the lane's heading.
         Look::Alive => Vec::new(),
+        Look::Tasks if block.depth == 1 => vec!["1 task".into()],
+        Look::Tasks => vec![format!("{}{} tasks", block.depth, over(block.depth))],
         Look::Polled => vec!["runs".into()],
         Look::Vote
         | Look::Log

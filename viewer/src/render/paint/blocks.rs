@@ -28,7 +28,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
             let before = place.checked_sub(1).map(|before| &picture.blocks[before]);
             let is_before = |before: &&Placed| (before.lane, before.track) == (block.lane, block.track);
             levels::paint(&mut canvas, block, before.filter(is_before), palette);
-        } else if block.look == Look::Stored {
+        } else if matches!(block.look, Look::Stored | Look::Tasks) {
             level(&mut canvas, block, fill);
         } else if block.piece.count > 1 {
             folded(&mut canvas, block, fill, palette);

@@ -8,7 +8,7 @@ use super::share::{Source, share};
 use super::{MOST_BLOCKS, Placed, Row, View};
 use crate::data::fold::{Grain, Piece};
 use crate::data::lane::{Look, Track};
-use crate::render::layout::{RowOf, extent, extent_in_heading};
+use crate::render::layout::extent_in_row;
 
 /// Blocks narrower than this many points are folded.
 const SMALLEST: f32 = 1.5;
@@ -75,19 +75,13 @@ fn fold<'a>(view: &View<'a>, shown: &[Shown<'a>], key: &Key) -> Vec<Vec<Dressed>
     shown.iter().zip(pieces).map(dress).collect()
 }
 
-/// The tracks of a row. The heading of a collapsed group shows its first lane's main part: a peer's role.
+/// The tracks of a row. The heading of a collapsed group shows its band.
 fn tracks_of<'a>(view: &View<'a>, row: &Row) -> Vec<Shown<'a>> {
-    let (lane, is_heading) = match row.of {
-        RowOf::Lane(lane) => (lane, false),
-        RowOf::Group(group) => match view.scene.groups.get(group).map(|group| group.lanes.start) {
-            Some(lane) if view.layout.is_collapsed(lane) => (lane, true),
-            _ => return Vec::new(),
-        },
-    };
+    let Some(lane) = view.layout.lane_on(row.of) else { return Vec::new() };
     let Some(what) = view.scene.lanes.get(lane) else { return Vec::new() };
     let tracks = what.tracks.iter().enumerate();
     let shown = tracks.filter(|(_, track)| !track.is_empty()).filter_map(|(number, track)| {
-        let (top, bottom) = if is_heading { extent_in_heading(track.place)? } else { extent(what, track.place) };
+        let (top, bottom) = extent_in_row(what, track.place, row.height)?;
         Some(Shown { lane, number, track, top: row.top + top, bottom: row.top + bottom })
     });
     shown.collect()

@@ -7,6 +7,7 @@ use peerscope_analyzer::vocabulary::Kind;
 
 use super::{Arrow, Emphasis, Placed, View};
 use crate::data::words::names::variable_of;
+use crate::render::layout::RowOf;
 
 /// Of so many witnesses it is known what stands out; of a finding with more it is too much to be told apart.
 pub(super) const MOST: usize = 500;
@@ -79,10 +80,8 @@ fn lanes(view: &View<'_>, emphasis: Emphasis<'_>) -> BTreeSet<u32> {
     let mut lanes: BTreeSet<u32> = BTreeSet::new();
     for lane in events.flat_map(|event| view.scene.lanes_of(view.trace, *event)) {
         lanes.insert(lane as u32);
-        if view.layout.is_collapsed(lane) {
-            let group = view.scene.groups.partition_point(|group| group.lanes.end <= lane);
-            lanes.extend(view.scene.groups.get(group).map(|group| group.lanes.start as u32));
-        }
+        let band = view.scene.group_of(lane).and_then(|group| view.layout.lane_on(RowOf::Group(group)));
+        lanes.extend(band.map(|band| band as u32));
     }
     lanes
 }

@@ -72,7 +72,7 @@ fn other_markers(view: &View<'_>, rows: &[Row], numbered: &[EventId]) -> Vec<Mar
     let (top, bottom) = view.strip();
     let mut markers = Vec::new();
     for row in rows {
-        let y = row.top + middle(view.scene, row.of);
+        let y = row.top + middle(view.scene, row.of, row.height);
         if y < top || bottom < y {
             continue;
         }
@@ -95,11 +95,8 @@ fn marks_on<'a>(view: &View<'a>, row: &Row, severity: Severity) -> &'a [(i64, Ev
     let marks = &view.scene.marks;
     match row.of {
         RowOf::Lane(lane) => marks.on_lane(lane, severity),
-        RowOf::Group(group) => {
-            let first = view.scene.groups.get(group).map(|group| group.lanes.start);
-            let is_all = first.is_some_and(|lane| view.layout.is_collapsed(lane));
-            if is_all { marks.in_group(group, severity) } else { &[] }
-        }
+        RowOf::Group(group) if view.layout.is_folded(row.of) => marks.in_group(group, severity),
+        RowOf::Group(_) => &[],
     }
 }
 

@@ -76,7 +76,7 @@ impl Told {
     fn y(&self, event: u32) -> f32 {
         let lane = self.scene.lane_of(&self.trace, EventId(event)).expect("a lane");
         let row = self.layout.row_of_lane(lane).expect("a row");
-        50.0 + row.top as f32 + middle(&self.scene, row.of)
+        50.0 + row.top as f32 + middle(&self.scene, row.of, row.height)
     }
 
     fn group(&self, peer: u32) -> usize {

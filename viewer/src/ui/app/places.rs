@@ -1,26 +1,24 @@
-//! Where panels stand and how large they are. The timeline comes first: in a small window the panels beside it are narrower,
-//! then share one column, and the table below it is lower. What the user has made of their sizes in a large window comes
-//! back with that.
+//! The positions and sizes of the panels. The timeline comes first: findings and details share one column unless the window is
+//! very wide. Sizes that the user chose in a large window are restored with it.
 
-use eframe::egui::{Panel, Ui};
+use eframe::egui::{Frame, Id, Panel, Ui};
 
 /// Narrower windows (points) leave the timeline more than half of their width.
 const NARROW: f32 = 1200.0;
 /// Narrower ones have room for one column beside the timeline.
-const ONE_COLUMN: f32 = 820.0;
+const ONE_COLUMN: f32 = 1800.0;
 /// Lower ones have a lower table.
 const LOW: f32 = 700.0;
-/// What panels take of a window that is narrow or low: findings and details are 45 % together.
-const FINDINGS: f32 = 0.2;
-const DETAILS: f32 = 0.25;
-const COLUMN: f32 = 0.42;
+/// The most that the findings take of their column, unless they are resized.
+const FINDINGS: f32 = 0.38;
+/// The shares of a narrow or low window that a column and the table take.
+const COLUMN: f32 = 0.3;
 const EVENTS: f32 = 0.22;
 /// The least sizes, in points.
 const LEAST_WIDTH: f32 = 150.0;
 const LEAST_HEIGHT: f32 = 80.0;
 /// Sizes in a window that is large enough for them, in points.
-const WIDTH_OF_FINDINGS: f32 = 300.0;
-const WIDTH_OF_DETAILS: f32 = 320.0;
+const WIDTH: f32 = 330.0;
 const HEIGHT_OF_EVENTS: f32 = 220.0;
 
 /// The places of the panels in a window.
@@ -44,23 +42,26 @@ impl Places {
 
     /// The findings, at the left.
     pub(super) fn findings(self) -> Panel {
-        self.at(Panel::left, ["findings", "findings, narrow"], WIDTH_OF_FINDINGS, FINDINGS)
+        self.at(Panel::left, ["findings", "findings, narrow"])
     }
 
     /// The details, at the right.
     pub(super) fn details(self) -> Panel {
-        self.at(Panel::right, ["details", "details, narrow"], WIDTH_OF_DETAILS, DETAILS)
+        self.at(Panel::right, ["details", "details, narrow"])
     }
 
     /// Both, at the left.
     pub(super) fn column(self) -> Panel {
-        self.at(Panel::left, ["column", "column, narrow"], WIDTH_OF_FINDINGS, COLUMN)
+        self.at(Panel::left, ["column", "column, narrow"])
     }
 
-    /// The details below the findings, in their column.
-    pub(super) fn details_below(self) -> Panel {
-        let most = (self.height * 0.6).max(LEAST_HEIGHT);
-        Panel::bottom("details below").resizable(true).default_size(self.height * 0.5).size_range(LEAST_HEIGHT..=most)
+    /// The findings above the details. `needed` gives the height of their list at a width.
+    pub(super) fn findings_above(self, needed: impl Fn(f32) -> f32) -> Panel {
+        let height = needed(WIDTH).min(self.height * FINDINGS);
+        let most = (self.height * 0.8).max(LEAST_HEIGHT);
+        // A panel keeps its first size, so a list of another length needs another id.
+        let panel = Panel::top(Id::unique(("findings above", height as u32))).frame(Frame::NONE);
+        panel.resizable(true).default_size(height).size_range(LEAST_HEIGHT..=most)
     }
 
     /// The table of events, at the bottom.
@@ -83,12 +84,12 @@ impl Places {
 
     /// A panel beside the timeline. In a narrow window it is another one, so that what it has to give up there is not
     /// remembered.
-    fn at(self, side: fn(&'static str) -> Panel, names: [&'static str; 2], width: f32, share: f32) -> Panel {
+    fn at(self, side: fn(&'static str) -> Panel, names: [&'static str; 2]) -> Panel {
         if self.width < NARROW {
-            let most = (self.width * share).max(LEAST_WIDTH);
+            let most = (self.width * COLUMN).clamp(LEAST_WIDTH, WIDTH);
             return side(names[1]).default_size(most).size_range(LEAST_WIDTH..=most);
         }
         let most = (self.width * 0.35).max(LEAST_WIDTH);
-        side(names[0]).default_size(width.min(self.width * share * 1.1)).size_range(LEAST_WIDTH..=most)
+        side(names[0]).default_size(WIDTH).size_range(LEAST_WIDTH..=most)
     }
 }

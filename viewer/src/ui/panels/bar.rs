@@ -124,6 +124,7 @@ pub fn show(
             let (name, all) = name(loaded);
             ui.label(RichText::new(name).strong()).on_hover_text(all);
             ui.separator();
+            super::picker::show(ui, state, loaded, commands);
         }
         if let Some(progress) = progress {
             ui.label(doing(progress));

@@ -70,6 +70,13 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     });
 }
 
+/// About the height that the panel needs at this `width`, in points. Lists too long for any window are not measured in full.
+pub fn height(loaded: &Loaded, width: f32) -> f32 {
+    let bugs = loaded.told().iter().take(12).map(|told| guess(loaded, Line::Finding(*told), width));
+    let has_gaps = loaded.report.as_ref().is_some_and(|report| !report.gaps.is_empty());
+    (bugs.sum::<f32>() + 40.0).max(120.0) + if has_gaps { 90.0 } else { 0.0 }
+}
+
 /// By what the findings are grouped.
 fn chooser(ui: &mut Ui, state: &State, commands: &mut Vec<Command>) {
     let now = state.settings.grouping;

@@ -2,25 +2,23 @@
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{
-    Align2, Color32, CursorIcon, FontId, Painter, Rect, Response, Role, Sense, Stroke, TextFormat, Ui, WidgetInfo,
-    pos2, vec2,
+    Align2, Color32, CursorIcon, FontId, Painter, Pos2, Rect, Response, Role, Sense, Stroke, TextFormat, Ui,
+    WidgetInfo, pos2, vec2,
 };
 
 use super::{Timeline, clipped, dragging, menu, moment};
 use crate::control::command::Command;
 use crate::data::lane::{Look, Place, Subject};
 use crate::data::words;
-use crate::render::layout::{HEADING, RowOf, extent};
+use crate::render::layout::{HEADING, RowOf, extent, middle};
 use crate::render::paint::Canvas;
 use crate::render::picture::{Picture, Row};
 
 /// How wide it is at first, and the least, in points.
-const WIDTH: f32 = 200.0;
+const WIDTH: f32 = 180.0;
 /// Of a narrow timeline it takes no more than this share, unless it is dragged.
 const SHARE: f32 = 0.28;
 const LEAST: f32 = 80.0;
-/// How strong the names of lanes remain with which the selected finding has nothing to do.
-const BACK: f32 = 0.6;
 /// What a click on the name of the axis does.
 const NEXT: &str = "Click to switch the axis: real, simulated, compressed or causal";
 /// How wide the edge is that can be dragged.
@@ -128,18 +126,16 @@ fn heading(
     let mut canvas = Canvas::new(painter);
     canvas.rect(rect, if response.hovered() { palette.hovered() } else { palette.raised() });
     // Below stands how far the peer is with its log.
-    let (title, below) = rect.split_top_bottom_at_y(rect.top() + HEADING.min(rect.height()));
-    let middle = pos2(rect.left() + 12.0, title.center().y);
-    let corners = if is_open {
-        [vec2(-4.0, -2.0), vec2(4.0, -2.0), vec2(0.0, 3.0)]
-    } else {
-        [vec2(-2.0, -4.0), vec2(3.0, 0.0), vec2(-2.0, 4.0)]
-    };
-    canvas.polygon(&corners.map(|corner| middle + corner), palette.text_weak());
+    let (title, below) = rect
+        .split_top_bottom_at_y(rect.top() + 2.0 * middle(&timeline.loaded.scene, RowOf::Group(group), rect.height()));
+    triangle(&mut canvas, pos2(rect.left() + 12.0, title.center().y), is_open, palette.text_weak());
     canvas.paint(painter);
     let room = |rect: Rect| Rect::from_min_max(pos2(rect.left() + 22.0, rect.top()), rect.max);
-    text(painter, room(title), &what.label, 13.0, palette.text_strong());
-    if let Some(levels) = Some(what.lanes.start).filter(|_| !is_open).and_then(|lane| levels(timeline, lane)) {
+    let label = if timeline.state.arranged.test.is_some() { &what.name } else { &what.label };
+    text(painter, room(title), label, 13.0, palette.text_strong());
+    let band = timeline.state.layout.lane_on(RowOf::Group(group)).filter(|_| below.height() > 0.0);
+    let below = below.with_max_y(below.bottom().min(below.top() + HEADING));
+    if let Some(levels) = band.and_then(|lane| levels(timeline, lane)) {
         text(painter, room(below), &levels, 10.0, palette.text_weak());
     }
     focus(painter, &response, rect, palette.accent());
@@ -164,24 +160,36 @@ fn name(
 ) {
     let Some(what) = timeline.loaded.scene.lanes.get(lane) else { return };
     let palette = timeline.palette;
-    let response = ui.interact(rect.intersect(rows), ui.scope_id().with(("lane", what.subject)), Sense::CLICK);
-    response.widget_info(|| WidgetInfo::labeled(Role::Label, true, said(timeline, picture, lane)));
+    let is_site = matches!(what.subject, Subject::Site { .. });
+    let is_open = !timeline.state.layout.is_folded(row.of);
+    let sense = if is_site { Sense::click() } else { Sense::CLICK };
+    let response = ui.interact(rect.intersect(rows), ui.scope_id().with(("lane", lane)), sense);
+    response.widget_info(|| match is_site {
+        true => WidgetInfo::selected(Role::DisclosureTriangle, true, is_open, said(timeline, picture, lane)),
+        false => WidgetInfo::labeled(Role::Label, true, said(timeline, picture, lane)),
+    });
     let mut canvas = Canvas::new(painter);
     if response.hovered() {
         canvas.rect(rect, palette.hovered());
     }
     canvas.horizontal(rect.x_range(), row.top + row.height - 1.0, 1.0, palette.separator());
+    if is_site {
+        triangle(&mut canvas, pos2(rect.left() + 15.0, rect.center().y), is_open, palette.text_weak());
+        commands.extend(response.clicked().then_some(Command::ToggleSite(lane)));
+    }
     canvas.paint(painter);
+    focus(painter, &response, rect, palette.accent());
+    let is_member = timeline.loaded.scene.site_of(lane).is_some_and(|site| !timeline.state.layout.is_collapsed(site));
+    let indent = if is_member { 32.0 } else { 22.0 };
     let levels = levels(timeline, lane);
-    let mut room = Rect::from_min_max(pos2(rect.left() + 22.0, rect.top()), rect.max);
+    let mut room = Rect::from_min_max(pos2(rect.left() + indent, rect.top()), rect.max);
     if let Some((levels, (top, bottom))) = levels.zip(Some(extent(what, Place::Levels))) {
         let below = Rect::from_min_max(pos2(room.left(), rect.top() + top), pos2(room.right(), rect.top() + bottom));
         text(painter, below, &levels, 10.0, palette.text_weak());
         room.max.y = below.top();
     }
-    let color = if matches!(what.subject, Subject::Role(_)) { palette.text() } else { palette.text_weak() };
-    let is_back = picture.focus.steps_back(lane as u32) && !response.hovered();
-    text(painter, room, &what.label, 12.0, if is_back { color.gamma_multiply(BACK) } else { color });
+    let stands_out = matches!(what.subject, Subject::Role(_)) || picture.focus.lanes.contains(&(lane as u32));
+    text(painter, room, &what.label, 12.0, if stands_out { palette.text() } else { palette.text_weak() });
     menu::show(timeline, &response, RowOf::Lane(lane), commands);
     response.on_hover_ui_at_pointer(|ui| {
         ui.strong(clipped(what.label.clone()));
@@ -189,7 +197,7 @@ fn name(
     });
 }
 
-/// "log 7 · committed 5 · applied 5": how far a peer is with its log at the selected event, or else where the view ends.
+/// "log 7 · commit 5 · applied 5": how far a peer is with its log at the selected event, or else where the view ends.
 fn levels(timeline: &Timeline<'_>, lane: usize) -> Option<String> {
     let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
     let (times, visible) = (scene.times(trace), timeline.scale.visible);
@@ -201,7 +209,7 @@ fn levels(timeline: &Timeline<'_>, lane: usize) -> Option<String> {
     told.sort_unstable();
     let words = told.iter().map(|(look, index)| match look {
         Look::LogLength => format!("log {index}"),
-        Look::Committed => format!("committed {index}"),
+        Look::Committed => format!("commit {index}"),
         _ => format!("applied {index}"),
     });
     (!told.is_empty()).then(|| words.collect::<Vec<_>>().join(" · "))
@@ -242,6 +250,15 @@ fn text(painter: &Painter, room: Rect, text: &str, size: f32, color: Color32) {
     let galley = painter.layout_job(job);
     let at = pos2(room.left(), room.center().y - galley.size().y / 2.0);
     painter.galley(at.round(), galley, color);
+}
+
+fn triangle(canvas: &mut Canvas, middle: Pos2, is_open: bool, color: Color32) {
+    let corners = if is_open {
+        [vec2(-4.0, -2.0), vec2(4.0, -2.0), vec2(0.0, 3.0)]
+    } else {
+        [vec2(-2.0, -4.0), vec2(3.0, 0.0), vec2(-2.0, 4.0)]
+    };
+    canvas.polygon(&corners.map(|corner| middle + corner), color);
 }
 
 fn focus(painter: &Painter, response: &Response, rect: Rect, color: Color32) {

@@ -141,7 +141,7 @@ impl Desk {
     }
 
     fn parts(&self) -> Parts {
-        let gutter = (self.size.0 * 0.28).min(200.0);
+        let gutter = (self.size.0 * 0.28).min(180.0);
         // A root Ui has no margin of its own.
         let all = Rect::from_min_size(Pos2::ZERO, vec2(self.size.0, self.size.1));
         Parts::new(all, gutter, self.state.layout.height())
@@ -284,7 +284,9 @@ fn every_visible_lane_can_be_found_by_its_label() {
     let loaded = loaded();
     let mut state = State::new(Settings::default());
     state.opened(&loaded);
-    let labels: Vec<String> = loaded.scene.lanes.iter().map(|lane| format!("lane {}, ", lane.label)).collect();
+    let lanes = state.layout.rows().iter().filter_map(|row| state.layout.lane_on(row.of));
+    let labels: Vec<String> = lanes.map(|lane| format!("lane {}, ", loaded.scene.lanes[lane].label)).collect();
+    assert!(labels.len() > 5);
     let harness = Harness::builder().with_size(vec2(LARGE.0, LARGE.1)).allow_missing_glyphs().build_ui(|ui| {
         show(ui, &state, &loaded, &mut Vec::new());
     });

@@ -7,7 +7,7 @@ fn rows(state: &State, loaded: &Loaded) -> Vec<String> {
     let name = |row: &crate::render::layout::RowPlace| match row.of {
         RowOf::Group(group) => loaded.scene.groups[group].label.clone(),
         RowOf::Lane(lane) => {
-            let group = super::super::folding::group_of(&loaded.scene, lane).expect("every lane is in a group");
+            let group = loaded.scene.group_of(lane).expect("every lane is in a group");
             format!("{}/{}", loaded.scene.groups[group].label, loaded.scene.lanes[lane].label)
         }
     };

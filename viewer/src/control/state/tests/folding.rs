@@ -4,15 +4,11 @@ use super::*;
 
 /// The groups that have these lanes.
 fn groups(loaded: &Loaded, lanes: impl IntoIterator<Item = usize>) -> BTreeSet<usize> {
-    lanes.into_iter().filter_map(|lane| super::super::folding::group_of(&loaded.scene, lane)).collect()
+    lanes.into_iter().filter_map(|lane| loaded.scene.group_of(lane)).collect()
 }
 
 fn peers(loaded: &Loaded) -> BTreeSet<usize> {
     (0..loaded.scene.groups.len()).filter(|group| loaded.scene.groups[*group].peer.is_some()).collect()
-}
-
-fn unfolded(state: &State, loaded: &Loaded) -> BTreeSet<usize> {
-    peers(loaded).difference(&state.collapsed).copied().collect()
 }
 
 #[test]
@@ -21,12 +17,8 @@ fn a_run_that_is_higher_than_the_strip_opens_with_its_peers_folded_and_another_d
     assert!(opened(&loaded).collapsed.is_empty());
     let mut low = opened_low(&loaded);
     assert_eq!(*low.collapsed, peers(&loaded));
-    // It is decided once: whoever makes the strip higher or lower neither folds nor unfolds.
-    low.measured((1000.0, 4_000.0), &loaded);
-    assert_eq!(*low.collapsed, peers(&loaded));
-    let mut high = opened(&loaded);
-    assert!(!high.measured((1000.0, 100.0), &loaded));
-    assert!(high.collapsed.is_empty());
+    assert!(low.measured((1000.0, 4_000.0), &loaded));
+    assert!(low.collapsed.is_empty());
     // The strip of the run before is known already.
     low.measured((1000.0, 120.0), &loaded);
     low.opened(&loaded);
@@ -54,49 +46,17 @@ fn folded_peers_stand_apart_where_there_is_room_for_the_messages_between_them() 
 }
 
 #[test]
-fn a_finding_unfolds_the_groups_of_its_witnesses_and_folds_those_of_the_one_before() {
-    let loaded = loaded(TWO_LEADERS);
-    let report = loaded.report.as_ref().expect("it is judged");
-    // A little lower than all rows are: whatever of them is folded, the rest fits.
-    let height = opened(&loaded).layout.height() as f32 - 1.0;
-    let mut state = opened_in(&loaded, height);
-    let mut sets = BTreeSet::new();
-    for (place, finding) in report.findings.iter().enumerate() {
-        run(&mut state, &loaded, &[Command::SelectFinding(place)]);
-        let lanes = super::super::selection::lanes_of_witnesses(&loaded, place);
-        let wanted = groups(&loaded, lanes.iter().copied());
-        assert!(unfolded(&state, &loaded).is_subset(&wanted), "{}", finding.id);
-        for lane in lanes {
-            let group = super::super::folding::group_of(&loaded.scene, lane).expect("every lane is in a group");
-            let is_role = loaded.scene.groups[group].lanes.start == lane;
-            assert!(is_role || !state.collapsed.contains(&group), "{}: {lane} is hidden", finding.id);
-            let row = state.layout.row_of_lane(lane).expect("every lane has a row");
-            let seen = state.scroll..=state.scroll + f64::from(state.strip.1);
-            assert!(seen.contains(&row.top) && seen.contains(&(row.top + f64::from(row.height))), "{}", finding.id);
-        }
-        sets.insert(unfolded(&state, &loaded));
-    }
-    assert!(sets.len() > 1, "the findings have witnesses in several groups");
-    run(&mut state, &loaded, &[Command::Back, Command::Back, Command::Back]);
-    assert_eq!(*state.collapsed, peers(&loaded), "back at the beginning, all are folded again");
-}
-
-#[test]
-fn an_event_unfolds_its_group_where_it_stands_and_the_one_before_folds_again() {
+fn going_to_an_event_pins_only_its_lane() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened_low(&loaded);
-    let mut several = BTreeSet::new();
+    let headings = state.layout.rows().len();
     for event in 0..loaded.run.trace().len() as u32 {
         run(&mut state, &loaded, &[Command::Select(EventId(event))]);
         let Some(lane) = loaded.scene.lane_of(loaded.run.trace(), EventId(event)) else { continue };
         let row = state.layout.row_of_lane(lane).expect("every lane has a row");
-        assert_eq!(row.of, RowOf::Lane(lane), "its group is unfolded");
-        assert!(unfolded(&state, &loaded).len() <= 1, "event {event}");
-        several.extend(unfolded(&state, &loaded));
-        let visible = state.scroll..=state.scroll + f64::from(state.strip.1);
-        assert!(visible.contains(&row.top) && visible.contains(&(row.top + f64::from(row.height))), "event {event}");
+        assert_eq!(state.layout.lane_on(row.of), Some(lane), "event {event}");
+        assert!(state.layout.rows().len() <= headings + 1 && state.layout.height() <= 120.0, "event {event}");
     }
-    assert!(several.len() > 1);
 }
 
 #[test]

@@ -75,7 +75,7 @@ fn the_way_back_has_an_end_and_a_new_step_leaves_no_way_forward() {
 
 #[test]
 fn each_switch_switches_its_own() {
-    let mut state = State::new(Settings::default());
+    let mut state = State::new(Settings { events: true, ..Settings::default() });
     let mut after = |command: Command| {
         assert_eq!(state.apply(&command, None), None);
         let Settings { findings, details, events, arrows, edges, .. } = state.settings;

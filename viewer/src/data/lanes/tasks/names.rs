@@ -1,11 +1,14 @@
 //! What tasks are called, and which of them may share a lane.
 
+use std::collections::BTreeMap;
+
 use peerscope_analyzer::model::TaskId;
 use peerscope_analyzer::report::escape::clip;
 use peerscope_analyzer::value::Id;
 use peerscope_analyzer::vocabulary::Body;
 
 use crate::data::lanes::material::Material;
+use crate::data::lanes::owners::Job;
 use crate::data::lanes::shown;
 use crate::data::words::names;
 
@@ -35,13 +38,29 @@ pub(in crate::data::lanes) fn form(name: &str) -> String {
     form
 }
 
-/// By task: what those have in common that may share a lane. "append 0->1" and "append 0->2" do the same.
-pub(super) fn keys(material: &Material<'_, '_>, tasks: &[TaskId]) -> Vec<String> {
-    let key = |task: &TaskId| match name(material, *task) {
-        None => format!("\0{}", names::spawned_at(material.trace, *task).unwrap_or_default()),
-        Some(name) => form(&name),
-    };
-    tasks.iter().map(key).collect()
+/// Tasks with the same spawn site and the same name, numbers aside: "append 0->1" and "append 0->2".
+pub(super) struct Site {
+    /// Sorted by their first events.
+    pub(super) jobs: Vec<Job>,
+    /// Whether another site uses the name, as all of Go's anonymous functions do.
+    is_ambiguous: bool,
+}
+
+/// Groups `jobs` by site, in order of first appearance.
+pub(super) fn sites(material: &Material<'_, '_>, jobs: &[Job]) -> Vec<Site> {
+    let mut by_name: BTreeMap<Option<String>, BTreeMap<Option<&str>, Vec<Job>>> = BTreeMap::new();
+    for job in jobs {
+        let named = by_name.entry(name(material, job.task).as_deref().map(form)).or_default();
+        named.entry(names::spawned_at(material.trace, job.task)).or_default().push(*job);
+    }
+    let mut sites = Vec::new();
+    for named in by_name.into_values() {
+        let is_ambiguous = named.len() > 1;
+        sites.extend(named.into_values().map(|jobs| Site { jobs, is_ambiguous }));
+    }
+    sites.iter_mut().for_each(|site| site.jobs.sort_unstable_by_key(|job| job.first));
+    sites.sort_unstable_by_key(|site| site.jobs[0].first);
+    sites
 }
 
 /// What names of one form have in common, without their numbers: "append" of "append …->…".
@@ -51,36 +70,38 @@ pub(in crate::data::lanes) fn stem(name: &str) -> String {
     if words.is_empty() { shown(&form) } else { shown(words) }
 }
 
-/// The label of a lane of these tasks, and a sentence on it.
-pub(super) fn words(material: &Material<'_, '_>, tasks: &[TaskId]) -> (String, String) {
-    let Some(first) = tasks.first() else { return ("tasks".to_owned(), String::new()) };
-    let spawned = names::spawned_at(material.trace, *first);
-    let spawned = spawned.map_or_else(String::new, |src| format!(", spawned at {}", shown(src)));
-    if tasks.len() == 1 {
-        let label = names::task(material.trace, *first);
-        let about = match name(material, *first) {
-            Some(_) => format!("Task {label}{spawned}{}.", how_it_ended(material, tasks)),
+/// The label and description of a lane with these `jobs` of `site`. `how` describes their order in time.
+pub(super) fn words(material: &Material<'_, '_>, site: &Site, jobs: &[Job], how: &str) -> (String, String) {
+    let first = jobs[0].task;
+    let src = names::spawned_at(material.trace, first);
+    let spawned = src.map_or_else(String::new, |src| format!(", spawned at {}", shown(src)));
+    if jobs.len() == 1 {
+        let label = names::task(material.trace, first);
+        let about = match name(material, first) {
+            Some(_) => format!("Task {label}{spawned}{}.", how_it_ended(material, first)),
             None => {
-                let number = names::short_task(material.trace, *first).replacen('t', "T", 1);
-                format!("{number}{spawned}{}.", how_it_ended(material, tasks))
+                let number = names::short_task(material.trace, first).replacen('t', "T", 1);
+                format!("{number}{spawned}{}.", how_it_ended(material, first))
             }
         };
         return (label, about);
     }
-    let count = tasks.len();
-    match name(material, *first) {
+    let count = jobs.len();
+    let at = src.filter(|_| site.is_ambiguous).map(|src| format!(" {}", shown(names::file_name(src))));
+    let at = at.unwrap_or_default();
+    match name(material, first) {
         Some(name) => {
-            let same = tasks.iter().all(|task| self::name(material, *task).as_deref() == Some(&name));
+            let same = jobs.iter().all(|job| self::name(material, job.task).as_deref() == Some(&name));
             let name = if same { shown(&name) } else { stem(&name) };
-            (format!("{name} ×{count}"), format!("{count} successive tasks “{name}”{spawned}."))
+            (format!("{name}{at} ×{count}"), format!("{count} {how} tasks “{name}”{spawned}."))
         }
-        None => (format!("tasks ×{count}"), format!("{count} successive tasks{spawned}.")),
+        None => (format!("tasks{at} ×{count}"), format!("{count} {how} tasks{spawned}.")),
     }
 }
 
 /// How a task ended, if it says so and it is not well.
-fn how_it_ended(material: &Material<'_, '_>, tasks: &[TaskId]) -> String {
-    let end = tasks.first().and_then(|task| material.trace.task(*task).end);
+fn how_it_ended(material: &Material<'_, '_>, task: TaskId) -> String {
+    let end = material.trace.task(task).end;
     match end.map(|end| material.trace.event(end).body()) {
         Some(Body::TaskEnd(body)) => match body.how {
             Some(how) if how != "ok" => format!("; outcome: {}", shown(how)),

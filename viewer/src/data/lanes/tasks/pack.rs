@@ -1,16 +1,15 @@
 //! Which tasks share a lane.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::collections::{BTreeSet, BinaryHeap};
 
-use peerscope_analyzer::model::{EventId, TaskId};
+use peerscope_analyzer::model::EventId;
 
-use super::names::keys;
 use crate::data::lanes::material::{Material, NEVER};
+use crate::data::lanes::owners::Job;
 
 /// A task in time.
 struct Life {
-    task: TaskId,
     begin: EventId,
     begin_ns: i64,
     until: EventId,
@@ -46,35 +45,30 @@ impl Sort {
     }
 }
 
-/// The tasks, lane by lane. Those that share one have their name in common, but for its numbers, and each begins after all
-/// of the one before, and what that held, has ended: in the trace's order, and by the clock. Each stands in the first lane
-/// that is free, so that there are as many lanes as there are tasks at once. One that never ends has a lane of its own.
-pub(super) fn pack(material: &Material<'_, '_>, tasks: &[TaskId]) -> Vec<Vec<TaskId>> {
-    let keys = keys(material, tasks);
-    let mut lives: Vec<(Life, &str)> =
-        tasks.iter().zip(&keys).filter_map(|(task, key)| Some((life(material, *task)?, key.as_str()))).collect();
-    lives.sort_unstable_by_key(|(life, _)| (life.begin, life.task));
-    let mut lanes: Vec<Vec<TaskId>> = Vec::new();
-    let mut sorts: BTreeMap<&str, Sort> = BTreeMap::new();
-    for (life, key) in &lives {
+/// Distributes `jobs`, sorted by their first events, over as few lanes as possible. A lane is free once its job, and what that
+/// held, has ended both in the trace's order and by the clock. A job that never ends has a lane of its own.
+pub(super) fn pack(material: &Material<'_, '_>, jobs: &[Job]) -> Vec<Vec<Job>> {
+    let mut lanes: Vec<Vec<Job>> = Vec::new();
+    let mut sort = Sort::default();
+    for job in jobs {
+        let life = life(material, *job);
         if life.until == NEVER {
-            lanes.push(vec![life.task]);
+            lanes.push(vec![*job]);
             continue;
         }
-        let sort = sorts.entry(key).or_default();
-        let lane = sort.take(life).unwrap_or_else(|| {
+        let lane = sort.take(&life).unwrap_or_else(|| {
             lanes.push(Vec::new());
             lanes.len() - 1
         });
-        lanes[lane].push(life.task);
+        lanes[lane].push(*job);
         sort.by_ns.push(Reverse((life.until_ns, life.until, lane)));
     }
     lanes
 }
 
-fn life(material: &Material<'_, '_>, task: TaskId) -> Option<Life> {
-    let (begin, until) = (material.trace.task(task).first?, material.until(task));
+fn life(material: &Material<'_, '_>, job: Job) -> Life {
+    let (begin, until) = (job.first, material.until(job));
     let begin_ns = material.times.at(begin);
     let until_ns = material.times.end((until != NEVER).then_some(until)).max(begin_ns);
-    Some(Life { task, begin, begin_ns, until, until_ns })
+    Life { begin, begin_ns, until, until_ns }
 }

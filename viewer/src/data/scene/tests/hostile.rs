@@ -106,14 +106,16 @@ fn assert_whole(trace: &Trace, facts: &Facts<'_>, scene: &Scene) {
             assert_eq!(scene.lane_of_role(peer), Some(lane));
         }
     }
-    let mut lives = vec![0; trace.tasks().len()];
-    for lane in scene.lanes.iter().filter(|lane| matches!(lane.subject, crate::data::lane::Subject::Tasks(_))) {
-        let alive = &lane.tracks[0];
-        let blocks = (0..alive.len()).map(|at| alive.block(at));
-        blocks.for_each(|block| lives[trace.event(block.begin).task().expect("a task's").index()] += 1);
+    let mut lives = std::collections::BTreeSet::new();
+    for (place, lane) in scene.lanes.iter().enumerate() {
+        let crate::data::lane::Subject::Tasks(_) = lane.subject else { continue };
+        for at in 0..lane.tracks[0].len() {
+            let task = trace.event(lane.tracks[0].block(at).begin).task().expect("a task's");
+            assert!(lives.insert((task, scene.group_of(place))), "one lane per group for {task:?}");
+        }
     }
     for task in trace.tasks().ids() {
-        assert_eq!(lives[task.index()], usize::from(!trace.task_events(task).is_empty()), "one lane for {task:?}");
+        assert_eq!(lives.iter().any(|(own, _)| *own == task), !trace.task_events(task).is_empty());
     }
     for lock in trace.locks().ids() {
         let own = scene.lanes.iter().filter(|lane| lane.subject == crate::data::lane::Subject::Lock(lock)).count();

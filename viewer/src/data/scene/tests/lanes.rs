@@ -34,7 +34,7 @@ fn a_task_whose_hold_or_wait_goes_on_leaves_its_lane_to_no_other() {
 }
 
 #[test]
-fn a_task_belongs_to_the_one_peer_for_which_it_mostly_works() {
+fn a_task_is_split_unless_it_mostly_works_for_one_peer() {
     let owner = |peers: &[&str]| {
         let line = |(ts, peer): (usize, &&str)| {
             let peer = if peer.is_empty() { String::new() } else { format!("\"peer\":{peer},") };
@@ -45,8 +45,44 @@ fn a_task_belongs_to_the_one_peer_for_which_it_mostly_works() {
     };
     assert_eq!(owner(&["0"]), ["peer 0", "t"], "that it begins outside of the peer says nothing");
     assert_eq!(owner(&["0", ""]), ["peer 0", "t"]);
-    assert_eq!(owner(&["0", "", ""]), ["no peer", "t"]);
-    assert_eq!(owner(&["0", "1"]), ["no peer", "t"]);
+    assert_eq!(owner(&["0", "", ""]), ["peer 0", "t", "no peer", "t"]);
+    assert_eq!(owner(&["0", "1"]), ["peer 0", "t", "peer 1", "t", "no peer", "t"]);
+}
+
+#[test]
+fn pool_work_and_locks_are_under_the_peer_they_serve() {
+    check(
+        r#"
+        {"ts":0,"task":"pool","kind":"lock.acquire","lock":"net","seq":1}
+        {"ts":1,"task":"pool","kind":"lock.acquire","lock":"a","seq":1}
+        {"ts":2,"task":"pool","peer":0,"kind":"log","msg":""}
+        {"ts":3,"task":"pool","kind":"lock.release","lock":"a","seq":1}
+        {"ts":4,"task":"pool","kind":"lock.acquire","lock":"b","seq":1}
+        {"ts":5,"task":"pool","peer":1,"kind":"log","msg":""}
+        {"ts":6,"task":"pool","kind":"lock.release","lock":"b","seq":1}
+        {"ts":7,"task":"pool","kind":"lock.release","lock":"net","seq":1}
+        "#,
+        "== peer 0
+        pool
+        main: Alive 1-3
+        strip 0: Held 1-3
+        points: Line 2
+        a
+        main: Held 1-3
+        == peer 1
+        pool
+        main: Alive 4-6
+        strip 0: Held 4-6
+        points: Line 5
+        b
+        main: Held 4-6
+        == no peer
+        pool
+        main: Alive 0-7
+        strip 0: Held 0-7
+        net
+        main: Held 0-7",
+    );
 }
 
 #[test]

@@ -1,0 +1,75 @@
+//! The first view of a run, and the choice among its tests.
+
+use std::collections::BTreeMap;
+
+use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::model::TestId;
+use peerscope_analyzer::report::verdicts::{TestResult, Verdict};
+
+use super::navigation::{Step, whole};
+use super::{Loaded, State};
+use crate::data::lane::{Place, Subject};
+use crate::time::timescale::Span;
+
+/// Healthy tests open together if they have no more peers than this.
+const PEERS_IN_VIEW: usize = 7;
+
+impl State {
+    /// Opens the first test that failed, or else the first error or warning. A healthy run stays whole, unless its tests
+    /// have too many peers for one view.
+    pub(super) fn open_first_view(&mut self, loaded: &Loaded) {
+        let before = self.place();
+        let tests = if loaded.tests().len() > 1 { loaded.tests() } else { &[] };
+        if let Some(failed) = tests.iter().find(|test| matches!(test.recorded, Some((Verdict::Failed, _)))) {
+            self.pick_test(loaded, Some(failed.id));
+        } else if let Some(first) = loaded.told().iter().find(|told| is_serious(loaded, told.finding)) {
+            self.frame_finding(loaded, first.finding);
+        } else if loaded.run.trace().peers().len() > PEERS_IN_VIEW {
+            let unfinished = tests.iter().find(|test| test.recorded.is_none());
+            self.pick_test(loaded, unfinished.or(tests.first()).map(|test| test.id));
+        }
+        self.remember(before, Step::Large);
+    }
+
+    /// Shows `test` at its first error or warning, or whole if it has none. `None` shows all tests.
+    pub(super) fn pick_test(&mut self, loaded: &Loaded, test: Option<TestId>) {
+        let test = loaded.tests().iter().find(|result| Some(result.id) == test);
+        (self.event, self.lane, self.finding, self.folding.visited) = (None, None, None, None);
+        (self.arranged.test, self.scroll) = (test.map(|test| test.id), 0.0);
+        self.fit(loaded);
+        if let Some(finding) = test.and_then(|test| first_finding(loaded, test)) {
+            self.frame_finding(loaded, finding);
+        }
+    }
+
+    /// Shows the whole of the picked test, or of the run.
+    pub(super) fn fit(&mut self, loaded: &Loaded) {
+        let span = self.arranged.test.and_then(|test| span_of(loaded, test));
+        self.set_view(loaded, span.map_or_else(|| whole(&loaded.scene), Span::fit));
+    }
+}
+
+/// The test that `finding` belongs to.
+pub(super) fn test_of_finding(loaded: &Loaded, finding: usize) -> Option<TestId> {
+    loaded.tests().iter().find(|test| test.findings.contains(&finding)).map(|test| test.id)
+}
+
+fn is_serious(loaded: &Loaded, finding: usize) -> bool {
+    loaded.report.as_ref().is_some_and(|report| report.findings[finding].severity != Severity::Info)
+}
+
+/// The test's occurrence of the bug that is listed first.
+fn first_finding(loaded: &Loaded, test: &TestResult) -> Option<usize> {
+    let ranks: BTreeMap<usize, usize> = loaded.told().iter().map(|told| told.finding).zip(0..).collect();
+    test.findings.iter().copied().filter(|finding| is_serious(loaded, *finding)).min_by_key(|finding| {
+        let listed = loaded.chains().listed(*finding);
+        (ranks.get(&listed).copied().unwrap_or(usize::MAX), listed != *finding)
+    })
+}
+
+fn span_of(loaded: &Loaded, test: TestId) -> Option<Span> {
+    let lane = loaded.scene.lanes.iter().find(|lane| lane.subject == Subject::Test(Some(test)))?;
+    let phases = lane.tracks.iter().find(|track| track.place == Place::Main)?;
+    let times = loaded.scene.times(loaded.run.trace());
+    Some(Span::new(phases.times(times, 0).0, phases.times(times, phases.len() - 1).1))
+}

@@ -1,0 +1,149 @@
+//! The first view of runs shaped like a Raft lab: many short tasks, idle threads, several tests.
+
+use peerscope_analyzer::detect::finding::Severity;
+
+use super::super::selection::{lanes_of_witnesses, witnesses};
+use super::*;
+
+/// A test that starts at `start` ns. Each peer runs 30 overlapping tasks from two sites. If it is `buggy`, the first and last
+/// peer lead the same term, and a task of the last one deadlocks.
+fn lab(test: &str, start: u32, peers: u32, buggy: bool, verdict: &str) -> String {
+    let mut lines = vec![(0, format!(r#""kind":"test.begin","name":"{test}""#))];
+    for peer in 0..peers {
+        let mut add = |ts: u32, task: u32, rest: &str| {
+            lines.push((ts, format!(r#""peer":{peer},"task":{},{rest}"#, start + peer * 100 + task)));
+        };
+        add(1, 0, r#""term":1,"kind":"role","role":"follower""#);
+        add(2, 0, r#""term":1,"kind":"commit","index":0"#);
+        for task in 1..=30 {
+            let (ts, child, line) = (task * 1_000, start + peer * 100 + task, 10 + task % 2);
+            add(ts, 0, &format!(r#""kind":"task.spawn","child":{child},"name":"func","src":"raft.go:{line}""#));
+            add(ts + 1, task, r#""kind":"task.begin""#);
+            add(ts + 5_000, task, r#""kind":"task.end""#);
+        }
+        if buggy && (peer == 0 || peer == peers - 1) {
+            add(50_000 + peer, 0, r#""term":2,"kind":"role","role":"leader""#);
+        }
+        if buggy && peer == peers - 1 {
+            add(60_000, 99, &format!(r#""kind":"lock.acquire","lock":"mu{start}","seq":1"#));
+            add(60_001, 99, &format!(r#""kind":"lock.wait","lock":"mu{start}""#));
+        }
+    }
+    lines.push((90_000, format!(r#""kind":"test.end","verdict":"{verdict}""#)));
+    lines.sort_by_key(|(ts, _)| *ts);
+    lines.iter().map(|(ts, rest)| format!("{{\"ts\":{},\"test\":\"{test}\",{rest}}}\n", start + ts)).collect()
+}
+
+fn first_view(loaded: &Loaded, height: f32) -> State {
+    let mut state = opened_in(loaded, height);
+    state.judged(loaded, None);
+    state
+}
+
+/// The labels of the lanes that have their own rows.
+fn lanes<'a>(state: &State, loaded: &'a Loaded) -> Vec<&'a str> {
+    let lanes = state.layout.rows().iter().filter_map(|row| match row.of {
+        RowOf::Lane(lane) => Some(loaded.scene.lanes[lane].label.as_str()),
+        RowOf::Group(_) => None,
+    });
+    lanes.collect()
+}
+
+fn bands(state: &State, loaded: &Loaded) -> usize {
+    let shown = state.layout.rows().iter().filter_map(|row| state.layout.lane_on(row.of));
+    shown.filter(|lane| matches!(loaded.scene.lanes[*lane].subject, Subject::Role(_))).count()
+}
+
+fn picked(state: &State, loaded: &Loaded) -> Option<String> {
+    state.arranged.test.map(|test| loaded.run.trace().tests().name(test).into_owned())
+}
+
+#[test]
+fn seven_bands_and_every_witness_fit_as_the_strip_shrinks() {
+    let loaded = loaded(&lab("t", 0, 7, true, "pass"));
+    assert!(loaded.told().len() >= 2);
+    let mut state = first_view(&loaded, 4_000.0);
+    for told in loaded.told() {
+        run(&mut state, &loaded, &[Command::SelectFinding(told.finding)]);
+        for height in (160_u16..=640).rev().step_by(10) {
+            state.measured((770.0, height.into()), &loaded);
+            assert!(state.layout.height() <= height.into(), "{height}");
+            assert_eq!(bands(&state, &loaded), 7);
+            assert!(witnesses(&loaded, told.finding).iter().all(|event| state.view.contains(at(&loaded, *event))));
+            for lane in lanes_of_witnesses(&loaded, told.finding) {
+                let row = state.layout.row_of_lane(lane).expect("a row represents the witness");
+                assert!(height < 200 || state.layout.lane_on(row.of) == Some(lane), "{height}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_run_with_only_info_findings_opens_whole() {
+    let mut loaded = loaded(TWO_LEADERS);
+    let mut report = loaded.report.take().expect("it is checked");
+    report.findings.iter_mut().for_each(|finding| finding.severity = Severity::Info);
+    loaded.judge(report);
+    let state = first_view(&loaded, 600.0);
+    assert_eq!((state.finding, state.view), (None, opened(&loaded).view));
+}
+
+#[test]
+fn short_tasks_fold_by_spawn_site_and_unfold_on_request() {
+    let loaded = loaded(&lab("t", 0, 5, false, "pass"));
+    let mut state = opened_in(&loaded, 600.0);
+    run(&mut state, &loaded, &[Command::ToggleGroup(1)]);
+    let folded = ["role", "task 0", "func raft.go:11 ×15", "func raft.go:10 ×15"];
+    assert_eq!(lanes(&state, &loaded), folded);
+    let site = loaded.scene.sites[0];
+    assert_eq!(state.layout.row_of_lane(site + 2).map(|row| row.of), Some(RowOf::Lane(site)));
+    run(&mut state, &loaded, &[Command::ToggleSite(site)]);
+    state.reopened(&loaded, &loaded);
+    assert_eq!(lanes(&state, &loaded)[3..6], ["func raft.go:11 ×5"; 3]);
+    run(&mut state, &loaded, &[Command::ToggleSite(site)]);
+    assert_eq!(lanes(&state, &loaded), folded);
+    run(&mut state, &loaded, &[Command::Hide(RowOf::Lane(site))]);
+    assert_eq!(lanes(&state, &loaded), ["role", "task 0", "func raft.go:10 ×15"]);
+}
+
+#[test]
+fn lanes_with_nothing_in_view_have_no_rows() {
+    let loaded = loaded(
+        r#"
+        {"ts":0,"task":"idle","kind":"task.begin"}
+        {"ts":0,"task":"sender","kind":"task.begin"}
+        {"ts":1000,"task":"holder","kind":"lock.acquire","lock":"mu","seq":1}
+        {"ts":40000,"task":"holder","kind":"lock.release","lock":"mu","seq":1}
+        {"ts":80000,"task":"sender","kind":"msg.send","id":1,"to":1}
+        {"ts":90000,"task":"idle","kind":"task.end"}
+        "#,
+    );
+    let mut state = opened(&loaded);
+    assert_eq!(lanes(&state, &loaded), ["sender", "holder", "mu"]);
+    run(&mut state, &loaded, &[Command::Show(Span::new(10_000, 30_000))]);
+    assert_eq!(lanes(&state, &loaded), ["holder", "mu"]);
+    run(&mut state, &loaded, &[Command::PanBy(55_000)]);
+    assert_eq!(lanes(&state, &loaded), ["sender"]);
+    run(&mut state, &loaded, &[Command::Select(EventId(5))]);
+    assert!(lanes(&state, &loaded).contains(&"idle"));
+}
+
+#[test]
+fn the_first_failed_test_opens_and_the_selection_switches_tests() {
+    let tests = [lab("a", 0, 3, true, "pass"), lab("b", 100_000, 5, false, "fail"), lab("c", 200_000, 3, true, "fail")];
+    let loaded = loaded(&tests.concat());
+    let mut state = first_view(&loaded, 600.0);
+    assert_eq!((picked(&state, &loaded).as_deref(), bands(&state, &loaded)), (Some("b"), 5));
+    run(&mut state, &loaded, &[Command::Fit]);
+    assert_eq!(state.view, Span::new(100_000, 190_000).fit());
+    let last = &loaded.tests()[2];
+    run(&mut state, &loaded, &[Command::PickTest(Some(last.id))]);
+    assert!(state.finding.is_some_and(|finding| last.findings.contains(&finding)));
+    run(&mut state, &loaded, &[Command::Select(EventId(1))]);
+    assert_eq!(picked(&state, &loaded).as_deref(), Some("a"));
+    run(&mut state, &loaded, &[Command::Back]);
+    state.reopened(&loaded, &loaded);
+    assert_eq!(picked(&state, &loaded).as_deref(), Some("c"));
+    run(&mut state, &loaded, &[Command::PickTest(None)]);
+    assert_eq!(bands(&state, &loaded), 11);
+}
