@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
+use peerscope_analyzer::model::TestId;
+
 use crate::data::lane::{Lane, Place, Subject};
 use crate::data::scene::Scene;
 use crate::render::arrangement::{Arrangement, Lanes};
@@ -23,7 +25,7 @@ const LEVELS: f32 = 18.0;
 /// Deeper strips lie on the last one.
 const MOST_STRIPS: usize = 6;
 /// The most room below a folded peer, in points: messages to the next one are seen there, and what became of them.
-const MOST_AIR: f64 = 28.0;
+const MOST_AIR: f64 = 39.0;
 /// At most this many lanes are checked for being empty, which bounds the cost of panning. Further lanes keep their rows.
 const MOST_CHECKED: usize = 500;
 /// What has no row.
@@ -233,6 +235,11 @@ impl Layout {
             self.rows[place] = RowPlace { of, top: self.height, height };
             self.height += f64::from(height);
         }
+    }
+
+    /// Whether `test` is left out because another one is picked.
+    pub fn excludes(&self, test: Option<TestId>) -> bool {
+        self.shown.arranged.excludes(test)
     }
 
     /// The lane whose blocks `row` shows.

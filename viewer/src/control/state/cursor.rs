@@ -4,7 +4,11 @@ use peerscope_analyzer::cluster::ClusterState;
 use peerscope_analyzer::model::EventId;
 use peerscope_analyzer::report::FindingNote;
 
+use super::picking::phases_of;
 use super::{Loaded, State};
+
+/// How many events of parallel tests are skipped to find one of the picked test.
+const LOOK_BACK: usize = 10_000;
 
 impl State {
     /// The last event at the marked time, else the selected event, else the finding's last witness, else the trace's last event.
@@ -55,11 +59,20 @@ impl State {
         }
     }
 
-    /// The cursor; if nothing is selected, the last event in view.
+    /// The cursor; if nothing is selected, the last event in view of the picked test.
     fn cluster_cursor(&self, loaded: &Loaded) -> Option<EventId> {
         let cursor = self.cursor(loaded)?;
         let after = loaded.scene.times(loaded.run.trace()).first_since(self.view.end.saturating_add(1));
-        Some(if self.has_cursor() { cursor } else { cursor.min(EventId(after.0.saturating_sub(1))) })
+        if self.has_cursor() {
+            return Some(cursor);
+        }
+        let last = cursor.min(EventId(after.0.saturating_sub(1)));
+        let Some(test) = self.arranged.test else { return Some(last) };
+        let is_picked = |event: &EventId| loaded.run.trace().event(*event).test() == Some(test);
+        let from = phases_of(loaded, test)
+            .and_then(|phases| phases.block(phases.len() - 1).end)
+            .map_or(last, |end| end.min(last));
+        (0..=from.0).rev().take(LOOK_BACK).map(EventId).find(is_picked)
     }
 
     fn has_cursor(&self) -> bool {

@@ -8,7 +8,7 @@ use peerscope_analyzer::report::verdicts::{TestResult, Verdict};
 
 use super::navigation::{Step, whole};
 use super::{Loaded, State};
-use crate::data::lane::{Place, Subject};
+use crate::data::lane::{Place, Subject, Track};
 use crate::time::timescale::Span;
 
 /// Healthy tests open together if they have no more peers than this.
@@ -67,9 +67,14 @@ fn first_finding(loaded: &Loaded, test: &TestResult) -> Option<usize> {
     })
 }
 
-fn span_of(loaded: &Loaded, test: TestId) -> Option<Span> {
+/// The phases of `test`, from its start to its end.
+pub(super) fn phases_of(loaded: &Loaded, test: TestId) -> Option<&Track> {
     let lane = loaded.scene.lanes.iter().find(|lane| lane.subject == Subject::Test(Some(test)))?;
-    let phases = lane.tracks.iter().find(|track| track.place == Place::Main)?;
+    lane.tracks.iter().find(|track| track.place == Place::Main)
+}
+
+fn span_of(loaded: &Loaded, test: TestId) -> Option<Span> {
+    let phases = phases_of(loaded, test)?;
     let times = loaded.scene.times(loaded.run.trace());
     Some(Span::new(phases.times(times, 0).0, phases.times(times, phases.len() - 1).1))
 }

@@ -91,6 +91,9 @@ pub(super) fn whereabouts(view: &View<'_>, peer: Option<PeerId>) -> Whereabouts 
 /// Whether an arrow of the route can cross the strip, or a piece of it stand there. Where peers are not known, it can.
 pub(super) fn may_be_seen(view: &View<'_>, route: &Route) -> bool {
     use Whereabouts::{Hidden, Rows, Unknown};
+    if route.from.or(route.to).is_some_and(|peer| view.layout.excludes(view.trace.peers().scope(peer).test)) {
+        return false;
+    }
     let (top, bottom) = view.strip();
     match (whereabouts(view, route.from), whereabouts(view, route.to)) {
         (Unknown, _) | (_, Unknown) => true,
