@@ -6,8 +6,8 @@ mod index;
 mod legs;
 mod marks;
 mod missing;
-mod outages;
 mod occupancy;
+mod outages;
 #[cfg(test)]
 mod render;
 mod routes;

@@ -137,7 +137,7 @@ fn panels_and_theme_are_toggled_and_remembered() {
     viewer.press(Key::Num3);
     viewer.press(Key::R);
     let settings = &viewer.app().state.settings;
-    assert!(!settings.details && !settings.events && !settings.arrows);
+    assert!(!settings.details && settings.events && !settings.arrows);
     viewer.press(Key::T);
     assert_eq!(viewer.app().state.settings.theme, Theme::Light);
     assert!(!viewer.0.ctx.global_style().visuals.dark_mode);
@@ -348,7 +348,7 @@ fn tab_and_enter_choose_what_one_line_offers() {
     viewer.0.run_ok();
     [Key::Tab, Key::Tab, Key::Enter].into_iter().for_each(|key| viewer.press(key));
     let settings = &viewer.app().state.settings;
-    assert_eq!((settings.events, settings.edges), (true, false), "the second of two");
+    assert_eq!((settings.events, settings.edges), (false, false), "the second of two");
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn copied(viewer: &Viewer) -> Option<String> {
 #[test]
 fn statistics_lead_to_what_they_count() {
     let mut viewer = open(TWO_LEADERS);
-    [Key::Num3, Key::Num5].into_iter().for_each(|key| viewer.press(key));
+    viewer.press(Key::Num5);
     viewer.0.get_by_label("1 wait unfinished");
     viewer.0.get_by_label("1 hold; 1 more unfinished");
     click(&mut viewer, "1 call of 20 µs to 50 µs");

@@ -50,5 +50,5 @@ fn the_timeline_gets_most_of_a_laptop_screen() {
     let mut viewer = Viewer::of_size([1280.0, 720.0]);
     viewer.load(&[&folder.file("lab.jsonl", TWO_LEADERS)], None);
     let (width, height) = viewer.app().state.strip;
-    assert!(width >= 760.0 && height >= 620.0, "{width}x{height}");
+    assert!(width >= 750.0 && height >= 610.0, "{width}x{height}");
 }

@@ -28,7 +28,7 @@ pub(super) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut V
         None => RichText::new(format!("All {} tests", tests.len())),
     };
     let current = text(tests.iter().find(|test| Some(test.id) == picked));
-    ComboBox::from_id_salt("test").selected_text(current).height(HEIGHT).show_ui(ui, |ui| {
+    let picker = ComboBox::from_id_salt("test").selected_text(current).height(HEIGHT).show_ui(ui, |ui| {
         ui.style_mut().wrap_mode = Some(TextWrapMode::Extend);
         for test in std::iter::once(None).chain(tests.iter().map(Some)) {
             let id = test.map(|test| test.id);
@@ -37,6 +37,7 @@ pub(super) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut V
             }
         }
     });
+    picker.response.on_hover_text("Choose the test to show");
     ui.separator();
 }
 
