@@ -45,7 +45,7 @@ impl Markup {
     pub(super) fn prose(&mut self, text: &str) {
         let text = safe(text, MAX_TEXT);
         let parts: Vec<_> = text.split('`').collect();
-        if parts.len() % 2 == 0 || text.contains("``") {
+        if parts.len().is_multiple_of(2) || text.contains("``") {
             return self.text(&text);
         }
         for (index, part) in parts.iter().enumerate() {
