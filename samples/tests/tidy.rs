@@ -255,8 +255,9 @@ fn nothing_is_left_for_later() {
         assert!(!["FIXME", "TODO", "XXX"].iter().any(|marker| text.contains(marker)), "{name} has unfinished work");
     }
     let banned = ["todo!", "unimplemented!", "dbg!(", "#[ignore"];
-    // CI runs this one.
-    let in_ci = |line: &String| line.contains(r#"#[ignore = "needs a display; .ci/run gives it one"]"#);
+    // CI runs these.
+    let reasons = ["needs a display; .ci/run gives it one", "needs `chromium` on PATH; .ci/run installs it"];
+    let in_ci = |line: &String| reasons.iter().any(|reason| line.contains(reason));
     let left: Vec<_> = uses("", &[], &banned).into_iter().filter(|line| !in_ci(line)).collect();
     assert_eq!(left, NOWHERE);
     let ci = fs::read_to_string(root().join(".ci/run")).expect("what CI does");
