@@ -101,6 +101,11 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
         if begins_life {
             self.term = None;
         }
+        // A killed incarnation may still be running, but it has no role in the cluster.
+        let is_down = self.blocks.last().is_some_and(|block| block.look == Look::Down);
+        if is_down && !begins_life && kind == Some(Kind::Role) && event.scope().says_incarnation {
+            return;
+        }
         let before = self.term;
         self.learn_term(event);
         match kind {

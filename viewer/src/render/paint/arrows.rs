@@ -185,7 +185,7 @@ fn one(
         _ if !arrow.arrived => {}
         _ => head(painter, to, direction, long.min(way.length().max(3.0)), color),
     }
-    crowd(painter, arrow, to, size, color, palette);
+    crowd(painter, arrow, to, size, line.color, palette);
 }
 
 /// How many messages end here that never arrived, if they are several, at the right of their mark.

@@ -180,3 +180,17 @@ fn a_role_too_short_to_be_seen_stands_for_more_than_the_one_around_it() {
     assert_eq!(band.standing_for(piece(2, 3, 2, 1)), 3, "that it was down weighs more than that it followed");
     assert_eq!(band.standing_for(piece(4, 3, 5, 0)), 5, "where all weigh the same, the longest stands for them");
 }
+
+#[test]
+fn a_killed_incarnation_that_changes_role_stays_down() {
+    let trace = trace_from_jsonl(
+        r#"
+        {"ts":1,"peer":0,"inc":1,"term":1,"kind":"role","role":"leader"}
+        {"ts":2,"peer":0,"inc":1,"term":1,"kind":"peer.stop","how":"killed"}
+        {"ts":3,"peer":0,"inc":1,"term":2,"kind":"role","role":"follower"}
+        {"ts":4,"peer":0,"inc":2,"term":3,"kind":"role","role":"follower"}
+        "#,
+    );
+    let band = render_lane(&trace, &Scene::new(&Facts::new(&trace, &[])).lanes[0]);
+    assert!(band.contains("Leader t1 0-1 | Down 1-3 | Follower t3 3.."), "{band}");
+}
