@@ -74,11 +74,20 @@ fn caption(state: &ClusterState) -> String {
         (has(|cell| *cell == Cell::Unknown), "?: not recorded."),
         (
             state.rows.iter().any(|row| row.persisted.is_some()),
-            "Persisted: term/vote/last index, with * if it differs from memory.",
+            "Persisted: term/vote/last index, with * if it differs from the current values.",
         ),
     ];
     let mut parts =
         Vec::from_iter(state.divergence.map(|index| format!("The logs first diverge at index {index} (outlined).")));
+    if state.diverges_within_term() {
+        parts.push("The commands differ there.".to_owned());
+    }
+    for row in state.rows.iter().take(MAX_ROWS) {
+        for entry in &row.removed {
+            let term = Cell::Entries(*entry, *entry).label();
+            parts.push(format!("Peer {} has removed entry {} of term {term}.", name(&row.name), entry.index));
+        }
+    }
     parts.extend(keys.iter().filter(|(is_used, _)| *is_used).map(|(_, text)| (*text).to_owned()));
     let leader = state.leader.filter(|_| state.rows.iter().any(|row| row.next_index.or(row.match_index).is_some()));
     parts.extend(leader.map(|row| format!("Next and match are those of peer {}.", name(&state.rows[row].name))));
