@@ -67,7 +67,10 @@ fn imports_run_one_way() {
     assert_eq!(uses("trace-macros/dprintf/src/lib.rs", &[], &["peerscope_format", "peerscope_analyzer"]), NOWHERE);
     assert_eq!(uses("trace-macros/src/", &[], &["peerscope_analyzer", "peerscope_samples"]), NOWHERE);
     let guard = ["analyzer/src/testing/checked"];
-    assert_eq!(uses("analyzer/src/", &guard, &["use peerscope::", "peerscope::", "peerscope_samples"]), NOWHERE);
+    let mut recorder = uses("analyzer/src/", &guard, &["peerscope::", "peerscope_samples"]);
+    // A path in backticks is advice in a message.
+    recorder.retain(|line| !line.contains("`peerscope::"));
+    assert_eq!(recorder, NOWHERE);
 }
 
 const LIBRARIES: [&str; 4] = ["trace-macros/src/", "trace-macros/format/src/", "analyzer/src/", "viewer/src/"];
