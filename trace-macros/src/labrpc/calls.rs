@@ -85,8 +85,9 @@ pub fn handle<E: 'static>(
         }
         request.received(line);
         let reply = handler.await;
-        if let Ok(bytes) = &reply {
-            request.replied(decode(bytes).unwrap_or_default(), line);
+        match &reply {
+            Ok(bytes) => request.replied(decode(bytes).unwrap_or_default(), line),
+            Err(_) => request.failed(line),
         }
         reply
     });

@@ -1,6 +1,7 @@
 //! What a peer's state tracker and its transport know about each other.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
@@ -18,6 +19,8 @@ pub(super) struct Activity {
     change: AtomicU64,
     /// The sender and term of recent requests, newest first. `None` unless a transport reports them.
     requests: Mutex<Option<VecDeque<(PeerId, u64)>>>,
+    /// The indexes that AppendEntries requests may have written, each with its RPC until the handler returns.
+    appends: Mutex<VecDeque<(Option<u64>, RangeInclusive<u64>)>>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -56,6 +59,24 @@ impl Activity {
             requests.push_front((from, term));
             requests.truncate(REMEMBERED_REQUESTS);
         }
+    }
+
+    pub(super) fn begin_append(&self, rpc: u64, indexes: RangeInclusive<u64>) {
+        let mut appends = lock(&self.appends);
+        appends.push_front((Some(rpc), indexes));
+        appends.truncate(REMEMBERED_REQUESTS);
+    }
+
+    pub(super) fn end_append(&self, rpc: u64) {
+        lock(&self.appends).iter_mut().for_each(|(open, _)| _ = open.take_if(|open| *open == rpc));
+    }
+
+    /// The indexes that requests may have written since the previous call.
+    pub(super) fn take_appends(&self) -> Vec<RangeInclusive<u64>> {
+        let mut appends = lock(&self.appends);
+        let indexes = appends.iter().map(|(_, indexes)| indexes.clone()).collect();
+        appends.retain(|(open, _)| open.is_some());
+        indexes
     }
 
     pub(super) fn has_request(&self, from: &PeerId, term: u64) -> Option<bool> {

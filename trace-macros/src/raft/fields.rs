@@ -2,6 +2,13 @@
 
 use std::fmt::Debug;
 
+#[derive(Clone, Copy, Debug)]
+pub(super) enum RequestKind {
+    Vote,
+    Append,
+    Other,
+}
+
 /// The fields of a request or reply that are named as in the Raft paper, in snake case.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Fields {
@@ -15,7 +22,19 @@ pub struct Fields {
     pub(super) granted: Option<bool>,
     pub(super) success: Option<bool>,
     pub(super) is_pre_vote: bool,
+    /// The number of other boolean fields.
+    other_flags: usize,
+    /// The last of them, read as "the request was accepted".
+    other_outcome: Option<bool>,
 }
+
+/// Prefixes of words that name a rejection.
+const REJECTIONS: &[&str] = &["reject", "refus", "den", "declin", "fail"];
+/// Prefixes of words that name one reason for a rejection, or something other than the outcome.
+const DETAILS: &[&str] = &[
+    "conflict", "mis", "incon", "invalid", "stale", "out", "old", "expir", "wrong", "err", "no", "un", "need", "retry",
+    "term", "leader", "heart", "snap", "pre", "kill", "dead", "stop",
+];
 
 impl Fields {
     /// Reads the top-level fields from the derived `Debug` output of a struct.
@@ -62,18 +81,19 @@ impl Fields {
     pub fn number(&mut self, name: &str, value: u64) {
         let has = |word| name.contains(word);
         let index = has("index") || has("idx");
+        let prev = has("prev") || name.starts_with("pre");
         *match name {
             "term" | "current_term" | "leader_term" | "candidate_term" => &mut self.term,
             _ if has("commit") && !has("term") => &mut self.leader_commit,
-            _ if has("prev") && index => &mut self.prev_index,
-            _ if has("prev") && has("term") => &mut self.prev_term,
+            _ if prev && index => &mut self.prev_index,
+            _ if prev && has("term") => &mut self.prev_term,
             _ if has("last") && index => &mut self.last_index,
             _ if has("last") && has("term") => &mut self.last_term,
             _ => return,
         } = Some(value);
     }
 
-    /// Keeps a boolean field if its name is known.
+    /// Keeps a boolean field.
     pub fn flag(&mut self, name: &str, value: bool) {
         if name.contains("grant") {
             self.granted = Some(value);
@@ -81,6 +101,20 @@ impl Fields {
             self.success = Some(value);
         } else if name.contains("pre_vote") || name.contains("prevote") {
             self.is_pre_vote = value;
+        } else {
+            let has = |stems: &[&str]| name.split('_').any(|word| stems.iter().any(|stem| word.starts_with(stem)));
+            self.other_flags += 1;
+            self.other_outcome = (!has(DETAILS)).then_some(value != has(REJECTIONS));
+        }
+    }
+
+    /// Interprets these fields as a reply. The outcome of Raft's two main RPCs defaults to the only boolean field.
+    pub(super) fn reply_to(self, request: RequestKind) -> Self {
+        let only = self.other_outcome.filter(|_| self.other_flags == 1);
+        match request {
+            RequestKind::Vote => Fields { granted: self.granted.or(self.success).or(only), success: None, ..self },
+            RequestKind::Append => Fields { success: self.success.or(self.granted).or(only), granted: None, ..self },
+            RequestKind::Other => self,
         }
     }
 
@@ -107,6 +141,23 @@ mod tests {
         assert_eq!(parse(text), Fields { term: Some(2), count: Some(2), leader_commit: Some(4), ..Fields::default() });
         assert_eq!(parse("A { entries: [] }").count, Some(0));
         assert_eq!(parse("A { entries: [8, 1], prev_index: -1 }"), Fields::default());
+    }
+
+    #[test]
+    fn the_only_flag_of_a_raft_reply_is_its_outcome() {
+        for (fields, outcome) in [
+            ("accept: true", Some(true)),
+            ("vote: false", Some(false)),
+            ("is_rejected: true", Some(false)),
+            ("success: true, busy: false", Some(true)),
+            ("accept: true, busy: false", None),
+            ("has_conflict: false", None),
+        ] {
+            let reply = parse(&format!("R {{ {fields} }}"));
+            assert_eq!(reply.reply_to(RequestKind::Vote).granted, outcome, "{fields}");
+            assert_eq!(reply.reply_to(RequestKind::Append).success, outcome, "{fields}");
+        }
+        assert_eq!(parse("R { found: true }").reply_to(RequestKind::Other).success, None);
     }
 
     #[test]

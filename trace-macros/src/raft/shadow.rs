@@ -202,11 +202,15 @@ impl Shadow {
         // By the Log Matching property, the entries before an unchanged one are unchanged.
         let unchanged = |index: &u64| self.at(*index) == view.at(*index);
         let kept = (self.base + 1..=self.last().min(view.last())).rfind(unchanged).unwrap_or(self.base);
-        // A bug can break that property, so each entry is compared once more when it commits.
-        for index in self.commit.recorded.max(self.base).saturating_add(1)..=view.commit.unwrap_or(0).min(kept) {
-            if let Some(entry) = view.at(index).filter(|entry| self.at(index) != Some(*entry)) {
-                self.entries[(index - self.base - 1) as usize] = entry;
-                log_append!(at, index, [log_entry(&entry)]);
+        // A bug can break that property, so an entry is compared again when a request carries it and when it commits.
+        let committed = self.commit.recorded.saturating_add(1)..=view.commit.unwrap_or(0);
+        for indexes in self.activity.take_appends().into_iter().chain([committed]) {
+            let changed: Vec<_> = (*indexes.start().max(&(self.base + 1))..=kept.min(*indexes.end()))
+                .filter_map(|index| Some((index, view.at(index).filter(|entry| self.at(index) != Some(*entry))?)))
+                .collect();
+            for run in changed.chunk_by(|one, next| one.0 + 1 == next.0) {
+                run.iter().for_each(|(index, entry)| self.entries[(index - self.base - 1) as usize] = *entry);
+                log_append!(at, run[0].0, run.iter().map(|(_, entry)| log_entry(entry)));
             }
         }
         let length = (kept - self.base) as usize;

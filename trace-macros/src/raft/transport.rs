@@ -3,11 +3,13 @@
 //! In addition to what [`rpc`] records, it links calls to the [declared state](crate::raft_state): a reply counts as used if
 //! the next recorded change makes the caller leader, or moves its indexes for the peer that replied.
 
+use std::ops::RangeInclusive;
 use std::panic::Location;
 use std::sync::Arc;
 
 use super::activity::Activity;
 pub use super::fields::Fields;
+use super::fields::RequestKind;
 use crate::recording::context::peer::{Called, Current, InScope, Peer, PeerId, ScopeRef};
 use crate::recording::context::scope::{self, Scope};
 use crate::tracking::task::reply::{self, Reply};
@@ -28,6 +30,7 @@ impl InScope for Sender {
 pub struct Call {
     inner: rpc::Call<Called<Sender>>,
     reply: Option<Reply>,
+    kind: RequestKind,
 }
 
 /// The handler's end of an RPC, which travels with the request.
@@ -37,6 +40,9 @@ pub struct Request {
     method: String,
     from: Option<PeerId>,
     term: Option<u64>,
+    kind: RequestKind,
+    /// The indexes of the entries that it carries.
+    entries: Option<RangeInclusive<u64>>,
     /// The sender's change that was in progress.
     change: Option<(u64, Arc<Activity>)>,
 }
@@ -66,15 +72,23 @@ pub fn send(method: &str, to: PeerId, sent: Fields, caller: &'static Location<'s
         is_vote,
     });
     let change = activity.and_then(|activity| Some((activity.change()?, activity)));
+    let kind = match sent.prev_index {
+        _ if is_vote => RequestKind::Vote,
+        Some(_) => RequestKind::Append,
+        None => RequestKind::Other,
+    };
+    let entries = sent.prev_index.zip(sent.count.filter(|count| *count > 0));
+    let entries = entries.map(|(prev, count)| prev.saturating_add(1)..=prev.saturating_add(count));
     (
-        Call { inner, reply },
-        Request { id, method: method.into(), from: peer.map(|peer| peer.id()), term: sent.term, change },
+        Call { inner, reply, kind },
+        Request { id, method: method.into(), from: peer.map(|peer| peer.id()), term: sent.term, kind, entries, change },
     )
 }
 
 impl Call {
     /// Records the reply. Call it in the task that receives it.
     pub fn returned(self, got: Fields) {
+        let got = got.reply_to(self.kind);
         self.inner.returned_with(|at, id| {
             rpc_return!(at, id, "ok", "msg_term": got.term, "granted": got.granted, "success": got.success);
         });
@@ -109,12 +123,28 @@ impl Request {
             && let Some(activity) = Peer::entered().as_ref().and_then(Activity::of)
         {
             activity.add_request(from.clone(), term);
+            if let Some(entries) = &self.entries {
+                activity.begin_append(self.id.into(), entries.clone());
+            }
         }
     }
 
     /// Records the handler's reply.
     pub fn replied(&self, sent: Fields, line: &'static Location<'static>) {
-        let at = Current.called_from(line);
+        let (at, sent) = (Current.called_from(line), sent.reply_to(self.kind));
         rpc_reply!(at, self.id, "msg_term": sent.term, "granted": sent.granted, "success": sent.success);
+        self.finish();
+    }
+
+    /// Records that the handler returns an error to the caller.
+    pub fn failed(&self, line: &'static Location<'static>) {
+        rpc_reply!(Current.called_from(line), self.id, "outcome": "error");
+        self.finish();
+    }
+
+    fn finish(&self) {
+        if let Some(activity) = self.entries.as_ref().and_then(|_| Activity::of(&Peer::entered()?)) {
+            activity.end_append(self.id.into());
+        }
     }
 }

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use peerscope::futures::{FutureExt, channel::oneshot, executor::block_on};
-use peerscope::raft::{RwLock, persisted_values};
+use peerscope::raft::transport::{Fields, send};
+use peerscope::raft::{RwLock, Tracker, persisted_values};
 use peerscope_format::vocabulary::Kind;
 use serde::{Deserialize, Serialize};
 
@@ -39,7 +40,10 @@ struct Node {
 
 impl HandlerFactory for Node {
     /// Never clears its vote.
-    fn handler(&self, _: &'static str) -> Box<Handler> {
+    fn handler(&self, method: &'static str) -> Box<Handler> {
+        if method == "raft.fail" {
+            return Box::new(|_| Box::pin(async { Err(Error::Other) }));
+        }
         let raft = self.raft.clone();
         Box::new(|bytes| {
             let args: Args = serde_json::from_slice(bytes).unwrap();
@@ -185,4 +189,35 @@ fn a_kept_vote_counts_only_if_its_candidate_runs_again() {
     let terms: Vec<_> =
         trace.events().iter().filter(|event| event.kind() == Kind::Vote).map(|vote| vote.term).collect();
     assert_eq!(terms, [Some(1), Some(3)]);
+}
+
+#[test]
+fn a_handler_that_returns_an_error_has_replied() {
+    let trace = recorded(|| {
+        let (_net, [node, ..]) = cluster();
+        assert_eq!(block_on(node.call("raft.fail", 1, 1)).unwrap_err(), Error::Other);
+    });
+    assert_eq!(trace.the(Kind::RpcReply).field("outcome"), Some("error"));
+}
+
+#[test]
+fn entries_that_a_request_overwrites_are_recorded_even_after_the_reply() {
+    struct Follower(Vec<u64>, Option<u64>);
+    peerscope::raft_state!(Follower as r { term: 2, vote: r.1.as_ref(), log: r.0 => |e| (*e, ()) });
+    let trace = recorded(|| {
+        let (net, here) = (Network::new(), std::panic::Location::caller());
+        let _peer = net.start_peer(0);
+        let tracker = Tracker::new();
+        tracker.observe(&Follower(vec![1; 4], None));
+        let args = Fields::from_debug(&format_args!("A {{ term: 2, pre_log_index: 1, entries: [E, E] }}"));
+        let (_call, request) = send("AppendEntries", 0.into(), args, here);
+        request.received(here);
+        tracker.observe(&Follower(vec![1; 4], None));
+        request.replied(Fields::from_debug(&format_args!("R {{ accept: true }}")), here);
+        tracker.observe(&Follower(vec![1, 2, 2, 1], None));
+    });
+    assert_eq!(trace.the(Kind::RpcReply).field("success"), Some(true));
+    let appends = lines(&trace, Kind::LogAppend);
+    assert!(appends.len() == 2 && appends[1].starts_with("log.append first=2"), "{appends:?}");
+    assert!(lines(&trace, Kind::LogTruncate).is_empty());
 }

@@ -169,6 +169,12 @@ macro_rules! numbers {
 }
 // `i32` is what a bare literal is.
 numbers!(u8 u16 u32 i32 i64);
+macro_rules! references {
+    ($($ty:ty)*) => { $(impl From<&$ty> for PeerId {
+        fn from(id: &$ty) -> Self { id.to_owned().into() }
+    })* };
+}
+references!(u8 u16 u32 u64 usize i32 i64 String std::net::SocketAddr);
 impl From<u64> for PeerId {
     fn from(id: u64) -> Self {
         PeerId(Value::U64(id))
