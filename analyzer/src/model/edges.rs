@@ -38,6 +38,17 @@ pub(crate) struct Edge {
     pub(crate) giver: EventId,
 }
 
+impl Edge {
+    /// The `chan.sent` of the value that `taker` receives. It is recorded after the send, so the edge starts just before it.
+    pub(crate) fn channel_send(self, trace: &Trace) -> Option<EventId> {
+        let is = |event, kind| trace.event(event).kind() == Some(kind);
+        if !is(self.taker, Kind::ChanReceived) {
+            return None;
+        }
+        trace.next_in_line(self.giver).filter(|sent| is(*sent, Kind::ChanSent))
+    }
+}
+
 impl Edges {
     /// The edges of events that `place` has put where they now stand. Those that this order contradicts are left out, and
     /// counted.
@@ -62,7 +73,7 @@ impl Edges {
     }
 
     /// The edges from that taker on, in their order.
-    pub(super) fn from(&self, taker: EventId) -> impl Iterator<Item = Edge> {
+    pub(crate) fn from(&self, taker: EventId) -> impl Iterator<Item = Edge> {
         (self.since(taker)..self.pairs.len()).map(|place| {
             let [taker, before] = self.pairs.row(place);
             Edge { taker: EventId(taker as u32), giver: EventId((taker - before) as u32) }

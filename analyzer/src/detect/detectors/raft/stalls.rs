@@ -219,14 +219,16 @@ pub(crate) fn unrecorded(facts: &Facts<'_>, peers: Vec<PeerId>, what: &str) -> O
 /// The gaps of a detector that counts replication rounds.
 pub(crate) fn append_gaps(facts: &Facts<'_>) -> Vec<Gap> {
     let gap = unrecorded(facts, facts.rounds().incomplete_appends.clone(), "AppendEntries round trips in full");
-    let advice = "record `prev_index` and `count` in the request, `success` in the reply, and the reply's arrival";
+    let advice = "record `prev_index` and `count` in the request, `success` in the reply, and the reply's arrival; \
+        with a lab adapter, name the message fields as in Figure 2";
     gaps::missing_parts(facts).into_iter().chain(gap.map(|gap| gap.advise(advice))).collect()
 }
 
 /// The gaps of a detector that counts election rounds.
 pub(crate) fn vote_gaps(facts: &Facts<'_>) -> Vec<Gap> {
     let gap = unrecorded(facts, facts.rounds().incomplete_votes.clone(), "RequestVote round trips in full");
-    let advice = "record `granted` in the reply, and the reply's arrival";
+    let advice = "record `granted` in the reply, and the reply's arrival; \
+        with a lab adapter, name the message fields as in Figure 2";
     gaps::missing_parts(facts).into_iter().chain(gap.map(|gap| gap.advise(advice))).collect()
 }
 

@@ -8,5 +8,6 @@ pub mod deposed_leader_serves;
 pub mod persisted_state_lost;
 pub(crate) mod promises;
 pub mod read_before_own_commit;
+mod relayed;
 pub mod snapshot_regression;
 pub mod uncommitted_entry_applied;

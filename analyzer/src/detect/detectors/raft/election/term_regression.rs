@@ -54,6 +54,10 @@ Servers). Reject requests and ignore replies with a lower term.",
 /// In how many lines with a larger term an earlier statement is looked for. More would make many unordered tasks quadratic.
 const MOST_LINES: usize = 64;
 
+/// Events that may be recorded after the task that they unblock has already run. Their term may be newer than their place
+/// in the causal order.
+const RECORDED_LATE: &[Kind] = &[Kind::ChanNew, Kind::ChanSent, Kind::TaskWake];
+
 /// A line's statements of terms larger than all before, each with the first event that made it: terms and events ascend.
 type Stated = Vec<(Term, EventId)>;
 
@@ -240,6 +244,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let out_of_order = out_of_order(trace, &known.lives);
     for event in trace.events() {
         let (Some(peer), Some(term)) = (event.peer(), event.term()) else { continue };
+        if event.kind().is_some_and(|kind| RECORDED_LATE.contains(&kind)) {
+            continue;
+        }
         // Runs of events with one head say nothing new, nor does a head that was heard since the term rose.
         let row = event.scope_row();
         let is_known = last.replace(row) == Some(row) || !out_of_order[row as usize] || known.is_known(row);
@@ -358,6 +365,21 @@ mod tests {
             {"ts":21,"peer":1,"task":2,"term":4,"kind":"term","src":"raft.rs:60"}
 
             gap term-regression: peer 1 records different terms in tasks that are not causally ordered (1)
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_sender_may_be_preempted_before_it_records_the_send() {
+        check_ended(
+            r#"
+            {"ts":10,"peer":1,"task":1,"term":4,"kind":"term"}
+            {"ts":11,"peer":1,"task":1,"term":4,"kind":"chan.received","chan":1,"item":1}
+            {"ts":12,"peer":1,"task":1,"term":5,"kind":"term"}
+            {"ts":20,"peer":1,"task":2,"term":5,"kind":"chan.new","chan":1}
+            {"ts":21,"peer":1,"task":2,"term":5,"kind":"chan.sent","chan":1,"item":1}
+
+            clean term-regression
             "#,
         );
     }

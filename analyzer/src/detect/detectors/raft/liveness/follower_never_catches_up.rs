@@ -80,7 +80,9 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
 /// The last index that the leader is known to have when it sends the request.
 fn log_end(facts: &Facts<'_>, leader: &Sender, round: &Round) -> Option<u64> {
     let entry = facts.logs().at(leader.peer, round.sent).and_then(|log| log.reaches());
-    entry.map(|entry| entry.index).max(round.leader_commit.get())
+    let last = entry.map(|entry| entry.index);
+    // Some implementations send the first uncommitted index as `leaderCommit`.
+    last.max(round.leader_commit.get().filter(|commit| last.is_none() || commit.checked_sub(1) != last))
 }
 
 /// Collects the stalls of a link. Returns the last reply after which the follower may have caught up.
@@ -288,6 +290,15 @@ mod tests {
 
     fn snapshot(run: &mut Script) {
         run.call(0, 1, "InstallSnapshot", json!({"last_index": 3}), Some(json!({})));
+    }
+
+    #[test]
+    fn leader_commit_may_be_exclusive() {
+        expect(DETECTOR.name, &[], |run| {
+            run.elect(0, 1..=4);
+            run.leader_commit = 5;
+            run.append(30, 4, 0, true);
+        });
     }
 
     #[test]

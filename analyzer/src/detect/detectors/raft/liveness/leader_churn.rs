@@ -173,7 +173,7 @@ fn report(facts: &Facts<'_>, row: &[Deposed<'_>], least: u64, recovered: bool) -
             first.heard.map_or(first.claim.event, |round| round.sent),
             "election timers fire before the next heartbeat",
             "send heartbeats to all peers in parallel, on election and then several times per election timeout \
-             (Figure 2, Leaders; section 5.6)",
+             (Figure 2, Leaders; section 5.6); an overloaded machine also delays them",
         ),
         Cause::Unreached => (
             first.challenger.first,

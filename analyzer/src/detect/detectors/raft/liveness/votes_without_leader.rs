@@ -72,7 +72,20 @@ fn won<'r>(facts: &Facts<'_>, candidate: &'r Sender) -> Option<Won<'r>> {
         candidate.links.iter().filter_map(|link| link.rounds.iter().find(|round| round.reply == Reply::Accepted));
     let votes = stalls::quorum(facts, candidate, candidate.first, granted)?;
     let decided = votes.last()?.returned;
-    is_candidate(candidate.first).then(|| Won { candidate, votes, decided, in_time: is_candidate(decided) })
+    let in_time = is_candidate(dequeued(facts, decided, stalls::elapsed(facts, candidate.first, decided)));
+    is_candidate(candidate.first).then_some(Won { candidate, votes, decided, in_time })
+}
+
+/// Follows a reply through the peer's channels for up to `limit` ns: an event loop cannot count a vote that is still queued.
+fn dequeued(facts: &Facts<'_>, returned: EventId, limit: u64) -> EventId {
+    const MAX_EDGES: usize = 4096;
+    let trace = facts.trace();
+    let edges = trace.edges().from(returned).take(MAX_EDGES);
+    edges.take_while(|edge| stalls::elapsed(facts, returned, edge.taker) <= limit).fold(returned, |at, edge| {
+        let [holder, sender, received] = [at, edge.giver, edge.taker].map(|event| trace.event(event));
+        let is_passed_on = sender.line() == holder.line() && edge.channel_send(trace) > Some(at);
+        if is_passed_on && received.peer() == holder.peer() { edge.taker } else { at }
+    })
 }
 
 fn check(facts: &Facts<'_>, run: &Leaderless<'_>, least: u64) -> Option<Finding> {
@@ -155,6 +168,18 @@ mod tests {
         expect(DETECTOR.name, &[], |run| {
             run.campaign(0, true);
             run.campaign(0, true);
+        });
+    }
+
+    #[test]
+    fn a_vote_may_still_be_queued_when_the_term_ends() {
+        expect(DETECTOR.name, &[], |run| {
+            for item in 1..=3 {
+                run.campaign(0, true);
+                run.emit(0, "chan.sent", json!({"chan": 1, "item": item}));
+                run.terms[0] += 1;
+                run.emit(0, "chan.received", json!({"task": 9, "chan": 1, "item": item}));
+            }
         });
     }
 

@@ -7,6 +7,7 @@ use peerscope_format::vocabulary::{Kind, LogAppend, LogTruncate, MsgSend, Persis
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::promises::{Memory, Promise, What, written};
+use super::relayed;
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -89,9 +90,17 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         Kind::PeerStop,
     ];
     let messages = [Kind::RpcRecv, Kind::MsgRecv, Kind::RpcReply, Kind::MsgSend];
+    let relayed = relayed::before_persist(facts);
+    let by_persist: FxHashMap<_, _> = relayed.iter().map(|it| (it.persist, it)).collect();
+    let moved: FxHashSet<_> = by_persist.values().map(|it| it.reply).collect();
     for event in facts.trace().events_of(&[&kinds[..], &messages[..]].concat()) {
         let persists = event.peer().filter(|peer| facts.coverage().peer(*peer).writes(Kind::Persist));
-        persists.into_iter().for_each(|peer| walk.take_in(event, peer));
+        let Some(peer) = persists.filter(|_| !moved.contains(&event.id())) else { continue };
+        // A `Tracker` records the acknowledged entries only with the `persist`, so the reply is checked here.
+        if let Some(relayed) = by_persist.get(&event.id()) {
+            walk.take_in(facts.trace().event(relayed.reply), peer, facts.trace().event(relayed.sent));
+        }
+        walk.take_in(event, peer, event);
     }
     let assumed = facts.trace().peers().ids().filter(|peer| walk.peers[peer.index()].assumed_vote).collect();
     let assumed = gaps::of_peers(facts, assumed, |one| {
@@ -109,7 +118,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     gaps.extend(gaps::of_peers(facts, walk.early, |one| {
         format!("{} state that may have been persisted earlier", if one { "acknowledges" } else { "acknowledge" })
     }));
-    gaps.extend(unsaid.map(|gap| gap.advise("record `granted`, or `success` and `index`, in the reply")));
+    let advice = "record `granted`, or `success` and `index`, in the reply; with a lab adapter, name the message fields \
+        as in Figure 2";
+    gaps.extend(unsaid.map(|gap| gap.advise(advice)));
     Outcome::new(walk.findings, gaps)
 }
 
@@ -143,7 +154,8 @@ struct Walk<'f, 't> {
 }
 
 impl Walk<'_, '_> {
-    fn take_in(&mut self, event: Event<'_>, peer: PeerId) {
+    /// `sent` is `event`, or for a relayed reply the channel send.
+    fn take_in(&mut self, event: Event<'_>, peer: PeerId, sent: Event<'_>) {
         let memory = &mut self.peers[peer.index()];
         if event.incarnation() < memory.incarnation {
             return;
@@ -200,7 +212,7 @@ impl Walk<'_, '_> {
                 let to = body.to.and_then(|id| trace.peer_of(event, id)).or(rpc.and_then(|rpc| rpc.caller));
                 let confirmed = body.index.map(|index| index.0).or_else(|| last_of_request(trace, &rpc?));
                 let is_vague = match (body.granted, body.success) {
-                    (None, None) => memory.has_news(),
+                    (None, None) => memory.has_news() && body.outcome != Some("error"),
                     (Some(true), _) => to.is_none() && memory.vote.is_some(),
                     (_, success) => success == Some(true) && confirmed.is_none() && memory.entries.is_some(),
                 };
@@ -211,7 +223,7 @@ impl Walk<'_, '_> {
                 let term = rpc.and_then(|rpc| rpc.msg_term.or_else(|| trace.event(rpc.send?).term())).or(body.msg_term);
                 let granted = body.granted.filter(|_| !is_prevote(method));
                 let success = body.success.filter(|_| !is_command(method));
-                memory.answers(event, granted, || Some((to?, term)), success, || confirmed);
+                memory.answers(sent, granted, || Some((to?, term)), success, || confirmed);
             }
             Some(Kind::MsgSend) => {
                 let body: MsgSend<'_> = event.typed().unwrap_or_default();
