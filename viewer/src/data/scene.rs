@@ -299,7 +299,7 @@ impl Scene {
             Shelf::Test(test) => self.index.test(test),
             Shelf::Role(peer) => self.lane_of_role(peer),
             Shelf::Client(client) => self.index.thing(Subject::Client(client)),
-            Shelf::Task(_) => self.lane_of_task(trace, event),
+            Shelf::Task(_) => self.index.task(trace.event(event)),
             Shelf::Untasked(peer) => self.index.untasked(peer),
         }
     }
@@ -310,11 +310,6 @@ impl Scene {
         let mut lanes: Vec<usize> = self.lane_of(trace, event).into_iter().chain(of_thing).collect();
         lanes.dedup();
         lanes
-    }
-
-    /// The lane of the task that recorded `event`, even if the event is drawn on another.
-    pub fn lane_of_task(&self, trace: &Trace, event: EventId) -> Option<usize> {
-        self.index.task(trace.event(event))
     }
 
     /// The group that contains `lane`.

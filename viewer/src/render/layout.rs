@@ -97,7 +97,7 @@ enum Detail {
     Low,
     /// The role and the log's progress.
     Medium,
-    /// The whole lane.
+    /// The whole role lane.
     Full,
 }
 
@@ -212,7 +212,7 @@ impl Layout {
     fn row_height(&self, scene: &Scene, row: RowOf, detail: Detail) -> f32 {
         match (row, self.lane_on(row).map(|lane| &scene.lanes[lane]), detail) {
             (RowOf::Lane(_), Some(lane), _) => height_of(lane),
-            (_, Some(band), Detail::Full) => height_of(band).max(HEADING),
+            (_, Some(band), Detail::Full) if matches!(band.subject, Subject::Role(_)) => height_of(band),
             (_, Some(band), Detail::Medium) => HEADING + levels_height(band),
             _ => HEADING,
         }

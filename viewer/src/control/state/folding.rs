@@ -15,8 +15,6 @@ use crate::render::layout::{HEADING, Layout, RowOf, RowPlace, Shown};
 
 /// At most this many witnesses pin their lanes.
 const MOST_WITNESSES: usize = 100;
-/// A proof with no more witnesses than this also pins the tasks behind those that are drawn on role bands.
-const SHORT_PROOF: usize = 3;
 /// The clients of a collapsed group that are pinned while no finding is selected.
 const CLIENTS: usize = 8;
 
@@ -97,9 +95,6 @@ impl State {
             let events = |finding: usize| witnesses(loaded, finding).into_iter().take(MOST_WITNESSES);
             lanes.extend(events(finding).filter_map(|event| scene.lane_of(trace, event)));
             lanes.extend(events(finding).flat_map(|event| scene.lanes_of(trace, event)));
-            if events(finding).count() <= SHORT_PROOF {
-                lanes.extend(events(finding).filter_map(|event| scene.lane_of_task(trace, event)));
-            }
             let effects = loaded.chains().effects(finding).iter().take(1).flat_map(|effect| events(*effect));
             lanes.extend(effects.filter_map(|event| scene.lane_of(trace, event)));
         } else if let Some((last, group)) = scene.groups.iter().enumerate().next_back()

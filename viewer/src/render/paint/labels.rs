@@ -41,7 +41,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labe
     let places = tracks.iter().enumerate().flat_map(|(own, track)| track.clone().map(move |index| (own, index)));
     for (own, index) in places {
         let block = &picture.blocks[index];
-        let is_low = block.bottom - block.top < LOW || block.look.is_level();
+        let is_low = block.bottom - block.top < LOW || block.look.is_level() || block.look == Look::Tasks;
         let has_words = block.piece.count == 1 && !is_low && !is_point(block);
         if has_words && block.right - block.left < NARROW {
             if let Some(last) = last_role(&picture.blocks[index..tracks[own].end]) {

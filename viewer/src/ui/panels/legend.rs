@@ -62,7 +62,7 @@ const BLOCKS: &[(Sample, &str)] = &[
     (Shaded(OutageKind::Disconnected), "grayed, under a bar: the peer is disconnected or down"),
     (Shaded(OutageKind::Partitioned), "dashed bar: the peer is partitioned from the others"),
     (Block(Look::Alive, ""), "a task is alive and not waiting"),
-    (Block(Look::Tasks, "3 tasks"), "folded tasks of one spawn site; taller means more"),
+    (Block(Look::Tasks, ""), "folded tasks of one spawn site; taller means more"),
     (Block(Look::Polled, "runs"), "an async task is polled; between polls it is pending"),
     (Block(Look::WaitsForLock, "waits"), "a task waits for a lock"),
     (Block(Look::WaitsForReply, "waits"), "a task waits for the reply to an RPC"),

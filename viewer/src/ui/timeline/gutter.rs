@@ -197,11 +197,11 @@ fn name(
     });
 }
 
-/// "log 7 · commit 5 · applied 5": how far a peer is with its log at the selected event, or else where the view ends.
+/// "log 7 · commit 5 · applied 5": how far a peer is with its log at the cursor if that is in view, or else where the view ends.
 fn levels(timeline: &Timeline<'_>, lane: usize) -> Option<String> {
     let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
     let (times, visible) = (scene.times(trace), timeline.scale.visible);
-    let selected = timeline.state.event.filter(|event| (event.0 as usize) < trace.len()).map(|event| times.at(event));
+    let selected = timeline.state.cursor(timeline.loaded).map(|event| times.at(event));
     let at = selected.filter(|at| visible.contains(*at)).unwrap_or(visible.end.min(scene.span.end));
     let levels = scene.lanes.get(lane)?.tracks.iter().filter(|track| track.place == Place::Levels);
     let mut told: Vec<(Look, u32)> =
