@@ -96,6 +96,7 @@ impl State {
             lanes.extend(events(finding).filter_map(|event| scene.lane_of(trace, event)));
             lanes.extend(events(finding).flat_map(|event| scene.lanes_of(trace, event)));
             let effects = loaded.chains().effects(finding).iter().take(1).flat_map(|effect| events(*effect));
+            let effects = effects.filter(|event| self.view.contains(scene.times(trace).at(*event)));
             lanes.extend(effects.filter_map(|event| scene.lane_of(trace, event)));
         } else if let Some((last, group)) = scene.groups.iter().enumerate().next_back()
             && !self.folding.by_hand.contains_key(&last)

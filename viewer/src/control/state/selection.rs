@@ -333,7 +333,10 @@ fn spanned(times: Times<'_>, events: &[EventId]) -> Option<Span> {
 fn with_effects(loaded: &Loaded, finding: usize, own: Span) -> Span {
     let times = loaded.scene.times(loaded.run.trace());
     let effects = loaded.chains().descendants(finding).into_iter();
-    let spans = effects.filter_map(|effect| spanned(times, &witnesses(loaded, effect)));
+    // The timeout that fails a hung test would squeeze the hang itself into a few pixels.
+    let is_test_end = |events: &[EventId]| events.iter().any(|event| loaded.failed().contains(event));
+    let effects = effects.map(|effect| witnesses(loaded, effect)).filter(|events| !is_test_end(events));
+    let spans = effects.filter_map(|events| spanned(times, &events));
     let chain = spans.fold(own, |all, one| Span::new(all.begin.min(one.begin), all.end.max(one.end)));
     let lasts = |witness: &EventId| {
         let lane = loaded.scene.lane_of(loaded.run.trace(), *witness)?;

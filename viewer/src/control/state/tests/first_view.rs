@@ -150,7 +150,7 @@ fn the_first_failed_test_opens_and_the_selection_switches_tests() {
 
 #[test]
 fn the_cluster_state_is_that_of_the_picked_test() {
-    let loaded = loaded(&[lab("a", 0, 3, false, "pass"), lab("b", 50_000, 5, false, "pass")].concat());
+    let loaded = loaded(&[lab("a", 0, 3, false, "pass"), lab("b", 90_001, 5, false, "pass")].concat());
     let mut state = first_view(&loaded, 600.0);
     let peers = |state: &State| state.cluster_state(&loaded, 40).map(|cluster| cluster.rows.len());
     assert_eq!((picked(&state, &loaded).as_deref(), peers(&state)), (Some("a"), Some(3)));
