@@ -226,9 +226,12 @@ impl Shadow {
 
     fn record_progress(&mut self, view: &View<'_>, at: At<'_>, reply: Option<&Reply>) {
         self.progress.resize(view.next.len().max(view.matched.len()), (0, None, None));
+        let commits = view.commit > Some(self.commit.recorded);
         for (position, recorded) in self.progress.iter_mut().enumerate() {
             let now = (view.term, view.next.get(position).copied(), view.matched.get(position).copied());
-            if std::mem::replace(recorded, now) == now {
+            // A new leader may reset its indexes in a later critical section. Old ones count once it commits with them.
+            let is_left_over = (recorded.1, recorded.2) == (now.1, now.2) && now.2 > Some(0) && !commits;
+            if is_left_over || std::mem::replace(recorded, now) == now {
                 continue;
             }
             let follower = self.members.get(position).cloned().unwrap_or_else(|| position.into());

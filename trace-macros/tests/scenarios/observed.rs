@@ -148,3 +148,26 @@ fn cost_does_not_grow_with_the_log() {
     });
     assert_ends_with(&trace, &["log.append first=5001"]);
 }
+
+#[test]
+fn indexes_of_an_earlier_term_are_recorded_only_if_the_leader_commits_with_them() {
+    #[derive(Default)]
+    struct Leader {
+        term: u64,
+        commit: u64,
+        matched: Vec<u64>,
+    }
+    peerscope::raft_state!(Leader as r {
+        me: 0_usize, peers: 0..2_usize, term: r.term, role: Role::Leader { _since: 1 },
+        commit: r.commit, matched: r.matched,
+    });
+    let trace = recorded(|| {
+        let raft = raft::Mutex::new(Leader::default());
+        for (term, commit, matched) in [(1, 0, 5), (2, 0, 5), (2, 0, 0), (2, 0, 7), (3, 0, 7), (3, 7, 7)] {
+            *raft.lock().unwrap() = Leader { term, commit, matched: vec![0, matched] };
+        }
+    });
+    let progress = trace.events().into_iter().filter(|event| event.says().starts_with("progress"));
+    let progress: Vec<_> = progress.map(|event| (event.term.unwrap(), event.says().pop().unwrap())).collect();
+    assert_eq!(progress, [(1, '5'), (2, '0'), (2, '7'), (3, '7')]);
+}
