@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"regexp"
 	"strings"
 )
 
@@ -307,14 +308,30 @@ func (m *stateMapping) reader(key string) (code string) {
 		return "if _i < len(" + b.expr + ") {" + code + "}"
 	case strings.Contains(b.expr, "[peer]"):
 		slice, _, _ := strings.Cut(b.expr, "[peer]")
-		if _, err := m.evaluate(slice + "[peer] != nil"); err == nil {
-			code = " && " + slice + "[peer] != nil"
-		}
-		return "if peer := _i; peer < len(" + slice + ")" + code + " { return " + m.number(key) + " }"
+		return "if peer := _i; peer < len(" + slice + ") {" + m.nilGuards(key, true) + "return " + m.number(key) + " }"
 	case !isCounter(b.typ):
-		return fmt.Sprintf("if %s != nil { return int(*%[1]s) }", b.expr)
+		return "return int(*" + b.expr + ")"
 	}
 	return "return " + m.number(key)
+}
+
+var fieldPath = regexp.MustCompile(`\brf(\.[\pL\pN_]+|\[peer\])+`)
+
+// nilGuards returns statements that yield the key's initial value while a pointer on its path is nil, such as that to
+// a snapshot which does not exist yet. perPeer selects the pointers from `[peer]` on, instead of those before it.
+func (m *stateMapping) nilGuards(key string, perPeer bool) (code string) {
+	initial := map[string]int{"vote": -1, "next_index": -1, "match_index": -1}[key]
+	for _, path := range fieldPath.FindAllString(m.keys[key].expr, -1) {
+		for end := len("rf."); end <= len(path); end++ {
+			if end < len(path) && path[end] != '.' || strings.Contains(path[:end], "[peer]") != perPeer {
+				continue
+			}
+			if b, err := m.evaluate(path[:end]); err == nil && pointee(b.typ) != b.typ {
+				code += fmt.Sprintf("if %s == nil { return %d };", b.expr, initial)
+			}
+		}
+	}
+	return code
 }
 
 // accessors generates the implementation of the runtime's RaftState.
@@ -322,7 +339,7 @@ func (m *stateMapping) accessors() string {
 	cases, entry, copyLog := "", "", ""
 	for _, part := range stateParts {
 		if m.keys[part[0]] != nil {
-			cases += "case " + part[1] + ": " + m.reader(part[0]) + "\n"
+			cases += "case " + part[1] + ": " + m.nilGuards(part[0], false) + m.reader(part[0]) + "\n"
 		}
 	}
 	if log := m.keys["log"]; log != nil {

@@ -101,20 +101,53 @@ func buildLab(t *testing.T, f *fixture) (string, func(args string) []traceEvent)
 	}
 }
 
-func TestLogInAMap(t *testing.T) {
+// runEditedLab runs TestSteps after the given replacements in raft.go.
+func runEditedLab(t *testing.T, replacements ...string) []traceEvent {
 	dir := filepath.Join(t.TempDir(), "lab")
 	if err := exec.Command("cp", "-r", "testdata/lab", dir).Run(); err != nil {
 		t.Fatal(err)
 	}
 	source, _ := os.ReadFile(dir + "/raft/raft.go")
-	os.WriteFile(dir+"/raft/raft.go", []byte(strings.NewReplacer(
+	os.WriteFile(dir+"/raft/raft.go", []byte(strings.NewReplacer(replacements...).Replace(string(source))), 0o644)
+	_, run := buildLab(t, newFixture(t, dir))
+	return run("Steps")
+}
+
+func TestStateBehindNilPointer(t *testing.T) {
+	events := runEditedLab(t,
+		"offset, commitIndex int", "commitIndex int; snapshot *struct{ LastIndex int }",
+		"d.Decode(&rf.offset)", "",
+		"e.Encode(rf.offset)", "",
+		"rf.offset = index + *bias", "rf.snapshot = &struct{ LastIndex int }{index}",
+	)
+	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 1, traceEvent{"kind": "snapshot", "last_index": "3", "how": "taken"})
+}
+
+func TestReplyIsFollowedThroughAChannel(t *testing.T) {
+	const call = `rf.peers[1].Call("Raft.RequestVote", &Ballot{Term: rf.term}, &Ballot{})`
+	for _, c := range []struct {
+		code string
+		uses int
+	}{
+		{"ch := make(chan bool); go func() { ch <- CALL }(); <-ch", 1},
+		{"ch := make(chan bool, 1); go func() { select { case ch <- CALL: case <-rf.queue: } }(); select { case <-ch: case <-rf.queue: }", 1},
+		{"ch := make(chan bool, 1); go func() { ch <- CALL }(); <-ch; ch <- true; <-rf.closed()", 0},
+		{"go func() { CALL; rf.queue <- ApplyMsg{} }(); done := make(chan bool); go func() { <-rf.queue; done <- true }(); <-done", 0},
+	} {
+		events := runEditedLab(t, call, strings.ReplaceAll(c.code, "CALL", call),
+			"type Clerk", "func (Raft) closed() chan int { ch := make(chan int); close(ch); return ch }; type Clerk")
+		expectEvents(t, events, c.uses, traceEvent{"kind": "reply.used", "purpose": "become leader"})
+	}
+}
+
+func TestLogInAMap(t *testing.T) {
+	events := runEditedLab(t,
 		"[]Entry", "map[int]Entry",
 		"rf.log = append(rf.log, ", "rf.log[command.(int)] = (",
 		"rf.log = rf.log[len(rf.log)-1-*after:]", "for i := 1; i <= index; i++ { rf.AppendEntries(i) }",
 		"type Clerk", "func (rf Raft) AppendEntries(i int) { delete(rf.log, i) }; type Clerk",
-	).Replace(string(source))), 0o644)
-	_, run := buildLab(t, newFixture(t, dir))
-	events := run("Steps")
+	)
 	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
 	expectEvents(t, events, 5, traceEvent{"kind": "apply", "entry_term": "1"})
 	expectEvents(t, events, 1, traceEvent{"kind": "log.append", "first": "4", "restored": "true"})

@@ -10,6 +10,7 @@ import (
 
 type channelState struct {
 	pairing
+	maker            uint64 // The task that first used it.
 	external, closed bool
 }
 
@@ -32,7 +33,7 @@ func (g *G) channel(site *Site, address unsafe.Pointer, capacity int, external b
 	}
 	o, isNew := channelTable.find(address)
 	if isNew {
-		o.state.capacity, o.state.external = uint64(capacity), external
+		o.state.capacity, o.state.external, o.state.maker = uint64(capacity), external, g.ID
 		g.emit(site, "chan.new", "chan", o.id, "name", name, "capacity", capacity, "external", external)
 	}
 	return o
@@ -102,6 +103,9 @@ func (op *channelOp) start(g *G) {
 		}
 	}
 	op.channel = g.channel(op.site, op.address, op.capacity, true)
+	if op.direction == sending {
+		op.reply = replyOf(g)
+	}
 	op.channel.state.start(op.direction, &op.ticket)
 }
 
@@ -113,6 +117,7 @@ func (op *channelOp) block(g *G, selectID uint64) pin {
 }
 
 func (op *channelOp) finish(g *G, selectID uint64, ok bool) {
+	var reply *RPC
 	switch {
 	case op.timer != nil:
 		g.record(op.site, timerFire, op.timer.id, selectID)
@@ -123,7 +128,16 @@ func (op *channelOp) finish(g *G, selectID uint64, ok bool) {
 		op.cancel()
 		g.record(op.site, chanEnd[op.direction], op.channel.id, 0, selectID)
 	default:
-		g.record(op.site, chanEnd[op.direction], op.channel.id, op.channel.state.finish(op.direction, &op.ticket), selectID)
+		state := &op.channel.state
+		seq := state.finish(op.direction, &op.ticket)
+		g.record(op.site, chanEnd[op.direction], op.channel.id, seq, selectID)
+		// A channel that others share may only be a signal, which says nothing about the sender's reply.
+		if passed := state.passReply(op.direction, &op.ticket, seq); state.maker == g.ID {
+			reply = passed
+		}
+	}
+	if op.direction == receiving {
+		takeReply(g, reply)
 	}
 }
 

@@ -66,6 +66,7 @@ type labTask struct {
 	held               int      // the number of locks held at the latest assignment
 	appended, snapshot int      // the index of the entry or snapshot that the current call is about
 	applying, inClerk  bool
+	replyWasPassed     bool // reply came through a channel
 }
 
 func labTaskOf(g *G) *labTask {

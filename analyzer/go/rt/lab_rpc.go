@@ -212,9 +212,25 @@ func (call *RPC) Return(ok *bool) {
 	outcome, reply := interface{}("dropped"), reflect.Value{}
 	if *ok {
 		outcome, reply = "ok", call.reply
-		labTaskOf(g).reply = call
+		t := labTaskOf(g)
+		t.reply, t.replyWasPassed = call, false
 	}
 	g.Emit(call.site, "rpc.return", push(push(call.fields("from", reply), "outcome"), outcome)...)
+}
+
+func replyOf(g *G) *RPC {
+	if t, ok := g.Lab.(*labTask); ok {
+		return t.reply
+	}
+	return nil
+}
+
+// takeReply gives a goroutine the reply that came through a channel. It holds until the next receive or `go`.
+func takeReply(g *G, reply *RPC) {
+	if t, ok := g.Lab.(*labTask); reply != nil || ok && t.replyWasPassed {
+		t = labTaskOf(g)
+		t.reply, t.replyWasPassed = reply, reply != nil
+	}
 }
 
 var handlerSites table[*Site]

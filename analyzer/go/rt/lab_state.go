@@ -88,7 +88,12 @@ func labRelease(g *G, _ *Site, _ unsafe.Pointer) {
 	}
 }
 
-func labSpawn(parent, _ *G) { flushState(parent, false) }
+func labSpawn(parent, _ *G) {
+	flushState(parent, false)
+	if t, ok := parent.Lab.(*labTask); ok && t.dirty == 0 {
+		takeReply(parent, nil)
+	}
+}
 
 func (p *labPeer) has(part Parts) bool { return p.Mapped&^unverified&part != 0 }
 

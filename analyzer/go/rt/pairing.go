@@ -14,7 +14,10 @@ const (
 )
 
 // ticket is an operation in progress. Its seq is 0 until one is reserved.
-type ticket struct{ seq uint64 }
+type ticket struct {
+	seq   uint64
+	reply *RPC // The reply that a send passes on.
+}
 
 type channelEnd struct {
 	count            uint64
@@ -25,6 +28,7 @@ type channelEnd struct {
 type pairing struct {
 	capacity uint64
 	ends     [2]channelEnd
+	replies  []ticket // Finished sends whose reply was not received yet.
 }
 
 func (e *channelEnd) next() (seq uint64) {
@@ -92,4 +96,26 @@ func (p *pairing) finish(d direction, t *ticket) uint64 {
 		}
 	}
 	return t.seq
+}
+
+// passReply takes an operation that has finished as seq. It keeps the reply of a send, and returns it to its receive.
+func (p *pairing) passReply(d direction, t *ticket, seq uint64) (reply *RPC) {
+	if d == sending {
+		if t.reply != nil {
+			p.replies = push(p.replies, ticket{seq, t.reply})
+		}
+		return nil
+	}
+	for i, sent := range p.replies {
+		if sent.seq == seq {
+			p.replies = removeAt(p.replies, i)
+			return sent.reply
+		}
+	}
+	for _, sender := range p.ends[sending].reserved {
+		if sender.seq == seq {
+			reply, sender.reply = sender.reply, nil
+		}
+	}
+	return reply
 }
