@@ -46,7 +46,7 @@ table! {
 }
 
 fn rpcs<'a>(rpcs: &'a Rpcs<'_>) -> impl Iterator<Item = (EventId, Rpc<'a>)> {
-    let mut order: Vec<_> = rpcs.all().filter_map(|rpc| Some((rpc.first_step()?, rpc.id))).collect();
+    let mut order: Vec<_> = rpcs.first_steps().collect();
     order.sort_by_key(|(first, _)| *first);
     order.into_iter().map(|(first, id)| (first, rpcs.get(id)))
 }

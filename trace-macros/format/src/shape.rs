@@ -36,6 +36,8 @@ pub struct ResolvedShape {
 enum Step {
     /// The own field with this number is an integer, which most are.
     Number(u8),
+    /// The own field with this number is in the string table.
+    TextRef(u8),
     /// The own field with this number is the shape's nth.
     Value(u8, usize),
     /// An integer that is none of them.
@@ -50,6 +52,7 @@ fn steps(fields: &[Field], slots: &[Slot]) -> Box<[Step]> {
     let step = |(place, (field, slot)): (usize, (&Field, &Slot))| {
         Some(match (slot, &field.encoding) {
             (Slot::Own(own), Encoding::U64) => Step::Number(*own),
+            (Slot::Own(own), Encoding::TextRef) => Step::TextRef(*own),
             (Slot::Own(own), _) => Step::Value(*own, place),
             (_, Encoding::Const(_)) => return None,
             (_, Encoding::U64 | Encoding::I64 | Encoding::TextRef) => Step::PassNumber,
@@ -94,23 +97,10 @@ impl ResolvedShape {
     #[inline(always)]
     pub fn skip(&self, cursor: &mut Cursor<'_>, strings: &Strings) -> Result<(), Corrupt> {
         for field in &self.shape.fields {
-            match &field.encoding {
-                Encoding::Const(_) => {}
-                Encoding::U64 | Encoding::I64 => drop(cursor.u64()?),
-                Encoding::TextRef => drop(strings.get(cursor.u64()?)?),
-                other => drop(skip_decode(other, cursor, strings)?),
-            }
+            field.encoding.skip(cursor, strings)?;
         }
         Ok(())
     }
-}
-
-/// `decode` ties the lifetimes of bytes and strings together; a skip borrows nothing for longer than the call.
-fn skip_decode(encoding: &Encoding, cursor: &mut Cursor<'_>, strings: &Strings) -> Result<(), Corrupt> {
-    let mut probe = *cursor;
-    encoding.decode(&mut probe, strings)?;
-    cursor.take(probe.position() - cursor.position())?;
-    Ok(())
 }
 
 /// One record's fields: its shape and the bytes that differ.
@@ -186,6 +176,9 @@ impl<'a> OwnFields<'a> for Record<'a> {
             // A record was walked once. Should one be damaged all the same, what follows is absent.
             let read = match *step {
                 Step::Number(own) => cursor.u64().map(|number| typed.set_number(own, number)),
+                Step::TextRef(own) => {
+                    cursor.u64().and_then(|id| self.strings.get(id)).map(|text| typed.set(own, ValueRef::Text(text)))
+                }
                 Step::PassNumber => cursor.u64().map(drop),
                 Step::Value(own, place) => self.value(&mut cursor, place).map(|value| typed.set(own, value)),
                 Step::Pass(place) => self.value(&mut cursor, place).map(drop),

@@ -163,14 +163,8 @@ pub enum ValueRef<'a> {
 
 impl<'a> ValueRef<'a> {
     /// Reads one self-describing value.
+    #[inline]
     pub fn decode(cursor: &mut Cursor<'a>, strings: &'a Strings) -> Result<Self, Corrupt> {
-        Self::decode_at(cursor, strings, 0)
-    }
-
-    fn decode_at(cursor: &mut Cursor<'a>, strings: &'a Strings, depth: usize) -> Result<Self, Corrupt> {
-        if depth > MAX_DEPTH {
-            return Err(Corrupt("values are nested too deeply"));
-        }
         Ok(match cursor.byte()? {
             0 => ValueRef::Null,
             1 => ValueRef::Bool(false),
@@ -181,25 +175,11 @@ impl<'a> ValueRef<'a> {
             6 => ValueRef::Text(cursor.text()?),
             7 => ValueRef::Text(strings.get(cursor.u64()?)?),
             8 => {
-                let count = cursor.u64()?;
-                let mut probe = *cursor;
-                for _ in 0..count {
-                    Self::decode_at(&mut probe, strings, depth + 1)?;
-                }
-                let bytes = cursor.take(probe.position() - cursor.position())?;
+                let (count, bytes) = elements(cursor, strings, false, 0)?;
                 ValueRef::List(ListRef { count, bytes, strings })
             }
-            9 => {
-                let count = cursor.u64()?;
-                let mut probe = *cursor;
-                for _ in 0..count {
-                    probe.text()?;
-                    Self::decode_at(&mut probe, strings, depth + 1)?;
-                }
-                let bytes = cursor.take(probe.position() - cursor.position())?;
-                ValueRef::Map(MapRef(MapForm::Inline(bytes, strings)))
-            }
-            _ => return Err(Corrupt("a value has an unknown type")),
+            9 => ValueRef::Map(MapRef(MapForm::Inline(elements(cursor, strings, true, 0)?.1, strings))),
+            _ => return Err(UNKNOWN_TYPE),
         })
     }
 
@@ -223,6 +203,43 @@ impl<'a> ValueRef<'a> {
             }
         }
     }
+}
+
+const UNKNOWN_TYPE: Corrupt = Corrupt("a value has an unknown type");
+
+/// Validates one self-describing value. This is several times faster than building a [`ValueRef`].
+#[inline]
+fn skip(cursor: &mut Cursor<'_>, strings: &Strings, depth: usize) -> Result<(), Corrupt> {
+    match cursor.byte()? {
+        0..=2 => Ok(()),
+        3 | 4 => cursor.u64().map(drop),
+        5 => cursor.take(8).map(drop),
+        6 => cursor.skip_text(),
+        7 => strings.get(cursor.u64()?).map(drop),
+        tag @ (8 | 9) => elements(cursor, strings, tag == 9, depth).map(drop),
+        _ => Err(UNKNOWN_TYPE),
+    }
+}
+
+/// Validates a list or map at `depth`, and returns the number of its elements and their bytes.
+fn elements<'a>(
+    cursor: &mut Cursor<'a>,
+    strings: &Strings,
+    are_named: bool,
+    depth: usize,
+) -> Result<(u64, &'a [u8]), Corrupt> {
+    let count = cursor.u64()?;
+    if count > 0 && depth >= MAX_DEPTH {
+        return Err(Corrupt("values are nested too deeply"));
+    }
+    let mut probe = *cursor;
+    for _ in 0..count {
+        if are_named {
+            probe.skip_text()?;
+        }
+        skip(&mut probe, strings, depth + 1)?;
+    }
+    Ok((count, cursor.take(probe.position() - cursor.position())?))
 }
 
 impl fmt::Display for ValueRef<'_> {
@@ -350,30 +367,66 @@ impl Encoding {
             Encoding::Const(bytes) => ValueRef::decode(&mut Cursor::new(bytes), strings)?,
             Encoding::U64 => ValueRef::U64(cursor.u64()?),
             Encoding::I64 => signed(unzigzag(cursor.u64()?)),
-            Encoding::Bool => match cursor.byte()? {
-                0 => ValueRef::Bool(false),
-                1 => ValueRef::Bool(true),
-                _ => return Err(Corrupt("invalid boolean: expected 0 or 1")),
-            },
+            Encoding::Bool => ValueRef::Bool(decode_bool(cursor)?),
             Encoding::F64 => ValueRef::F64(decode_f64(cursor)?),
             Encoding::Text => ValueRef::Text(cursor.text()?),
             Encoding::TextRef => ValueRef::Text(strings.get(cursor.u64()?)?),
             Encoding::Any => ValueRef::decode(cursor, strings)?,
             Encoding::Map(fields) => {
                 let mut probe = *cursor;
-                for field in fields {
-                    field.encoding.decode(&mut probe, strings)?;
-                }
+                skip_fields(fields, &mut probe, strings)?;
                 let bytes = cursor.take(probe.position() - cursor.position())?;
                 ValueRef::Map(MapRef::shaped(fields, bytes, strings))
             }
         })
+    }
+
+    /// Validates one value of this encoding, without decoding it.
+    #[inline(always)]
+    pub(crate) fn skip(&self, cursor: &mut Cursor<'_>, strings: &Strings) -> Result<(), Corrupt> {
+        match self {
+            Encoding::Const(_) => Ok(()),
+            Encoding::U64 | Encoding::I64 => cursor.u64().map(drop),
+            Encoding::Bool => decode_bool(cursor).map(drop),
+            Encoding::F64 => cursor.take(8).map(drop),
+            Encoding::Text => cursor.skip_text(),
+            Encoding::TextRef => strings.get(cursor.u64()?).map(drop),
+            Encoding::Any => skip(cursor, strings, 0),
+            Encoding::Map(fields) => skip_fields(fields, cursor, strings),
+        }
+    }
+}
+
+#[inline(never)]
+fn skip_fields(fields: &[Field], cursor: &mut Cursor<'_>, strings: &Strings) -> Result<(), Corrupt> {
+    fields.iter().try_for_each(|field| field.encoding.skip(cursor, strings))
+}
+
+#[inline]
+fn decode_bool(cursor: &mut Cursor<'_>) -> Result<bool, Corrupt> {
+    match cursor.byte()? {
+        0 => Ok(false),
+        1 => Ok(true),
+        _ => Err(Corrupt("invalid boolean: expected 0 or 1")),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn skipping_agrees_with_decoding(bytes in proptest::collection::vec(proptest::prop_oneof![0..10_u8, 0..=255_u8], 0..24)) {
+            use Encoding::{Any, Bool, F64, I64, Text, TextRef, U64};
+            let strings = Strings::default();
+            for encoding in [U64, I64, Bool, F64, Text, TextRef, Any] {
+                let (mut skipped, mut decoded) = (Cursor::new(&bytes), Cursor::new(&bytes));
+                let skipped = encoding.skip(&mut skipped, &strings).map(|()| skipped.position());
+                assert_eq!(skipped, encoding.decode(&mut decoded, &strings).map(|_| decoded.position()));
+            }
+        }
+    }
 
     #[test]
     fn nesting_is_bounded() {

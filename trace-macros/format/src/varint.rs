@@ -125,9 +125,20 @@ impl<'a> Cursor<'a> {
     /// The next length-prefixed text.
     #[inline]
     pub fn text(&mut self) -> Result<&'a str, Corrupt> {
+        std::str::from_utf8(self.text_bytes()?).map_err(|_| Corrupt("a string is not valid UTF-8"))
+    }
+
+    /// Validates the next text. Most are short and ASCII, which needs no call.
+    #[inline]
+    pub(crate) fn skip_text(&mut self) -> Result<(), Corrupt> {
+        let mut start = *self;
+        if self.text_bytes()?.is_ascii() { Ok(()) } else { start.text().map(drop) }
+    }
+
+    #[inline]
+    fn text_bytes(&mut self) -> Result<&'a [u8], Corrupt> {
         let len = self.u64()?;
-        let bytes = self.take(usize::try_from(len).unwrap_or(usize::MAX))?;
-        std::str::from_utf8(bytes).map_err(|_| Corrupt("a string is not valid UTF-8"))
+        self.take(usize::try_from(len).unwrap_or(usize::MAX))
     }
 }
 

@@ -198,6 +198,14 @@ impl<'t> Rpcs<'t> {
         (0..self.rows.len()).map(|index| self.get(RpcId::from_index(index)))
     }
 
+    /// Each RPC's [first step](Rpc::first_step), which usually needs only its send to be decoded.
+    pub(crate) fn first_steps(&self) -> impl Iterator<Item = (EventId, RpcId)> {
+        self.rows.steps.rows().enumerate().filter_map(|(index, [first, send, ..])| {
+            let id = RpcId::from_index(index);
+            Some((at(EventId(first as u32), send).or_else(|| self.get(id).first_step())?, id))
+        })
+    }
+
     /// The RPCs with an `rpc.recv`, `rpc.reply` or `reply.used`. Lost requests are not decoded.
     pub(crate) fn delivered(&self) -> impl Iterator<Item = Rpc<'_>> {
         let begin = |index| self.rows.begin(index, self.listed.len());

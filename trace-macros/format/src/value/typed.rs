@@ -181,6 +181,7 @@ pub trait FromValue<'a>: Sized {
 }
 
 impl<'a> FromValue<'a> for Id<'a> {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         match value {
             ValueRef::U64(number) => Some(Id::Number(number)),
@@ -191,16 +192,19 @@ impl<'a> FromValue<'a> for Id<'a> {
     }
 }
 impl<'a> FromValue<'a> for &'a str {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         if let ValueRef::Text(text) = value { Some(text) } else { None }
     }
 }
 impl<'a> FromValue<'a> for bool {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         if let ValueRef::Bool(flag) = value { Some(flag) } else { None }
     }
 }
 impl<'a> FromValue<'a> for u64 {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         match value {
             ValueRef::U64(number) => Some(number),
@@ -214,6 +218,7 @@ impl<'a> FromValue<'a> for u64 {
     }
 }
 impl<'a> FromValue<'a> for i64 {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         match value {
             ValueRef::U64(number) => i64::try_from(number).ok(),
@@ -228,36 +233,43 @@ impl<'a> FromValue<'a> for i64 {
     }
 }
 impl<'a> FromValue<'a> for Term {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         u64::from_value(value).map(Term)
     }
 }
 impl<'a> FromValue<'a> for LogIndex {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         u64::from_value(value).map(LogIndex)
     }
 }
 impl<'a> FromValue<'a> for ValueRef<'a> {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         Some(value)
     }
 }
 impl<'a> FromValue<'a> for MapRef<'a> {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         if let ValueRef::Map(map) = value { Some(map) } else { None }
     }
 }
 impl<'a> FromValue<'a> for Ids<'a> {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         if let ValueRef::List(list) = value { Some(Ids(list)) } else { None }
     }
 }
 impl<'a> FromValue<'a> for IdSets<'a> {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         if let ValueRef::List(list) = value { Some(IdSets(list)) } else { None }
     }
 }
 impl<'a> FromValue<'a> for Entries<'a> {
+    #[inline]
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         if let ValueRef::List(list) = value { Some(Entries(list)) } else { None }
     }

@@ -76,6 +76,7 @@ macro_rules! vocabulary {
                         }
                     }
 
+                    #[inline]
                     fn set(&mut self, slot: u8, value: ValueRef<'a>) {
                         match slot {
                             $(slot if slot == Slot::$field as u8 => self.$field = FromValue::from_value(value),)*
