@@ -10,6 +10,7 @@ pub(crate) mod histories;
 pub(crate) mod logs;
 pub(crate) mod outages;
 pub(crate) mod quorums;
+pub(crate) mod refusals;
 pub(crate) mod roles;
 pub(crate) mod rounds;
 pub(crate) mod states;

@@ -17,6 +17,7 @@ use crate::detect::detectors::raft::elections::remembers_leader;
 use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
+use crate::facts::raft::refusals::Refusals;
 use crate::facts::raft::steps::{Section, last_of_section};
 use crate::facts::{Ballot, Facts, Voted};
 use crate::model::{EventId, PeerId};
@@ -48,7 +49,9 @@ currentTerm increases. Persist both before replying, and restore both before han
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let words = Given { facts, by_peer: OnceCell::new() };
-    let findings = facts.ballots().by_term().filter_map(|ballots| judge(&words, ballots)).collect();
+    let refusals = Refusals::new(facts);
+    let judge = |ballots: &[Ballot]| judge(&words, ballots.iter().filter(|ballot| !refusals.cancel(ballot)));
+    let findings = facts.ballots().by_term().filter_map(judge).collect();
     let mut gaps = protocol::gaps(facts, &[Kind::Vote]);
     gaps.extend(gaps::termless(facts, |body| matches!(body, Body::Vote(_))));
     let unnamed = facts
@@ -109,11 +112,11 @@ impl Given<'_, '_> {
 }
 
 /// The votes of one peer in one term.
-fn judge(given: &Given<'_, '_>, ballots: &[Ballot]) -> Option<Finding> {
+fn judge<'b>(given: &Given<'_, '_>, mut ballots: impl Iterator<Item = &'b Ballot>) -> Option<Finding> {
     let (facts, peers) = (given.facts, given.facts.trace().peers());
     let life = |ballot: &Ballot| facts.trace().event(ballot.event).incarnation();
-    let (mut kept, rest) = ballots.split_first()?;
-    for ballot in rest {
+    let mut kept = ballots.next()?;
+    for ballot in ballots {
         if ballot.candidate == kept.candidate {
             // A vote that is repeated after a restart was not forgotten.
             if life(kept) < life(ballot) && given.is_forgotten(kept) {
@@ -190,6 +193,30 @@ mod tests {
               raft.rs:83 peer 2 votes for peer 1 in term 3
             "#,
         );
+    }
+
+    #[test]
+    fn a_vote_that_is_only_refused_does_not_count() {
+        let double = "error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3
+              vote peer 2 votes for peer 0 in term 3
+              vote peer 2 votes for peer 1 in term 3";
+        for (method, first, second, verdict) in [
+            ("VoteReply", false, false, "clean double-vote"),
+            ("VoteReply", true, false, double),
+            ("VoteReply", false, true, double),
+            ("PreVoteReply", false, false, double),
+        ] {
+            check_ended(&format!(
+                r#"
+                {{"ts":1,"peer":2,"term":3,"kind":"vote","for":0}}
+                {{"ts":2,"peer":2,"term":3,"kind":"msg.send","msg":1,"to":0,"method":"{method}","granted":{first}}}
+                {{"ts":3,"peer":2,"term":3,"kind":"msg.send","msg":2,"to":0,"method":"{method}","granted":{second}}}
+                {{"ts":4,"peer":2,"term":3,"kind":"vote","for":1}}
+
+                {verdict}
+                "#
+            ));
+        }
     }
 
     #[test]

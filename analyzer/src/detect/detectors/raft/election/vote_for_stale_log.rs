@@ -14,6 +14,7 @@ use crate::detect::detectors::raft::elections::remembers_leader;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
+use crate::facts::raft::refusals::Refusals;
 use crate::facts::{Ballot, Entry, Facts};
 use crate::model::{Event, EventId, PeerId};
 
@@ -58,7 +59,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let said = said(facts);
     let mut unsure = Unsure::default();
-    let given = facts.ballots().by_term().flat_map(first_for_each);
+    let refusals = Refusals::new(facts);
+    let given = facts.ballots().by_term().flat_map(first_for_each).filter(|ballot| !refusals.cancel(ballot));
     let findings = given.filter_map(|ballot| judge(facts, &said, ballot, &mut unsure)).collect();
     let mut outcome = Outcome::new(findings, gaps);
     outcome.gaps.extend(unsure.gaps(facts));
@@ -230,6 +232,22 @@ mod tests {
                raft.rs:90 peer 1 appends entry 2 of term 2
                raft.rs:40 peer 0 starts an election in term 3: its log ends with entry 9 of term 1
                raft.rs:83 peer 1 votes for peer 0 in term 3",
+        );
+    }
+
+    #[test]
+    fn setting_voted_for_before_a_refusal_is_not_a_vote() {
+        check_ended(
+            r#"
+            {"ts":1,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{"term":1}]}
+            {"ts":2,"peer":1,"term":2,"kind":"log.append","first":1,"entries":[{"term":1},{"term":2}]}
+            {"ts":3,"peer":0,"term":3,"kind":"rpc.send","rpc":1,"to":1,"msg_term":3,"last_index":1,"last_term":1}
+            {"ts":4,"peer":1,"term":2,"kind":"rpc.recv","rpc":1}
+            {"ts":5,"peer":1,"term":3,"kind":"vote","for":0}
+            {"ts":6,"peer":1,"term":3,"kind":"rpc.reply","rpc":1,"granted":false}
+
+            clean vote-for-stale-log
+            "#,
         );
     }
 
