@@ -16,6 +16,9 @@ use crate::model::{EventId, PeerId, RpcId};
 /// What of the words for a cut-off trace all detectors share.
 pub(crate) const CUT_OFF: &str = "the trace is truncated; later events are unknown";
 
+/// The end of the gap for peers with `lost` events.
+pub(crate) const LOST: &str = "were lost while recording";
+
 /// The gaps that the trace itself has, for whoever judges what could stand in the missing parts.
 pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     let coverage = facts.coverage();
@@ -34,7 +37,7 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     if coverage.lost
         && let Some(peers) = of(&|peer| coverage.peer(peer).lost)
     {
-        let why = format!("events of {} were lost while recording", words.peers(&peers));
+        let why = format!("events of {} {LOST}", words.peers(&peers));
         gaps.push(Gap::of(peers, why));
     }
     if coverage.attached

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::{GapNote, Options, Report, template};
+use crate::detect::gaps::LOST;
 use crate::detect::registry::DETECTORS;
 use crate::model::{EventId, Trace};
 
@@ -31,7 +32,8 @@ pub(super) fn complete(
     gaps.sort_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING));
     let mut options = options.clone();
     let wrong: Vec<_> = gaps.iter().filter_map(|gap| gap.why.strip_prefix(WRONG_MAPPING)).collect();
-    if !wrong.is_empty() {
+    let has_wrong_mapping = !wrong.is_empty();
+    if has_wrong_mapping {
         let kept = if wrong.iter().all(|part| part.starts_with(" for the log")) { WITHOUT_LOG } else { &[] };
         let skipped = DETECTORS.iter().filter(|detector| detector.matches("raft") && !kept.contains(&detector.name));
         options.skip.extend(skipped.map(|detector| detector.name.to_owned()));
@@ -40,6 +42,10 @@ pub(super) fn complete(
     if trace.sources().iter().any(|source| source.is_go()) {
         // Advice to add Rust macros does not apply.
         report.gaps.iter_mut().filter(|gap| gap.advice.contains('!')).for_each(|gap| gap.advice = "");
+    }
+    if has_wrong_mapping {
+        // The runtime marks the state that it stops recording as lost.
+        report.gaps.retain(|gap| gap.peers.is_empty() || !gap.why.ends_with(LOST));
     }
     report.gaps.splice(..0, gaps);
     for finding in report.findings.iter_mut().filter(|finding| finding.detector == "data-race") {

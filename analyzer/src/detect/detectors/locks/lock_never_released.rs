@@ -135,7 +135,7 @@ fn judge(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Findi
     };
     let doubt = if may_move { " (unconfirmed: the guard may have moved to another task)" } else { "" };
     let title = format!("{who} ended without releasing {lock}{cost}{doubt}");
-    let fix = format!("release {lock} on every exit path; in Rust, use a guard");
+    let fix = format!("release {lock} on every exit path; use a guard in Rust, or defer in Go");
     let mut finding = Finding::new(class, Nature::Violation, end, title, fix);
     let reads = if facts.holds().mode_at(hold, end) == Mode::Exclusive { "" } else { " for reading" };
     finding.witness(hold.acquire, format!("{}{reads}", words.taking(facts, hold.acquire)));

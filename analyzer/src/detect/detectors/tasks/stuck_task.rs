@@ -148,7 +148,10 @@ fn behind_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
 fn bereft(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) -> Finding {
     let words = Words(facts.trace());
     let end = facts.trace().task(holder).end;
-    let fix = format!("release the lock on every exit path of {}; in Rust, use a guard", words.author(acquire));
+    let fix = format!(
+        "release the lock on every exit path of {}; use a guard in Rust, or defer in Go",
+        words.author(acquire)
+    );
     let class = chains::class_if_hung(facts, stuck);
     let mut finding = chained(facts, stuck, class, end.unwrap_or(acquire), &fix);
     finding.witness(acquire, words.taking(facts, acquire));

@@ -194,8 +194,11 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
     let is_ignored = |round: &Round| Some(facts.rounds().commit_at(round.to, streak.last.returned)) < round.last.get();
     // Heartbeats may have their own code, which ignores replies.
     let rejected = recent().filter(|round| round.request == Request::Append && round.reply == Reply::Rejected);
-    let rejected = rejected
-        .min_by_key(|round| (Handling::of(facts, round).assignment.is_none(), round.last.get() <= round.prev.get()));
+    let next = |round: &Round| Handling::of(facts, round).assignment.map(|(_, next)| next);
+    let backs_up = |round: &Round| next(round).is_some_and(|next| Some(next) <= round.prev.get());
+    let is_empty = |round: &Round| round.last.get() <= round.prev.get();
+    let ever_backs_up = rejected.clone().any(backs_up);
+    let rejected = rejected.min_by_key(|round| (backs_up(round), next(round).is_none(), is_empty(round)));
     let resent = recent().find(|round| round.last.get() > round.prev.get());
     let prev = rejected.and_then(|round| round.prev.get()).unwrap_or(0);
     let matched = stall.matched.unwrap_or(0);
@@ -230,6 +233,12 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
             format!("it keeps rejecting prevLogIndex={prev}, where its log matches"),
             "reply false only if term < currentTerm or the log has no entry at prevLogIndex with prevLogTerm; index 0 \
              always matches (Figure 2, AppendEntries, steps 1 and 2)",
+        ),
+        (None, Some(rejected), _) if ever_backs_up && is_empty(rejected) && next(rejected).is_none() => (
+            rejected.returned,
+            format!("it keeps rejecting heartbeats with prevLogIndex={prev}, and the leader ignores these replies"),
+            "handle the reply to a heartbeat like that to any other AppendEntries: after a rejection, decrease \
+             nextIndex and retry (Figure 2, Leaders)",
         ),
         (None, Some(rejected), _) => (
             rejected.returned,
@@ -306,6 +315,20 @@ mod tests {
         expect(DETECTOR.name, &["error", "rejecting prevLogIndex=3", "decrease nextIndex"], |run| {
             run.elect(0, 1..=4);
             run.append(11, 3, 1, false);
+        });
+    }
+
+    #[test]
+    fn only_rejected_entries_decrease_next_index() {
+        expect(DETECTOR.name, &["error", "ignores these replies", "at raft.go:5"], |run| {
+            run.elect(0, 1..=4);
+            for _ in 0..11 {
+                run.append(1, 3, 0, false);
+                run.emit(0, "lock.acquire", json!({"lock": 1, "src": "raft.go:5"}));
+                run.emit(0, "lock.release", json!({"lock": 1}));
+            }
+            run.append(1, 3, 1, false);
+            run.emit(0, "progress", json!({"of": 1, "next": 1, "src": "raft.go:9"}));
         });
     }
 

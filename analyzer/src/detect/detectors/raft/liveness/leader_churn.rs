@@ -12,7 +12,7 @@ use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls;
 use crate::detect::finding::{Class, Finding, Outcome};
-use crate::facts::raft::rounds::{Link, Reply, Round, Sender};
+use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender};
 use crate::facts::{Claim, Facts};
 use crate::model::PeerScope;
 use crate::text::duration;
@@ -163,6 +163,11 @@ fn report(facts: &Facts<'_>, row: &[Deposed<'_>], least: u64, recovered: bool) -
         return None;
     }
     let (deed, why, fix) = match cause {
+        Cause::TimerNotReset if let Some(round) = first.heard.filter(|round| round.request == Request::Snapshot) => (
+            round.replied,
+            "elections start although snapshots arrive",
+            "reset the election timer on every InstallSnapshot from the current leader, as on AppendEntries (section 7)",
+        ),
         Cause::TimerNotReset => (
             first.heard.map_or(first.challenger.first, |round| round.replied),
             "elections start although heartbeats arrive",

@@ -11,8 +11,10 @@ use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::{Run, ends_in_later_term, runs};
 use crate::facts::{Entry, Facts, Rewrite, Slot};
+use crate::model::EventId;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -91,6 +93,16 @@ fn lost(facts: &Facts<'_>, run: &Run, term: Term) -> Option<(Entry, Option<Entry
     })
 }
 
+/// Whether the last request that the event's task received is a snapshot.
+fn handles_snapshot(facts: &Facts<'_>, event: EventId) -> bool {
+    const MAX_EVENTS: usize = 64;
+    let trace = facts.trace();
+    let earlier = std::iter::successors(Some(event), |event| trace.previous_in_line(*event)).take(MAX_EVENTS);
+    let mut requests = earlier.map(|event| trace.event(event));
+    let request = requests.find(|event| matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv)));
+    is_named(request.and_then(|request| request.field("method")), &["snap"])
+}
+
 fn tell(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&Entry>) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
@@ -103,8 +115,13 @@ fn tell(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&Entr
         None => (format!("removes {} from its log", name(had)), (run.first, format!("{peer} removes {}", name(had)))),
     };
     let title = format!("{peer} {deed} while still in term {term}, whose leader sent the entry");
-    let fix = "reject requests with term < currentTerm, and truncate the log only from the first entry whose \
-        term conflicts (Figure 2, AppendEntries, steps 1 and 3)";
+    let fix = if handles_snapshot(facts, run.first) {
+        "ignore a snapshot whose entries are already committed, and keep the entries that follow one which matches \
+         the log (Figure 13, step 6)"
+    } else {
+        "reject requests with term < currentTerm, and truncate the log only from the first entry whose \
+         term conflicts (Figure 2, AppendEntries, steps 1 and 3)"
+    };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
     finding.witness(had.event, writing(words, had));
     finding.witness(changing.0, changing.1);
@@ -117,7 +134,11 @@ fn tell(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&Entr
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
+    use super::DETECTOR;
     use crate::test_support::fixture::check_ended;
+    use crate::test_support::script::expect;
     use crate::testing::verdict::check;
 
     /// Peer 1 has two entries of the leader of term 1, and confirms them; then it does this.
@@ -141,6 +162,18 @@ mod tests {
                raft.rs:90 peer 1 appends entry 2 of term 1
                raft.rs:71 peer 1 removes entry 2 of term 1",
         );
+    }
+
+    #[test]
+    fn the_fix_depends_on_the_request() {
+        for (method, fix) in [("InstallSnapshot", "ignore a snapshot"), ("AppendEntries", "truncate the log only")] {
+            expect(DETECTOR.name, &["error", fix], |run| {
+                run.elect(0, 1..=2);
+                run.store(1, 1..=2);
+                run.emit(1, "rpc.recv", json!({"rpc": 1, "method": method}));
+                run.emit(1, "log.truncate", json!({"from": 2}));
+            });
+        }
     }
 
     #[test]
