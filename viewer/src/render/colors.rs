@@ -9,7 +9,10 @@ mod style;
 #[cfg(test)]
 mod tests;
 
+use std::sync::LazyLock;
+
 use eframe::egui::Color32;
+use eframe::egui::ecolor::linear_f32_from_gamma_u8;
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::facts::OutageKind;
 
@@ -396,7 +399,7 @@ impl Fill {
 
 /// `share` of `over` on `under`, both opaque.
 pub fn mix(under: Color32, over: Color32, share: f32) -> Color32 {
-    let channel = |a: u8, b: u8| (f32::from(a) + (f32::from(b) - f32::from(a)) * share.clamp(0.0, 1.0)).round() as u8;
+    let channel = |a: u8, b: u8| (f32::from(a) + (f32::from(b) - f32::from(a)) * share.clamp(0.0, 1.0) + 0.5) as u8;
     Color32::from_rgb(channel(under.r(), over.r()), channel(under.g(), over.g()), channel(under.b(), over.b()))
 }
 
@@ -407,9 +410,9 @@ pub fn contrast(a: Color32, b: Color32) -> f32 {
 }
 
 fn luminance(color: Color32) -> f32 {
-    let linear = |channel: u8| {
-        let share = f32::from(channel) / 255.0;
-        if share <= 0.04045 { share / 12.92 } else { ((share + 0.055) / 1.055).powf(2.4) }
-    };
+    // Every block needs several of these, in every frame.
+    static LINEAR: LazyLock<[f32; 256]> =
+        LazyLock::new(|| std::array::from_fn(|channel| linear_f32_from_gamma_u8(channel as u8)));
+    let linear = |channel: u8| LINEAR[usize::from(channel)];
     0.2126 * linear(color.r()) + 0.7152 * linear(color.g()) + 0.0722 * linear(color.b())
 }

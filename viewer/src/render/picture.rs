@@ -340,7 +340,7 @@ impl Picture {
             arrows,
             bundles,
             ties: ties::place(&view, emphasis),
-            shades: shades::place(&view, &rows),
+            shades: shades::place(&view, &rows, &mut kept.shades),
             hatches: hatches::hatches(&view, &rows),
             markers: marks::markers(&view, &rows, emphasis),
             beyond: marks::beyond(&view, emphasis),

@@ -102,8 +102,8 @@ pub struct TimeScale {
 impl TimeScale {
     /// Where `at` is, in points. What is far outside the strip is somewhere outside: two widths off at most.
     pub fn x(&self, at: i64) -> f32 {
-        let distance = i128::from(at) - i128::from(self.visible.begin);
-        let share = distance as f64 / self.visible.length() as f64;
+        let distance = at.abs_diff(self.visible.begin) as f64;
+        let share = if at < self.visible.begin { -distance } else { distance } / self.visible.length() as f64;
         self.left + (share.clamp(-2.0, 3.0) * f64::from(self.width)) as f32
     }
 

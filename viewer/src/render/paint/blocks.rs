@@ -20,14 +20,18 @@ const NARROW: f32 = 5.0;
 pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     let mut canvas = Canvas::new(painter);
     let dense = points::dense(&picture.blocks);
+    let mut last = None;
     for (place, block) in picture.blocks.iter().enumerate() {
-        let fill = palette.fill(block.look, block.term, block.depth);
+        // Neighbors mostly look alike.
+        let key = (block.look, block.term, block.depth);
+        last.take_if(|(other, _)| *other != key);
+        let (_, fill) = *last.get_or_insert_with(|| (key, palette.fill(block.look, block.term, block.depth)));
         if is_point(block) {
             points::paint(&mut canvas, block, dense[place], palette);
         } else if block.look.is_level() {
             let before = place.checked_sub(1).map(|before| &picture.blocks[before]);
             let is_before = |before: &&Placed| (before.lane, before.track) == (block.lane, block.track);
-            levels::paint(&mut canvas, block, before.filter(is_before), palette);
+            levels::paint(&mut canvas, block, before.filter(is_before), fill, palette);
         } else if matches!(block.look, Look::Stored | Look::Tasks) {
             level(&mut canvas, block, fill);
         } else if block.piece.count > 1 {

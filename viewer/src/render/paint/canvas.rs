@@ -26,7 +26,10 @@ impl Canvas {
 
     /// The nearest edge of pixels.
     pub(crate) fn snap(&self, points: f32) -> f32 {
-        (points * self.pixels_per_point).round() / self.pixels_per_point
+        // `f32::round` is a library call on x86-64. Larger values are whole numbers already.
+        let pixels = points * self.pixels_per_point;
+        let rounded = if pixels.abs() < 8e6 { (pixels + 0.5_f32.copysign(pixels)) as i32 as f32 } else { pixels };
+        rounded / self.pixels_per_point
     }
 
     /// A rectangle, at least one pixel wide and high.

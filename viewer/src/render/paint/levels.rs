@@ -6,7 +6,7 @@ use eframe::egui::{Rect, pos2};
 use super::blocks::rect_of;
 use super::canvas::Canvas;
 use crate::data::lane::Look;
-use crate::render::colors::Palette;
+use crate::render::colors::{Fill, Palette};
 use crate::render::picture::Placed;
 
 /// How thick lines are, in points.
@@ -23,8 +23,8 @@ fn height_of(block: &Placed) -> f32 {
 }
 
 /// Paints a part of a line; `before` is the part at its left, if it goes on there.
-pub(super) fn paint(canvas: &mut Canvas, block: &Placed, before: Option<&Placed>, palette: Palette) {
-    let (rect, y, fill) = (rect_of(block), height_of(block), palette.fill(block.look, block.term, block.depth));
+pub(super) fn paint(canvas: &mut Canvas, block: &Placed, before: Option<&Placed>, fill: Fill, palette: Palette) {
+    let (rect, y) = (rect_of(block), height_of(block));
     let line = fill.outline.unwrap_or(fill.color);
     if block.look == Look::Applied {
         let first = (rect.left() / DOTS).ceil();

@@ -16,6 +16,7 @@ pub struct Kept {
     pub(super) blocks: Folded<blocks::Dressed>,
     pub(super) arrows: Folded<arrows::Dressed>,
     pub(super) bundles: Folded<Piece>,
+    pub(super) shades: Folded<Piece>,
 }
 
 impl Kept {
@@ -36,26 +37,52 @@ pub(super) struct Key {
     pub(super) of: Vec<(u32, u32)>,
 }
 
-/// The pieces that were folded last, by track or route.
+/// The most recently used folds, each by track or route. Stepping through events shows and hides the same few lanes.
 #[derive(Clone, Debug)]
 pub(super) struct Folded<T> {
-    key: Option<Key>,
-    pieces: Vec<Vec<T>>,
+    recent: Vec<(Key, Vec<Vec<T>>)>,
 }
+
+const MAX_FOLDS: usize = 32;
 
 impl<T> Default for Folded<T> {
     fn default() -> Self {
-        Folded { key: None, pieces: Vec::new() }
+        Folded { recent: Vec::new() }
     }
 }
 
 impl<T> Folded<T> {
     /// The pieces for `key`: those that are there, else what `fold` gives.
     pub(super) fn of(&mut self, key: Key, fold: impl FnOnce(&Key) -> Vec<Vec<T>>) -> &[Vec<T>] {
-        if self.key.as_ref() != Some(&key) {
-            self.pieces = fold(&key);
-            self.key = Some(key);
+        match self.recent.iter().position(|(other, _)| *other == key) {
+            Some(position) => self.recent[..=position].rotate_right(1),
+            None => {
+                // Folds of another view are unlikely to be needed again.
+                self.recent.retain(|(other, _)| (other.tile, other.grain) == (key.tile, key.grain));
+                self.recent.truncate(MAX_FOLDS - 1);
+                let pieces = fold(&key);
+                self.recent.insert(0, (key, pieces));
+            }
         }
-        &self.pieces
+        &self.recent[0].1
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn recent_lanes_of_one_view_are_folded_once() {
+        let (mut folded, mut folds) = (Folded::default(), Vec::new());
+        for (end, lane) in [(10, 1), (10, 2), (10, 1), (10, 2), (20, 2), (10, 2)] {
+            let key = Key { tile: Span::new(0, end), grain: Grain::new(1), of: vec![(lane, 0)] };
+            let fold = |_: &Key| {
+                folds.push((end, lane));
+                vec![vec![(end, lane)]]
+            };
+            assert_eq!(folded.of(key, fold), [[(end, lane)]]);
+        }
+        assert_eq!(folds, [(10, 1), (10, 2), (20, 2), (10, 2)]);
     }
 }

@@ -3,9 +3,10 @@
 use peerscope_analyzer::facts::OutageKind;
 use peerscope_analyzer::model::EventId;
 
+use super::kept::{Folded, Key};
 use super::share::{Source, share};
 use super::{Picture, Row, View};
-use crate::data::fold::Grain;
+use crate::data::fold::{Grain, Piece};
 use crate::data::lane::Subject;
 use crate::render::layout::RowOf;
 
@@ -39,7 +40,7 @@ impl Picture {
 }
 
 /// The shades of all visible peers.
-pub(super) fn place(view: &View<'_>, rows: &[Row]) -> Vec<Shade> {
+pub(super) fn place(view: &View<'_>, rows: &[Row], kept: &mut Folded<Piece>) -> Vec<Shade> {
     let (scene, scale, times) = (view.scene, view.viewport.scale, view.scene.times(view.trace));
     let peer = |row: &Row| match row.of {
         RowOf::Group(group) => scene.groups.get(group)?.peer,
@@ -50,18 +51,21 @@ pub(super) fn place(view: &View<'_>, rows: &[Row]) -> Vec<Shade> {
     };
     let bands = rows.chunk_by(|one, next| peer(one) == peer(next)).filter_map(|rows| {
         let (first, last) = (rows.first()?, rows.last()?);
-        Some((scene.outages.get(&peer(first)?)?, first.top, last.top + last.height - 1.0))
+        let peer = peer(first)?;
+        Some((scene.outages.get(&peer)?, peer, first.top, last.top + last.height - 1.0))
     });
     let bands: Vec<_> = bands.collect();
     let sources = bands.iter().map(|&(outages, ..)| Source {
         fold: &outages.fold,
         times: Box::new(move |index| outages.times(times, index)),
     });
-    let pieces = share(&Vec::from_iter(sources), view.visible(), Grain::steady(scale.ns(SMALLEST)), MOST);
+    let grain = Grain::steady(scale.ns(SMALLEST));
+    let key = Key { tile: grain.tiled(view.visible()), grain, of: bands.iter().map(|band| (band.1.0, 0)).collect() };
+    let pieces = kept.of(key, |key| share(&Vec::from_iter(sources), key.tile, key.grain, MOST));
     let (min, max) = scale.edges();
     let mut shades = Vec::new();
-    for ((outages, top, bottom), pieces) in bands.into_iter().zip(pieces) {
-        shades.extend(pieces.iter().map(|piece| {
+    for ((outages, _, top, bottom), pieces) in bands.into_iter().zip(pieces) {
+        shades.extend(pieces.iter().filter(|piece| piece.touches(view.visible())).map(|piece| {
             let longest = outages.all[piece.longest as usize];
             let [left, right] = [piece.begin, piece.end].map(|at| scale.x(at).clamp(min, max));
             let length = piece.end.saturating_sub(piece.begin).max(scale.ns(1.0)).max(1);

@@ -10,8 +10,8 @@ use crate::ui::panels::prose;
 
 /// How far the texts of rows stand in, so that there is room for a number, in points.
 const INDENT: f32 = 24.0;
-/// Texts of rows have at most so many lines.
-const MAX_LINES: usize = 5;
+/// The most lines of a row, including its heading and source line. A Go task's name alone can take three.
+const MAX_LINES: usize = 10;
 /// The column of names, in points.
 const NAMES: f32 = 84.0;
 
