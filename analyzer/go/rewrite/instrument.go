@@ -215,6 +215,9 @@ func (in *instrumenter) goStatement(s *ast.GoStmt) {
 }
 
 func (in *instrumenter) goSite(s *ast.GoStmt, name string) string {
+	if in.pkg.Types.Name() == "labrpc" && strings.Contains(in.Text(s), ".dispatch(") {
+		return in.namedSite(s.Pos(), "RPC handler")
+	}
 	return in.namedSite(s.Pos(), fmt.Sprintf("%s@%s:%d", name, filepath.Base(in.Path), in.line(s.Pos())))
 }
 

@@ -165,6 +165,7 @@ func TestLabEvents(t *testing.T) {
 		expectEvents(t, events, 0, traceEvent{"kind": "log.truncate"})
 		expectEvents(t, events, 0, traceEvent{"of": "2", "match": "3"})
 		expectEvents(t, events, 5, traceEvent{"kind": "apply"})
+		expectEvents(t, events, 2, traceEvent{"kind": "task.begin", "name": "RPC handler"})
 		for _, pattern := range []traceEvent{
 			{"kind": "term", "src": at("rf.term++")},
 			{"kind": "rpc.return", "from": "2", "outcome": "dropped"},

@@ -178,6 +178,9 @@ func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
 func TagRequest(payload []byte) []byte {
 	g, from := Current(), 0
 	call := labTaskOf(g).calling
+	if call == nil {
+		return payload // A modified labrpc encodes it in another goroutine.
+	}
 	if call.isRaft {
 		from = labPeerOf(g).server.id + 1
 	}

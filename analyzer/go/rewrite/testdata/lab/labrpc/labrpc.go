@@ -32,8 +32,12 @@ func (e *ClientEnd) Call(method string, args, reply interface{}) bool {
 	}
 	var buffer bytes.Buffer
 	gob.NewEncoder(&buffer).Encode(args)
-	e.To.dispatch(strings.TrimPrefix(method, "Raft."), request{buffer.Bytes(), reply})
-	return true
+	req, done := request{buffer.Bytes(), reply}, make(chan bool)
+	go func() {
+		e.To.dispatch(strings.TrimPrefix(method, "Raft."), req)
+		done <- true
+	}()
+	return <-done
 }
 
 type Service struct{ receiver reflect.Value }
