@@ -32,12 +32,16 @@ pub struct ResolvedShape {
 }
 
 /// One step on the way through a record to its kind's own fields.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 enum Step {
     /// The own field with this number is an integer, which most are.
     Number(u8),
     /// The own field with this number is in the string table.
     TextRef(u8),
+    /// The own field with this number is this constant.
+    ConstNumber(u8, u64),
+    /// The same for text.
+    ConstText(u8, Box<str>),
     /// The own field with this number is the shape's nth.
     Value(u8, usize),
     /// An integer that is none of them.
@@ -53,6 +57,13 @@ fn steps(fields: &[Field], slots: &[Slot]) -> Box<[Step]> {
         Some(match (slot, &field.encoding) {
             (Slot::Own(own), Encoding::U64) => Step::Number(*own),
             (Slot::Own(own), Encoding::TextRef) => Step::TextRef(*own),
+            (Slot::Own(own), constant @ Encoding::Const(_)) => {
+                match constant.decode(&mut Cursor::new(&[]), &Strings::default()) {
+                    Ok(ValueRef::U64(number)) => Step::ConstNumber(*own, number),
+                    Ok(ValueRef::Text(text)) => Step::ConstText(*own, text.into()),
+                    _ => Step::Value(*own, place),
+                }
+            }
             (Slot::Own(own), _) => Step::Value(*own, place),
             (_, Encoding::Const(_)) => return None,
             (_, Encoding::U64 | Encoding::I64 | Encoding::TextRef) => Step::PassNumber,
@@ -154,6 +165,10 @@ impl<'a> Record<'a> {
         self.shape.shape.fields[place].encoding.decode(cursor, self.strings)
     }
 
+    fn skip(&self, cursor: &mut Cursor<'a>, place: usize) -> Result<(), Corrupt> {
+        self.shape.shape.fields[place].encoding.skip(cursor, self.strings)
+    }
+
     /// A field that every event may have.
     pub fn common<T: FromValue<'a>>(&self, common: Common) -> Option<T> {
         // A field that is there twice: the last one counts, as in a typed body.
@@ -179,9 +194,17 @@ impl<'a> OwnFields<'a> for Record<'a> {
                 Step::TextRef(own) => {
                     cursor.u64().and_then(|id| self.strings.get(id)).map(|text| typed.set(own, ValueRef::Text(text)))
                 }
+                Step::ConstNumber(own, number) => {
+                    typed.set_number(own, number);
+                    Ok(())
+                }
+                Step::ConstText(own, ref text) => {
+                    typed.set(own, ValueRef::Text(text));
+                    Ok(())
+                }
                 Step::PassNumber => cursor.u64().map(drop),
                 Step::Value(own, place) => self.value(&mut cursor, place).map(|value| typed.set(own, value)),
-                Step::Pass(place) => self.value(&mut cursor, place).map(drop),
+                Step::Pass(place) => self.skip(&mut cursor, place),
             };
             if read.is_err() {
                 break;

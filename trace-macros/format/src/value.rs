@@ -361,7 +361,7 @@ impl<'a> MapRef<'a> {
 
 impl Encoding {
     /// Reads one value of this encoding.
-    #[inline]
+    #[inline(always)]
     pub fn decode<'a>(&'a self, cursor: &mut Cursor<'a>, strings: &'a Strings) -> Result<ValueRef<'a>, Corrupt> {
         Ok(match self {
             Encoding::Const(bytes) => ValueRef::decode(&mut Cursor::new(bytes), strings)?,

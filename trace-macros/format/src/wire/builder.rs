@@ -12,8 +12,6 @@ use crate::shape::{Encoding, Field, Shape};
 use crate::value::{MAX_DEPTH, Term, Value};
 use crate::varint::put_u64;
 
-/// The tag of a value that refers to the string table.
-const TEXT_REF: u8 = 7;
 /// A chunk is closed once it holds this much. With its own head and that of its last record, it then fits into 1 MiB.
 const CHUNK_PAYLOAD: usize = (1 << 20) - CHUNK_HEAD - 64;
 /// A context per task makes the records of a thread pool shorter, but costs every reader a definition per task.
@@ -195,17 +193,19 @@ impl ImageBuilder {
         fields: &[(&str, Value)],
     ) -> Result<bool, Corrupt> {
         let mut values = Vec::new();
-        for (_, value) in fields {
-            if let Value::Text(text) = value
-                && let Some(id) = self.texts.get(text.as_str())
-            {
-                values.push(TEXT_REF);
-                put_u64(&mut values, u64::from(*id));
-            } else {
-                value.encode(&mut values);
+        let field = |(name, value): &(&str, Value)| {
+            let number = match value {
+                Value::U64(number) => Some((Encoding::U64, *number)),
+                Value::Text(text) => self.texts.get(text.as_str()).map(|id| (Encoding::TextRef, u64::from(*id))),
+                _ => None,
+            };
+            match &number {
+                Some((_, number)) => put_u64(&mut values, *number),
+                None => value.encode(&mut values),
             }
-        }
-        let fields = fields.iter().map(|(name, _)| Field { name: (*name).into(), encoding: Encoding::Any }).collect();
+            Field { name: (*name).into(), encoding: number.map_or(Encoding::Any, |(encoding, _)| encoding) }
+        };
+        let fields = fields.iter().map(field).collect();
         let shape = self.shape(&Shape { kind: kind.into(), fields });
         let writer = self.writer(&head.context);
         self.push_as(head.ts, writer, head.term, shape, &values)
