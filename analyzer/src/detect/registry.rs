@@ -31,6 +31,7 @@ registry! {
     raft::replication::commit_without_quorum,
     raft::replication::committed_entry_lost,
     raft::replication::confirmed_entry_lost,
+    raft::replication::conflicting_entry_kept,
     races::data_race,
     locks::deadlock_cycle,
     raft::state::deposed_leader_serves,

@@ -31,6 +31,14 @@ pub(crate) fn following<'t>(facts: &Facts<'t>, event: EventId) -> impl Iterator<
     })
 }
 
+/// The last request or message that the event's task received before it.
+pub(crate) fn last_input<'t>(facts: &Facts<'t>, event: EventId) -> Option<Event<'t>> {
+    let trace = facts.trace();
+    let earlier = trace.line_events(trace.event(event).line()?).before(event).iter().rev();
+    let mut earlier = earlier.take(LONGEST).map(|at| trace.event(at));
+    earlier.find(|event| matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv)))
+}
+
 /// How the critical section or handler around an event ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Section {

@@ -56,7 +56,7 @@ fn with_losses(run: &Run, seed: u64) -> String {
 }
 
 /// What judges by logs, and by commit and apply indexes.
-const OF_LOGS: [&str; 13] = [
+const OF_LOGS: [&str; 14] = [
     "apply-divergence",
     "apply-gap",
     "apply-repeated",
@@ -66,6 +66,7 @@ const OF_LOGS: [&str; 13] = [
     "commit-without-quorum",
     "committed-entry-lost",
     "confirmed-entry-lost",
+    "conflicting-entry-kept",
     "leader-misses-committed-entry",
     "log-divergence",
     "snapshot-regression",

@@ -91,6 +91,11 @@ impl Truth {
         self.note("confirmed-entry-lost", (from..).zip(gone).any(is_lost));
     }
 
+    /// A follower accepts a request, whose previous entry `fits` its log or does not.
+    pub(super) fn accepts(&mut self, fits: bool) {
+        self.note("conflicting-entry-kept", !fits);
+    }
+
     /// A peer's log has changed, `from` on.
     pub(super) fn writes(&mut self, peer: usize, log: &Log, from: u64) {
         for index in from.max(log.snapshot.index + 1)..=log.last() {

@@ -7,6 +7,7 @@ pub mod commit_without_quorum;
 pub mod committed_entry_lost;
 pub(crate) mod compared;
 pub mod confirmed_entry_lost;
+pub mod conflicting_entry_kept;
 pub(crate) mod disks;
 pub mod leader_rewrote_own_log;
 pub mod log_divergence;

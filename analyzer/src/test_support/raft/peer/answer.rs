@@ -83,6 +83,7 @@ impl Peer {
             let first = (1..=index).rev().find(|at| !is_same(at)).unwrap_or(1);
             return (false, if index > last { last + 1 } else { first });
         }
+        scene.truth.accepts(fits);
         let same = |(at, entry): &(u64, &Entry)| *at <= snapshot || log.term(*at) == Some(entry.term);
         let known = (index + 1..).zip(new).take_while(same).count();
         let end = index + new.len() as u64;

@@ -13,8 +13,8 @@ use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::{Run, ends_in_later_term, runs};
+use crate::facts::raft::steps::last_input;
 use crate::facts::{Entry, Facts, Rewrite, Slot};
-use crate::model::EventId;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -93,16 +93,6 @@ fn lost(facts: &Facts<'_>, run: &Run, term: Term) -> Option<(Entry, Option<Entry
     })
 }
 
-/// Whether the last request that the event's task received is a snapshot.
-fn handles_snapshot(facts: &Facts<'_>, event: EventId) -> bool {
-    const MAX_EVENTS: usize = 64;
-    let trace = facts.trace();
-    let earlier = std::iter::successors(Some(event), |event| trace.previous_in_line(*event)).take(MAX_EVENTS);
-    let mut requests = earlier.map(|event| trace.event(event));
-    let request = requests.find(|event| matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv)));
-    is_named(request.and_then(|request| request.field("method")), &["snap"])
-}
-
 fn tell(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&Entry>) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
@@ -115,7 +105,7 @@ fn tell(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&Entr
         None => (format!("removes {} from its log", name(had)), (run.first, format!("{peer} removes {}", name(had)))),
     };
     let title = format!("{peer} {deed} while still in term {term}, whose leader sent the entry");
-    let fix = if handles_snapshot(facts, run.first) {
+    let fix = if is_named(last_input(facts, run.first).and_then(|request| request.field("method")), &["snap"]) {
         "ignore a snapshot whose entries are already committed, and keep the entries that follow one which matches \
          the log (Figure 13, step 6)"
     } else {
