@@ -66,7 +66,8 @@ fn first_conflict(facts: &Facts<'_>, leader: &Sender, link: &Link) -> Option<Fin
         let received = last_input(facts, round.replied).filter(|input| input.id() > round.sent);
         // A follower need not compare what it has committed. A conflict there is an earlier violation.
         let commit = facts.rounds().commit_at(link.to, received.map_or(round.sent, Event::id));
-        (is_kept && kept.index > commit && stalls::is_complete(facts, kept.event))
+        let is_uncommitted = kept.index > commit && !facts.unread_advances().contains(&link.to);
+        (is_kept && is_uncommitted && stalls::is_complete(facts, kept.event))
             .then(|| report(facts, round, received, &ours, &kept))
     })
 }
