@@ -6,7 +6,7 @@
 use crate::corrupt::Corrupt;
 use crate::table::Strings;
 pub use crate::value::encoding::{Encoding, Field};
-use crate::value::{FieldType, FromValue, ValueRef};
+use crate::value::{FieldType, FromValue, NUMBER_TAG, ValueRef};
 use crate::varint::Cursor;
 use crate::vocabulary::{Body, Common, Kind, OwnFields, Typed};
 
@@ -29,6 +29,10 @@ pub struct ResolvedShape {
     slots: Box<[Slot]>,
     /// What it takes to read the kind's own fields.
     steps: Box<[Step]>,
+    /// The encodings of the fields that are not constants.
+    stored: Box<[Encoding]>,
+    /// The source line, if it is a constant.
+    src: Option<Box<str>>,
 }
 
 /// One step on the way through a record to its kind's own fields.
@@ -38,6 +42,8 @@ enum Step {
     Number(u8),
     /// The own field with this number is in the string table.
     TextRef(u8),
+    /// The own field with this number is self-describing, as all are in traces from Go.
+    Any(u8),
     /// The own field with this number is this constant.
     ConstNumber(u8, u64),
     /// The same for text.
@@ -57,6 +63,7 @@ fn steps(fields: &[Field], slots: &[Slot]) -> Box<[Step]> {
         Some(match (slot, &field.encoding) {
             (Slot::Own(own), Encoding::U64) => Step::Number(*own),
             (Slot::Own(own), Encoding::TextRef) => Step::TextRef(*own),
+            (Slot::Own(own), Encoding::Any) => Step::Any(*own),
             (Slot::Own(own), constant @ Encoding::Const(_)) => {
                 match constant.decode(&mut Cursor::new(&[]), &Strings::default()) {
                     Ok(ValueRef::U64(number)) => Step::ConstNumber(*own, number),
@@ -101,14 +108,24 @@ impl ResolvedShape {
             })
             .collect();
         let steps = steps(&shape.fields, &slots);
-        ResolvedShape { shape, kind, slots, steps }
+        let encodings = shape.fields.iter().map(|field| &field.encoding);
+        let stored = encodings.filter(|encoding| !matches!(encoding, Encoding::Const(_))).cloned().collect();
+        let src = slots.iter().rposition(|slot| *slot == Slot::Common(Common::Src)).and_then(|place| {
+            let constant @ Encoding::Const(_) = &shape.fields[place].encoding else { return None };
+            <&str>::from_value(constant.decode(&mut Cursor::new(&[]), &Strings::default()).ok()?).map(Box::from)
+        });
+        ResolvedShape { shape, kind, slots, steps, stored, src }
     }
 
     /// Moves `cursor` over one record's values, checking that they are whole.
     #[inline(always)]
     pub fn skip(&self, cursor: &mut Cursor<'_>, strings: &Strings) -> Result<(), Corrupt> {
-        for field in &self.shape.fields {
-            field.encoding.skip(cursor, strings)?;
+        for encoding in &self.stored {
+            match encoding {
+                Encoding::U64 => drop(cursor.u64()?),
+                Encoding::Any if cursor.eat(NUMBER_TAG) => drop(cursor.u64()?),
+                other => other.skip(cursor, strings)?,
+            }
         }
         Ok(())
     }
@@ -171,6 +188,9 @@ impl<'a> Record<'a> {
 
     /// A field that every event may have.
     pub fn common<T: FromValue<'a>>(&self, common: Common) -> Option<T> {
+        if let (Common::Src, Some(src)) = (common, &self.shape.src) {
+            return T::from_value(ValueRef::Text(src));
+        }
         // A field that is there twice: the last one counts, as in a typed body.
         let place = self.shape.slots.iter().rposition(|slot| *slot == Slot::Common(common))?;
         let value = match &self.shape.shape.fields[place].encoding {
@@ -194,6 +214,8 @@ impl<'a> OwnFields<'a> for Record<'a> {
                 Step::TextRef(own) => {
                     cursor.u64().and_then(|id| self.strings.get(id)).map(|text| typed.set(own, ValueRef::Text(text)))
                 }
+                Step::Any(own) if cursor.eat(NUMBER_TAG) => cursor.u64().map(|number| typed.set_number(own, number)),
+                Step::Any(own) => ValueRef::decode(&mut cursor, self.strings).map(|value| typed.set(own, value)),
                 Step::ConstNumber(own, number) => {
                     typed.set_number(own, number);
                     Ok(())

@@ -169,7 +169,7 @@ impl<'a> ValueRef<'a> {
             0 => ValueRef::Null,
             1 => ValueRef::Bool(false),
             2 => ValueRef::Bool(true),
-            3 => ValueRef::U64(cursor.u64()?),
+            NUMBER_TAG => ValueRef::U64(cursor.u64()?),
             4 => signed(unzigzag(cursor.u64()?)),
             5 => ValueRef::F64(decode_f64(cursor)?),
             6 => ValueRef::Text(cursor.text()?),
@@ -204,6 +204,9 @@ impl<'a> ValueRef<'a> {
         }
     }
 }
+
+/// The first byte of a self-describing unsigned integer.
+pub(crate) const NUMBER_TAG: u8 = 3;
 
 const UNKNOWN_TYPE: Corrupt = Corrupt("a value has an unknown type");
 

@@ -95,8 +95,16 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// The next integer.
+    /// Consumes the next byte if it is `byte`.
     #[inline]
+    pub(crate) fn eat(&mut self, byte: u8) -> bool {
+        let is_next = self.bytes.get(self.at) == Some(&byte);
+        self.at += usize::from(is_next);
+        is_next
+    }
+
+    /// The next integer.
+    #[inline(always)]
     pub fn u64(&mut self) -> Result<u64, Corrupt> {
         let first = self.byte()?;
         if first < 0x80 {
@@ -105,7 +113,7 @@ impl<'a> Cursor<'a> {
         self.long_u64(first)
     }
 
-    #[inline]
+    #[inline(always)]
     fn long_u64(&mut self, first: u8) -> Result<u64, Corrupt> {
         let mut value = u64::from(first & 0x7f);
         let mut shift = 7;

@@ -288,6 +288,7 @@ impl Kind {
 
     /// What an event of this kind says about the wait that its task has begun. Two rules go beyond a kind's own: `lock.release`
     /// right after `cond.wait` is implied by it and ends nothing, and `timer.set` outside a select talks.
+    #[inline]
     pub const fn waiting(self) -> Waiting {
         match self {
             Kind::LockWait | Kind::SemWait | Kind::CondWait | Kind::GroupWait | Kind::TaskJoin | Kind::Sleep => {

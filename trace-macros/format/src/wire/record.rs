@@ -150,7 +150,7 @@ impl<'a> Records<'a> {
 impl Iterator for Records<'_> {
     type Item = Result<RawRecord, Corrupt>;
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
         if self.failed {
             return None;
