@@ -123,6 +123,12 @@ impl<'t> Order<'t> {
         self.index.get_or_init(build).before(a, b)
     }
 
+    /// Whether any query has had to look at edges.
+    #[cfg(test)]
+    pub(crate) fn has_scanned(&self) -> bool {
+        self.scanned.load(Ordering::Relaxed) > 0
+    }
+
     /// Whether neither happened before the other, and they are not the same.
     pub fn concurrent(&self, a: EventId, b: EventId) -> bool {
         a != b && !self.before(a, b) && !self.before(b, a)

@@ -21,6 +21,7 @@ const SHAPES: &[(&str, &[Phase])] = &[
     ("terms", &[|t, i| t.elect(0, i, i % 3)]),
     ("tests", &[|t, i| t.elect(i, 1, 0)]),
     ("findings", &[|t, i| t.elect(0, i, 0).elect(0, i, 1)]),
+    ("late follower", &[Lines::commit_on_two, |t, i| t.append(2, i)]),
     ("one key", &[Lines::put_and_get]),
 ];
 
@@ -102,6 +103,26 @@ impl Lines {
             self.event("vote", &format!(r#"{},"for":{leader}"#, head(peer)));
         }
         self.event("role", &format!(r#"{},"role":"leader""#, head(leader)))
+    }
+
+    /// The peer appends an entry in a task of its own.
+    fn append(&mut self, peer: u64, index: u64) -> &mut Self {
+        let task = 3 * index + peer;
+        let head = format!(r#""test":0,"peer":{peer},"term":1,"task":{task}"#);
+        self.spawn(task).acquire(task, peer);
+        self.event("log.append", &format!(r#"{head},"first":{index},"entries":[{{"term":1}}]"#));
+        self.release(task, peer).end(task)
+    }
+
+    fn commit_on_two(&mut self, index: u64) -> &mut Self {
+        if index == 1 {
+            for peer in 0..3 {
+                self.event("peer.start", &format!(r#""test":0,"peer":{peer},"how":"fresh","members":[0,1,2]"#));
+            }
+            self.elect(0, 1, 0);
+        }
+        self.append(0, index).append(1, index);
+        self.event("commit", &format!(r#""test":0,"peer":0,"term":1,"task":0,"index":{index}"#))
     }
 
     fn put_and_get(&mut self, value: u64) -> &mut Self {

@@ -7,7 +7,7 @@
 use std::cell::LazyCell;
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::disks::Disks;
 use crate::describe::Words;
@@ -92,6 +92,18 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             unsure.push(advance.peer);
             continue;
         };
+        // Usually a majority comes earlier in the trace. That saves a causal query for each copy that comes later.
+        let minority = facts.configs().get(config).sets().iter().map(|set| set.len() / 2).max().unwrap_or(0).max(1);
+        let (mut peers, mut seen) = (Vec::new(), FxHashSet::default());
+        let mut earlier = facts.logs().copies(&entry).filter(|copy| disks.has_earlier(event.id(), copy));
+        if earlier.any(|copy| {
+            seen.insert(copy.peer) && {
+                peers.push(copy.peer);
+                peers.len() > minority && quorums.judge(config, term, event, &peers) == Quorum::Seen
+            }
+        }) {
+            continue;
+        }
         let copies = copies(facts, advance, &entry);
         let is_durable = |copy: &&Entry| disks.may_have(facts, advance, copy);
         let mut having: Vec<_> = copies.iter().chain([&entry]).filter(is_durable).map(|copy| copy.peer).collect();
@@ -309,6 +321,24 @@ mod tests {
             r#"{"ts":7,"peer":0,"term":1,"kind":"persist","durable_term":1,"last_index":1}"#,
             "clean commit-without-quorum",
         );
+    }
+
+    #[test]
+    fn a_lagging_follower_costs_no_causal_query_unless_its_copy_decides() {
+        let scans = |timely: u32| {
+            let line = |peer: u32, kind: &str, fields: &str| {
+                format!("{{\"ts\":5,\"peer\":{peer},\"term\":1,\"kind\":\"{kind}\",{fields}}}\n")
+            };
+            let start = |peer| line(peer, "peer.start", r#""how":"fresh","members":[0,1,2]"#);
+            let copy = |peer| line(peer, "log.append", r#""first":1,"entries":[{"term":1}]"#);
+            let lines = (0..3).map(start).chain([line(0, "role", r#""role":"leader""#)]).chain((0..timely).map(copy));
+            let lines = lines.chain([line(0, "commit", r#""index":1"#)]).chain((timely..3).map(copy));
+            let trace = crate::testing::trace_from_jsonl(&lines.collect::<String>());
+            let facts = super::Facts::new(&trace, &[]);
+            super::run(&facts, &super::Thresholds::default());
+            facts.order().has_scanned()
+        };
+        assert_eq!([scans(1), scans(2)], [true, false]);
     }
 
     #[test]

@@ -17,6 +17,16 @@ struct Disk {
     started: Option<EventId>,
 }
 
+impl Disk {
+    /// The writes before and after the append of `copy`, and the one that saved it.
+    fn around(&self, copy: &Entry) -> (&[Mark], &[Mark], Option<&Mark>) {
+        let (earlier, later) = self.writes.split_at(self.writes.partition_point(|write| write.event < copy.event));
+        // Some programs write the disk first. Older writes do not count: the log may have been truncated since.
+        let previous = earlier.last().filter(|write| write.index != u64::MAX);
+        (earlier, later, previous.into_iter().chain(later).take(LOOKAHEAD).find(|write| write.index >= copy.index))
+    }
+}
+
 /// The disks of the peers that record `persist`.
 pub(crate) struct Disks(FxHashMap<PeerId, Disk>);
 
@@ -37,6 +47,13 @@ impl Disks {
         Disks(disks)
     }
 
+    /// Whether the trace has the copy before `commit`, and also the write that saved it if the peer records writes. This
+    /// implies [`Disks::may_have`].
+    pub(crate) fn has_earlier(&self, commit: EventId, copy: &Entry) -> bool {
+        let is_saved = |disk: &Disk| disk.around(copy).2.is_some_and(|saved| saved.event < commit);
+        copy.event < commit && self.0.get(&copy.peer).is_none_or(is_saved)
+    }
+
     /// Whether the copy may have been durable at `commit`.
     pub(crate) fn may_have(&self, facts: &Facts<'_>, commit: &Advance, copy: &Entry) -> bool {
         let is_kept = |copy: &Entry| {
@@ -44,10 +61,7 @@ impl Disks {
             event.restored() || event.kind() == Some(Kind::Snapshot)
         };
         let Some(disk) = self.0.get(&copy.peer).filter(|_| !is_kept(copy)) else { return true };
-        let (earlier, later) = disk.writes.split_at(disk.writes.partition_point(|write| write.event < copy.event));
-        // Some programs write the disk first. Older writes do not count: the log may have been truncated since.
-        let previous = earlier.last().filter(|write| write.index != u64::MAX);
-        let saved = previous.into_iter().chain(later).take(LOOKAHEAD).find(|write| write.index >= copy.index);
+        let (earlier, later, saved) = disk.around(copy);
         let at = commit.to.event;
         if facts.losses().may_hide_own(facts.trace().event(copy.event), saved.map_or(at, |saved| saved.event)) {
             return true;
