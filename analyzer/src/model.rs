@@ -16,6 +16,7 @@ mod lines;
 mod naming;
 pub mod packed;
 mod present;
+mod scopes;
 mod stacks;
 mod table;
 mod tables;
@@ -47,6 +48,7 @@ pub use self::lines::EventList;
 pub(crate) use self::lines::EventLists;
 use self::packed::BLOCK;
 use self::present::Present;
+use self::scopes::Scopes;
 pub(crate) use self::stacks::Stacks;
 pub use self::table::Table;
 pub use self::tables::{PeerScope, Tables, Task};
@@ -59,9 +61,9 @@ pub use self::tables::{PeerScope, Tables, Task};
 pub struct Trace {
     sources: Vec<Source>,
     shapes: Vec<SourceShape>,
-    scopes: Vec<Scope>,
-    /// By row of a scope: what there is of its events.
-    seen: Vec<Seen>,
+    scopes: Scopes,
+    /// By scope row: a summary of its events. Built on first use.
+    seen: OnceLock<Vec<Seen>>,
     /// Which kinds of events stand where, once they are in their order.
     present: Present,
     columns: Columns,
@@ -194,7 +196,7 @@ impl Trace {
                 self.columns.read_scopes(block, &mut scopes);
                 // Behind the last event stands anything.
                 for (time, scope) in times.iter_mut().zip(scopes).take(self.len() - block * BLOCK) {
-                    *time = self.source(self.scopes[scope as usize].source).clock.apply(*time);
+                    *time = self.source(self.scopes.base(scope as u32).source).clock.apply(*time);
                 }
             }
             times.into_iter().take(self.len() - block * BLOCK)
@@ -386,14 +388,14 @@ impl Trace {
         !takes_lock || self.previous_in_line(edge.taker).is_some_and(|before| before < edge.giver)
     }
 
-    /// Whether any event names a term. It is looked up once: there may be as many scopes as tasks.
+    /// Whether any event names a term.
     pub fn has_terms(&self) -> bool {
-        *self.has_terms.get_or_init(|| self.scopes().iter().any(|scope| scope.term.is_some()))
+        *self.has_terms.get_or_init(|| self.base_scopes().iter().any(|scope| scope.term.is_some()))
     }
 
     /// All terms that events name.
     pub fn terms(&self) -> BTreeSet<u64> {
-        self.scopes().iter().filter_map(|scope| Some(scope.term?.0)).collect()
+        self.base_scopes().iter().filter_map(|scope| Some(scope.term?.0)).collect()
     }
 
     /// Whether events can have a simulated time beside the real one: the program ran under a simulator.
@@ -402,24 +404,30 @@ impl Trace {
         self.columns.is_simulated() || self.shapes.iter().any(has_field)
     }
 
-    /// All whose events are; the heads of events refer to these rows.
-    pub(crate) fn scopes(&self) -> &[Scope] {
-        &self.scopes
+    /// All scopes, by row.
+    pub(crate) fn scopes(&self) -> impl ExactSizeIterator<Item = Scope> {
+        self.scopes.iter()
+    }
+
+    /// The distinct scopes without their task and line, of which there are far fewer.
+    pub(crate) fn base_scopes(&self) -> &[Scope] {
+        &self.scopes.bases
     }
 
     /// By row of a scope: the number of the peer's incarnation, or of those who name no peer; and how many numbers there are.
     pub(crate) fn lives(&self) -> (Vec<u32>, usize) {
         let mut numbers: FxHashMap<(Option<PeerId>, u64), u32> = FxHashMap::default();
-        let lives = self.scopes.iter().map(|scope| {
+        let lives = self.base_scopes().iter().map(|scope| {
             let next = numbers.len() as u32;
             *numbers.entry((scope.peer, scope.incarnation)).or_insert(next)
         });
-        (lives.collect(), numbers.len())
+        let lives: Vec<u32> = lives.collect();
+        ((0..self.scopes.len() as u32).map(|row| lives[self.scopes.base_index(row)]).collect(), numbers.len())
     }
 
     /// Counts further: what a file calls incarnation 0 of a peer is the one that `before` says.
     pub(crate) fn count_incarnations(&mut self, before: impl Fn(SourceId, PeerId) -> u64) {
-        for scope in &mut self.scopes {
+        for scope in &mut self.scopes.bases {
             if let Some(peer) = scope.peer {
                 scope.incarnation = scope.incarnation.saturating_add(before(scope.source, peer));
             }
@@ -427,7 +435,7 @@ impl Trace {
     }
 
     /// What there is of the events of each scope, by its row in [`Trace::scopes`].
-    pub(crate) fn seen(&self) -> impl Iterator<Item = (&Scope, Seen)> {
-        self.scopes.iter().zip(self.seen.iter().copied())
+    pub(crate) fn seen(&self) -> impl Iterator<Item = (Scope, Seen)> {
+        self.scopes.iter().zip(self.seen.get_or_init(|| build::seen(self)).iter().copied())
     }
 }

@@ -10,6 +10,7 @@ mod content;
 mod decode;
 mod files;
 mod follow;
+mod freed;
 mod gaps;
 mod growth;
 mod import;

@@ -16,10 +16,11 @@ use super::edges::{Collector, Edge, Edges, Locks, in_order};
 use super::naming::End;
 use super::packed::BLOCK;
 use super::present::{self, Present};
+use super::scopes::{Interner, Scopes};
 use super::{
-    Correction, Dense, Event, EventId, LineId, PeerId, PeerScope, Scope, Seen, Source, SourceId, SourceShape, Tables,
-    Task, Trace,
+    Correction, Dense, Event, EventId, PeerScope, Scope, Seen, Source, SourceId, SourceShape, Tables, Task, Trace,
 };
+use crate::parallel;
 
 /// Events are numbered with 32 bits, of which the last values have meanings of their own.
 const MAX_EVENTS: usize = u32::MAX as usize - 16;
@@ -33,12 +34,7 @@ pub(crate) struct Draft {
     /// Its columns are empty until no more events come.
     trace: Trace,
     growing: Growing,
-    /// By line: the rows of its first scopes. Most tasks have no more, which keeps them out of a large hash table.
-    first_scopes: Vec<[Option<u32>; 3]>,
-    other_scopes: FxHashMap<Scope, u32>,
-    task_lines: Vec<Option<LineId>>,
-    /// The lines of events without a task, by file, peer and incarnation.
-    peer_lines: FxHashMap<(SourceId, PeerId, u64), LineId>,
+    scopes: Interner,
     edges: Vec<Edge>,
 }
 
@@ -58,8 +54,8 @@ impl Draft {
         let trace = Trace {
             sources: Vec::new(),
             shapes: Vec::new(),
-            scopes: Vec::new(),
-            seen: Vec::new(),
+            scopes: Scopes::default(),
+            seen: OnceLock::new(),
             present: Present::default(),
             columns: Columns::default(),
             line_count: 0,
@@ -70,15 +66,7 @@ impl Draft {
             edges: Edges::default(),
             is_corrected: false,
         };
-        Draft {
-            trace,
-            growing: Growing::default(),
-            first_scopes: Vec::new(),
-            other_scopes: FxHashMap::default(),
-            task_lines: Vec::new(),
-            peer_lines: FxHashMap::default(),
-            edges: Vec::new(),
-        }
+        Draft { trace, growing: Growing::default(), scopes: Interner::default(), edges: Vec::new() }
     }
 
     /// How many events were taken in.
@@ -111,8 +99,8 @@ impl Draft {
         })
     }
 
-    /// Whose events `context` says they are, their term left open. `task` overrides the context's.
-    pub(crate) fn resolve(&mut self, source: SourceId, context: &Context, task: Option<u64>) -> Scope {
+    /// The base scope that `context` describes. It has no term.
+    pub(crate) fn base(&mut self, source: SourceId, context: &Context) -> u32 {
         let tables = &mut self.trace.tables;
         let test = id_of(context.test.as_ref()).map(|id| tables.tests.intern((), id));
         let cluster = id_of(context.cluster.as_ref()).map(|id| tables.clusters.intern((), id));
@@ -123,42 +111,21 @@ impl Draft {
         };
         let incarnation = said_incarnation.unwrap_or(0);
         let says_incarnation = said_incarnation.is_some();
-        let scope =
-            Scope { source, test, cluster, peer, incarnation, says_incarnation, task: None, term: None, line: None };
-        self.with_task(scope, task.map(Id::Number).or_else(|| id_of(context.task.as_ref())))
+        let (task, term, line) = (None, None, None);
+        self.scopes.root(Scope { source, test, cluster, peer, incarnation, says_incarnation, task, term, line })
     }
 
-    /// `scope` with another task, and the line that follows from that.
-    pub(crate) fn with_task(&mut self, scope: Scope, task: Option<Id<'_>>) -> Scope {
-        let Scope { source, peer, incarnation, .. } = scope;
-        let task = task.map(|id| self.trace.tables.tasks.intern(source, id));
-        self.task_lines.resize(self.trace.tables.tasks.len(), None);
-        let new_line = || {
-            self.first_scopes.push(Default::default());
-            LineId::from_index(self.first_scopes.len() - 1)
-        };
-        let line = match task {
-            Some(task) => Some(*self.task_lines[task.index()].get_or_insert_with(new_line)),
-            None => peer.map(|peer| *self.peer_lines.entry((source, peer, incarnation)).or_insert_with(new_line)),
-        };
-        Scope { task, line, ..scope }
+    /// The base scope that differs from `base` in its term alone.
+    #[inline]
+    pub(crate) fn with_term(&mut self, base: u32, term: Option<Term>) -> u32 {
+        self.scopes.with_term(base, term)
     }
 
-    /// The row of `scope` with `term`.
-    pub(crate) fn scope(&mut self, scope: &Scope, term: Option<Term>) -> u32 {
-        let scope = Scope { term, ..*scope };
-        let rows = &mut self.trace.scopes;
-        let slot = scope.line.and_then(|line| {
-            self.first_scopes[line.index()].iter_mut().find(|slot| slot.is_none_or(|row| rows[row as usize] == scope))
-        });
-        let new_row = || {
-            rows.push(scope);
-            rows.len() as u32 - 1
-        };
-        match slot {
-            Some(slot) => *slot.get_or_insert_with(new_row),
-            None => *self.other_scopes.entry(scope).or_insert_with(new_row),
-        }
+    /// The row of the scope with this `base`, and this `task` or else the context's.
+    #[inline]
+    pub(crate) fn scope(&mut self, base: u32, context: &Context, task: Option<u64>) -> u32 {
+        let task = task.map(Id::Number).or_else(|| id_of(context.task.as_ref()));
+        self.scopes.row(base, task, &mut self.trace.tables.tasks)
     }
 
     /// Makes room for events whose own fields take so many `bytes`, or fewer: growing would copy those that are there.
@@ -182,55 +149,53 @@ impl Draft {
     /// told now and then how many are done, and ends it (`false`) where it says no.
     pub(crate) fn connect(&mut self, goes_on: &mut dyn FnMut(usize) -> bool) -> bool {
         self.trace.columns = std::mem::take(&mut self.growing).finish();
-        self.trace.line_count = std::mem::take(&mut self.first_scopes).len();
-        (self.other_scopes, self.task_lines) = Default::default();
+        (self.trace.scopes, self.trace.line_count) = std::mem::take(&mut self.scopes).finish();
         // The tables are taken out for the walk, which reads the events that stand beside them.
         let mut tables = std::mem::take(&mut self.trace.tables);
-        let (mut signals, mut locks) = (Collector::default(), Locks::new(std::mem::take(&mut tables.locks)));
+        let mut locks = Locks::new(std::mem::take(&mut tables.locks));
+        let mut task_tables = Tables { tasks: std::mem::take(&mut tables.tasks), ..Tables::default() };
         let trace = &self.trace;
         let concerns: Vec<Concerns> = trace.shapes.iter().map(|shape| Concerns::of(&shape.resolved)).collect();
-        let one_writer: Vec<bool> = trace.sources.iter().map(|source| source.header.one_writer).collect();
-        // Scopes are too large to stay in the CPU cache.
-        let lines: Vec<Option<LineId>> = trace.scopes.iter().map(|scope| scope.line).collect();
-        let line_of = |id: EventId| lines[trace.columns.scope(id) as usize];
+        let line_of = |id: EventId| trace.event(id).line();
         let file_order = |id: EventId| {
             let source = trace.event(id).source();
-            one_writer[source.index()].then_some(source.0)
+            trace.source(source).header.one_writer.then_some(source.0)
+        };
+        let collect = |tables: &mut Tables, wanted: fn(Concerns) -> bool, goes_on: &mut dyn FnMut(usize) -> bool| {
+            let mut signals = Collector::default();
+            let take_in = |event| match End::of(event) {
+                Some(end) => {
+                    let message = tables.take_in_end(&event.head(), &end);
+                    message.into_iter().for_each(|message| signals.take_in_end(event, message));
+                }
+                None => {
+                    let body = event.body();
+                    tables.take_in(&event.head(), &body);
+                    signals.take_in(event, &body, tables);
+                }
+            };
+            let done = walk(trace, |shape| wanted(concerns[shape]), goes_on, take_in);
+            done.then(|| signals.finish(trace, line_of, file_order))
         };
         let stopped = AtomicBool::new(false);
+        let runs = |_| !stopped.load(Ordering::Relaxed);
+        // Locks, tasks and the rest have separate tables and edges, so each can have a thread.
         let done = thread::scope(|scope| {
-            // Locks are about half of the work, and nothing else names them.
             let of_locks = scope.spawn(|| {
-                let mut goes_on = |_| !stopped.load(Ordering::Relaxed);
-                walk(trace, |shape| concerns[shape].locks, &mut goes_on, |event| locks.take_in(event))
+                walk(trace, |shape| concerns[shape].locks, &mut { runs }, |event| locks.take_in(event))
                     .then(|| locks.finish(line_of, file_order))
             });
-            let done = walk(
-                trace,
-                |shape| concerns[shape].others,
-                goes_on,
-                |event| match End::of(event) {
-                    Some(end) => {
-                        let message = tables.take_in_end(event.scope(), &end);
-                        message.into_iter().for_each(|message| signals.take_in_end(event, message));
-                    }
-                    None => {
-                        let body = event.body();
-                        tables.take_in(event.scope(), &body);
-                        signals.take_in(event, &body, &tables);
-                    }
-                },
-            );
-            stopped.store(!done, Ordering::Relaxed);
-            let signals = done.then(|| signals.finish(trace, line_of, file_order));
-            let of_locks = of_locks.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-            signals.zip(of_locks)
+            let of_tasks = scope.spawn(|| collect(&mut task_tables, |shape| shape.tasks, &mut { runs }));
+            let others = collect(&mut tables, |shape| shape.others, goes_on);
+            stopped.store(others.is_none(), Ordering::Relaxed);
+            let (of_tasks, of_locks) = (parallel::join(of_tasks), parallel::join(of_locks));
+            Some((others?, of_tasks?, of_locks?))
         });
-        let Some((mut signals, (locks, grants))) = done else { return false };
-        tables.locks = locks;
-        self.trace.tables = tables;
-        signals.extend(grants);
-        self.edges = in_order(signals);
+        let Some((others, of_tasks, (locks, mut edges))) = done else { return false };
+        self.trace.tables = Tables { locks, tasks: task_tables.tasks, ..tables };
+        edges.extend(of_tasks);
+        edges.extend(others);
+        self.edges = in_order(edges);
         true
     }
 
@@ -243,45 +208,43 @@ impl Draft {
     /// Puts the events into `order`, and builds the indexes over it. Also returns how many edges the order contradicts.
     pub(crate) fn finish(self, order: Order) -> (Trace, u64) {
         let Draft { mut trace, edges, .. } = self;
-        let (edges, contradicted) = match order {
-            Order::Same => Edges::new(edges, |place| place),
-            Order::Moved(moved) if moved.is_empty() => Edges::new(edges, |place| place),
+        let place: Box<dyn Fn(EventId) -> EventId + Send> = match order {
+            Order::Same => Box::new(|place| place),
+            Order::Moved(moved) if moved.is_empty() => Box::new(|place| place),
             Order::Moved(moved) => {
                 trace.columns = std::mem::take(&mut trace.columns).rearranged(&moved);
                 let places: FxHashMap<u32, u32> = moved.into_iter().map(|(place, old)| (old, place)).collect();
-                Edges::new(edges, |old| places.get(&old.0).map_or(old, |place| EventId(*place)))
+                Box::new(move |old| places.get(&old.0).map_or(old, |place| EventId(*place)))
             }
             Order::New(order) => {
                 trace.columns = std::mem::take(&mut trace.columns).in_order(&order);
                 let mut places = vec![EventId(0); order.len()];
                 order.iter().enumerate().for_each(|(place, old)| places[*old as usize] = EventId::from_index(place));
-                drop(order);
-                Edges::new(edges, |old| places[old.index()])
+                Box::new(move |old| places[old.index()])
             }
         };
-        trace.edges = edges;
-        (trace.seen, trace.present) = seen(&trace);
-        (trace, contradicted)
+        let (present, (edges, contradicted)) = thread::scope(|scope| {
+            let edges = scope.spawn(|| Edges::new(edges, place));
+            (Present::new(&trace), parallel::join(edges))
+        });
+        (Trace { present, edges, ..trace }, contradicted)
     }
 }
 
-/// What there is of the events of each scope, and of each kind.
-fn seen(trace: &Trace) -> (Vec<Seen>, Present) {
+/// Summarizes the events of each scope.
+pub(super) fn seen(trace: &Trace) -> Vec<Seen> {
     let kinds: Vec<u128> = trace.shapes.iter().map(|shape| present::bit(shape.resolved.kind)).collect();
     let mut all = vec![Seen::default(); trace.scopes.len()];
-    let mut present = Present::new(kinds.len(), trace.len());
     for event in trace.events() {
-        let kind = kinds[event.shape_row() as usize];
-        present.note(event.id().index(), event.shape_row(), kind);
         let seen = &mut all[event.scope_row() as usize];
         if seen.events == 0 {
             seen.first = event.id();
         }
         seen.last = event.id();
         seen.events += 1;
-        seen.kinds |= kind;
+        seen.kinds |= kinds[event.shape_row() as usize];
     }
-    (all, present)
+    all
 }
 
 /// Hands all events of the `wanted` shapes to `take_in`, in their order; `false` if `goes_on` ended it, which is told now
@@ -316,6 +279,8 @@ fn walk<'t>(
 struct Concerns {
     /// They name a lock, or take or release one.
     locks: bool,
+    /// They name a task, or begin, end or poll one.
+    tasks: bool,
     /// They name other things, or follow events of other lines for another reason.
     others: bool,
 }
@@ -331,8 +296,9 @@ impl Concerns {
         }
         // Of some, the head names the thing.
         use Kind::{PeerStart, TaskBegin, TaskEnd, TaskPoll, TestBegin};
-        let by_head = matches!(shape.kind, Some(TaskBegin | TaskEnd | TaskPoll | TestBegin | PeerStart));
-        Concerns { locks, others: others || by_head }
+        others |= matches!(shape.kind, Some(TaskBegin | TaskEnd | TaskPoll | TestBegin | PeerStart));
+        let is_of_task = shape.kind.is_some_and(|kind| kind.name().starts_with("task."));
+        Concerns { locks, tasks: others && is_of_task, others: others && !is_of_task }
     }
 }
 

@@ -110,7 +110,7 @@ impl Columns {
         thread::scope(|scope| {
             let others = scope.spawn(heads_and_times);
             let (places, values) = in_order(&places, &values, order);
-            let (heads, simulated) = others.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+            let (heads, simulated) = crate::parallel::join(others);
             Columns { heads, simulated, places, values }
         })
     }

@@ -39,18 +39,18 @@ impl<'t> Event<'t> {
     }
 
     /// The row of its scope in [`Trace::scopes`].
-    #[inline]
+    #[inline(always)]
     pub(crate) fn scope_row(self) -> u32 {
         if self.scope == UNREAD { self.trace.columns.scope(self.id) } else { self.scope }
     }
 
     /// The row of its shape in `Trace::shapes`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn shape_row(self) -> u32 {
         if self.shape == UNREAD { self.trace.columns.shape(self.id) } else { self.shape }
     }
 
-    #[inline]
+    #[inline(always)]
     fn shape(self) -> &'t SourceShape {
         &self.trace.shapes[self.shape_row() as usize]
     }
@@ -81,62 +81,72 @@ impl<'t> Event<'t> {
         self.trace.columns.ts(self.id).saturating_sub(self.trace.source(self.source()).begin_ns)
     }
 
-    /// Whose it is: all of what stands at the head of an event.
-    #[inline]
+    /// Its file, test, peer, task and term. The first call builds a table of about 70 bytes per task; [`Event::head`] does not.
     pub fn scope(self) -> &'t Scope {
-        &self.trace.scopes[self.scope_row() as usize]
+        &self.trace.scopes.expanded()[self.scope_row() as usize]
+    }
+
+    /// As [`Event::scope`], by value.
+    #[inline]
+    pub fn head(self) -> Scope {
+        self.trace.scopes.get(self.scope_row())
+    }
+
+    #[inline(always)]
+    fn base(self) -> &'t Scope {
+        self.trace.scopes.base(self.scope_row())
     }
 
     /// The file that it comes from.
     #[inline]
     pub fn source(self) -> SourceId {
-        self.scope().source
+        self.base().source
     }
 
     /// The test that it belongs to.
     #[inline]
     pub fn test(self) -> Option<TestId> {
-        self.scope().test
+        self.base().test
     }
 
     /// The consensus group that it belongs to.
     #[inline]
     pub fn cluster(self) -> Option<ClusterId> {
-        self.scope().cluster
+        self.base().cluster
     }
 
     /// The peer that wrote it.
     #[inline]
     pub fn peer(self) -> Option<PeerId> {
-        self.scope().peer
+        self.base().peer
     }
 
     /// The incarnation of that peer, from 0; unknown counts as the first.
     #[inline]
     pub fn incarnation(self) -> u64 {
-        self.scope().incarnation
+        self.base().incarnation
     }
 
     /// The peer's current term at this moment, where known.
     #[inline]
     pub fn term(self) -> Option<Term> {
-        self.scope().term
+        self.base().term
     }
 
     /// The task that wrote it.
-    #[inline]
+    #[inline(always)]
     pub fn task(self) -> Option<TaskId> {
-        self.scope().task
+        self.trace.scopes.task(self.scope_row())
     }
 
     /// The sequence of events in program order that it stands in.
-    #[inline]
+    #[inline(always)]
     pub fn line(self) -> Option<LineId> {
-        self.scope().line
+        self.trace.scopes.line(self.scope_row())
     }
 
     /// Its kind, where the vocabulary knows it.
-    #[inline]
+    #[inline(always)]
     pub fn kind(self) -> Option<Kind> {
         self.shape().resolved.kind
     }

@@ -14,7 +14,7 @@ pub(crate) struct EventLists {
 /// By line: its events. Few ask for them, so that they are sorted when somebody does.
 pub(super) fn of_trace(trace: &Trace) -> EventLists {
     let mut counts = vec![0_u32; trace.line_count()];
-    for (scope, seen) in trace.scopes.iter().zip(&trace.seen) {
+    for (scope, seen) in trace.seen() {
         scope.line.into_iter().for_each(|line| counts[line.index()] += seen.events);
     }
     let events = trace.events().filter_map(|event| Some((event.line()?.index(), event.id())));

@@ -5,7 +5,7 @@
 //! needs. One that lies far off makes its column wide in this block and nowhere else, and a column in which all are the
 //! same takes no bits at all.
 //!
-//! Whoever reads many rows in their order asks for a column of a whole block ([`Packed::read`]): that takes a third of the time.
+//! Whoever reads many rows in their order asks for a column of a whole block ([`Packed::read`]): that is several times faster.
 
 /// Rows of a block.
 pub const BLOCK: usize = 64;
@@ -73,13 +73,21 @@ impl<const N: usize> Packed<N> {
     ///
     /// # Panics
     /// If there is no such row.
-    #[inline]
+    #[inline(always)]
     pub fn get(&self, index: usize, column: usize) -> u64 {
-        assert!(index < self.len, "there is no row {index} of {}", self.len);
-        let block = &self.blocks[index / BLOCK];
+        let block = self.block_of(index);
         let width = block.width(column);
-        let bit = index % BLOCK * width;
-        block.least[column].wrapping_add(distance(&self.distances[block.begin(column)..], bit, width))
+        let bit = block.begin(column) * 8 + index % BLOCK * width;
+        block.least[column].wrapping_add(distance(&self.distances, bit, width))
+    }
+
+    #[inline(always)]
+    fn block_of(&self, index: usize) -> &Block<N> {
+        #[cold]
+        fn missing(index: usize, len: usize) -> ! {
+            panic!("there is no row {index} of {len}")
+        }
+        self.blocks.get(index / BLOCK).filter(|_| index < self.len).unwrap_or_else(|| missing(index, self.len))
     }
 
     /// The row at `index`.
@@ -88,15 +96,14 @@ impl<const N: usize> Packed<N> {
     /// If there is none.
     #[inline]
     pub fn row(&self, index: usize) -> [u64; N] {
-        assert!(index < self.len, "there is no row {index} of {}", self.len);
-        let block = &self.blocks[index / BLOCK];
-        let mut begin = block.begin(0);
-        std::array::from_fn(|column| {
+        let block = self.block_of(index);
+        let (mut row, mut begin) = (block.least, block.begin(0) * 8);
+        for (column, number) in row.iter_mut().enumerate() {
             let width = block.width(column);
-            let distances = &self.distances[begin..];
-            begin += 8 * width;
-            block.least[column].wrapping_add(distance(distances, index % BLOCK * width, width))
-        })
+            *number = number.wrapping_add(distance(&self.distances, begin + index % BLOCK * width, width));
+            begin += BLOCK * width;
+        }
+        row
     }
 
     /// All rows in their order.
@@ -115,21 +122,35 @@ impl<const N: usize> Packed<N> {
         let (least, width, begin) = (block.least[column], block.width(column), block.begin(column));
         // A word more, as for the last number.
         let distances = &self.distances[begin..begin + 8 * width + 8];
-        if width <= 8 {
-            // One word holds eight numbers.
-            for (group, numbers) in into.chunks_exact_mut(8).enumerate() {
-                let mut word = distance(&distances[group * width..], 0, 64);
-                for number in numbers {
-                    *number = least.wrapping_add(word & ((1 << width) - 1));
-                    word >>= width;
-                }
-            }
-            return;
+        unpack(distances, least, width, into);
+    }
+}
+
+/// Evaluates `$body` with a constant `$width` for the common widths, so that its shifts and offsets are constants too.
+macro_rules! specialized {
+    ($width:ident => $body:expr) => {
+        specialized!($width => $body; 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24)
+    };
+    ($width:ident => $body:expr; $($common:literal)+) => {
+        match $width {
+            $($common => {
+                let $width = $common;
+                $body
+            })+
+            _ => $body,
         }
-        for (place, number) in into.iter_mut().enumerate() {
+    };
+}
+
+/// The inverse of [`pack`].
+fn unpack(distances: &[u8], least: u64, width: usize, into: &mut [u64; BLOCK]) {
+    // Eight numbers fill `width` bytes.
+    specialized!(width => for (group, numbers) in into.as_chunks_mut::<8>().0.iter_mut().enumerate() {
+        let distances = &distances[group * width..][..width + 8];
+        for (place, number) in numbers.iter_mut().enumerate() {
             *number = least.wrapping_add(distance(distances, place * width, width));
         }
-    }
+    });
 }
 
 impl<const N: usize> Packed<N> {
@@ -157,12 +178,11 @@ impl<const N: usize> Packed<N> {
 }
 
 /// The number of `width` bits that begins at `bit`.
-#[inline]
+#[inline(always)]
 fn distance(distances: &[u8], bit: usize, width: usize) -> u64 {
     let mut word = [0; 8];
     word.copy_from_slice(&distances[bit / 8..bit / 8 + 8]);
-    // All ones, of which no shift may push out as many as there are at once.
-    let mask = !(u64::MAX << (width / 2) << (width - width / 2));
+    let mask = if width < 64 { (1 << width) - 1 } else { u64::MAX };
     u64::from_le_bytes(word) >> (bit % 8) & mask
 }
 
@@ -251,23 +271,20 @@ impl<const N: usize> Packer<N> {
 
 /// Appends the distances of `numbers` from `least`, each in `width` bits.
 fn pack(numbers: &[u64; BLOCK], least: u64, width: u32, distances: &mut Vec<u8>) {
-    let (mut words, mut done) = ([[0_u8; 8]; BLOCK], 0);
-    let (mut word, mut filled) = (0_u64, 0);
-    if width == 0 {
-        return;
-    }
-    for distance in numbers.iter().map(|number| number - least) {
-        word |= distance << filled;
-        filled += width;
-        if filled >= u64::BITS {
-            words[done] = word.to_le_bytes();
-            done += 1;
-            filled -= u64::BITS;
-            // What did not fit any more.
-            word = if filled == 0 { 0 } else { distance >> (width - filled) };
+    let (width, begin) = (width as usize, distances.len());
+    // Each write is a whole word, which the next one partly overwrites.
+    distances.resize(begin + 8 * width + 8, 0);
+    specialized!(width => for (group, numbers) in numbers.as_chunks::<8>().0.iter().enumerate() {
+        let bytes = &mut distances[begin + group * width..][..width + 8];
+        let mut word = 0_u64;
+        for (place, number) in numbers.iter().enumerate() {
+            let bit = place * width;
+            word |= (number - least) << (bit % 8);
+            bytes[bit / 8..][..8].copy_from_slice(&word.to_le_bytes());
+            word = word.unbounded_shr(((bit % 8 + width) / 8 * 8) as u32);
         }
-    }
-    distances.extend_from_slice(words[..done].as_flattened());
+    });
+    distances.truncate(begin + 8 * width);
 }
 
 impl<const N: usize> Extend<[u64; N]> for Packer<N> {

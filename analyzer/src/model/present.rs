@@ -2,6 +2,7 @@
 
 use peerscope_format::vocabulary::Kind;
 
+use super::Trace;
 use super::packed::BLOCK;
 
 /// What there is of each kind.
@@ -19,15 +20,17 @@ pub(super) fn bit(kind: Option<Kind>) -> u128 {
 }
 
 impl Present {
-    pub(super) fn new(shapes: usize, events: usize) -> Present {
-        Present { counts: vec![0; shapes], blocks: vec![0; events.div_ceil(BLOCK)] }
-    }
-
-    /// Notes the event at this place, of this shape, of which `bit` is the kind's.
-    #[inline]
-    pub(super) fn note(&mut self, event: usize, shape: u32, bit: u128) {
-        self.counts[shape as usize] += 1;
-        self.blocks[event / BLOCK] |= bit;
+    pub(super) fn new(trace: &Trace) -> Present {
+        let kinds: Vec<u128> = trace.shapes.iter().map(|shape| bit(shape.resolved.kind)).collect();
+        let (mut counts, mut shapes) = (vec![0; kinds.len()], [0; BLOCK]);
+        let blocks = (0..trace.len()).step_by(BLOCK).map(|first| {
+            trace.columns.read_shapes(first / BLOCK, &mut shapes);
+            shapes.iter().take(trace.len() - first).fold(0, |present, shape| {
+                counts[*shape as usize] += 1;
+                present | kinds[*shape as usize]
+            })
+        });
+        Present { blocks: blocks.collect(), counts }
     }
 
     /// The first block from `block` on that may have events of these kinds. Before the index is built, any block may.

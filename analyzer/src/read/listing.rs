@@ -134,7 +134,8 @@ fn hold_different_peers(groups: &[Vec<PathBuf>]) -> bool {
     let mut names_outside_peer = false;
     let peers = by_size.into_iter().take(SAMPLE).filter_map(|files| {
         let (trace, _) = super::read(files).ok()?;
-        let ids: BTreeSet<_> = trace.scopes().iter().filter_map(|scope| Some(trace.peers().id(scope.peer?))).collect();
+        let ids: BTreeSet<_> =
+            trace.base_scopes().iter().filter_map(|scope| Some(trace.peers().id(scope.peer?))).collect();
         names_outside_peer |= trace.peers().ids().any(|peer| !ids.contains(&trace.peers().id(peer)));
         Some(ids.iter().map(ToString::to_string).collect::<BTreeSet<_>>()).filter(|ids| !ids.is_empty())
     });

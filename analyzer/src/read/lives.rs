@@ -107,7 +107,7 @@ pub(super) fn number(trace: &mut Trace, together: &Together) -> Vec<Problem> {
 fn lives(trace: &Trace) -> BTreeMap<PeerId, Vec<Life>> {
     let mut files: BTreeMap<PeerId, SourceId> = BTreeMap::new();
     let mut lives: BTreeMap<PeerId, Vec<Life>> = BTreeMap::new();
-    for scope in trace.scopes() {
+    for scope in trace.base_scopes() {
         if let Some(peer) = scope.peer
             && *files.entry(peer).or_insert(scope.source) != scope.source
         {

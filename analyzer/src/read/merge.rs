@@ -119,8 +119,8 @@ struct Queue {
 impl<'t> Merge<'t> {
     fn new(draft: &'t Trace, edges: &'t [Edge]) -> Self {
         // One queue a line, then one a file: for all events of one writer, else for those without a line.
-        let lines = draft.scopes().iter().filter_map(|scope| scope.line).max().map_or(0, |line| line.0 + 1);
-        let queue_of = draft.scopes().iter().map(|scope| match scope.line {
+        let lines = draft.line_count() as u32;
+        let queue_of = draft.scopes().map(|scope| match scope.line {
             Some(line) if !draft.source(scope.source).header.one_writer => line.0,
             _ => lines + scope.source.0,
         });

@@ -73,7 +73,7 @@ struct Starts {
 impl Starts {
     fn new(trace: &Trace) -> Self {
         let mut starts = Starts::default();
-        let again = trace.scopes().iter().filter(|scope| scope.incarnation > 0);
+        let again = trace.base_scopes().iter().filter(|scope| scope.incarnation > 0);
         starts.continued.extend(again.map(|scope| scope.source));
         trace.events().for_each(|event| starts.take_in(event));
         starts
@@ -101,7 +101,7 @@ impl Starts {
 /// Pairs of files that name the same peers or tests and that much time, or a restart of the machine, lies between.
 fn far_apart(trace: &Trace, starts: &Starts) -> Vec<(SourceId, SourceId, String)> {
     let mut users: BTreeMap<(bool, usize), BTreeSet<(i64, SourceId)>> = BTreeMap::new();
-    for scope in trace.scopes() {
+    for scope in trace.base_scopes() {
         let header = &trace.source(scope.source).header;
         let Some(start) = header.start.as_deref().and_then(seconds) else { continue };
         let used = [(true, scope.peer.map(Dense::index)), (false, scope.test.map(Dense::index))];

@@ -3,20 +3,17 @@
 use std::ops::Range;
 
 use peerscope_format::header::{StopReason, Stopped};
-use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::{self, Context, EventChunk, Tables};
 
 use super::align::align;
 use super::decode::{Decoder, Run};
+use super::freed::Freed;
 use super::interleave::Interleave;
 use super::merge::{merge, settle};
 use super::progress::{Progress, Stage};
 use super::{Problem, ProblemKind, Reading, Unread, gaps, lives, runs};
 use crate::model::{Correction, Draft, Order, Source, SourceId};
-
-/// Most tasks are short-lived, so a table of all writers would mostly cause cache misses.
-const CACHED_WRITERS: usize = 1024;
 
 /// Events taken in so far.
 pub(super) struct Scan {
@@ -28,29 +25,29 @@ pub(super) struct Scan {
     has_rare: bool,
     /// Whether clocks of several machines are brought into agreement.
     aligns: bool,
+    freed: Freed,
 }
 
 /// What the writers of one image are in the draft.
 struct Rows<'i> {
     source: SourceId,
     tables: &'i Tables,
-    /// A direct-mapped cache, by context and task.
-    writers: Vec<Option<Writer>>,
-    /// By context: the row of any of its scopes, so that its names are looked up only once.
-    contexts: Vec<Option<u32>>,
-}
-
-#[derive(Clone, Copy)]
-struct Writer {
-    context: Option<u32>,
-    task: Option<u64>,
-    /// The row of its latest events.
-    row: u32,
+    /// By context id plus one, or 0 for none: the base scope of its latest events.
+    bases: Vec<Option<u32>>,
+    /// The context of events that name none.
+    empty: Context,
 }
 
 impl Scan {
     pub(super) fn new() -> Self {
-        Scan { draft: Draft::new(), runs: Vec::new(), problems: Vec::new(), has_rare: false, aligns: true }
+        Scan {
+            draft: Draft::new(),
+            runs: Vec::new(),
+            problems: Vec::new(),
+            has_rare: false,
+            aligns: true,
+            freed: Freed::default(),
+        }
     }
 
     /// Leaves all clocks as they are: what is only a part of a run must not be in a time of its own.
@@ -87,8 +84,7 @@ impl Scan {
         self.problems.extend(problems.into_iter().map(|problem| of_file(source, problem)));
         let is_rare = |kind: Option<Kind>| matches!(kind, None | Some(Kind::Lost));
         self.has_rare |= tables.shapes.iter().any(|(_, shape)| is_rare(shape.kind));
-        let mut rows =
-            Rows { source, tables, writers: vec![None; CACHED_WRITERS], contexts: vec![None; tables.contexts.len()] };
+        let mut rows = Rows { source, tables, bases: vec![None; tables.contexts.len() + 1], empty: Context::default() };
         let decoder =
             Decoder { clock, tables, shapes: self.shapes(source, tables), splits: one_writer, room: self.draft.room() };
         let (first, mut ended, mut broken) = (self.draft.len() as u32, false, Vec::new());
@@ -103,7 +99,7 @@ impl Scan {
             begins.last_mut().into_iter().for_each(|(_, next)| *next = Some(clock.ns(chunk.base_ticks)));
             begins.push((*number, None));
         }
-        let mut interleave = Interleave::default();
+        let (mut interleave, freed) = (Interleave::default(), &mut self.freed);
         decoder.each(numbered.into_iter().map(|(_, chunk)| chunk).collect(), |index, decoded| {
             if progress.is_stopped() {
                 return false;
@@ -115,6 +111,7 @@ impl Scan {
             interleave.take_before(until, |part, events, scope| self.draft.append(source, part, events, scope));
             ended |= decoded.ended;
             progress.advance(decoded.bytes as u64);
+            freed.add(decoded.bytes);
             broken.extend(decoded.broken);
             true
         });
@@ -191,26 +188,11 @@ fn of_file(source: SourceId, problem: wire::Problem) -> Problem {
 impl Rows<'_> {
     /// The row of the events of `run`.
     fn row(&mut self, draft: &mut Draft, run: &Run) -> u32 {
-        let Run { context, task, term, .. } = *run;
-        let slot = task.unwrap_or(0).wrapping_add(u64::from(context.unwrap_or(0)) * 97) as usize % CACHED_WRITERS;
-        let scopes = draft.trace().scopes();
-        // Tasks take turns with every event or two, while terms hardly change.
-        let scope = match self.writers[slot].filter(|writer| (writer.context, writer.task) == (context, task)) {
-            Some(Writer { row, .. }) if scopes[row as usize].term == term => return row,
-            Some(Writer { row, .. }) => scopes[row as usize],
-            None => match context.and_then(|id| self.contexts[id as usize]).zip(task) {
-                Some((row, task)) => draft.with_task(scopes[row as usize], Some(Id::Number(task))),
-                None => {
-                    let context = context.and_then(|id| self.tables.contexts.get(id.into()));
-                    draft.resolve(self.source, context.unwrap_or(&Context::default()), task)
-                }
-            },
-        };
-        let row = draft.scope(&scope, term);
-        self.writers[slot] = Some(Writer { context, task, row });
-        if let Some(id) = context {
-            self.contexts[id as usize] = Some(row);
-        }
-        row
+        let context = run.context.and_then(|id| self.tables.contexts.get(id.into())).unwrap_or(&self.empty);
+        let latest = &mut self.bases[run.context.map_or(0, |id| id as usize + 1)];
+        let base = latest.unwrap_or_else(|| draft.base(self.source, context));
+        let base = draft.with_term(base, run.term);
+        *latest = Some(base);
+        draft.scope(base, context, run.task)
     }
 }

@@ -74,7 +74,7 @@ pub(super) struct Head<'t> {
 
 impl<'t> From<Event<'t>> for Head<'t> {
     fn from(event: Event<'t>) -> Self {
-        Head { event, scope: *event.scope() }
+        Head { event, scope: event.head() }
     }
 }
 

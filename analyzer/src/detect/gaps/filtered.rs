@@ -51,7 +51,7 @@ fn gap(trace: &Trace, kinds: &[Kind], peers: &[PeerId], filter: &str) -> Option<
 
 /// The peers that write in a file, in the order of the trace's table.
 fn peers_in(trace: &Trace, source: SourceId) -> Vec<PeerId> {
-    let of_source = trace.scopes().iter().filter(|scope| scope.source == source);
+    let of_source = trace.base_scopes().iter().filter(|scope| scope.source == source);
     let mut peers: Vec<PeerId> = of_source.filter_map(|scope| scope.peer).collect();
     peers.sort_unstable();
     peers.dedup();

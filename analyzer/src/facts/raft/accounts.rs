@@ -49,7 +49,7 @@ impl Accounts {
         let mut since = vec![Since::default(); trace.peers().len()];
         // How many peers have yet to say their first term. Most do so at once.
         let speaking: FxHashSet<PeerId> =
-            trace.scopes().iter().filter(|scope| scope.term.is_some()).filter_map(|scope| scope.peer).collect();
+            trace.base_scopes().iter().filter(|scope| scope.term.is_some()).filter_map(|scope| scope.peer).collect();
         let mut open = speaking.len();
         for event in trace.events() {
             if open == 0 {
@@ -119,7 +119,7 @@ impl Since {
 /// By peer: the file that has all its events, if one has.
 fn files(trace: &Trace) -> Vec<Option<SourceId>> {
     let mut files: Vec<Result<Option<SourceId>, ()>> = vec![Ok(None); trace.peers().len()];
-    for scope in trace.scopes() {
+    for scope in trace.base_scopes() {
         if let Some(file) = scope.peer.map(|peer| &mut files[peer.index()]) {
             *file = match *file {
                 Ok(None) => Ok(Some(scope.source)),

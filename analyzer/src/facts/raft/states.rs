@@ -59,7 +59,7 @@ impl<'t> PeerState<'t> {
 
     /// Whether `event` is from an earlier incarnation, which may still be running after it was killed.
     pub(crate) fn supersedes(&self, event: Event<'_>) -> bool {
-        event.scope().says_incarnation && event.incarnation() < self.incarnation
+        event.head().says_incarnation && event.incarnation() < self.incarnation
     }
 
     /// Applies an event of this peer, or a fault that affects it.

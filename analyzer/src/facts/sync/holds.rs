@@ -125,6 +125,8 @@ pub struct Holds<'t> {
     namesakes: FxHashSet<LockId>,
     /// Locks of a name of which one was released by another task than took it.
     passed_on: FxHashSet<LockId>,
+    /// Locks that were ever acquired in shared mode.
+    shared: FxHashSet<LockId>,
     /// Of read-write locks that say it.
     policies: FxHashMap<LockId, Policy>,
 }
@@ -157,8 +159,9 @@ impl<'t> Holds<'t> {
         let owners = owners(trace, &takers, &spans, &by_lock);
         let namesakes = namesakes(trace, &owners);
         let passed_on = of_the_same_name(trace, |lock| walk.locks[lock.index()].passed_on);
+        let shared = trace.locks().ids().filter(|lock| walk.locks[lock.index()].was_shared).collect();
         let (changes, policies) = (walk.changes, policies(trace));
-        Holds { trace, spans, by_lock, by_line, hands, lines, changes, owners, namesakes, passed_on, policies }
+        Holds { trace, spans, by_lock, by_line, hands, lines, changes, owners, namesakes, passed_on, shared, policies }
     }
 
     /// All holds in the order of their acquires.
@@ -242,6 +245,11 @@ impl<'t> Holds<'t> {
     /// his own may yet be helped.
     pub fn released_by_others(&self, lock: LockId) -> bool {
         self.passed_on.contains(&lock)
+    }
+
+    /// The locks that were ever acquired in shared mode.
+    pub(crate) fn shared(&self) -> &FxHashSet<LockId> {
+        &self.shared
     }
 
     /// Whom the lock lets in first, if it says so.

@@ -30,6 +30,7 @@
 //! A wait in whose course events are missing ([`Wait::lost`]) is not known to go on. An RPC that was sent twice under one
 //! id is none that a wait could be for.
 
+mod open;
 mod side_by_side;
 mod spans;
 
@@ -38,6 +39,7 @@ use peerscope_format::value::{Id, Value};
 use peerscope_format::vocabulary::{Body, Kind, RpcSend, Waiting};
 use rustc_hash::FxHashMap;
 
+use self::open::Opens;
 use self::spans::Spans;
 use crate::facts::Rpcs;
 use crate::facts::store::list::{List, Store, partition_point};
@@ -138,19 +140,12 @@ impl Store for Waits<'_> {
 impl<'t> Waits<'t> {
     /// Finds all waits of `trace`, of which `losses` are missing.
     pub(crate) fn new(trace: &'t Trace, losses: &Losses, rpcs: &Rpcs<'_>) -> Self {
-        let mut walk = Walk {
-            trace,
-            rpcs,
-            found: Vec::new(),
-            tasks: vec![Open::default(); trace.tasks().len()],
-            not_waited_for: Vec::new(),
-        };
+        let mut walk =
+            Walk { trace, rpcs, found: Vec::new(), tasks: Opens::new(trace.tasks().len()), not_waited_for: Vec::new() };
         for event in trace.events() {
             if let Some(task) = event.task() {
                 walk.event(event, task);
-                if event.kind() == Some(Kind::TaskEnd) {
-                    walk.tasks[task.index()].waits.shrink_to_fit();
-                }
+                walk.tasks.release(task);
             }
         }
         walk.forget_calls_behind_waits();
@@ -200,21 +195,6 @@ impl<'t> Waits<'t> {
     }
 }
 
-/// What one task has begun and not ended.
-#[derive(Clone, Default)]
-struct Open<'t> {
-    /// Places of its waits, first to last; they are neighbours but for other tasks' waits between them.
-    waits: Vec<u32>,
-    /// The select that they are cases of.
-    select: Option<Id<'t>>,
-    /// The lock whose release `cond.wait` implies.
-    implied_release: Option<Id<'t>>,
-    /// The RPC that may turn out not to be waited for.
-    maybe_rpc: Option<Id<'t>>,
-    /// It was polled: its waits are side by side.
-    is_async: bool,
-}
-
 /// What an event begins.
 struct Begin<'t> {
     on: WaitOn,
@@ -226,7 +206,7 @@ struct Walk<'t, 'r> {
     rpcs: &'r Rpcs<'r>,
     /// `None` where a wait turned out to be none.
     found: Vec<Option<Wait>>,
-    tasks: Vec<Open<'t>>,
+    tasks: Opens<'t>,
     /// Sends of RPCs after which the task did something else.
     not_waited_for: Vec<EventId>,
 }
@@ -242,11 +222,11 @@ impl<'t> Walk<'t, '_> {
                 self.polled(event, task)
             };
         }
-        if self.tasks[task.index()].is_async {
+        if self.tasks[task].is_async {
             return self.deed_among_others(event, kind, task);
         }
         let Some(kind) = kind else { return self.end(event, task, None) };
-        let open = &mut self.tasks[task.index()];
+        let open = &self.tasks[task];
         // Only these need be decoded.
         let begins = kind.waiting() == Waiting::Begins;
         if open.waits.is_empty() && !begins {
@@ -259,19 +239,19 @@ impl<'t> Walk<'t, '_> {
         let implied = kind == Kind::LockRelease && open.implied_release.is_some();
         let body = if begins || ends_rpc || implied { event.body() } else { Body::Unknown };
         if let Body::LockRelease(body) = body
-            && open.implied_release.take().is_some_and(|lock| body.lock == Some(lock))
+            && self.tasks[task].implied_release.take().is_some_and(|lock| body.lock == Some(lock))
         {
             return;
         }
         let begin = self.begin(event, &body);
-        let open = &self.tasks[task.index()];
+        let open = &self.tasks[task];
         let same_select = begin.as_ref().is_some_and(|begin| begin.select.is_some() && begin.select == open.select);
         if !same_select {
             let returned = if let Body::RpcReturn(body) = body { body.rpc } else { None };
             self.end(event, task, returned);
         }
         if let Some(begin) = begin {
-            let open = &mut self.tasks[task.index()];
+            let open = &mut self.tasks[task];
             open.waits.push(self.found.len() as u32);
             open.select = begin.select;
             open.implied_release = if let Body::CondWait(body) = body { body.lock } else { None };
@@ -284,7 +264,7 @@ impl<'t> Walk<'t, '_> {
     /// request ends, and it may begin something else.
     fn within_call(&mut self, event: Event<'t>, begins: bool, task: TaskId) {
         let begin = begins.then(|| self.begin(event, &event.body())).flatten();
-        let open = &mut self.tasks[task.index()];
+        let open = &mut self.tasks[task];
         let select = begin.as_ref().and_then(|begin| begin.select);
         if select.is_none() || select != open.select {
             for place in open.waits.drain(1..) {
@@ -300,7 +280,7 @@ impl<'t> Walk<'t, '_> {
 
     /// Ends what `task` had begun; an RPC, which stands first, was waited for only if it is the one that `returned`.
     fn end(&mut self, event: Event<'t>, task: TaskId, returned: Option<Id<'t>>) {
-        let open = &mut self.tasks[task.index()];
+        let open = &mut self.tasks[task];
         let was_none = open.maybe_rpc.is_some() && open.maybe_rpc != returned;
         for (number, place) in open.waits.drain(..).enumerate() {
             match &mut self.found[place as usize] {
@@ -315,8 +295,8 @@ impl<'t> Walk<'t, '_> {
 
     /// Events of `task` are missing: the one that ended its wait may be among them.
     fn lose(&mut self, task: TaskId) {
-        let open = std::mem::take(&mut self.tasks[task.index()]);
-        self.tasks[task.index()].is_async = open.is_async;
+        let open = std::mem::take(&mut self.tasks[task]);
+        self.tasks[task].is_async = open.is_async;
         for place in &open.waits {
             // Nor is it known whether there was a wait.
             self.found[*place as usize].take_if(|wait| matches!(wait.on, WaitOn::Rpc(_)));

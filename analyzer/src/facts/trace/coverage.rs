@@ -103,7 +103,7 @@ impl Coverage {
                 coverage.start(event);
             }
         }
-        trace.seen().for_each(|(scope, seen)| coverage.take_in(scope, seen));
+        trace.seen().for_each(|(scope, seen)| coverage.take_in(&scope, seen));
         coverage
     }
 

@@ -40,7 +40,7 @@ impl Losses {
             };
             list.push(event.id());
         }
-        for scope in trace.scopes().iter().filter(|scope| losses.all.contains_key(&scope.source)) {
+        for scope in trace.base_scopes().iter().filter(|scope| losses.all.contains_key(&scope.source)) {
             losses.writers.entry(scope.source).or_default().extend(scope.peer);
         }
         let sources = trace.sources().iter().enumerate().filter(|(_, source)| source.lost_events > 0);

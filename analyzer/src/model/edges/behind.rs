@@ -66,7 +66,7 @@ impl Wakes {
             return Vec::new();
         }
         let lines: FxHashMap<TaskId, LineId> =
-            trace.scopes().iter().filter_map(|scope| Some((scope.task?, scope.line?))).collect();
+            trace.scopes().filter_map(|scope| Some((scope.task?, scope.line?))).collect();
         let behind = |(by, at, taker): (TaskId, EventId, EventId)| Some(Behind { at, line: *lines.get(&by)?, taker });
         self.polls.into_iter().filter_map(behind).collect()
     }

@@ -75,7 +75,7 @@ fn indexes(material: &Material<'_, '_>, peer: PeerId) -> [Line; 2] {
     let mut incarnation = 0;
     for event in material.role_events(peer).iter().map(|event| material.trace.event(*event)) {
         // What an older incarnation still writes is not where the peer is.
-        if event.scope().says_incarnation && event.incarnation() < incarnation {
+        if event.head().says_incarnation && event.incarnation() < incarnation {
             continue;
         }
         let is_reborn = event.incarnation() > incarnation;

@@ -92,7 +92,7 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
     fn event(&mut self, event: Event<'_>) {
         self.until(event.id());
         // An event that does not say which incarnation wrote it may be of any.
-        if event.scope().says_incarnation && event.incarnation() < self.incarnation {
+        if event.head().says_incarnation && event.incarnation() < self.incarnation {
             return;
         }
         let (kind, reborn) = (event.kind(), event.incarnation() > self.incarnation);
@@ -103,7 +103,7 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
         }
         // A killed incarnation may still be running, but it has no role in the cluster.
         let is_down = self.blocks.last().is_some_and(|block| block.look == Look::Down);
-        if is_down && !begins_life && kind == Some(Kind::Role) && event.scope().says_incarnation {
+        if is_down && !begins_life && kind == Some(Kind::Role) && event.head().says_incarnation {
             return;
         }
         let before = self.term;

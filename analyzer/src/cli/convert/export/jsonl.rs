@@ -30,7 +30,7 @@ fn write(from: &[PathBuf], out: &mut dyn Write) -> Result<(), Failure> {
     let mut contexts: FxHashMap<Scope, Context> = FxHashMap::default();
     let mut last = 0;
     for event in trace.events() {
-        let context = contexts.entry(*event.scope()).or_insert_with(|| context(&trace, event.scope()));
+        let context = contexts.entry(event.head()).or_insert_with_key(|scope| context(&trace, scope));
         last = event.ts().max(last);
         lines.event(event.ts(), event.sim(), context, event.term(), &event.record())?;
     }

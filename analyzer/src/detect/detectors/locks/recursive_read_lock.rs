@@ -61,7 +61,8 @@ struct Nested {
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let mut nested: BTreeMap<LockId, Nested> = BTreeMap::new();
-    for event in trace.events_saying(&[Kind::LockAcquire], "mode") {
+    let kinds: &[Kind] = if facts.holds().shared().is_empty() { &[] } else { &[Kind::LockAcquire] };
+    for event in trace.events_saying(kinds, "mode") {
         let body = event.typed::<LockAcquire<'_>>().filter(|body| body.mode == Some("shared") && granted(body.outcome));
         let lock = body.and_then(|body| trace.lock_of(event, body.lock?));
         let Some((lock, task)) = lock.zip(event.task()) else { continue };

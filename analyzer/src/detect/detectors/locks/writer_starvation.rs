@@ -73,18 +73,16 @@ impl Readers {
 }
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
-    let trace = facts.trace();
     let least = usize::try_from(thresholds.value(&READERS)).unwrap_or(usize::MAX).max(1);
     let mut readers: FxHashMap<LockId, Readers> = FxHashMap::default();
-    let is_read = trace.events_saying(&[Kind::LockAcquire], "mode").next().is_some();
-    let waits = is_read.then(|| facts.waits().all());
-    // Where events are missing in the course of a wait, nobody knows how long it went on.
-    let waits = waits.iter().flat_map(|waits| waits.iter()).filter(|wait| wait.lost.is_none());
+    let shared = facts.holds().shared();
+    let waits = (!shared.is_empty()).then(|| facts.waits().on_locks());
+    let waits = waits.into_iter().flatten().filter(|wait| wait.lost.is_none());
     let findings = waits.filter_map(|wait| {
         let WaitOn::Lock(lock) = wait.on else { return None };
         // With these policies, readers pass a writer only while it is descheduled.
         let is_protected = matches!(facts.holds().policy(lock), Some(Policy::WriterFirst | Policy::Fair));
-        if is_protected || wanted(facts, &wait) != Some(Mode::Exclusive) {
+        if is_protected || !shared.contains(&lock) || wanted(facts, &wait) != Some(Mode::Exclusive) {
             return None;
         }
         let readers = readers.entry(lock).or_insert_with(|| Readers::of(facts, lock));

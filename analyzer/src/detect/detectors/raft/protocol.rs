@@ -129,7 +129,7 @@ fn had_reason(facts: &Facts<'_>, kind: Kind) -> Vec<PeerId> {
 pub(crate) fn living_in(facts: &Facts<'_>, files: &FxHashSet<SourceId>) -> Vec<bool> {
     let trace = facts.trace();
     let mut lives = vec![false; trace.peers().len()];
-    for scope in trace.scopes().iter().filter(|scope| files.contains(&scope.source)) {
+    for scope in trace.base_scopes().iter().filter(|scope| files.contains(&scope.source)) {
         scope.peer.into_iter().for_each(|peer| lives[peer.index()] = true);
     }
     lives

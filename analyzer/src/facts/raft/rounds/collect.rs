@@ -174,7 +174,7 @@ impl Collector<'_> {
 
     fn add(&mut self, Exchange { to, sent, received, response }: Exchange) {
         let trace = self.trace;
-        let scope = trace.event(sent).scope();
+        let scope = trace.event(sent).head();
         let mut arguments = Arguments::default().with(trace.event(sent));
         if let Some(received) = received.filter(|_| arguments.count.or(arguments.last).is_none()) {
             arguments = arguments.with(trace.event(received));

@@ -21,7 +21,6 @@ impl Hands {
         }
         let nobody = trace.line_count();
         let number = |line: Option<LineId>| line.map_or(nobody, Dense::index);
-        let lines: Vec<usize> = trace.scopes().iter().map(|scope| number(scope.line)).collect();
         // By line: when the last of the holds ends that it has begun by now.
         let mut until = vec![0_u32; nobody + 1];
         let mut holds = (0..spans.len()).map(|place| (spans.acquire(place), place)).peekable();
@@ -30,7 +29,7 @@ impl Hands {
                 let until = &mut until[number(line_of(place))];
                 *until = (*until).max(spans.end(place).map_or(u32::MAX, |end| end.0));
             }
-            let line = lines[event.scope_row() as usize];
+            let line = number(event.line());
             let is_full = line != nobody && until[line] > event.id().0;
             full[event.id().index() / WORD] |= u64::from(is_full) << (event.id().index() % WORD);
         }

@@ -105,7 +105,7 @@ impl Spans {
     pub(super) fn hold(&self, trace: &Trace, place: usize) -> Hold {
         let [acquire, wait, end, lock] = self.rows.row(place);
         let acquire = EventId(acquire as u32);
-        let taker = trace.event(acquire).scope();
+        let taker = trace.event(acquire).head();
         Hold {
             lock: LockId::from_index((lock >> MODE_BITS) as usize),
             task: taker.task,

@@ -55,6 +55,8 @@ impl Life {
 /// A lock at one moment of the walk.
 #[derive(Default)]
 pub(super) struct LockNow {
+    /// Its latest hold, which enters `own` and `by_seq` only if the lock's next event is not its release.
+    unindexed: Option<u32>,
     /// Places of its open holds, the oldest first; of some that have ended, too.
     open: VecDeque<u32>,
     /// Those of them that exclude readers or writers.
@@ -66,6 +68,7 @@ pub(super) struct LockNow {
     pub(super) takers: Takers,
     /// Whether a task has released what another took.
     pub(super) passed_on: bool,
+    pub(super) was_shared: bool,
 }
 
 impl<'t> Walk<'t> {
@@ -124,6 +127,7 @@ impl<'t> Walk<'t> {
         let mode = Mode::of(body.mode);
         self.end_those_before(event, lock, body.seq, mode, None);
         let now = &mut self.locks[lock.index()];
+        now.was_shared |= mode == Mode::Shared;
         if let Some(peer) = event.peer() {
             now.takers.add(peer);
         }
@@ -143,8 +147,8 @@ impl<'t> Walk<'t> {
         if mode == Mode::Exclusive {
             now.latest = now.latest.max(body.seq);
         }
-        self.own.push((lock, event.line()), place);
-        self.by_seq.extend(body.seq.map(|seq| ((lock, seq), place)));
+        self.index(lock);
+        self.locks[lock.index()].unindexed = Some(place);
         self.oldest_open(lock, |_| true);
         if !is_over {
             let now = &mut self.locks[lock.index()];
@@ -154,6 +158,13 @@ impl<'t> Walk<'t> {
                 now.excluding.push(place);
             }
         }
+    }
+
+    fn index(&mut self, lock: LockId) {
+        let Some(place) = self.locks[lock.index()].unindexed.take() else { return };
+        let life = self.lives[place as usize];
+        self.own.push((lock, life.line.get()), place);
+        self.by_seq.extend(life.seq().map(|seq| ((lock, seq), place)));
     }
 
     /// A grant proves that the holds before it that it excludes are over, whether or not their release was written.
@@ -189,7 +200,10 @@ impl<'t> Walk<'t> {
     fn release(&mut self, event: Event<'_>) {
         let Some(body) = event.typed::<LockRelease<'_>>() else { return };
         let Some(lock) = body.lock.and_then(|id| self.trace.lock_of(event, id)) else { return };
-        let named = body.seq.and_then(|seq| self.by_seq.remove(&(lock, seq)));
+        let is_named = |place: &mut u32| body.seq.is_some() && self.lives[*place as usize].seq() == body.seq;
+        let unindexed = self.locks[lock.index()].unindexed.take_if(is_named);
+        self.index(lock);
+        let named = unindexed.or(body.seq.and_then(|seq| self.by_seq.remove(&(lock, seq))));
         let named = named.filter(|place| !self.lives[*place as usize].released);
         let place = match (named, body.seq) {
             (Some(place), _) => Some(place),
@@ -217,8 +231,10 @@ impl<'t> Walk<'t> {
         if !hold.is_over() || taken_again {
             hold.end_at(event.id());
         }
-        // Drops the released hold from its stack.
-        self.own_youngest(lock, self.line(place));
+        if unindexed.is_none() {
+            // Drops the released hold from its stack.
+            self.own_youngest(lock, self.line(place));
+        }
     }
 
     /// Changes the mode of the line's own youngest hold of the lock; the hold goes on. A failed upgrade changes nothing.
@@ -232,6 +248,7 @@ impl<'t> Walk<'t> {
             self.waiting.remove(&line);
         }
         let Some(lock) = id.and_then(|id| self.trace.lock_of(event, id)).filter(|_| granted(outcome)) else { return };
+        self.index(lock);
         let Some(place) = self.own_youngest(lock, event.line()) else { return };
         if mode == Mode::Exclusive {
             self.end_those_before(event, lock, seq, mode, Some(place));

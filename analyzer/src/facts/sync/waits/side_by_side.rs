@@ -12,18 +12,18 @@ use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind, Waiting};
 
 use super::{Wait, WaitOn, Walk, is_talk};
-use crate::model::{Dense, Event, TaskId};
+use crate::model::{Event, TaskId};
 
 impl<'t> Walk<'t, '_> {
     /// A poll of `task` begins.
     pub(super) fn polled(&mut self, event: Event<'t>, task: TaskId) {
-        self.tasks[task.index()].is_async = true;
+        self.tasks[task].is_async = true;
         self.end_where(event, task, |on| matches!(on, WaitOn::Join(_)));
     }
 
     /// An async `task` does something.
     pub(super) fn deed_among_others(&mut self, event: Event<'t>, kind: Option<Kind>, task: TaskId) {
-        let open = &self.tasks[task.index()];
+        let open = &self.tasks[task];
         let begins = kind.is_some_and(|kind| kind.waiting() == Waiting::Begins);
         if open.waits.is_empty() && !begins {
             return;
@@ -40,7 +40,7 @@ impl<'t> Walk<'t, '_> {
             self.end_first(event, task, ended);
         }
         if let Some(begin) = self.begin(event, &body) {
-            let open = &mut self.tasks[task.index()];
+            let open = &mut self.tasks[task];
             open.waits.push(self.found.len() as u32);
             if let Body::RpcSend(body) = body {
                 open.maybe_rpc = body.rpc;
@@ -60,7 +60,7 @@ impl<'t> Walk<'t, '_> {
 
     /// The open call was waited for if it is the one that `returned`.
     fn settle_call(&mut self, event: Event<'t>, task: TaskId, returned: Option<Id<'t>>) {
-        let open = &mut self.tasks[task.index()];
+        let open = &mut self.tasks[task];
         let was_waited_for = open.maybe_rpc.take() == returned;
         let (found, not_waited_for) = (&mut self.found, &mut self.not_waited_for);
         open.waits.retain(|place| {
@@ -77,7 +77,7 @@ impl<'t> Walk<'t, '_> {
 
     fn end_where(&mut self, event: Event<'t>, task: TaskId, ends: impl Fn(WaitOn) -> bool) {
         let found = &mut self.found;
-        self.tasks[task.index()].waits.retain(|place| match &mut found[*place as usize] {
+        self.tasks[task].waits.retain(|place| match &mut found[*place as usize] {
             Some(wait) if ends(wait.on) => {
                 wait.end = Some(event.id());
                 false
@@ -90,7 +90,7 @@ impl<'t> Walk<'t, '_> {
     fn end_first(&mut self, event: Event<'t>, task: TaskId, ended: WaitOn) {
         let is_sleep = |on| matches!(on, WaitOn::Sleep { .. });
         let found = &mut self.found;
-        let waits = &mut self.tasks[task.index()].waits;
+        let waits = &mut self.tasks[task].waits;
         let alike = |wait: &Wait| wait.on == ended || is_sleep(ended) && is_sleep(wait.on);
         let place = waits.iter().position(|place| found[*place as usize].as_ref().is_some_and(alike));
         if let Some(place) = place

@@ -41,7 +41,7 @@ State). Test that the restored state equals the last persisted state.",
         }
         let starts = facts.trace().events_of(&[Kind::PeerStart]);
         let mut starts = starts.filter_map(|start| start.typed::<PeerStart<'_>>());
-        let restarted = facts.trace().scopes().iter().any(|scope| scope.incarnation > 0)
+        let restarted = facts.trace().base_scopes().iter().any(|scope| scope.incarnation > 0)
             || starts.any(|start| start.how == Some("restarted"));
         (!restarted).then_some("no peer restarts")
     },

@@ -1,0 +1,28 @@
+//! Returns the memory of decoded chunks to the system.
+//!
+//! glibc keeps freed blocks of a chunk's size, and maps new memory for the large tables that replace them. The whole file would
+//! then count towards the peak.
+
+/// How many bytes of chunks are freed between two calls to the allocator.
+const STEP: usize = 4 << 20;
+
+/// The bytes that were freed since memory was last returned.
+#[derive(Default)]
+pub(super) struct Freed(usize);
+
+impl Freed {
+    pub(super) fn add(&mut self, bytes: usize) {
+        self.0 += bytes;
+        if self.0 >= STEP {
+            self.0 = 0;
+            #[cfg(all(target_os = "linux", target_env = "gnu"))]
+            malloc_trim(0);
+        }
+    }
+}
+
+// SAFETY: this is glibc's signature, and the function accepts any argument.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+unsafe extern "C" {
+    safe fn malloc_trim(pad: usize) -> std::ffi::c_int;
+}
