@@ -62,11 +62,11 @@ def needed_tables(cursor: DuckDBPyConnection, tables: Mapping[str, Table], text:
     needed = {name: table for name, table in tables.items() if name in read}
     if any(_reads_unnamed_columns(node, row_names) for node in nodes):
         return needed
-    # `event` keeps a table from having no column at all, as in `count(*)`.
-    names = {"event"} | {
-        name.lower() for node in nodes for key in ("column_names", "using_columns") for name in node.get(key, ())
+    names = {name.lower() for node in nodes for key in ("column_names", "using_columns") for name in node.get(key, ())}
+    # A table needs at least one column, even for `count(*)`.
+    return {
+        name: table.select(*[it for it in table.columns if it in names] or ["event"]) for name, table in needed.items()
     }
-    return {name: table.select(*(it for it in table.columns if it in names)) for name, table in needed.items()}
 
 
 def _reads_unnamed_columns(node: dict[str, Any], row_names: set[str]) -> bool:
