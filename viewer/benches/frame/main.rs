@@ -94,6 +94,7 @@ struct Cost {
 }
 
 fn main() {
+    memory::reuse_between_frames();
     if let Some(path) = std::env::args_os().skip(1).map(PathBuf::from).find(|path| path.is_file()) {
         open(&path, None);
         return;

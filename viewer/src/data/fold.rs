@@ -61,7 +61,7 @@ impl Piece {
 }
 
 /// What is too small to be drawn alone.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Grain {
     /// Shorter blocks are folded, in ns; `i64::MAX` folds all.
     pub smallest: i64,

@@ -17,6 +17,7 @@ mod tests;
 mod things;
 mod time;
 
+use peerscope_analyzer::read::ProblemKind;
 pub use peerscope_analyzer::words::event_text;
 pub(crate) use peerscope_analyzer::words::{fault, names};
 
@@ -31,3 +32,8 @@ pub use self::prose::{plain, prose};
 pub use self::related::{related, tie_story};
 pub use self::stories::{block_story, event_stories};
 pub use self::time::{duration, moment, on_clock};
+
+/// The label of a problem. A trace without an end is called truncated, as in reports.
+pub(crate) fn problem(kind: ProblemKind) -> &'static str {
+    if kind == ProblemKind::CutOff { ProblemKind::Truncated.name() } else { kind.name() }
+}

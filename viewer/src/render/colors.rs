@@ -84,6 +84,9 @@ const TERMS: [(Color32, Color32); 8] = [
 const NO_TERM: (Color32, Color32) = (rgb(0x9AA3B2), rgb(0x5A6474));
 
 impl Palette {
+    /// The color of text that gets its color when it is painted.
+    pub(crate) const UNSET: Color32 = Color32::PLACEHOLDER;
+
     /// The dark palette, or the light one.
     pub const fn new(dark: bool) -> Palette {
         Palette { dark }

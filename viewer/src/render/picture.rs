@@ -36,6 +36,7 @@ use crate::data::fold::Piece;
 use crate::data::lane::Look;
 use crate::data::scene::{Fate, Scene, Tie};
 use crate::render::layout::{Layout, RowOf, middle};
+use crate::time::axis::Times;
 pub use crate::time::timescale::Tick;
 use crate::time::timescale::{Span, TimeScale};
 
@@ -310,10 +311,10 @@ impl Picture {
         emphasis: Emphasis<'_>,
         kept: &mut Kept,
     ) -> Picture {
-        let mut view =
-            View { trace, scene, layout, viewport, peers: Vec::new(), hides_heartbeats: emphasis.hides_heartbeats };
+        kept.renew(scene, trace);
+        let (times, hides_heartbeats) = (scene.times(trace).with_table(&kept.times), emphasis.hides_heartbeats);
+        let mut view = View { trace, scene, times, layout, viewport, peers: Vec::new(), hides_heartbeats };
         view.peers = arrows::peers(&view);
-        kept.renew(scene);
         let rows: Vec<Row> = view.rows().collect();
         let (left, right) = viewport.scale.edges();
         let end = viewport.scale.x(scene.span.end);
@@ -366,6 +367,7 @@ impl Picture {
 struct View<'a> {
     trace: &'a Trace,
     scene: &'a Scene,
+    times: Times<'a>,
     layout: &'a Layout,
     viewport: Viewport,
     /// By peer: where it is.

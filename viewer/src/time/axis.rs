@@ -123,22 +123,32 @@ pub struct Times<'t> {
     trace: &'t Trace,
     end: i64,
     places: Option<&'t Places>,
+    /// By event: [`Times::at`]. Usually empty.
+    table: &'t [i64],
 }
 
 impl<'t> Times<'t> {
     /// The times of `trace`; `end` is when it ends, in ns: the latest time of any event.
     pub fn new(trace: &'t Trace, end: i64) -> Self {
-        Times { trace, end, places: None }
+        Times { trace, end, places: None, table: &[] }
     }
 
     /// The same on an axis that does not show real time; `end` is a place on that, too.
     pub fn on(self, places: Option<&'t Places>, end: i64) -> Self {
-        Times { places, end, ..self }
+        Times { places, end, table: &[], ..self }
+    }
+
+    /// The same, read from a `table` of [`Times::all`], which is faster.
+    pub(crate) fn with_table(self, table: &'t [i64]) -> Self {
+        Times { table, ..self }
     }
 
     /// When `event` was, in ns.
     #[inline]
     pub fn at(&self, event: EventId) -> i64 {
+        if let Some(at) = self.table.get(event.0 as usize) {
+            return *at;
+        }
         let real = || ns(self.trace.event(event).ts());
         self.places.map_or_else(real, |places| places.of(event, real))
     }

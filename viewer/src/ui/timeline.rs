@@ -94,8 +94,9 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     let timeline = Timeline { state, loaded, palette: Palette::of(ui.visuals()), parts, scale };
     let id = ui.scope_id().with("kept");
     let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Arc<Mutex<Kept>>>(id)));
-    let picture = timeline.picture(&mut kept.lock().unwrap_or_else(PoisonError::into_inner));
-    timeline.paint(ui, &picture);
+    let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
+    let picture = timeline.picture(&mut kept);
+    timeline.paint(ui, &picture, &kept);
     overview::show(&timeline, ui, commands);
     gutter::show(&timeline, ui, &picture, commands);
     corner::show(&timeline, ui, commands);
@@ -184,7 +185,7 @@ impl Timeline<'_> {
         })
     }
 
-    fn paint(&self, ui: &Ui, picture: &Picture) {
+    fn paint(&self, ui: &Ui, picture: &Picture, kept: &Kept) {
         let painter = ui.painter_at(self.parts.strip);
         self.loaded.run.facts(|facts| {
             let scene = &self.loaded.scene;
@@ -192,7 +193,7 @@ impl Timeline<'_> {
                 let Some(lane) = scene.lanes.get(placed.lane as usize) else { return Vec::new() };
                 let Some(track) = lane.tracks.get(usize::from(placed.track)) else { return Vec::new() };
                 let block = track.block(placed.piece.longest as usize);
-                words::block_labels(facts, lane, block).into_iter().map(clipped).collect()
+                kept.labels(placed, || words::block_labels(facts, lane, block).into_iter().map(clipped).collect())
             };
             paint::picture(&painter, picture, self.palette, &labels);
         });

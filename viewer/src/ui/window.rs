@@ -25,6 +25,7 @@ pub fn run(wish: Wish) -> Result<(), String> {
     if !has_display() {
         return Err(no_display("neither DISPLAY nor WAYLAND_DISPLAY is set"));
     }
+    crate::input::memory::reuse_between_frames();
     let viewport = ViewportBuilder::default()
         .with_app_id(APP_ID)
         .with_title(title(&wish.traces))

@@ -232,7 +232,13 @@ fn head(painter: &Painter, at: Pos2, direction: Vec2, length: f32, color: Color3
 
 /// What is not seen.
 fn ring(painter: &Painter, at: Pos2, size: f32, color: Color32, ground: Color32) {
-    painter.circle(at, 3.0 * size.sqrt(), ground, Stroke::new(1.2, color));
+    circle(painter, at, 3.0 * size.sqrt(), ground, Stroke::new(1.2, color));
+}
+
+/// A circle with an outline, as two discs. Each is one textured rectangle, whereas a stroke takes dozens of triangles.
+pub(super) fn circle(painter: &Painter, at: Pos2, radius: f32, fill: Color32, outline: Stroke) {
+    painter.circle_filled(at, radius + outline.width, outline.color);
+    painter.circle_filled(at, radius, fill);
 }
 
 pub(super) fn cross(painter: &Painter, at: Pos2, size: f32, color: Color32, ground: Color32) {
@@ -245,7 +251,7 @@ pub(super) fn cross(painter: &Painter, at: Pos2, size: f32, color: Color32, grou
 
 fn mark(painter: &Painter, at: Pos2, size: f32, color: Color32, ground: Color32) {
     let size = size.sqrt();
-    painter.circle(at, 6.0 * size, ground, Stroke::new(1.2, color));
+    circle(painter, at, 6.0 * size, ground, Stroke::new(1.2, color));
     painter.text(at, Align2::CENTER_CENTER, "?", FontId::proportional(11.0 * size), color);
 }
 

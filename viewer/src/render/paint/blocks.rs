@@ -19,6 +19,7 @@ const NARROW: f32 = 5.0;
 /// Paints the blocks.
 pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     let mut canvas = Canvas::new(painter);
+    canvas.reserve(2 * picture.blocks.len());
     let dense = points::dense(&picture.blocks);
     let mut last = None;
     for (place, block) in picture.blocks.iter().enumerate() {

@@ -3,7 +3,7 @@
 
 use eframe::egui::{Align2, Color32, FontId, Painter, Pos2, Rect, Stroke, pos2, vec2};
 
-use super::arrows::cross;
+use super::arrows::{circle, cross};
 use super::blocks::rect_of;
 use super::canvas::Canvas;
 use super::focus::BACK;
@@ -56,11 +56,11 @@ pub(super) fn ends(painter: &Painter, picture: &Picture, palette: Palette) {
     for bundle in &picture.bundles {
         let (top, bottom) = (pos2(bundle.x, bundle.y.0), pos2(bundle.x, bundle.y.1));
         let ground = Stroke::new(1.0, palette.background().gamma_multiply(strength));
-        painter.circle(top, END, ordinary.gamma_multiply(strength), ground);
+        circle(painter, top, END, ordinary.gamma_multiply(strength), ground);
         if bundle.wrong > 0 {
             cross(painter, bottom, 0.7, wrong.gamma_multiply(strength), ground.color);
         } else {
-            painter.circle(bottom, END, ordinary.gamma_multiply(strength), ground);
+            circle(painter, bottom, END, ordinary.gamma_multiply(strength), ground);
         }
     }
 }

@@ -19,6 +19,12 @@ impl Canvas {
         }
     }
 
+    /// Makes room for this many more rectangles.
+    pub(crate) fn reserve(&mut self, rects: usize) {
+        self.mesh.reserve_vertices(4 * rects);
+        self.mesh.reserve_triangles(2 * rects);
+    }
+
     /// The part of the screen that can be seen.
     pub(crate) fn clip(&self) -> Rect {
         self.clip

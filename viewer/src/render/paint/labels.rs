@@ -71,6 +71,9 @@ fn marks(painter: &Painter, picture: &Picture, track: Range<usize>, palette: Pal
         }
         // The last wording is the shortest.
         let Some(words) = labels(mark).pop() else { continue };
+        if is_too_long(&words, SMALL, end - left) {
+            continue;
+        }
         let color = palette.text_weak();
         let galley = painter.layout_no_wrap(words, FontId::proportional(SMALL), color);
         if galley.size().x <= end - left {
@@ -204,7 +207,7 @@ fn write(
     let right = room.right() - MARGIN;
     let end = end.map(|end| painter.layout_no_wrap(end.to_owned(), FontId::proportional(11.0), color));
     let fits = |labels: &[String], room: f32| {
-        let labels = labels.iter().filter(|label| !label.is_empty());
+        let labels = labels.iter().filter(|label| !label.is_empty() && !is_too_long(label, font.size, room));
         labels
             .map(|label| painter.layout_no_wrap(label.clone(), font.clone(), color))
             .find(|galley| galley.size().x <= room)
@@ -232,6 +235,12 @@ fn write(
             put(room.with_min_x(at), galley);
         }
     }
+}
+
+/// Whether `text` is wider than `room` for certain, which saves laying it out. No ASCII letter is narrower than a fifth of
+/// the font's size.
+fn is_too_long(text: &str, size: f32, room: f32) -> bool {
+    text.bytes().filter(u8::is_ascii_alphanumeric).count() as f32 * size / 5.0 > room
 }
 
 fn middle(painter: &Painter, room: Rect, height: f32) -> f32 {

@@ -2,8 +2,8 @@
 
 use peerscope_analyzer::model::{Dense, EventId, PeerId};
 
-use super::kept::{Folded, Key};
-use super::share::{Source, share};
+use super::kept::Folded;
+use super::share::Source;
 use super::{Arrow, Cut, MOST_ARROWS, View};
 use crate::data::fold::{Grain, Piece};
 use crate::data::scene::{Fate, Route};
@@ -31,28 +31,26 @@ pub(super) fn place(view: &View<'_>, kept: &mut Folded<Dressed>) -> Vec<Arrow> {
     let routes: Vec<(usize, &Route)> =
         view.scene.shown_routes(view.hides_heartbeats).filter(|(_, route)| may_be_seen(view, route)).collect();
     let grain = Grain::steady(view.viewport.scale.ns(SMALLEST));
-    let of = routes.iter().map(|(number, _)| (*number as u32, 0)).collect();
-    let key = Key { tile: grain.tiled(view.visible()), grain, of };
-    let folded = kept.of(key, |key| fold(view, &routes, key));
-    let is_seen = |dressed: &&Dressed| dressed.piece.touches(view.visible());
-    let of_route = |((number, route), pieces): (&(usize, &Route), &Vec<Dressed>)| -> Vec<Arrow> {
-        pieces.iter().filter(is_seen).filter_map(|dressed| arrow(view, *number, route, *dressed)).collect()
-    };
-    routes.iter().zip(folded).flat_map(of_route).collect()
+    let dress = |index: usize, piece| dressed(view, routes[index].1, piece);
+    let sources = sources(view, &routes);
+    let mut arrows = Vec::new();
+    for (&(number, route), pieces) in routes.iter().zip(kept.of(&sources, (view.visible(), grain, MOST_ARROWS), dress))
+    {
+        let seen = pieces.iter().filter(|dressed| dressed.piece.touches(view.visible()));
+        arrows.extend(seen.filter_map(|dressed| arrow(view, number, route, *dressed)));
+    }
+    arrows
 }
 
-/// The pieces of each route.
-fn fold(view: &View<'_>, routes: &[(usize, &Route)], key: &Key) -> Vec<Vec<Dressed>> {
-    let times = view.scene.times(view.trace);
-    let sources = routes.iter().map(|(_, route)| {
-        let route: &Route = route;
-        Source { fold: &route.fold, times: Box::new(move |index| route.legs.times(times, index)) }
-    });
-    let pieces = share(&Vec::from_iter(sources), key.tile, key.grain, MOST_ARROWS);
-    let dress = |((_, route), pieces): (&(usize, &Route), Vec<Piece>)| -> Vec<Dressed> {
-        pieces.into_iter().filter_map(|piece| dressed(view, route, piece)).collect()
+/// The legs of each route, to be folded.
+pub(super) fn sources<'a>(view: &View<'a>, routes: &[(usize, &'a Route)]) -> Vec<Source<'a>> {
+    let times = view.times;
+    let source = |&(number, route): &(usize, &'a Route)| Source {
+        id: (number as u32, 0),
+        fold: &route.fold,
+        times: Box::new(move |index| route.legs.times(times, index)),
     };
-    routes.iter().zip(pieces).map(dress).collect()
+    routes.iter().map(source).collect()
 }
 
 /// Where a peer is.

@@ -2,9 +2,9 @@
 
 use peerscope_analyzer::value::Term;
 
-use super::kept::{Folded, Key};
+use super::kept::Folded;
 use super::levels::Scales;
-use super::share::{Source, share};
+use super::share::Source;
 use super::{MOST_BLOCKS, Placed, Row, View};
 use crate::data::fold::{Grain, Piece};
 use crate::data::lane::{Look, Track};
@@ -48,31 +48,21 @@ enum Level {
 pub(super) fn place<'a>(view: &View<'a>, rows: &[Row], kept: &mut Folded<Dressed>) -> Vec<Placed> {
     let shown: Vec<Shown<'a>> = rows.iter().flat_map(|row| tracks_of(view, row)).collect();
     let grain = Grain::steady(view.viewport.scale.ns(SMALLEST));
-    let of = shown.iter().map(|shown| (shown.lane as u32, shown.number as u32)).collect();
-    let key = Key { tile: grain.tiled(view.visible()), grain, of };
-    let folded = kept.of(key, |key| fold(view, &shown, key));
-    let is_seen = |dressed: &&Dressed| dressed.piece.touches(view.visible());
-    let scales = Scales::new(view);
-    let of_track = |(shown, pieces)| {
-        let (pieces, scales): (&Vec<Dressed>, _) = (pieces, &scales);
-        pieces.iter().filter(is_seen).map(move |dressed| placed(view, scales, shown, *dressed))
+    let times = view.times;
+    let source = |&Shown { lane, number, track, .. }: &Shown<'a>| Source {
+        id: (lane as u32, number as u32),
+        fold: track.fold(),
+        times: Box::new(move |index| track.times(times, index)),
     };
-    shown.iter().zip(folded).flat_map(of_track).collect()
-}
-
-/// The pieces of each track.
-fn fold<'a>(view: &View<'a>, shown: &[Shown<'a>], key: &Key) -> Vec<Vec<Dressed>> {
-    let times = view.scene.times(view.trace);
-    let source = |shown: &Shown<'a>| {
-        let track = shown.track;
-        Source { fold: track.fold(), times: Box::new(move |index| track.times(times, index)) }
-    };
-    let sources: Vec<Source<'a>> = shown.iter().map(source).collect();
-    let pieces = share(&sources, key.tile, key.grain, MOST_BLOCKS);
-    let dress = |(shown, pieces): (&Shown<'_>, Vec<Piece>)| -> Vec<Dressed> {
-        pieces.into_iter().map(|piece| dressed(view, shown.track, piece)).collect()
-    };
-    shown.iter().zip(pieces).map(dress).collect()
+    let sources: Vec<_> = shown.iter().map(source).collect();
+    let dress = |index: usize, piece| Some(dressed(view, shown[index].track, piece));
+    let folded: Vec<_> = kept.of(&sources, (view.visible(), grain, MOST_BLOCKS), dress).collect();
+    let (scales, mut blocks) = (Scales::new(view), Vec::with_capacity(folded.iter().map(|pieces| pieces.len()).sum()));
+    for (shown, pieces) in shown.iter().zip(folded) {
+        let seen = pieces.iter().filter(|dressed| dressed.piece.touches(view.visible()));
+        blocks.extend(seen.map(|dressed| placed(view, &scales, shown, *dressed)));
+    }
+    blocks
 }
 
 /// The tracks of a row. The heading of a collapsed group shows its band.

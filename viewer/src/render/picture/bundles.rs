@@ -9,8 +9,7 @@ use std::collections::BTreeMap;
 use peerscope_analyzer::model::PeerId;
 
 use super::arrows::Whereabouts;
-use super::kept::{Folded, Key};
-use super::share::{Source, share};
+use super::kept::Folded;
 use super::{Arrow, View, arrows};
 use crate::data::fold::{Grain, Piece};
 use crate::data::scene::Route;
@@ -68,9 +67,8 @@ pub(super) fn place(view: &View<'_>, kept: &mut Folded<Piece>, arrows: &mut Vec<
     let routes = view.scene.shown_routes(view.hides_heartbeats);
     let routes: Vec<_> = routes.filter(|(_, route)| is_between(route) && is_seen(route)).collect();
     let grain = Grain { smallest: i64::MAX, ..Grain::new(view.viewport.scale.ns(WIDE)) };
-    let of = routes.iter().map(|(number, _)| (*number as u32, 0)).collect();
-    let key = Key { tile: grain.tiled(view.visible()), grain, of };
-    let folded = kept.of(key, |key| fold(view, &routes, key));
+    let sources = arrows::sources(view, &routes);
+    let folded = kept.of(&sources, (view.visible(), grain, MOST), |_, piece| Some(piece));
     let mut cells: BTreeMap<i64, BTreeMap<(PeerId, PeerId), Vec<Strand>>> = BTreeMap::new();
     for ((number, route), pieces) in routes.iter().zip(folded) {
         let (Some(from), Some(to)) = (route.from, route.to) else { continue };
@@ -96,15 +94,6 @@ pub(super) fn place(view: &View<'_>, kept: &mut Folded<Piece>, arrows: &mut Vec<
     }
     leave_out(&bundled, arrows);
     bundles
-}
-
-fn fold(view: &View<'_>, routes: &[(usize, &Route)], key: &Key) -> Vec<Vec<Piece>> {
-    let times = view.scene.times(view.trace);
-    let sources = routes.iter().map(|(_, route)| {
-        let route: &Route = route;
-        Source { fold: &route.fold, times: Box::new(move |index| route.legs.times(times, index)) }
-    });
-    share(&Vec::from_iter(sources), key.tile, key.grain, MOST)
 }
 
 /// The time of a cell of the grid.

@@ -130,7 +130,7 @@ fn messages(view: &View<'_>, arrows: &[Arrow], witnesses: &BTreeSet<EventId>) ->
 fn link(view: &View<'_>, from: EventId, to: EventId) -> Option<Link> {
     let (top, bottom) = view.strip();
     let at = |event: EventId| {
-        let x = view.viewport.scale.x(view.scene.times(view.trace).at(event));
+        let x = view.viewport.scale.x(view.times.at(event));
         Some((x, view.middle_of(view.scene.lane_of(view.trace, event)?)?))
     };
     let ((from_x, from_y), (to_x, to_y)) = (at(from)?, at(to)?);

@@ -16,7 +16,7 @@ impl Scales {
     /// Those of what is visible of `view`, also of peers whose rows are scrolled away.
     pub(super) fn new(view: &View<'_>) -> Scales {
         let mut ranges: Vec<(PeerScope, [u32; 2])> = Vec::new();
-        let times = view.scene.times(view.trace);
+        let times = view.times;
         for lane in view.scene.with_levels().iter().take(MOST_PEERS) {
             let Some(cluster) = cluster(view, *lane) else { continue };
             let levels = view.scene.lanes[*lane].tracks.iter().filter(|track| track.place == Place::Levels);

@@ -35,7 +35,7 @@ pub(super) fn beyond(view: &View<'_>, emphasis: Emphasis<'_>) -> Vec<Beyond> {
     let (top, bottom) = view.strip();
     let numbered = (1..).zip(emphasis.witnesses.iter().take(MOST_NUMBERED));
     let beyond = numbered.filter_map(|(number, event)| {
-        let at = view.scene.times(view.trace).at(*event);
+        let at = view.times.at(*event);
         let y = view.middle_of(view.scene.lane_of(view.trace, *event)?)?;
         let is_beyond = view.visible().contains(at) && !(top..=bottom).contains(&y);
         is_beyond.then(|| Beyond { event: *event, number, x: view.viewport.scale.x(at), is_below: y > bottom })
@@ -58,7 +58,7 @@ fn spread(markers: impl Iterator<Item = Marker>) -> Vec<Marker> {
 
 /// Where an event stands, if that is visible.
 fn position(view: &View<'_>, event: peerscope_analyzer::model::EventId, lane: u32) -> Option<(f32, f32)> {
-    let at = view.scene.times(view.trace).at(event);
+    let at = view.times.at(event);
     let visible = view.visible();
     let (top, bottom) = view.strip();
     let y = view.middle_of(lane as usize)?;

@@ -89,7 +89,7 @@ impl Past {
 
 /// Up to where a block is known, in points; `None` if nothing of it is.
 fn known_until(view: &View<'_>, past: &past::Past, lane: &Lane, placed: &Placed) -> Option<f32> {
-    let x = |event: EventId| view.viewport.scale.x(view.scene.times(view.trace).at(event)) + 1.0;
+    let x = |event: EventId| view.viewport.scale.x(view.times.at(event)) + 1.0;
     let track = lane.tracks.get(usize::from(placed.track))?;
     // What a peer was is known as long as anything of it is.
     if let (Subject::Role(peer), Place::Main) = (lane.subject, track.place) {

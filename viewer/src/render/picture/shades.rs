@@ -3,8 +3,8 @@
 use peerscope_analyzer::facts::OutageKind;
 use peerscope_analyzer::model::EventId;
 
-use super::kept::{Folded, Key};
-use super::share::{Source, share};
+use super::kept::Folded;
+use super::share::Source;
 use super::{Picture, Row, View};
 use crate::data::fold::{Grain, Piece};
 use crate::data::lane::Subject;
@@ -41,7 +41,7 @@ impl Picture {
 
 /// The shades of all visible peers.
 pub(super) fn place(view: &View<'_>, rows: &[Row], kept: &mut Folded<Piece>) -> Vec<Shade> {
-    let (scene, scale, times) = (view.scene, view.viewport.scale, view.scene.times(view.trace));
+    let (scene, scale, times) = (view.scene, view.viewport.scale, view.times);
     let peer = |row: &Row| match row.of {
         RowOf::Group(group) => scene.groups.get(group)?.peer,
         RowOf::Lane(lane) => match scene.lanes.get(lane)?.subject {
@@ -55,13 +55,14 @@ pub(super) fn place(view: &View<'_>, rows: &[Row], kept: &mut Folded<Piece>) -> 
         Some((scene.outages.get(&peer)?, peer, first.top, last.top + last.height - 1.0))
     });
     let bands: Vec<_> = bands.collect();
-    let sources = bands.iter().map(|&(outages, ..)| Source {
+    let sources = bands.iter().map(|&(outages, peer, ..)| Source {
+        id: (peer.0, 0),
         fold: &outages.fold,
         times: Box::new(move |index| outages.times(times, index)),
     });
     let grain = Grain::steady(scale.ns(SMALLEST));
-    let key = Key { tile: grain.tiled(view.visible()), grain, of: bands.iter().map(|band| (band.1.0, 0)).collect() };
-    let pieces = kept.of(key, |key| share(&Vec::from_iter(sources), key.tile, key.grain, MOST));
+    let sources: Vec<_> = sources.collect();
+    let pieces = kept.of(&sources, (view.visible(), grain, MOST), |_, piece| Some(piece));
     let (min, max) = scale.edges();
     let mut shades = Vec::new();
     for ((outages, _, top, bottom), pieces) in bands.into_iter().zip(pieces) {

@@ -5,91 +5,92 @@ use std::ops::ControlFlow;
 use crate::data::fold::{Estimate, Fold, Grain, Piece};
 use crate::time::timescale::Span;
 
+/// A lane and track, or a route or peer and 0.
+pub(super) type SourceId = (u32, u32);
+
 /// What is to be folded: an index, and when its blocks are.
 pub(super) struct Source<'a> {
+    pub(super) id: SourceId,
     pub(super) fold: &'a Fold,
     pub(super) times: Box<dyn Fn(usize) -> (i64, i64) + 'a>,
 }
 
-/// The pieces of each source, folded at `grain`; where that would be more than its share of `most`, coarser.
-pub(super) fn share(sources: &[Source<'_>], visible: Span, grain: Grain, most: usize) -> Vec<Vec<Piece>> {
+impl Source<'_> {
+    /// The pieces, unless they are more than `most`.
+    pub(super) fn pieces(&self, visible: Span, grain: Grain, most: usize) -> Option<Vec<Piece>> {
+        let mut pieces = Vec::new();
+        let went = self.fold.try_pieces(visible, grain, &self.times, |piece| {
+            pieces.push(piece);
+            if pieces.len() > most { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        });
+        went.is_continue().then_some(pieces)
+    }
+}
+
+/// Returns the number of a source's [pieces](Source::pieces) at a grain, unless it exceeds a limit.
+type Count<'c> = dyn FnMut(&Source<'_>, Grain, usize) -> Option<usize> + 'c;
+
+/// The grain for each source: `grain`, or a coarser one if that would give more than its share of `most` pieces.
+pub(super) fn share(
+    sources: &[Source<'_>],
+    visible: Span,
+    grain: Grain,
+    most: usize,
+    count: &mut Count<'_>,
+) -> Vec<Grain> {
     let fair = (most / sources.len().max(1)).max(1);
     let sparse = |source: &Source<'_>| {
         let estimate = Estimate::new(source.fold, visible);
         // Few blocks are counted sooner than they are estimated well.
         let may_fit = estimate.blocks() <= (COUNTED * fair) as u64 || estimate.pieces(grain) <= fair as u64;
-        may_fit.then(|| pieces(source, visible, grain, fair)).flatten().ok_or(estimate)
+        may_fit.then(|| count(source, grain, fair)).flatten().ok_or(estimate)
     };
     let all: Vec<_> = sources.iter().map(sparse).collect();
     // What the sparse ones leave goes to the dense ones.
-    let used: usize = all.iter().flatten().map(Vec::len).sum();
+    let used: usize = all.iter().flatten().sum();
     let dense = all.iter().filter(|found| found.is_err()).count();
     let more = (most.saturating_sub(used) / dense.max(1)).max(fair);
-    let fill = |(found, source): (Result<Vec<Piece>, Estimate>, &Source<'_>)| {
-        found.unwrap_or_else(|estimate| fitting(source, visible, grain, &estimate, more))
+    let fill = |(found, source): (Result<usize, Estimate>, &Source<'_>)| match found {
+        Ok(_) => grain,
+        Err(estimate) => fitting(visible, grain, &estimate, more, |grain| count(source, grain, more)),
     };
     all.into_iter().zip(sources).map(fill).collect()
 }
 
-/// The pieces, unless they are more than `most`.
-fn pieces(source: &Source<'_>, visible: Span, grain: Grain, most: usize) -> Option<Vec<Piece>> {
-    let mut pieces = Vec::new();
-    let went = source.fold.try_pieces(visible, grain, &source.times, |piece| {
-        pieces.push(piece);
-        if pieces.len() > most { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-    });
-    went.is_continue().then_some(pieces)
-}
-
-/// At about the finest grain at which it is at most `most`.
-fn fitting(source: &Source<'_>, visible: Span, grain: Grain, estimate: &Estimate, most: usize) -> Vec<Piece> {
+/// About the finest grain that gives at most `most` pieces.
+fn fitting(
+    visible: Span,
+    grain: Grain,
+    estimate: &Estimate,
+    most: usize,
+    mut count: impl FnMut(Grain) -> Option<usize>,
+) -> Grain {
     // Long blocks are worth more than a fine grid; but they must not burst the budget.
     let widest = Grain::new(visible.length()).cell.min(grain.cell + LONG_TRIES);
     let alone = (grain.cell..widest).map(|cell| Grain { smallest: (1 << cell.min(62)).max(grain.smallest), cell });
     let folded = (grain.cell..63).map(|cell| Grain { smallest: i64::MAX, cell });
     let fits = |grain: &Grain| estimate.pieces(*grain) <= most as u64;
-    let found = alone.chain(folded).filter(fits).find_map(|at| Some((at, pieces(source, visible, at, most)?)));
-    // The coarsest grid has two cells, however few there may be.
-    let coarsest = Grain { smallest: i64::MAX, cell: 63 };
-    match found {
-        Some((at, found)) => finer(source, visible, grain, at, found, most),
-        None => pieces(source, visible, coarsest, most.max(LEAST)).unwrap_or_default(),
-    }
-}
-
-/// What was found at the grain `at`, or what comes of a finer one (`finest` at most) if that leaves room: an estimate is
-/// high where blocks come in bursts, since it knows the pauses between them only as parts of its nodes.
-fn finer(
-    source: &Source<'_>,
-    visible: Span,
-    finest: Grain,
-    mut at: Grain,
-    mut found: Vec<Piece>,
-    most: usize,
-) -> Vec<Piece> {
-    while at.cell > finest.cell && !found.is_empty() {
+    let Some((mut at, mut found)) = alone.chain(folded).filter(fits).find_map(|at| Some((at, count(at)?))) else {
+        // The coarsest grid has two cells.
+        return Grain { smallest: i64::MAX, cell: 63 };
+    };
+    // A finer grain may fit too: the estimate is high where blocks come in bursts.
+    while at.cell > grain.cell && found > 0 {
         // Halves of cells are at most twice as many.
-        let halvings = (most / found.len()).checked_ilog2().unwrap_or(0);
-        let cell = at.cell.saturating_sub(halvings).max(finest.cell);
-        let smallest = if at.smallest == i64::MAX { i64::MAX } else { (1 << cell.min(62)).max(finest.smallest) };
-        if cell == at.cell {
-            break;
-        }
-        at = Grain { smallest, cell };
-        match pieces(source, visible, at, most) {
-            Some(more) => found = more,
-            None => break,
-        }
+        let halvings = (most / found).checked_ilog2().unwrap_or(0);
+        let cell = at.cell.saturating_sub(halvings).max(grain.cell);
+        let smallest = if at.smallest == i64::MAX { i64::MAX } else { (1 << cell.min(62)).max(grain.smallest) };
+        let finer = Grain { smallest, cell };
+        let Some(more) = (cell < at.cell).then(|| count(finer)).flatten() else { break };
+        (at, found) = (finer, more);
     }
-    found
+    at
 }
 
 /// So many times more blocks than pieces are looked at rather than estimated.
 const COUNTED: usize = 4;
 /// So many times cells are doubled before long blocks are folded, too.
 const LONG_TRIES: u32 = 6;
-/// As many pieces come of the coarsest grid there is: what is before 0, and what is after.
-const LEAST: usize = 2;
 
 #[cfg(test)]
 mod tests {
@@ -99,10 +100,12 @@ mod tests {
         let folds: Vec<Fold> = tracks.iter().map(|blocks| Fold::new(blocks.len(), |index| blocks[index])).collect();
         let source = |(fold, blocks): (_, &'_ Vec<(i64, i64)>)| {
             let blocks = blocks.clone();
-            Source { fold, times: Box::new(move |index| blocks[index]) }
+            Source { id: (0, 0), fold, times: Box::new(move |index| blocks[index]) }
         };
         let sources: Vec<_> = folds.iter().zip(tracks).map(source).collect();
-        share(&sources, visible, Grain::new(64), most)
+        let mut count = |source: &Source<'_>, grain, most| Some(source.pieces(visible, grain, most)?.len());
+        let grains = share(&sources, visible, Grain::new(64), most, &mut count);
+        sources.iter().zip(grains).filter_map(|(source, grain)| source.pieces(visible, grain, usize::MAX)).collect()
     }
 
     fn counts(pieces: &[Vec<Piece>]) -> Vec<u32> {
@@ -134,6 +137,6 @@ mod tests {
         let tracks = vec![vec![(-50, -40), (-30, -20), (10, 20), (30, 40)]; 50];
         let pieces = shared(&tracks, Span::new(-1_000, 1_000), 10);
         assert_eq!(counts(&pieces), [4; 50]);
-        assert!(pieces.iter().all(|pieces| pieces.len() <= LEAST));
+        assert!(pieces.iter().all(|pieces| pieces.len() <= 2));
     }
 }

@@ -34,7 +34,7 @@ pub(super) fn place(view: &View<'_>, emphasis: Emphasis<'_>) -> Vec<TieLine> {
         let is_of_event = own.is_some() && ends.contains(&own);
         is_of_event || ends.into_iter().all(|end| end.is_some_and(|end| places.contains(&end)))
     };
-    let near = view.scene.ties.within(view.scene.times(view.trace), view.visible(), LOOKED_AT);
+    let near = view.scene.ties.within(view.times, view.visible(), LOOKED_AT);
     let shown = match near {
         Some(near) if near.len() <= FEW && emphasis.witnesses.is_empty() => near,
         // Where nothing is selected, none of thousands need be looked at.
@@ -60,7 +60,7 @@ fn apart(mut lines: Vec<TieLine>) -> Vec<TieLine> {
 fn line(view: &View<'_>, tie: Tie, is_own: bool, selected: Option<EventId>) -> Option<TieLine> {
     let ((top, bottom), (left, right)) = (view.strip(), view.viewport.scale.edges());
     let at = |event: EventId| {
-        let x = view.viewport.scale.x(view.scene.times(view.trace).at(event));
+        let x = view.viewport.scale.x(view.times.at(event));
         let lane = view.scene.lane_of(view.trace, event)?;
         // Of a folded peer nobody sees which task it was.
         (!view.layout.is_collapsed(lane)).then_some((x, view.middle_of(lane)?))

@@ -55,5 +55,5 @@ fn events(past: &Past) -> Vec<(EventId, bool)> {
 fn place(view: &View<'_>, event: EventId) -> Option<(f32, f32)> {
     let (top, bottom) = view.strip();
     let y = view.middle_of(view.scene.lane_of(view.trace, event)?)?;
-    Some((view.viewport.scale.x(view.scene.times(view.trace).at(event)), y.clamp(top, bottom)))
+    Some((view.viewport.scale.x(view.times.at(event)), y.clamp(top, bottom)))
 }

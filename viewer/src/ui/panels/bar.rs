@@ -14,7 +14,7 @@ use peerscope_analyzer::vocabulary::Body;
 use crate::control::command::{Command, NAMED, Named, sign};
 use crate::control::recent::Recent;
 use crate::control::state::{Loaded, State, Theme, Told, told};
-use crate::data::words::names;
+use crate::data::words::{self, names};
 use crate::input::load::Progress;
 use crate::render::colors::Palette;
 
@@ -266,7 +266,8 @@ fn chips(ui: &mut Ui, loaded: &Loaded, commands: &mut Vec<Command>) {
     let problems = loaded.run.problems();
     if let Some(first) = problems.first() {
         let more = if problems.len() > 1 { format!(" and {} more", problems.len() - 1) } else { String::new() };
-        let chip = RichText::new(format!("{}{more}", first.kind.name())).color(palette.severity(Severity::Warning));
+        let chip =
+            RichText::new(format!("{}{more}", words::problem(first.kind))).color(palette.severity(Severity::Warning));
         let mut all: Vec<String> = problems.iter().take(MAX_PROBLEMS).map(one_problem).collect();
         if problems.len() > MAX_PROBLEMS {
             all.push(format!("and {} more", problems.len() - MAX_PROBLEMS));
@@ -290,7 +291,7 @@ fn failure(trace: &Trace, ends: &[EventId]) -> (String, String) {
 }
 
 fn one_problem(problem: &Problem) -> String {
-    clip(&escape(&format!("{}: {}", problem.kind.name(), problem.detail)), 300).into_owned()
+    clip(&escape(&format!("{}: {}", words::problem(problem.kind), problem.detail)), 300).into_owned()
 }
 
 /// What a report says, in a few words.

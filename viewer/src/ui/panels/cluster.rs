@@ -2,9 +2,11 @@
 
 mod logs;
 
+use std::sync::Arc;
+
 use eframe::egui::{
-    Align, Align2, FontId, Label, Layout, Rect, RichText, ScrollArea, Sense, Ui, WidgetInfo, accesskit::Role, pos2,
-    vec2,
+    Align, Align2, FontId, Galley, Id, Label, Layout, Rect, RichText, ScrollArea, Sense, Ui, WidgetInfo,
+    accesskit::Role, pos2, vec2,
 };
 use peerscope_analyzer::cluster::{ClusterState, Row};
 use peerscope_analyzer::detect::finding::Severity;
@@ -40,8 +42,12 @@ impl Content {
     /// The content for the width of `ui`; `None` if there is no Raft state at the cursor.
     pub fn new(ui: &Ui, state: &State, loaded: &Loaded) -> Option<Content> {
         let width = ui.available_width() - 4.0 * GAP;
-        let texts: Vec<_> = state.cluster_state(loaded, 0)?.rows.iter().map(texts).collect();
-        let measure = |text: &str| ui.painter().layout_no_wrap(text.into(), FONT, ui.visuals().text_color()).size().x;
+        // The logs get the room that the fields leave, which is usually the same as in the last frame.
+        let id = Id::unique("cluster log width");
+        let guess = ui.data(|data| data.get_temp(id)).unwrap_or(0);
+        let cluster = state.cluster_state(loaded, guess)?;
+        let texts: Vec<_> = cluster.rows.iter().map(texts).collect();
+        let measure = |text: &str| layout(ui, text).size().x;
         let fields = Row::HEADINGS.iter().enumerate().filter_map(|(field, heading)| {
             // Reserving room for the usual values keeps the logs still while the cursor moves.
             let reserved = match *heading {
@@ -54,8 +60,9 @@ impl Content {
             Some((field, texts.iter().map(|row| measure(&row[field])).fold(measure(reserved), f32::max).ceil() + GAP))
         });
         let fields: Vec<_> = fields.collect();
-        let rest = width - fields.iter().map(|(_, width)| width).sum::<f32>();
-        Some(Content { cluster: state.cluster_state(loaded, (rest / CHAR_WIDTH) as usize)?, fields })
+        let chars = ((width - fields.iter().map(|(_, width)| width).sum::<f32>()) / CHAR_WIDTH) as usize;
+        ui.data_mut(|data| data.insert_temp(id, chars));
+        Some(Content { cluster: if chars == guess { cluster } else { state.cluster_state(loaded, chars)? }, fields })
     }
 }
 
@@ -92,6 +99,11 @@ pub fn show(ui: &mut Ui, content: Option<&Content>, loaded: &Loaded, commands: &
         show_fields(ui, content, table);
         logs::show(ui, cluster, loaded.run.trace(), logs, commands);
     });
+}
+
+/// Lays out text without a color, so that measuring and painting it share one cached layout.
+fn layout(ui: &Ui, text: &str) -> Arc<Galley> {
+    ui.painter().layout_no_wrap(text.into(), FONT, Palette::UNSET)
 }
 
 /// The row's fields, escaped, with its fault after its role.
@@ -131,7 +143,8 @@ fn show_fields(ui: &Ui, Content { cluster, fields }: &Content, area: Rect) {
                 }
                 _ => palette.text(),
             };
-            painter.text(pos2(x + 1.0, rect.center().y), Align2::LEFT_CENTER, &texts[field], FONT, color);
+            let text = layout(ui, &texts[field]);
+            painter.galley(pos2(x + 1.0, rect.center().y - text.size().y / 2.0), text, color);
         }
         let label = || {
             Row::HEADINGS.iter().zip(&texts).map(|(name, text)| format!("{name} {text}")).collect::<Vec<_>>().join(", ")

@@ -12,6 +12,8 @@ use crate::ui::panels::prose;
 const INDENT: f32 = 24.0;
 /// The most lines of a row, including its heading and source line. A Go task's name alone can take three.
 const MAX_LINES: usize = 10;
+/// The height of a row of three lines, in points.
+const USUAL_HEIGHT: f32 = 43.0;
 /// The column of names, in points.
 const NAMES: f32 = 84.0;
 
@@ -93,10 +95,19 @@ pub(super) struct Link<'a> {
 impl Link<'_> {
     /// Shows it over the whole width of `ui`.
     pub(super) fn show(&self, ui: &mut Ui) -> Response {
+        let width = ui.available_width();
+        let allocate = |ui: &mut Ui, height: f32| {
+            let (rect, response) = ui.allocate_exact_size(vec2(width, height + 6.0), Sense::click());
+            response.widget_info(|| WidgetInfo::selected(Role::Button, true, self.selected, self.label));
+            (rect, response)
+        };
+        // Text layout is slow, and a row below the visible ones only affects the scroll bar.
+        if ui.cursor().top() > ui.clip_rect().bottom() {
+            return allocate(ui, USUAL_HEIGHT).1;
+        }
         let visuals = ui.visuals();
         let (weak, strong) = (visuals.weak_text_color(), visuals.text_color());
         let indent = if self.number.is_some() { INDENT } else { 6.0 };
-        let width = ui.available_width();
         let mut job = LayoutJob::default();
         job.wrap.max_width = (width - indent - 4.0).max(40.0);
         job.wrap.max_rows = MAX_LINES;
@@ -113,8 +124,7 @@ impl Link<'_> {
             job.append(&format!("\n{}", self.code), 0.0, line);
         }
         let galley = ui.painter().layout_job(job);
-        let (rect, response) = ui.allocate_exact_size(vec2(width, galley.size().y + 6.0), Sense::click());
-        response.widget_info(|| WidgetInfo::selected(Role::Button, true, self.selected, self.label));
+        let (rect, response) = allocate(ui, galley.size().y);
         if !ui.is_rect_visible(rect) {
             return response;
         }

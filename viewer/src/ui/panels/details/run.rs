@@ -5,7 +5,7 @@ use peerscope_analyzer::report::Report;
 
 use super::rows::{field, heading, text, weak};
 use crate::control::state::Loaded;
-use crate::data::words::{duration, names};
+use crate::data::words::{self, duration, names};
 
 /// So many files, problems and gaps are told each.
 const MAX_LISTED: usize = 20;
@@ -45,7 +45,7 @@ pub(super) fn show(ui: &mut Ui, loaded: &Loaded) {
     if !problems.is_empty() {
         heading(ui, "Trace problems");
         for problem in problems.iter().take(MAX_LISTED) {
-            text(ui, &format!("{}: {}", problem.kind.name(), names::safe(&problem.detail, 400)));
+            text(ui, &format!("{}: {}", words::problem(problem.kind), names::safe(&problem.detail, 400)));
         }
         more(ui, problems.len());
     }
