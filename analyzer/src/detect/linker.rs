@@ -10,8 +10,10 @@
 
 use std::borrow::Cow;
 
+use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::detectors::raft::state::answer_before_persist;
 use super::finding::{Class, Finding, Object, Severity, TEST_FAILED};
 use super::registry;
 use crate::facts::Facts;
@@ -123,7 +125,14 @@ fn explains(Raised { detector, finding }: &Raised) -> Option<Explains> {
 /// For each failed test, the findings that began before the failure and explain it best, one per detector. For other findings,
 /// nothing.
 fn causes_of_failed_tests(trace: &Trace, raised: &[Raised]) -> Vec<Vec<usize>> {
-    let ranks: Vec<Option<Explains>> = raised.iter().map(explains).collect();
+    // A reply before the write does no harm unless its peer restarts later.
+    let last_starts: FxHashMap<_, _> =
+        trace.events_of(&[Kind::PeerStart]).map(|start| (start.peer(), start.id())).collect();
+    let is_harmless = |Raised { detector, finding }: &Raised| {
+        let restarts = || last_starts.get(&trace.event(finding.deed).peer()).is_some_and(|start| *start > finding.deed);
+        *detector == answer_before_persist::DETECTOR.name && !restarts()
+    };
+    let ranks: Vec<_> = raised.iter().map(|raised| explains(raised).filter(|_| !is_harmless(raised))).collect();
     // Peers may name no test where only one runs.
     let test_of = |finding: &Finding| trace.event(finding.deed).test().filter(|_| trace.tests().len() > 1);
     let mut errors: FxHashMap<Option<TestId>, Vec<usize>> = FxHashMap::default();

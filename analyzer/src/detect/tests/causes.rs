@@ -104,3 +104,28 @@ fn tests_and_peers_are_told_one_by_one() {
         "#,
     );
 }
+
+#[test]
+fn an_unsaved_vote_explains_a_failed_test_only_if_its_peer_restarts() {
+    let is_linked = |restart: &str| {
+        let trace = crate::testing::trace_from_jsonl(&format!(
+            r#"
+            {{"ts":1,"peer":2,"term":2,"kind":"term"}}
+            {{"ts":2,"peer":2,"term":3,"kind":"persist","durable_term":3,"vote":-1}}
+            {{"ts":3,"peer":2,"term":3,"kind":"vote","for":0}}
+            {{"ts":4,"peer":2,"term":3,"kind":"rpc.reply","rpc":1,"to":0,"granted":true}}
+            {restart}
+            {{"ts":6,"kind":"test.end","verdict":"fail","why":"no agreement"}}
+            {END}
+            "#
+        ));
+        let selected = |detector: &crate::detect::registry::Detector| {
+            ["answer-before-persist", "test-failed"].contains(&detector.name)
+        };
+        let verdict = crate::detect::run(&crate::facts::Facts::new(&trace, &[]), &Default::default(), selected);
+        let [_, failure] = &verdict.findings[..] else { panic!("expected two findings: {verdict:?}") };
+        !failure.caused_by.is_empty()
+    };
+    let start = |peer: u32| format!(r#"{{"ts":5,"peer":{peer},"inc":1,"kind":"peer.start","how":"restarted"}}"#);
+    assert_eq!([is_linked(""), is_linked(&start(1)), is_linked(&start(2))], [false, false, true]);
+}
