@@ -182,7 +182,9 @@ impl Scan {
 
 fn of_file(source: SourceId, problem: wire::Problem) -> Problem {
     let wire::Problem { kind, offset, detail } = problem;
-    Problem { source: Some(source), kind: kind.into(), offset: Some(offset), detail }
+    // Importers give this offset to gaps that concern the whole file.
+    let has_place = offset > 0 || kind != wire::ProblemKind::Unexpected;
+    Problem { source: Some(source), kind: kind.into(), offset: has_place.then_some(offset), detail }
 }
 
 impl Rows<'_> {

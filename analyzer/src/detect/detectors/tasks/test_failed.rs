@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
+use peerscope_import::go::GOROUTINE_TOPIC;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -11,7 +12,7 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILE
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::failures::Failure;
 use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS};
-use crate::model::{EventId, PeerId, TestId, Trace};
+use crate::model::{Event, EventId, PeerId, TestId, Trace};
 use crate::text::duration;
 
 /// The declaration.
@@ -46,6 +47,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     trace.peers().ids().for_each(|peer| peers.entry(trace.peers().scope(peer).test).or_default().push(peer));
     let mut states = PeerStates::new(trace);
     let mut changes = trace.events_of(STATE_KINDS).peekable();
+    let run_of = |event: Event<'_>| (event.source(), event.test());
+    let goroutines = trace.events_saying(&[Kind::Log], "dump").filter(|event| event.topic() == Some(GOROUTINE_TOPIC));
+    let dumped: FxHashSet<_> = goroutines.map(run_of).collect();
     let mut findings = Vec::new();
     for failure in facts.failures() {
         while let Some(change) = changes.next_if(|change| change.id() < failure.event) {
@@ -54,12 +58,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         // Peers may name no test where only one runs.
         let peers = peers.get(&trace.event(failure.event).test()).or(peers.get(&None));
         let cluster: Vec<_> = peers.into_iter().flatten().map(|peer| (*peer, states.get(*peer))).collect();
-        findings.push(finding(facts, failure, &cluster));
+        findings.push(finding(facts, failure, &cluster, dumped.contains(&run_of(trace.event(failure.event)))));
     }
     Outcome::new(findings, missing_parts(facts))
 }
 
-fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerState<'_>)]) -> Finding {
+fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerState<'_>)], has_dump: bool) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let message = failure.message.split_whitespace().collect::<Vec<_>>().join(" ");
     let subject = if failure.name.is_empty() { "the run".to_owned() } else { format!("test `{}`", failure.name) };
@@ -69,6 +73,7 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
         Some(_) => {
             "read the events after the last progress to see which step did not happen: election, replication, commit or apply"
         }
+        None if has_dump => "run `peerscope stuck` on this file to see where its goroutines wait",
         None => "read the events before the failure",
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, failure.event, title, fix);
