@@ -1,7 +1,6 @@
 //! Ways to spread work over threads.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc;
 use std::{iter, panic, thread};
 
 /// Runs `worker` on up to one thread per core, including this one, and returns each thread's result. Each item goes to
@@ -26,42 +25,4 @@ pub(crate) fn drain<'i, T: Sync, R: Send>(
 /// Waits for a thread's result, and propagates its panic.
 pub(crate) fn join<R>(thread: thread::ScopedJoinHandle<'_, R>) -> R {
     thread.join().unwrap_or_else(|panic| panic::resume_unwind(panic))
-}
-
-/// The items that [`pipe`] sends at once.
-const BATCH: usize = 1024;
-
-/// As `items.for_each(take)`, but a long iterator runs on a thread of its own.
-pub(crate) fn pipe<T: Send>(mut items: impl Iterator<Item = T> + Send, mut take: impl FnMut(T)) {
-    if items.by_ref().take(16 * BATCH).map(&mut take).count() < 16 * BATCH {
-        return;
-    }
-    thread::scope(|scope| {
-        let (sender, batches) = mpsc::sync_channel(8);
-        scope.spawn(move || {
-            loop {
-                let mut batch = Vec::with_capacity(BATCH);
-                batch.extend(items.by_ref().take(BATCH));
-                let is_last = batch.len() < BATCH;
-                if sender.send(batch).is_err() || is_last {
-                    break;
-                }
-            }
-        });
-        batches.into_iter().flatten().for_each(take);
-    });
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_pipe_keeps_all_items_in_order() {
-        for count in [0, 1, 16 * BATCH, 16 * BATCH + 1, 40 * BATCH] {
-            let mut taken = Vec::new();
-            pipe(0..count, |item| taken.push(item));
-            assert!(taken.into_iter().eq(0..count));
-        }
-    }
 }

@@ -61,19 +61,21 @@ const NO_ROOM: &str = "the trace has too many events or event layouts";
 impl Decoder<'_> {
     /// Passes the batches of `chunks` to `take` in order, each with the index of its chunk, until it returns `false`.
     pub(super) fn each(mut self, chunks: Vec<EventChunk>, mut take: impl FnMut(usize, Decoded) -> bool) {
+        let kinds = (0..self.tables.shapes.len() as u64).map(|id| self.tables.shapes.get(id)?.kind);
+        let ends: Vec<_> = kinds.map(|kind| kind == Some(Kind::ProcessEnd)).collect();
         thread::scope(|scope| {
             let (sender, batches) = mpsc::sync_channel(BATCHES_AHEAD);
             scope.spawn(move || {
                 let mut chunks = chunks.into_iter().enumerate();
-                chunks.all(|(index, chunk)| self.chunk(&chunk, &|batch| sender.send((index, batch)).is_ok()))
+                chunks.all(|(index, chunk)| self.chunk(&chunk, &ends, &|batch| sender.send((index, batch)).is_ok()))
             });
             // Dropping the receiver stops the thread. If that panics, the scope propagates it.
             batches.into_iter().all(|(index, batch)| take(index, batch));
         });
     }
 
-    /// Returns `false` as soon as `send` does.
-    fn chunk(&mut self, chunk: &EventChunk, send: &dyn Fn(Decoded) -> bool) -> bool {
+    /// Returns `false` as soon as `send` does. `ends` says by shape id whether it is a `process.end`.
+    fn chunk(&mut self, chunk: &EventChunk, ends: &[bool], send: &dyn Fn(Decoded) -> bool) -> bool {
         let capacity = chunk.payload.len().min(8 * BATCH);
         let empty = || Decoded { part: Part::with_room(capacity), ..Decoded::default() };
         let (mut batch, mut start) = (empty(), 0);
@@ -91,7 +93,7 @@ impl Decoder<'_> {
                 Some(Err(error)) => break Some(corrupt(chunk, at, &error.to_string())),
                 Some(Ok(record)) => record,
             };
-            batch.ended |= self.ends(record.shape);
+            batch.ended |= ends.get(record.shape as usize) == Some(&true);
             let (Some(Some(shape)), 1..) = (self.shapes.get(record.shape as usize), self.room) else {
                 break Some(corrupt(chunk, at, NO_ROOM));
             };
@@ -101,10 +103,6 @@ impl Decoder<'_> {
             batch.note_head(&record);
         };
         send(Decoded { broken, bytes: chunk.payload.len() - start, ..batch })
-    }
-
-    fn ends(&self, shape: u32) -> bool {
-        self.tables.shapes.get(u64::from(shape)).is_some_and(|shape| shape.kind == Some(Kind::ProcessEnd))
     }
 }
 

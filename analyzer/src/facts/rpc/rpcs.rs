@@ -10,7 +10,6 @@ use rustc_hash::FxHashSet;
 use crate::facts::store::packed::{OrNone, TextId, Texts, at, behind};
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, Event, EventId, EventLists, Grouped, PeerId, RpcId, Trace};
-use crate::parallel;
 
 /// One remote procedure call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -161,12 +160,11 @@ impl<'t> Rpcs<'t> {
         let mut found: Vec<(RpcId, List, EventId)> = Vec::with_capacity(listed);
         let mut nameless = BTreeMap::new();
         let kinds = [Kind::RpcSend, Kind::RpcRecv, Kind::RpcReply, Kind::RpcReturn, Kind::ReplyUsed];
-        let all = trace.events_of(&kinds).filter_map(|event| Some((event, Said::of(event, event.kind()?)?)));
-        parallel::pipe(all, |(event, said)| {
-            if !note(trace, event, said, &mut rows, &mut texts, &mut found) {
+        for event in trace.events_of(&kinds) {
+            if !note(trace, event, &mut rows, &mut texts, &mut found) {
                 *nameless.entry(event.peer()).or_default() += 1;
             }
-        });
+        }
         let ambiguous = rows.iter().enumerate().filter(|(_, row)| row.ambiguous);
         let ambiguous = ambiguous.map(|(index, _)| RpcId::from_index(index)).collect();
         let lists = Grouped::new(rows.len() * LISTS, || found.iter().map(|(rpc, list, event)| (list.of(*rpc), *event)));
@@ -323,12 +321,11 @@ impl<'t> Said<'t> {
 fn note<'t>(
     trace: &'t Trace,
     event: Event<'t>,
-    said: Said<'t>,
     rows: &mut [Row],
     texts: &mut Texts<'t>,
     found: &mut Vec<(RpcId, List, EventId)>,
 ) -> bool {
-    let Some(kind) = event.kind() else { return true };
+    let Some((kind, said)) = event.kind().and_then(|kind| Some((kind, Said::of(event, kind)?))) else { return true };
     let is_named = said.rpc.is_some() || kind == Kind::ReplyUsed;
     let Some(rpc) = said.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return is_named };
     let row = &mut rows[rpc.index()];
