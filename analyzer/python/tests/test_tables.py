@@ -79,7 +79,7 @@ def test_skipping_columns_does_not_change_the_result(query: str) -> None:
 def test_only_named_columns_are_computed() -> None:
     query = "WITH r AS (SELECT method, count(*) n, [max(latency_ns) * 2] FROM rpcs GROUP BY ALL) SELECT n FROM r"
     needed = _sql.needed_tables(duckdb.cursor(), peerscope.open("runs").tables, query)
-    assert {name: list(table.columns) for name, table in needed.items()} == {"rpcs": ["event", "method", "latency_ns"]}
+    assert {name: list(table.columns) for name, table in needed.items()} == {"rpcs": ["method", "latency_ns"]}
 
 
 def test_relations_are_independent_and_outlive_their_trace() -> None:
