@@ -269,7 +269,7 @@ fn run_reports_a_hang_and_takes_the_program_along_when_killed() {
 #[test]
 fn run_lets_a_daemon_outlive_the_program() {
     let Some(stage) = Stage::new(|role| match role {
-        "parent" => drop(program("daemon").spawn()),
+        "parent" => drop(program("daemon").spawn().unwrap()),
         _ => wait_for_stdin(),
     }) else {
         return;
@@ -279,7 +279,8 @@ fn run_lets_a_daemon_outlive_the_program() {
     let mut run = command.spawn().unwrap();
     let stdin = run.stdin.take();
     assert!(run.wait().unwrap().success());
-    assert!(fs::read_to_string(stage.path("stderr")).unwrap().contains("still running"));
+    let stderr = fs::read_to_string(stage.path("stderr")).unwrap();
+    assert!(stderr.contains("still running"), "{stderr}");
     eventually(|| stage.alive("traces") == [true]);
     drop(stdin);
     eventually(|| stage.alive("traces") == [false]);
