@@ -17,7 +17,7 @@ use super::detectors::raft::state::answer_before_persist;
 use super::finding::{Class, Finding, Object, Severity, TEST_FAILED};
 use super::registry;
 use crate::facts::Facts;
-use crate::model::{ClusterId, EventId, PeerId, TestId, Trace};
+use crate::model::{ClusterId, Event, EventId, PeerId, TestId, Trace};
 
 /// A finding of a detector, before numbering.
 #[derive(Clone, Debug)]
@@ -125,12 +125,19 @@ fn explains(Raised { detector, finding }: &Raised) -> Option<Explains> {
 /// For each failed test, the findings that began before the failure and explain it best, one per detector. For other findings,
 /// nothing.
 fn causes_of_failed_tests(trace: &Trace, raised: &[Raised]) -> Vec<Vec<usize>> {
-    // A reply before the write does no harm unless its peer restarts later.
+    // A reply before the write does no harm unless its peer restarts later. Not every emitter records `peer.start`.
     let last_starts: FxHashMap<_, _> =
         trace.events_of(&[Kind::PeerStart]).map(|start| (start.peer(), start.id())).collect();
+    let mut last_incarnations = FxHashMap::default();
+    for scope in trace.base_scopes() {
+        let last = last_incarnations.entry(scope.peer).or_insert(0);
+        *last = scope.incarnation.max(*last);
+    }
+    let restarts = |reply: Event<'_>| {
+        last_starts.get(&reply.peer()) > Some(&reply.id()) || last_incarnations[&reply.peer()] > reply.incarnation()
+    };
     let is_harmless = |Raised { detector, finding }: &Raised| {
-        let restarts = || last_starts.get(&trace.event(finding.deed).peer()).is_some_and(|start| *start > finding.deed);
-        *detector == answer_before_persist::DETECTOR.name && !restarts()
+        *detector == answer_before_persist::DETECTOR.name && !restarts(trace.event(finding.deed))
     };
     let ranks: Vec<_> = raised.iter().map(|raised| explains(raised).filter(|_| !is_harmless(raised))).collect();
     // Peers may name no test where only one runs.

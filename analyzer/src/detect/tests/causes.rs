@@ -128,4 +128,5 @@ fn an_unsaved_vote_explains_a_failed_test_only_if_its_peer_restarts() {
     };
     let start = |peer: u32| format!(r#"{{"ts":5,"peer":{peer},"inc":1,"kind":"peer.start","how":"restarted"}}"#);
     assert_eq!([is_linked(""), is_linked(&start(1)), is_linked(&start(2))], [false, false, true]);
+    assert!(is_linked(r#"{"ts":5,"peer":2,"inc":1,"kind":"log","msg":"up again"}"#), "a restart without `peer.start`");
 }
