@@ -22,7 +22,7 @@ use crate::facts::raft::histories::committed_log;
 use crate::facts::raft::quorums::{Quorum, Quorums};
 use crate::facts::raft::steps::{Section, last_of_section};
 use crate::facts::{Advance, Advanced, Entry, Facts, clusters};
-use crate::model::{Dense, EventId};
+use crate::model::{Dense, EventId, PeerId};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -93,15 +93,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             continue;
         };
         // Usually a majority comes earlier in the trace. That saves a causal query for each copy that comes later.
-        let minority = facts.configs().get(config).sets().iter().map(|set| set.len() / 2).max().unwrap_or(0).max(1);
-        let (mut peers, mut seen) = (Vec::new(), FxHashSet::default());
-        let mut earlier = facts.logs().copies(&entry).filter(|copy| disks.has_earlier(event.id(), copy));
-        if earlier.any(|copy| {
-            seen.insert(copy.peer) && {
-                peers.push(copy.peer);
-                peers.len() > minority && quorums.judge(config, term, event, &peers) == Quorum::Seen
-            }
-        }) {
+        let earlier = facts.logs().copies(&entry).filter(|copy| disks.has_earlier(event.id(), copy));
+        let minority = facts.configs().get(config).sets().iter().map(|set| set.len() / 2).max().unwrap_or(0);
+        if reaches_quorum(earlier, minority, |peers| quorums.judge(config, term, event, peers) == Quorum::Seen) {
             continue;
         }
         let copies = copies(facts, advance, &entry);
@@ -145,6 +139,20 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         )
     }));
     outcome
+}
+
+/// Whether the peers of the first few `copies` are a quorum. That takes more than a `minority`, and two peers: a sole copy
+/// needs the check for acknowledgments.
+fn reaches_quorum(
+    copies: impl Iterator<Item = Entry>,
+    minority: usize,
+    mut is_quorum: impl FnMut(&[PeerId]) -> bool,
+) -> bool {
+    let (mut peers, mut seen) = (Vec::new(), FxHashSet::default());
+    copies.filter(|copy| seen.insert(copy.peer)).any(|copy| {
+        peers.push(copy.peer);
+        peers.len() > minority.max(1) && is_quorum(&peers)
+    })
 }
 
 /// The entry in all logs into which it may have come before it was committed.
