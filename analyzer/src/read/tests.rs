@@ -277,3 +277,14 @@ fn many_short_tasks_share_contexts_and_keep_their_identity() {
         }
     }
 }
+
+#[test]
+fn a_cut_through_a_chunk_is_reported_once() {
+    let mut bytes = Vec::new();
+    crate::testing::synthetic::lab(1_000).write_to(&mut bytes).expect("a vector can grow");
+    let read = |bytes: &[u8]| peerscope_format::wire::Image::read(&mut std::io::Cursor::new(bytes)).expect("a trace");
+    let cut = read(&bytes).0.chunks.last().expect("a chunk").offset as usize + 10;
+    let (_, problems) = read(&bytes[..cut]);
+    let cuts = problems.iter().filter(|problem| problem.detail.contains("truncated in a chunk"));
+    assert_eq!(cuts.count(), 1, "{problems:?}");
+}

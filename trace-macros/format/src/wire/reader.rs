@@ -276,7 +276,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         let whole = self.offset(found);
         match self.head.chunks {
             Some(chunks) if chunks > found => {
-                let detail = format!("the file was closed with {chunks} chunks, and {} are missing", chunks - found);
+                let detail = format!("only {found} of the file's {chunks} chunks are present");
                 self.problem(ProblemKind::Truncated, length, detail);
             }
             Some(chunks) if chunks < found => {
@@ -284,7 +284,8 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
                     format!("the file was closed with {chunks} chunks, and {} more were found", found - chunks);
                 self.problem(ProblemKind::Corrupt, CHUNKS_OFFSET as u64, detail);
             }
-            _ if length < whole => {
+            // A cut through a chunk's contents was reported when that chunk was read.
+            _ if length < whole && !self.problems.iter().any(|problem| problem.kind == ProblemKind::Truncated) => {
                 let missing = whole - length;
                 let detail = format!("the file is truncated in a chunk; at least {missing} bytes are missing");
                 self.problem(ProblemKind::Truncated, length, detail);
