@@ -254,6 +254,19 @@ mod tests {
     use super::*;
 
     #[test]
+    fn text_that_fits_is_never_too_long() {
+        let mut harness = egui_kittest::Harness::builder().build_ui(|_| ());
+        harness.run();
+        for size in [SMALL, 12.0, 13.0] {
+            for letter in (b'0'..=b'z').filter(u8::is_ascii_alphanumeric) {
+                let (text, font) = (char::from(letter).to_string().repeat(20), FontId::proportional(size));
+                let galley = harness.ctx.fonts_mut(|fonts| fonts.layout_no_wrap(text.clone(), font, Palette::UNSET));
+                assert!(!is_too_long(&text, size, galley.size().x), "{text} at {size}");
+            }
+        }
+    }
+
+    #[test]
     fn the_widest_part_is_that_which_nothing_covers() {
         let own = Rect::from_min_max(pos2(0.0, 0.0), pos2(100.0, 20.0));
         let free = |over: &[(f32, f32)]| widest(own, over).x_range();
