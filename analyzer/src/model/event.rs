@@ -81,7 +81,7 @@ impl<'t> Event<'t> {
         self.trace.columns.ts(self.id).saturating_sub(self.trace.source(self.source()).begin_ns)
     }
 
-    /// Its file, test, peer, task and term. The first call builds a table of about 70 bytes per task; [`Event::head`] does not.
+    /// Its file, test, peer, task and term. The first call builds a table of all scopes, at least one per task; [`Event::head`] does not.
     pub fn scope(self) -> &'t Scope {
         &self.trace.scopes.expanded()[self.scope_row() as usize]
     }

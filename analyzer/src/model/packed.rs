@@ -5,7 +5,7 @@
 //! needs. One that lies far off makes its column wide in this block and nowhere else, and a column in which all are the
 //! same takes no bits at all.
 //!
-//! Whoever reads many rows in their order asks for a column of a whole block ([`Packed::read`]): that is several times faster.
+//! To read many rows in order, use [`Packed::read`], which decodes a column of a whole block at once.
 
 /// Rows of a block.
 pub const BLOCK: usize = 64;

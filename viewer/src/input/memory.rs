@@ -1,7 +1,7 @@
 //! When freed memory returns to the system.
 
 /// Makes the allocator reuse the meshes of one frame for the next. By default glibc returns them to the system, and the page
-/// faults take a fifth of a dense frame.
+/// faults take a sixth of a dense frame.
 pub fn reuse_between_frames() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     for (parameter, bytes) in [(libc::M_MMAP_THRESHOLD, 16 << 20), (libc::M_TRIM_THRESHOLD, 32 << 20)] {
