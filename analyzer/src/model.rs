@@ -17,9 +17,11 @@ mod naming;
 pub mod packed;
 mod present;
 mod scopes;
+mod seen;
 mod stacks;
 mod table;
 mod tables;
+mod tasks;
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -40,6 +42,8 @@ pub use self::event::Event;
 pub use self::events::{Events, EventsOf};
 pub(crate) use self::grants::granted;
 pub use self::grouped::Grouped;
+pub(crate) use self::grouped::for_each_group;
+pub(crate) use self::id::OrNone;
 pub use self::id::{
     ChannelId, ClientId, ClusterId, ConditionId, Dense, EventId, GroupId, LineId, LockId, MessageId, OnceId, PeerId,
     RpcId, SemaphoreId, SourceId, TaskId, TestId, TimerId, VariableId,
@@ -49,9 +53,11 @@ pub(crate) use self::lines::EventLists;
 use self::packed::BLOCK;
 use self::present::Present;
 use self::scopes::Scopes;
+pub(crate) use self::seen::Seen;
 pub(crate) use self::stacks::Stacks;
 pub use self::table::Table;
 pub use self::tables::{PeerScope, Tables, Task};
+use self::tasks::Tasks;
 
 /// The events of one run, of one or several files, in one order.
 ///
@@ -62,7 +68,7 @@ pub struct Trace {
     sources: Vec<Source>,
     shapes: Vec<SourceShape>,
     scopes: Scopes,
-    /// By scope row: a summary of its events. Built on first use.
+    /// By base scope: a summary of its events. Built on first use.
     seen: OnceLock<Vec<Seen>>,
     /// Which kinds of events stand where, once they are in their order.
     present: Present,
@@ -72,7 +78,7 @@ pub struct Trace {
     has_terms: OnceLock<bool>,
     tables: Tables,
     /// Built on first use: most queries need no task's life.
-    tasks: OnceLock<Vec<Task>>,
+    tasks: OnceLock<Tasks>,
     edges: Edges,
     /// Whether the clock of any file is corrected.
     is_corrected: bool,
@@ -144,21 +150,6 @@ pub struct Scope {
     /// The sequence of events in program order.
     pub line: Option<LineId>,
 }
-
-/// What there is of the events of one scope.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Seen {
-    /// Bit n: there are some of the nth kind of the vocabulary.
-    pub(crate) kinds: u128,
-    /// How many there are.
-    pub(crate) events: u32,
-    /// The first, if there is any.
-    pub(crate) first: EventId,
-    /// The last, if there is any.
-    pub(crate) last: EventId,
-}
-
-const _: () = assert!(Kind::ALL.len() <= 128, "a bit for each kind");
 
 impl Trace {
     /// How many events there are.
@@ -280,7 +271,7 @@ impl Trace {
         &self.tables.peers
     }
 
-    /// The tasks' names; [`Trace::task`] has their lives.
+    /// The tasks' names; see also [`Trace::lifetime`].
     pub fn tasks(&self) -> &Table<TaskId, SourceId> {
         &self.tables.tasks
     }
@@ -290,14 +281,20 @@ impl Trace {
         &self.tables.locks
     }
 
-    /// A task's life.
+    /// When a task began and ended, its parent and its peer.
+    #[inline]
+    pub fn lifetime(&self, task: TaskId) -> Task {
+        self.tasks.get_or_init(|| Tasks::new(self)).get(task)
+    }
+
+    /// As [`Trace::lifetime`], by reference. The first call builds a table with 68 bytes per task.
     pub fn task(&self, task: TaskId) -> &Task {
-        &self.tasks.get_or_init(|| build::lives(self))[task.index()]
+        &self.tasks.get_or_init(|| Tasks::new(self)).expanded()[task.index()]
     }
 
     /// The events of `task` in program order.
     pub fn task_events(&self, task: TaskId) -> EventList<'_> {
-        self.task(task).line.map_or_else(EventList::default, |line| self.line_events(line))
+        self.lifetime(task).line.map_or_else(EventList::default, |line| self.line_events(line))
     }
 
     /// How many lines there are.
@@ -414,15 +411,14 @@ impl Trace {
         &self.scopes.bases
     }
 
-    /// By row of a scope: the number of the peer's incarnation, or of those who name no peer; and how many numbers there are.
+    /// By base scope: a number for its peer's incarnation, or for all without a peer. Also returns how many numbers there are.
     pub(crate) fn lives(&self) -> (Vec<u32>, usize) {
         let mut numbers: FxHashMap<(Option<PeerId>, u64), u32> = FxHashMap::default();
         let lives = self.base_scopes().iter().map(|scope| {
             let next = numbers.len() as u32;
             *numbers.entry((scope.peer, scope.incarnation)).or_insert(next)
         });
-        let lives: Vec<u32> = lives.collect();
-        ((0..self.scopes.len() as u32).map(|row| lives[self.scopes.base_index(row)]).collect(), numbers.len())
+        (lives.collect(), numbers.len())
     }
 
     /// Counts further: what a file calls incarnation 0 of a peer is the one that `before` says.
@@ -434,8 +430,14 @@ impl Trace {
         }
     }
 
-    /// What there is of the events of each scope, by its row in [`Trace::scopes`].
+    /// The base scopes that have events, each with a summary of them.
     pub(crate) fn seen(&self) -> impl Iterator<Item = (Scope, Seen)> {
-        self.scopes.iter().zip(self.seen.get_or_init(|| build::seen(self)).iter().copied())
+        let seen = self.seen.get_or_init(|| seen::of_trace(self));
+        self.base_scopes().iter().copied().zip(seen.iter().copied()).filter(|(_, seen)| seen.events > 0)
+    }
+
+    /// Each event's line, in trace order. Faster than [`Trace::events`], which also reads the kinds.
+    pub(crate) fn event_lines(&self) -> impl Iterator<Item = Option<LineId>> {
+        self.columns.scopes().map(|row| self.scopes.line(row))
     }
 }

@@ -33,11 +33,13 @@ impl Test {
 pub(super) fn tests(run: &Run<'_, '_>, options: &Options) -> Vec<(Test, Extent)> {
     let (trace, report) = (run.facts.trace(), run.report);
     let mut extents = BTreeMap::new();
-    for (scope, seen) in trace.seen().filter(|(_, seen)| seen.events > 0) {
+    for (scope, seen) in trace.seen() {
         let extent = extents.entry(scope.test).or_insert(Extent { first: seen.first, ..Extent::default() });
         (extent.first, extent.last) = (extent.first.min(seen.first), extent.last.max(seen.last));
         extent.peers.extend(scope.peer);
-        extent.tasks.extend(scope.task);
+    }
+    for scope in trace.scopes() {
+        extents.entry(scope.test).and_modify(|extent| extent.tasks.extend(scope.task));
     }
     let file = |extent: &Extent| trace.source(trace.event(extent.first).source()).name.clone();
     let mut tests = Vec::new();

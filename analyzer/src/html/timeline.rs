@@ -171,7 +171,7 @@ impl Timeline<'_, '_> {
 
     fn task(&mut self, out: &mut Markup, task: TaskId) {
         let facts = self.run.facts;
-        let (life, mut states, mut holds) = (facts.trace().task(task), [None; WIDTH], [false; WIDTH]);
+        let (life, mut states, mut holds) = (facts.trace().lifetime(task), [None; WIDTH], [false; WIDTH]);
         let Some((first, last)) = life.first.zip(life.last) else { return };
         states[self.x(first)..=self.x(last).max(self.x(first))].fill(Some(("rect.candidate", "active")));
         let waits = facts.trace().task_events(task).iter().filter_map(|event| facts.waits().began_at(event));

@@ -7,7 +7,7 @@ use std::thread;
 
 use peerscope_format::shape::ResolvedShape;
 use peerscope_format::value::{FieldType, FromValue, Id, Term, Value, ValueRef};
-use peerscope_format::vocabulary::{Kind, TaskBegin, TaskSpawn};
+use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::Context;
 use rustc_hash::FxHashMap;
 
@@ -15,11 +15,9 @@ use super::columns::{Columns, Growing, MAX_SHAPES, Part};
 use super::edges::{Collector, Edge, Edges, Locks, in_order};
 use super::naming::End;
 use super::packed::BLOCK;
-use super::present::{self, Present};
+use super::present::Present;
 use super::scopes::{Interner, Scopes};
-use super::{
-    Correction, Dense, Event, EventId, PeerScope, Scope, Seen, Source, SourceId, SourceShape, Tables, Task, Trace,
-};
+use super::{Correction, Dense, Event, EventId, PeerScope, Scope, Source, SourceId, SourceShape, Tables, Trace};
 use crate::parallel;
 
 /// Events are numbered with 32 bits, of which the last values have meanings of their own.
@@ -231,22 +229,6 @@ impl Draft {
     }
 }
 
-/// Summarizes the events of each scope.
-pub(super) fn seen(trace: &Trace) -> Vec<Seen> {
-    let kinds: Vec<u128> = trace.shapes.iter().map(|shape| present::bit(shape.resolved.kind)).collect();
-    let mut all = vec![Seen::default(); trace.scopes.len()];
-    for event in trace.events() {
-        let seen = &mut all[event.scope_row() as usize];
-        if seen.events == 0 {
-            seen.first = event.id();
-        }
-        seen.last = event.id();
-        seen.events += 1;
-        seen.kinds |= kinds[event.shape_row() as usize];
-    }
-    all
-}
-
 /// Hands all events of the `wanted` shapes to `take_in`, in their order; `false` if `goes_on` ended it, which is told now
 /// and then how many are done.
 fn walk<'t>(
@@ -300,56 +282,6 @@ impl Concerns {
         let is_of_task = shape.kind.is_some_and(|kind| kind.name().starts_with("task."));
         Concerns { locks, tasks: others && is_of_task, others: others && !is_of_task }
     }
-}
-
-/// The lives of all tasks.
-pub(super) fn lives(trace: &Trace) -> Vec<Task> {
-    let mut tasks = vec![Task::default(); trace.tables.tasks.len()];
-    let mut first_with_peer: Vec<Option<EventId>> = vec![None; tasks.len()];
-    for (scope, seen) in trace.seen().filter(|(_, seen)| seen.events > 0) {
-        let Some(task) = scope.task.map(Dense::index) else { continue };
-        let life = &mut tasks[task];
-        life.line = scope.line;
-        life.first = Some(life.first.map_or(seen.first, |first| first.min(seen.first)));
-        life.last = life.last.max(Some(seen.last));
-        let first = &mut first_with_peer[task];
-        if scope.peer.is_some() && first.is_none_or(|first| seen.first < first) {
-            (life.peer, *first) = (scope.peer, Some(seen.first));
-        }
-    }
-    for event in trace.events_of(&[Kind::TaskSpawn, Kind::TaskBegin, Kind::TaskEnd]) {
-        match event.kind() {
-            Some(Kind::TaskSpawn) => note_spawn(trace, event, &mut tasks),
-            Some(Kind::TaskBegin) => {
-                if let Some(task) = event.task() {
-                    let life = &mut tasks[task.index()];
-                    life.begin = life.begin.or(Some(event.id()));
-                }
-            }
-            _ => {
-                if let Some(task) = event.task() {
-                    tasks[task.index()].end = Some(event.id());
-                }
-            }
-        }
-    }
-    for event in trace.events_saying(&[Kind::TaskBegin], "daemon") {
-        if let (Some(task), Some(TaskBegin { daemon: Some(true), .. })) = (event.task(), event.typed()) {
-            tasks[task.index()].daemon = true;
-        }
-    }
-    tasks
-}
-
-fn note_spawn(trace: &Trace, event: Event<'_>, tasks: &mut [Task]) {
-    let Some(body) = event.typed::<TaskSpawn<'_>>() else { return };
-    let Some(child) = body.child.and_then(|id| trace.task_of(event, id)) else { return };
-    let life = &mut tasks[child.index()];
-    if life.spawn.is_none() {
-        life.spawn = Some(event.id());
-        life.parent = event.task();
-    }
-    life.daemon |= body.daemon.unwrap_or(false);
 }
 
 /// The id that a context carries, if it is one.

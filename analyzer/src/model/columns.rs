@@ -48,6 +48,11 @@ impl Columns {
         self.heads.get(id.0 as usize, SHAPE) as u32
     }
 
+    /// The scopes of all events.
+    pub(super) fn scopes(&self) -> impl Iterator<Item = u32> {
+        self.heads.scan([SCOPE]).map(|[row]| row as u32)
+    }
+
     /// The times of a whole block of events.
     #[inline]
     pub(super) fn read_ts(&self, block: usize, into: &mut [u64; BLOCK]) {

@@ -92,7 +92,7 @@ impl Edges {
     /// All edges by taker.
     pub(crate) fn iter(&self) -> impl Iterator<Item = Edge> + Clone {
         self.pairs
-            .rows()
+            .scan([0, 1])
             .map(|[taker, before]| Edge { taker: EventId(taker as u32), giver: EventId((taker - before) as u32) })
     }
 }

@@ -92,6 +92,12 @@ impl<'t> Event<'t> {
         self.trace.scopes.get(self.scope_row())
     }
 
+    /// The index of its scope in [`Trace::base_scopes`].
+    #[inline(always)]
+    pub(crate) fn base_index(self) -> usize {
+        self.trace.scopes.base_index(self.scope_row())
+    }
+
     #[inline(always)]
     fn base(self) -> &'t Scope {
         self.trace.scopes.base(self.scope_row())

@@ -20,21 +20,26 @@ impl<'t> Events<'t> {
     pub(super) fn new(trace: &'t Trace, first: usize, end: usize) -> Self {
         Events { trace, next: first, end, read: first, scopes: [0; BLOCK], shapes: [0; BLOCK] }
     }
+
+    #[cold]
+    fn read_block(&mut self, block: usize) {
+        self.trace.columns.read_scopes(block, &mut self.scopes);
+        self.trace.columns.read_shapes(block, &mut self.shapes);
+        self.read = (block + 1) * BLOCK;
+    }
 }
 
 impl<'t> Iterator for Events<'t> {
     type Item = Event<'t>;
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<Event<'t>> {
         if self.next >= self.end {
             return None;
         }
         let (id, place) = (self.next, self.next % BLOCK);
         if id >= self.read {
-            self.trace.columns.read_scopes(id / BLOCK, &mut self.scopes);
-            self.trace.columns.read_shapes(id / BLOCK, &mut self.shapes);
-            self.read = id - place + BLOCK;
+            self.read_block(id / BLOCK);
         }
         self.next += 1;
         Some(Event::read(self.trace, EventId(id as u32), self.scopes[place] as u32, self.shapes[place] as u32))

@@ -1,7 +1,7 @@
 //! Lists of events, and the lines of a trace: which events stand in which, in program order.
 
-use super::packed::Packed;
-use super::{Dense, EventId, Trace};
+use super::packed::{Packed, Packer};
+use super::{Dense, EventId, Trace, for_each_group};
 
 /// Events in groups that are numbered from 0, those of each in the trace's order.
 #[derive(Debug, Default)]
@@ -13,37 +13,16 @@ pub(crate) struct EventLists {
 
 /// By line: its events. Few ask for them, so that they are sorted when somebody does.
 pub(super) fn of_trace(trace: &Trace) -> EventLists {
-    let mut counts = vec![0_u32; trace.line_count()];
-    for (scope, seen) in trace.seen() {
-        scope.line.into_iter().for_each(|line| counts[line.index()] += seen.events);
-    }
-    let events = trace.events().filter_map(|event| Some((event.line()?.index(), event.id())));
-    EventLists::counted(counts, events)
+    let events = || trace.event_lines().zip(0..).filter_map(|(line, id)| Some((line?.index(), EventId(id))));
+    EventLists::new(trace.line_count(), events)
 }
 
 impl EventLists {
-    /// Sorts events into `count` groups. `pairs` yields each group's number and event, in the trace's order; it is asked twice
-    /// and must say the same both times.
+    /// Sorts events into `count` groups. `pairs` yields each event with its group, in trace order, and the same on every call.
     pub(crate) fn new<P: Iterator<Item = (usize, EventId)>>(count: usize, pairs: impl Fn() -> P) -> Self {
-        let mut counts = vec![0_u32; count];
-        pairs().for_each(|(group, _)| counts[group] += 1);
-        EventLists::counted(counts, pairs())
-    }
-
-    /// The same where it is known how many events each group has.
-    fn counted(mut counts: Vec<u32>, pairs: impl Iterator<Item = (usize, EventId)>) -> Self {
-        let mut all = 0;
-        // From now on: where the next event of the group goes.
-        counts.iter_mut().for_each(|count| all += std::mem::replace(count, all));
-        let mut starts = counts.clone();
-        starts.push(all);
-        let mut events = vec![0_u32; all as usize];
-        for (group, event) in pairs {
-            let place = &mut counts[group];
-            events[*place as usize] = event.0;
-            *place += 1;
-        }
-        EventLists { starts, events: events.into_iter().map(|event| [u64::from(event)]).collect() }
+        let mut events = Packer::default();
+        let starts = for_each_group(count, pairs, |group| events.extend(group.iter().map(|event| [event.0.into()])));
+        EventLists { starts, events: events.finish() }
     }
 
     pub(crate) fn of(&self, group: usize) -> EventList<'_> {

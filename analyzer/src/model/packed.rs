@@ -126,6 +126,55 @@ impl<const N: usize> Packed<N> {
     }
 }
 
+impl<const N: usize> Packed<N> {
+    /// These `columns` of all rows. It decodes whole blocks, which is several times as fast as [`Packed::rows`].
+    pub(crate) fn scan<const M: usize>(&self, columns: [usize; M]) -> Scan<'_, N, M> {
+        Scan { packed: self, columns, next: 0, block: [[0; BLOCK]; M] }
+    }
+}
+
+/// See [`Packed::scan`].
+#[derive(Clone)]
+pub(crate) struct Scan<'p, const N: usize, const M: usize> {
+    packed: &'p Packed<N>,
+    columns: [usize; M],
+    next: usize,
+    block: [[u64; BLOCK]; M],
+}
+
+impl<const N: usize, const M: usize> Scan<'_, N, M> {
+    #[cold]
+    fn read_block(&mut self) {
+        for (column, into) in self.columns.iter().zip(&mut self.block) {
+            self.packed.read(self.next / BLOCK, *column, into);
+        }
+    }
+}
+
+impl<const N: usize, const M: usize> Iterator for Scan<'_, N, M> {
+    type Item = [u64; M];
+
+    #[inline(always)]
+    fn next(&mut self) -> Option<[u64; M]> {
+        if self.next >= self.packed.len {
+            return None;
+        }
+        let place = self.next % BLOCK;
+        if place == 0 {
+            self.read_block();
+        }
+        self.next += 1;
+        Some(std::array::from_fn(|column| self.block[column][place]))
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        let left = self.packed.len - self.next;
+        (left, Some(left))
+    }
+}
+
+impl<const N: usize, const M: usize> ExactSizeIterator for Scan<'_, N, M> {}
+
 /// Evaluates `$body` with a constant `$width` for the common widths, so that its shifts and offsets are constants too.
 macro_rules! specialized {
     ($width:ident => $body:expr) => {
@@ -323,6 +372,7 @@ mod tests {
             let packed: Packed<3> = plain.iter().copied().collect();
             prop_assert_eq!(packed.len(), plain.len());
             prop_assert_eq!(packed.rows().collect::<Vec<_>>(), &plain[..]);
+            prop_assert!(packed.scan([2, 0]).eq(plain.iter().map(|row| [row[2], row[0]])));
             for (number, rows) in plain.chunks(BLOCK).enumerate() {
                 for column in 0..3 {
                     let mut read = [0; BLOCK];

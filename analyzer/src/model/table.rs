@@ -14,8 +14,10 @@ use super::id::Dense;
 #[derive(Clone, Debug)]
 pub struct Table<I, S> {
     rows: Vec<Row<S>>,
-    /// By row, up to the last named one: its name in `texts`.
-    names: Vec<Option<u32>>,
+    /// The ids that do not fit in a row.
+    large_ids: Vec<OwnedId>,
+    /// By row, up to the last named one: the place of its name in `texts` plus one; 0 = none.
+    names: Vec<u32>,
     /// Ids that an emitter counts up, which are most: those in the scope of the first row, which is usually the only one.
     first_counted: Counted,
     /// The same for the other scopes.
@@ -29,8 +31,11 @@ pub struct Table<I, S> {
 #[derive(Clone, Copy, Debug)]
 struct Row<S> {
     scope: S,
-    id: OwnedId,
+    /// A number below [`LARGE`], or `LARGE` plus an index into `large_ids`.
+    id: u32,
 }
+
+const LARGE: u32 = 1 << 31;
 
 /// An index by number, for numbers that are about as dense as if they were counted up.
 #[derive(Clone, Debug, Default)]
@@ -57,15 +62,10 @@ impl Counted {
 /// An [`Id`] whose text stands in the table's own store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum OwnedId {
-    Number(Unaligned<u64>),
-    Negative(Unaligned<i64>),
+    Number(u64),
+    Negative(i64),
     Text(u32),
 }
-
-/// Saves the padding of a [`Row`], a third of its size.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[repr(C, packed(4))]
-struct Unaligned<T: Copy>(T);
 
 #[derive(Clone, Debug, Default)]
 struct Texts {
@@ -77,6 +77,7 @@ impl<I, S> Default for Table<I, S> {
     fn default() -> Self {
         Table {
             rows: Vec::new(),
+            large_ids: Vec::new(),
             names: Vec::new(),
             first_counted: Counted::default(),
             counted: FxHashMap::default(),
@@ -117,9 +118,9 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
                 {
                     return Some(I::from_index(after as usize - 1));
                 }
-                OwnedId::Number(Unaligned(number))
+                OwnedId::Number(number)
             }
-            Id::Negative(number) => OwnedId::Negative(Unaligned(number)),
+            Id::Negative(number) => OwnedId::Negative(number),
             Id::Text(text) => OwnedId::Text(*self.texts.places.get(text)?),
         };
         self.by_key.get(&(scope, id)).map(|place| I::from_index(*place as usize))
@@ -132,9 +133,10 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
 
     /// The id that the emitter gave it.
     pub fn id(&self, thing: I) -> Id<'_> {
-        match self.rows[thing.index()].id {
-            OwnedId::Number(Unaligned(number)) => Id::Number(number),
-            OwnedId::Negative(Unaligned(number)) => Id::Negative(number),
+        let id = self.rows[thing.index()].id;
+        match id.checked_sub(LARGE).map_or(OwnedId::Number(id.into()), |large| self.large_ids[large as usize]) {
+            OwnedId::Number(number) => Id::Number(number),
+            OwnedId::Negative(number) => Id::Negative(number),
             OwnedId::Text(place) => Id::Text(&self.texts.all[place as usize]),
         }
     }
@@ -149,7 +151,7 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
 
     /// As [`Table::name`], without formatting a numeric id.
     pub(crate) fn label(&self, thing: I) -> Id<'_> {
-        let name = self.names.get(thing.index()).copied().flatten();
+        let name = self.names.get(thing.index()).and_then(|name| name.checked_sub(1));
         name.map_or_else(|| self.id(thing), |name| Id::Text(&self.texts.all[name as usize]))
     }
 
@@ -165,14 +167,21 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
     fn add(&mut self, scope: S, id: Id<'_>) -> I {
         let place = self.rows.len() as u32;
         let id = match id {
-            Id::Number(number) => OwnedId::Number(Unaligned(number)),
-            Id::Negative(number) => OwnedId::Negative(Unaligned(number)),
+            Id::Number(number) => OwnedId::Number(number),
+            Id::Negative(number) => OwnedId::Negative(number),
             Id::Text(text) => OwnedId::Text(self.texts.intern(text)),
         };
-        self.rows.push(Row { scope, id });
+        let short = match id {
+            OwnedId::Number(number) if number < LARGE.into() => number as u32,
+            _ => {
+                self.large_ids.push(id);
+                LARGE + (self.large_ids.len() - 1) as u32
+            }
+        };
+        self.rows.push(Row { scope, id: short });
         let counted = match id {
-            OwnedId::Number(number) if self.rows[0].scope == scope => self.first_counted.add(number.0, place),
-            OwnedId::Number(Unaligned(number)) => self.counted.entry(scope).or_default().add(number, place),
+            OwnedId::Number(number) if self.rows[0].scope == scope => self.first_counted.add(number, place),
+            OwnedId::Number(number) => self.counted.entry(scope).or_default().add(number, place),
             _ => false,
         };
         if !counted {
@@ -183,8 +192,8 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
 
     /// Gives the thing its name.
     pub(crate) fn set_name(&mut self, thing: I, name: &str) {
-        self.names.resize(self.names.len().max(thing.index() + 1), None);
-        self.names[thing.index()] = Some(self.texts.intern(name));
+        self.names.resize(self.names.len().max(thing.index() + 1), 0);
+        self.names[thing.index()] = self.texts.intern(name) + 1;
     }
 }
 

@@ -168,7 +168,7 @@ impl Names {
             } else if let Some(name) = self.tasks.get(&key) {
                 trace.name_task(task, name);
             }
-            if trace.task(task).end.is_some() {
+            if trace.lifetime(task).end.is_some() {
                 self.tasks.remove(&key);
             }
         }

@@ -144,7 +144,7 @@ pub(super) fn traces(trace: &Trace, problems: &[Problem]) -> Vec<TraceNote> {
     };
     let mut notes: Vec<TraceNote> = trace.sources().iter().map(note).collect();
     let mut peers: Vec<FxHashSet<PeerId>> = vec![FxHashSet::default(); notes.len()];
-    for (scope, seen) in trace.seen().filter(|(_, seen)| seen.events > 0) {
+    for (scope, seen) in trace.seen() {
         notes[scope.source.index()].events += seen.events as usize;
         peers[scope.source.index()].extend(scope.peer);
     }

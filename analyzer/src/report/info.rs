@@ -309,8 +309,8 @@ fn rpcs_sent_twice(trace: &Trace) -> usize {
 
 fn open_without_wait(trace: &Trace, facts: &Facts<'_>) -> usize {
     let waiting: FxHashSet<TaskId> = facts.waits().unfinished().map(|wait| wait.task).collect();
-    let open = trace.tasks().ids().filter(|task| trace.task(*task).end.is_none() && !waiting.contains(task));
-    let last = |task| trace.task(task).last.map(|last| trace.event(last).kind());
+    let open = trace.tasks().ids().filter(|task| trace.lifetime(*task).end.is_none() && !waiting.contains(task));
+    let last = |task| trace.lifetime(task).last.map(|last| trace.event(last).kind());
     // Who wrote the end of the process has come to its end.
     open.filter(|task| last(*task).is_some_and(|kind| kind != Some(Kind::ProcessEnd))).count()
 }

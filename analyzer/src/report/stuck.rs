@@ -190,7 +190,7 @@ impl StuckReport {
             // Of one that was never polled there is no event yet.
             let here = at.and_then(|at| last_event(trace, task, at)).or(stuck.map(|stuck| stuck.wait.begin));
             let Some(here) = here else { continue };
-            if trace.task(task).end.is_some_and(|end| Some(end) <= at)
+            if trace.lifetime(task).end.is_some_and(|end| Some(end) <= at)
                 || goroutines::is_goroutine(trace.event(here))
                 || (from_slots && !is_kept(trace, task))
             {
@@ -461,7 +461,7 @@ fn note(
         root: stuck.map(|stuck| root(stuck.root)),
         last_deed: None,
         holds: facts.holds().held_by_task_at(task, until.last).map(hold).collect(),
-        daemon: trace.task(task).daemon,
+        daemon: trace.lifetime(task).daemon,
         title: stuck.map_or_else(|| words.author(here), |stuck| words.waiter(&stuck.wait)),
         hop: stuck.map(hop).unwrap_or_default(),
         cause: stuck.map(|stuck| cause(trace, graph, stuck)).unwrap_or_default(),

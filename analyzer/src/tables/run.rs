@@ -64,7 +64,7 @@ fn tests<'t>(facts: &Facts<'t>) -> Vec<Test<'t>> {
     };
     // The first event of each test that has no row yet.
     let mut unlisted = FxHashMap::default();
-    for (scope, seen) in trace.seen().filter(|(scope, seen)| scope.test.is_some() && seen.events > 0) {
+    for (scope, seen) in trace.seen().filter(|(scope, _)| scope.test.is_some()) {
         let first = unlisted.entry(scope.test).or_insert(seen.first);
         *first = seen.first.min(*first);
     }

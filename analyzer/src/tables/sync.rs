@@ -63,27 +63,27 @@ table! {
     /// One row per thread, goroutine or async task. `event` is its first event, or its spawn if it recorded none. `peer` is the
     /// first peer that it ran for.
     TASKS = "tasks", |input, trace| for (first, id) in tasks(trace),
-        head Head::with(trace.event(first), |scope| (scope.task, scope.peer) = (Some(id), trace.task(id).peer.or(scope.peer)));
+        head Head::with(trace.event(first), |scope| (scope.task, scope.peer) = (Some(id), trace.lifetime(id).peer.or(scope.peer)));
     /// The task's name, or its id if it has none
     name: Text = trace.tasks().label(id),
     /// The id of the task that spawned it
-    parent: Text = trace.task(id).parent,
+    parent: Text = trace.lifetime(id).parent,
     /// Whether it may outlive the program's other tasks
-    daemon: Bool = trace.task(id).daemon,
+    daemon: Bool = trace.lifetime(id).daemon,
     /// `ok`, `panic: MESSAGE`, `cancelled` or `killed`; null if it never ended
-    outcome: Text = trace.task(id).end.and_then(|end| Some(trace.event(end).typed::<TaskEnd<'_>>()?.how.unwrap_or("ok"))),
+    outcome: Text = trace.lifetime(id).end.and_then(|end| Some(trace.event(end).typed::<TaskEnd<'_>>()?.how.unwrap_or("ok"))),
     /// From its first event to its end
-    duration_ns: Nanos = elapsed(trace, first, trace.task(id).end),
+    duration_ns: Nanos = elapsed(trace, first, trace.lifetime(id).end),
     /// How many events it recorded
     events: Int = trace.task_events(id).len(),
     /// The parent's `task.spawn`
-    spawn_event: Event = trace.task(id).spawn,
+    spawn_event: Event = trace.lifetime(id).spawn,
     /// The `task.end`
-    end_event: Event = trace.task(id).end,
+    end_event: Event = trace.lifetime(id).end,
 }
 
 fn tasks(trace: &Trace) -> Vec<(EventId, TaskId)> {
-    let row = |id| Some((trace.task(id).first.or(trace.task(id).spawn)?, id));
+    let row = |id| Some((trace.lifetime(id).first.or(trace.lifetime(id).spawn)?, id));
     let mut rows: Vec<_> = trace.tasks().ids().filter_map(row).collect();
     rows.sort_unstable();
     rows

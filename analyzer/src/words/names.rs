@@ -75,7 +75,7 @@ fn own_name(trace: &Trace, task: TaskId) -> Option<String> {
 
 /// "file:line" of the call that spawned the task.
 pub fn spawned_at(trace: &Trace, task: TaskId) -> Option<&str> {
-    trace.event(trace.task(task).spawn?).src()
+    trace.event(trace.lifetime(task).spawn?).src()
 }
 
 /// What of "path/file:line" stands behind the path.

@@ -163,7 +163,9 @@ impl<'f, 't> Drawing<'f, 't> {
             Blocker::Holder { acquire, .. } => acquire,
             Blocker::Handler { recv, .. } => recv,
             Blocker::Poller { wait, .. } => wait,
-            Blocker::Child(child) => trace.task(child).begin.or(trace.task(child).spawn).unwrap_or(stuck.wait.begin),
+            Blocker::Child(child) => {
+                trace.lifetime(child).begin.or(trace.lifetime(child).spawn).unwrap_or(stuck.wait.begin)
+            }
         };
         let (deed, outlook) = match stuck.root {
             Root::HolderEnded { .. } => ("ended without releasing it", Outlook::Ended),

@@ -76,7 +76,7 @@ impl Roles {
         let is_termless = trace.events_of(&[Kind::Role]).any(|role| role.term().is_none());
         let mut terms: Vec<Option<Term>> = vec![None; if is_termless { count } else { 0 }];
         for event in trace.events() {
-            let life = lives[event.scope_row() as usize] as usize;
+            let life = lives[event.base_index()] as usize;
             if let Some(known) = terms.get_mut(life) {
                 *known = event.term().or(*known);
             }

@@ -7,9 +7,9 @@ use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::{Kind, ReplyUsed, RpcRecv, RpcReply, RpcReturn, RpcSend};
 use rustc_hash::FxHashSet;
 
-use crate::facts::store::packed::{OrNone, TextId, Texts, at, behind};
+use crate::facts::store::packed::{TextId, Texts, at, behind};
 use crate::model::packed::{Packed, Packer};
-use crate::model::{Dense, Event, EventId, EventLists, Grouped, PeerId, RpcId, Trace};
+use crate::model::{Dense, Event, EventId, EventLists, Grouped, OrNone, PeerId, RpcId, Trace};
 
 /// One remote procedure call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +76,10 @@ struct Rows {
     whose: Packed<4>,
 }
 
+const ALL: [usize; 4] = [0, 1, 2, 3];
+/// A column of [`Rows::steps`].
+const LISTS_BEGIN: usize = 3;
+
 /// An RPC but for its lists; what they mean, [`Rpc`] says.
 #[derive(Clone, Copy, Debug, Default)]
 struct Row {
@@ -131,7 +135,7 @@ impl Rows {
 
     /// Where the RPC's lists begin; for the one behind the last, where they all end.
     fn begin(&self, rpc: usize, all: usize) -> usize {
-        if rpc < self.len() { self.steps.get(rpc, 3) as usize } else { all }
+        if rpc < self.len() { self.steps.get(rpc, LISTS_BEGIN) as usize } else { all }
     }
 }
 
@@ -195,12 +199,18 @@ impl<'t> Rpcs<'t> {
 
     /// All RPCs, in the order of their ids.
     pub fn all(&self) -> impl ExactSizeIterator<Item = Rpc<'_>> {
-        (0..self.rows.len()).map(|index| self.get(RpcId::from_index(index)))
+        let Rows { steps, said, whose } = &self.rows;
+        let mut ends = steps.scan([LISTS_BEGIN]).skip(1);
+        let rows = steps.scan(ALL).zip(said.scan(ALL)).zip(whose.scan(ALL)).enumerate();
+        rows.map(move |(index, ((steps, said), whose))| {
+            let end = ends.next().map_or(self.listed.len(), |[end]| end as usize);
+            self.assemble(RpcId::from_index(index), [steps, said, whose], end)
+        })
     }
 
     /// Each RPC's [first step](Rpc::first_step), which usually needs only its send to be decoded.
     pub(crate) fn first_steps(&self) -> impl Iterator<Item = (EventId, RpcId)> {
-        self.rows.steps.rows().enumerate().filter_map(|(index, [first, send, ..])| {
+        self.rows.steps.scan([0, 1]).enumerate().filter_map(|(index, [first, send])| {
             let id = RpcId::from_index(index);
             Some((at(EventId(first as u32), send).or_else(|| self.get(id).first_step())?, id))
         })
@@ -208,10 +218,10 @@ impl<'t> Rpcs<'t> {
 
     /// The RPCs with an `rpc.recv`, `rpc.reply` or `reply.used`. Lost requests are not decoded.
     pub(crate) fn delivered(&self) -> impl Iterator<Item = Rpc<'_>> {
-        let begin = |index| self.rows.begin(index, self.listed.len());
-        (0..self.len())
-            .filter(move |index| begin(*index) < begin(index + 1))
-            .map(|index| self.get(RpcId::from_index(index)))
+        let begins = self.rows.steps.scan([LISTS_BEGIN]).map(|[begin]| begin as usize);
+        let ends = begins.clone().skip(1).chain([self.listed.len()]);
+        let delivered = begins.zip(ends).enumerate().filter(|(_, (begin, end))| begin < end);
+        delivered.map(|(index, _)| self.get(RpcId::from_index(index)))
     }
 
     /// The RPCs that were sent more than once under one id, in the order of their ids.
@@ -253,12 +263,18 @@ impl<'t> Rpcs<'t> {
     /// # Panics
     /// If `id` is of another trace.
     pub fn get(&self, id: RpcId) -> Rpc<'_> {
-        let rows = &self.rows;
-        let [first, send, return_, begin] = rows.steps.row(id.index());
-        let [recvs, replies, method, outcome] = rows.said.row(id.index());
-        let [caller, callee, msg_term, flags] = rows.whose.row(id.index());
+        let Rows { steps, said, whose } = &self.rows;
+        let end = self.rows.begin(id.index() + 1, self.listed.len());
+        self.assemble(id, [steps, said, whose].map(|rows| rows.row(id.index())), end)
+    }
+
+    /// The RPC with these [`Rows`], whose lists end at `end`.
+    #[inline(always)]
+    fn assemble(&self, id: RpcId, rows: [[u64; 4]; 3], end: usize) -> Rpc<'_> {
+        let [[first, send, return_, begin], [recvs, replies, method, outcome], [caller, callee, msg_term, flags]] =
+            rows;
         let first = EventId(first as u32);
-        let lists = &self.listed[begin as usize..rows.begin(id.index() + 1, self.listed.len())];
+        let lists = &self.listed[begin as usize..end];
         let (recvs, rest) = lists.split_at(recvs as usize);
         let (replies, used) = rest.split_at(replies as usize);
         Rpc {

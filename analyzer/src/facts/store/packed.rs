@@ -1,63 +1,9 @@
-//! Optional ids, events and texts in few bytes, for the rows of facts: there is one for each hold, wait and RPC.
-
-use std::marker::PhantomData;
+//! Optional events and texts in few bytes, for the rows of facts: there is one for each hold, wait and RPC.
 
 use rustc_hash::FxHashMap;
 
 use crate::model::packed::{Packed, Packer};
-use crate::model::{Dense, EventId};
-
-/// An id that may be missing: an `Option` would take twice the memory. No table has a row of the last number.
-#[derive(Debug)]
-pub(crate) struct OrNone<I>(u32, PhantomData<I>);
-
-impl<I> Clone for OrNone<I> {
-    fn clone(&self) -> Self {
-        *self
-    }
-}
-
-impl<I> Copy for OrNone<I> {}
-
-impl<I> Default for OrNone<I> {
-    fn default() -> Self {
-        OrNone(u32::MAX, PhantomData)
-    }
-}
-
-impl<I: Dense> From<Option<I>> for OrNone<I> {
-    #[inline]
-    fn from(id: Option<I>) -> Self {
-        id.map_or_else(OrNone::default, |id| OrNone(id.index() as u32, PhantomData))
-    }
-}
-
-impl<I: Dense> OrNone<I> {
-    #[inline]
-    pub(crate) fn get(self) -> Option<I> {
-        (self.0 != u32::MAX).then(|| I::from_index(self.0 as usize))
-    }
-
-    /// Itself as a number that is small where the id is, for a [`Packed`].
-    #[inline]
-    pub(crate) fn number(self) -> u64 {
-        u64::from(self.0.wrapping_add(1))
-    }
-
-    /// What [`OrNone::number`] has made a number of.
-    #[inline]
-    pub(crate) fn of_number(number: u64) -> Self {
-        OrNone((number as u32).wrapping_sub(1), PhantomData)
-    }
-
-    /// Sets it unless it is there already.
-    #[inline]
-    pub(crate) fn fill(&mut self, id: Option<I>) {
-        if self.0 == u32::MAX {
-            *self = id.into();
-        }
-    }
-}
+use crate::model::{Dense, EventId, OrNone};
 
 /// How far behind `begin` an event stands, plus one; 0 = there is none.
 #[inline]

@@ -18,10 +18,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use self::hands::Hands;
 use self::index::Index;
 use self::spans::Spans;
-use self::walk::Walk;
+use self::walk::{Found, Walk};
 use crate::facts::store::list::{List, Store, partition_point};
 use crate::facts::trace::losses::Losses;
-use crate::model::{Dense, EventId, LineId, LockId, PeerId, TaskId, Trace};
+use crate::model::{Dense, EventId, LineId, LockId, OrNone, PeerId, TaskId, Trace};
 
 /// How a lock is held or wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -115,8 +115,6 @@ pub struct Holds<'t> {
     by_lock: Index,
     by_line: Index,
     hands: Hands,
-    /// By task: its line.
-    lines: Vec<Option<LineId>>,
     /// Changes of mode, by the acquire of their hold, in the trace's order.
     changes: FxHashMap<EventId, Vec<(EventId, Mode)>>,
     /// By lock: whose it is.
@@ -146,22 +144,24 @@ impl<'t> Holds<'t> {
         for event in trace.events_of(&Walk::KINDS) {
             walk.event(event);
         }
-        let found = std::mem::take(&mut walk.all).into_iter().enumerate();
-        let spans = Spans::new(found.map(|(place, span)| {
-            let lost = || losses.between(trace.event(span.acquire), span.release());
-            (span, if walk.is_exact(place) { None } else { lost() })
-        }));
-        let by_lock = Index::new(trace.locks().len(), &spans, |place| Some(spans.lock(place).index()));
-        let by_line = Index::new(trace.line_count(), &spans, |place| walk.line(place).map(Dense::index));
-        let hands = Hands::new(trace, &spans, |place| walk.line(place));
-        let lines = trace.tasks().ids().map(|task| trace.task(task).line).collect();
+        let Found { begins, mut ends, lines, is_exact } = walk.found;
+        let spans = begins.finish(|place, acquire| {
+            let release = ends[place].get();
+            let lost = if is_exact[place] { None } else { losses.between(trace.event(acquire), release) };
+            ends[place] = lost.or(release).into();
+            [release, lost]
+        });
+        let by_line = Index::new(trace.line_count(), &ends, || lines.iter().map(|line| line.get().map(Dense::index)));
+        drop((lines, is_exact));
+        let by_lock = Index::new(trace.locks().len(), &ends, || spans.locks().map(|lock| Some(lock.index())));
+        let hands = Hands::new(trace, spans.acquires().zip(ends.into_iter().map(OrNone::get)));
         let takers: Vec<_> = walk.locks.iter().map(|lock| lock.takers).collect();
         let owners = owners(trace, &takers, &spans, &by_lock);
         let namesakes = namesakes(trace, &owners);
         let passed_on = of_the_same_name(trace, |lock| walk.locks[lock.index()].passed_on);
         let shared = trace.locks().ids().filter(|lock| walk.locks[lock.index()].was_shared).collect();
         let (changes, policies) = (walk.changes, policies(trace));
-        Holds { trace, spans, by_lock, by_line, hands, lines, changes, owners, namesakes, passed_on, shared, policies }
+        Holds { trace, spans, by_lock, by_line, hands, changes, owners, namesakes, passed_on, shared, policies }
     }
 
     /// All holds in the order of their acquires.
@@ -171,7 +171,7 @@ impl<'t> Holds<'t> {
 
     /// The acquires of those who had to wait for their lock, in the trace's order. No hold is put together for that.
     pub fn waited(&self) -> impl Iterator<Item = EventId> {
-        (0..self.spans.len()).filter(|place| self.spans.has_waited(*place)).map(|place| self.spans.acquire(place))
+        self.spans.waited()
     }
 
     /// The holds that began after `event`, in the order of their acquires.
@@ -259,7 +259,7 @@ impl<'t> Holds<'t> {
 
     /// The group of a task's holds; beyond all groups if it wrote nothing.
     fn group(&self, task: TaskId) -> usize {
-        self.lines[task.index()].map_or(usize::MAX - 1, Dense::index)
+        self.trace.lifetime(task).line.map_or(usize::MAX - 1, Dense::index)
     }
 
     /// The hold that began with `acquire`.

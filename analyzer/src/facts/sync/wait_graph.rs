@@ -255,7 +255,7 @@ impl WaitGraph {
     fn of_waits(facts: &Facts<'_>, mut waits: Vec<Wait>, now: EventId) -> Self {
         waits.sort_by_key(|wait| wait.task);
         let trace = facts.trace();
-        let strangers = trace.tasks().ids().map(|task| trace.task(task)).filter(|life| life.spawn.is_none());
+        let strangers = trace.tasks().ids().map(|task| trace.lifetime(task)).filter(|life| life.spawn.is_none());
         let mut moment = Moment {
             facts,
             now,
@@ -493,11 +493,11 @@ impl Moment<'_, '_> {
 
     /// Whether the task has been started, and has not ended.
     fn lives(&self, task: TaskId) -> bool {
-        let life = self.facts.trace().task(task);
+        let life = self.facts.trace().lifetime(task);
         life.spawn.into_iter().chain(life.first).any(|event| event <= self.now) && !self.has_ended(task)
     }
 
     fn has_ended(&self, task: TaskId) -> bool {
-        self.facts.trace().task(task).end.is_some_and(|end| end <= self.now)
+        self.facts.trace().lifetime(task).end.is_some_and(|end| end <= self.now)
     }
 }

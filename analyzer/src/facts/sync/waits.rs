@@ -40,7 +40,7 @@ use peerscope_format::vocabulary::{Body, Kind, RpcSend, Waiting};
 use rustc_hash::FxHashMap;
 
 use self::open::Opens;
-use self::spans::Spans;
+use self::spans::{Span, Spans};
 use crate::facts::Rpcs;
 use crate::facts::store::list::{List, Store, partition_point};
 use crate::facts::trace::losses::{Losses, said_lost};
@@ -150,11 +150,9 @@ impl<'t> Waits<'t> {
         }
         walk.forget_calls_behind_waits();
         walk.forget_what_a_filter_may_hide();
-        for wait in walk.found.iter_mut().flatten() {
-            wait.lost = losses.between(trace.event(wait.begin), wait.end);
-        }
         let open_calls = walk.judge_open_calls();
-        Waits { trace, spans: Spans::new(walk.found.into_iter().flatten()), open_calls }
+        let with_lost = |wait: Span| (wait, losses.between(trace.event(wait.begin), wait.end()));
+        Waits { trace, spans: Spans::new(walk.found.into_iter().flatten().map(with_lost)), open_calls }
     }
 
     /// All waits in the order of their begins.
@@ -164,7 +162,7 @@ impl<'t> Waits<'t> {
 
     /// The waits for locks, in the order of their begins. Other waits are not decoded.
     pub(crate) fn on_locks(&self) -> impl Iterator<Item = Wait> {
-        (0..self.spans.len()).filter(|place| self.spans.is_on_lock(*place)).map(|place| self.fact(place))
+        self.spans.on_locks().map(|place| self.fact(place))
     }
 
     /// The waits that had begun right after `event`, in the order of their begins.
@@ -174,7 +172,7 @@ impl<'t> Waits<'t> {
 
     /// The waits that the trace's end cut short, in the order of their begins.
     pub fn unfinished(&self) -> impl Iterator<Item = Wait> {
-        (0..self.spans.len()).filter(|place| self.spans.is_open(*place)).map(|place| self.fact(place))
+        self.spans.open().map(|place| self.fact(place))
     }
 
     /// The wait that `event` began.
@@ -205,7 +203,7 @@ struct Walk<'t, 'r> {
     trace: &'t Trace,
     rpcs: &'r Rpcs<'r>,
     /// `None` where a wait turned out to be none.
-    found: Vec<Option<Wait>>,
+    found: Vec<Option<Span>>,
     tasks: Opens<'t>,
     /// Sends of RPCs after which the task did something else.
     not_waited_for: Vec<EventId>,
@@ -256,7 +254,7 @@ impl<'t> Walk<'t, '_> {
             open.select = begin.select;
             open.implied_release = if let Body::CondWait(body) = body { body.lock } else { None };
             open.maybe_rpc = if let Body::RpcSend(body) = body { body.rpc } else { None };
-            self.found.push(Some(Wait { task, begin: event.id(), end: None, lost: None, on: begin.on }));
+            self.found.push(Some(Span::new(event.id(), begin.on)));
         }
     }
 
@@ -268,13 +266,13 @@ impl<'t> Walk<'t, '_> {
         let select = begin.as_ref().and_then(|begin| begin.select);
         if select.is_none() || select != open.select {
             for place in open.waits.drain(1..) {
-                self.found[place as usize].as_mut().into_iter().for_each(|wait| wait.end = Some(event.id()));
+                self.found[place as usize].as_mut().into_iter().for_each(|wait| wait.end_at(event.id()));
             }
             open.select = select;
         }
         if let Some(begin) = begin {
             open.waits.push(self.found.len() as u32);
-            self.found.push(Some(Wait { task, begin: event.id(), end: None, lost: None, on: begin.on }));
+            self.found.push(Some(Span::new(event.id(), begin.on)));
         }
     }
 
@@ -284,7 +282,7 @@ impl<'t> Walk<'t, '_> {
         let was_none = open.maybe_rpc.is_some() && open.maybe_rpc != returned;
         for (number, place) in open.waits.drain(..).enumerate() {
             match &mut self.found[place as usize] {
-                Some(wait) if !was_none || number > 0 => wait.end = Some(event.id()),
+                Some(wait) if !was_none || number > 0 => wait.end_at(event.id()),
                 wait => self.not_waited_for.extend(wait.take().map(|wait| wait.begin)),
             }
         }
@@ -299,7 +297,7 @@ impl<'t> Walk<'t, '_> {
         self.tasks[task].is_async = open.is_async;
         for place in &open.waits {
             // Nor is it known whether there was a wait.
-            self.found[*place as usize].take_if(|wait| matches!(wait.on, WaitOn::Rpc(_)));
+            self.found[*place as usize].take_if(|wait| wait.is_call());
         }
     }
 
@@ -312,8 +310,8 @@ impl<'t> Walk<'t, '_> {
         for open in self.tasks.iter().filter(|open| open.maybe_rpc.is_some()) {
             for place in &open.waits {
                 let wait = &mut self.found[*place as usize];
-                let hidden = |wait: &Wait| hides[self.trace.event(wait.begin).source().index()];
-                wait.take_if(|wait| matches!(wait.on, WaitOn::Rpc(_)) && hidden(wait));
+                let hidden = |wait: &Span| hides[self.trace.event(wait.begin).source().index()];
+                wait.take_if(|wait| wait.is_call() && hidden(wait));
             }
         }
     }
@@ -321,27 +319,27 @@ impl<'t> Walk<'t, '_> {
     /// Looks at what became of other calls from the places of those that are open at the trace's end.
     fn judge_open_calls(&self) -> Vec<(EventId, Certainty)> {
         let trace = self.trace;
-        let calls = || self.found.iter().flatten().filter(|wait| matches!(wait.on, WaitOn::Rpc(_)));
+        let calls = || self.found.iter().flatten().filter(|wait| wait.is_call());
         // By place: whether a call from there was waited for, and whether one was not.
         let mut places: FxHashMap<Place<'_>, (bool, bool)> = FxHashMap::default();
-        for wait in calls().filter(|wait| wait.end.is_none()) {
+        for wait in calls().filter(|wait| wait.end().is_none()) {
             places.insert(place(trace, wait.begin), (false, false));
         }
         if places.is_empty() {
             return Vec::new();
         }
-        for wait in calls().filter(|wait| wait.end.is_some()) {
+        for wait in calls().filter(|wait| wait.end().is_some()) {
             places.entry(place(trace, wait.begin)).and_modify(|(waited, _)| *waited = true);
         }
         for send in &self.not_waited_for {
             places.entry(place(trace, *send)).and_modify(|(_, went_on)| *went_on = true);
         }
-        let certainty = |wait: &Wait| match places.get(&place(trace, wait.begin)) {
+        let certainty = |wait: &Span| match places.get(&place(trace, wait.begin)) {
             Some((_, true)) => Certainty::Doubtful,
             Some((true, false)) => Certainty::Certain,
             _ => Certainty::Likely,
         };
-        calls().filter(|wait| wait.end.is_none()).map(|wait| (wait.begin, certainty(wait))).collect()
+        calls().filter(|wait| wait.end().is_none()).map(|wait| (wait.begin, certainty(wait))).collect()
     }
 
     fn begin(&self, event: Event<'t>, body: &Body<'t>) -> Option<Begin<'t>> {

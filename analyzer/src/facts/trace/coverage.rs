@@ -53,8 +53,8 @@ pub struct Coverage {
     anybody_without_peer: u128,
     /// Whether recording began after some peer had started.
     pub(crate) attached: bool,
-    /// Async tasks.
-    polled: FxHashSet<TaskId>,
+    /// By task: whether it is async.
+    polled: Vec<bool>,
     /// Whether a file has no end: its program was killed, or is still running.
     pub cut_off: bool,
     /// The same, not counting processes that were killed on purpose.
@@ -88,7 +88,7 @@ impl Coverage {
             anybody_without_task: 0,
             anybody_without_peer: 0,
             attached: false,
-            polled: FxHashSet::default(),
+            polled: vec![false; trace.tasks().len()],
             cut_off: has(&[ProblemKind::CutOff]),
             lost: recorders > 0,
             lost_for_all: recorders > 0,
@@ -103,23 +103,22 @@ impl Coverage {
                 coverage.start(event);
             }
         }
+        for task in trace.events_of(&[Kind::TaskPoll]).filter_map(Event::task) {
+            coverage.polled[task.index()] = true;
+        }
         trace.seen().for_each(|(scope, seen)| coverage.take_in(&scope, seen));
         coverage
     }
 
     /// Takes in all that was seen of one scope.
     fn take_in(&mut self, scope: &Scope, seen: Seen) {
-        let without_task = if scope.task.is_none() { seen.kinds } else { 0 };
         self.anybody_without_peer |= if scope.peer.is_none() { seen.kinds } else { 0 };
         self.anybody |= seen.kinds;
-        self.anybody_without_task |= without_task;
-        if seen.kinds >> Kind::TaskPoll as u32 & 1 == 1 {
-            self.polled.extend(scope.task);
-        }
+        self.anybody_without_task |= seen.kinds_without_task;
         let Some(peer) = scope.peer.map(|peer| &mut self.peers[peer.index()]) else { return };
         peer.has_terms |= scope.term.is_some();
         peer.kinds |= seen.kinds;
-        peer.kinds_without_task |= without_task;
+        peer.kinds_without_task |= seen.kinds_without_task;
         peer.events += u64::from(seen.events);
     }
 
@@ -155,7 +154,7 @@ impl Coverage {
 
     /// Whether the task is an async one: it was polled.
     pub fn is_polled(&self, task: TaskId) -> bool {
-        self.polled.contains(&task)
+        self.polled.get(task.index()) == Some(&true)
     }
 
     /// Whether any event of this kind is in the trace, whoever wrote it.

@@ -53,7 +53,7 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
         }
     }
     if facts.coverage().cut_off {
-        let last_words = trace.tasks().ids().filter_map(|task| Some((task, trace.task(task).last?)));
+        let last_words = trace.tasks().ids().filter_map(|task| Some((task, trace.lifetime(task).last?)));
         let said = last_words.filter(|(_, last)| is_panic(trace.event(*last)));
         panics.extend(said.map(|(task, last)| Panic {
             task,
@@ -95,7 +95,7 @@ fn said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
 /// The same where the program's end is no task's deed: the last panic of a task of that program that never said its end, which
 /// only the main thread can be.
 fn last_said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
-    let unended = trace.tasks().ids().filter(|task| trace.task(*task).end.is_none());
+    let unended = trace.tasks().ids().filter(|task| trace.lifetime(*task).end.is_none());
     let of_program = unended.filter(|task| trace.tasks().scope(*task) == end.source());
     of_program.filter_map(|task| last_panic(trace, task, end.id())).max()
 }

@@ -94,7 +94,7 @@ pub(crate) fn killed_processes(trace: &Trace) -> FxHashSet<SourceId> {
     }
     let (stops, tests) = (Stops::new(trace), test_ends(trace));
     let mut killed: FxHashMap<SourceId, bool> = FxHashMap::default();
-    for (scope, seen) in trace.seen().filter(|(scope, seen)| scope.peer.is_some() && seen.events > 0) {
+    for (scope, seen) in trace.seen().filter(|(scope, _)| scope.peer.is_some()) {
         let has_passed = scope.test.and_then(|test| tests.get(&test)).is_some_and(|(_, passed)| *passed);
         let is_stopped = stops.of(trace.event(seen.last)).is_some_and(|stop| stop.by_force);
         *killed.entry(scope.source).or_insert(true) &= has_passed || is_stopped;

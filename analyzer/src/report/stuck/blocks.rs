@@ -129,7 +129,7 @@ fn heading(trace: &Trace, root: Root, from_slots: bool) -> String {
         Root::NotHandled(_) => "waiting for replies to requests that were not received".into(),
         Root::Unknown => "waiting for a task that the trace does not identify".into(),
         Root::Running(task) => {
-            let of = trace.task(task).peer.map_or_else(String::new, |peer| format!(" of {}", words.peer(peer)));
+            let of = trace.lifetime(task).peer.map_or_else(String::new, |peer| format!(" of {}", words.peer(peer)));
             format!("blocked by {}{of}, which is not waiting", words.task(task))
         }
         Root::Sleeping(_) => "sleeping, waiting with a timeout, or blocked by such a task".into(),

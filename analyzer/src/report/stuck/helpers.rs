@@ -42,7 +42,7 @@ impl LastDeeds {
         };
         let Some(last) = *self.0.get(&on)? else { return Some(never.into()) };
         let event = trace.event(last);
-        let has_ended = event.task().is_some_and(|task| trace.task(task).end.is_some());
+        let has_ended = event.task().is_some_and(|task| trace.lifetime(task).end.is_some());
         let ended = if has_ended { ", which has ended," } else { "" };
         // A condition variable remembers nothing.
         let early = if matches!(on, WaitOn::Condition(_)) && last < begin { ", before the wait began" } else { "" };

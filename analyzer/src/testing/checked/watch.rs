@@ -158,7 +158,7 @@ fn still(facts: &Facts<'_>, own: u64, others: &[&str]) -> Option<Waits> {
 /// Whether the task lives and may do something for a test: all may that work for none of the `others`, but daemons, which wait for work
 /// as long as the process lives.
 fn may_help(trace: &Trace, task: TaskId, others: &[&str]) -> bool {
-    let life = trace.task(task);
+    let life = trace.lifetime(task);
     let mut events = trace.task_events(task).iter().map(|event| trace.event(event)).peekable();
     let test = events.peek().and_then(|event| event.test()).map(|test| trace.tests().name(test));
     let is_others = test.is_some_and(|test| others.contains(&&*test));

@@ -228,7 +228,7 @@ impl<'f, 't> Material<'f, 't> {
     /// Whether `job` is known to be running where the trace ends: it has the last event of a task that began, never ended,
     /// and whose end cannot be among the missing events.
     pub fn is_alive_at_end(&self, job: Job) -> bool {
-        let life = self.trace.task(job.task);
+        let life = self.trace.lifetime(job.task);
         let is_whole = |begin| !self.known.may_lack(self.trace.event(begin));
         life.end.is_none() && life.last == Some(job.last) && life.begin.is_some_and(is_whole)
     }

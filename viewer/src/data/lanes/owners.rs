@@ -48,7 +48,7 @@ impl Owners {
         let mut jobs = Vec::new();
         for (task, writer) in trace.tasks().ids().zip(writers) {
             if !writer.is_shared() {
-                let life = trace.task(task).first.zip(trace.task(task).last);
+                let life = trace.lifetime(task).first.zip(trace.lifetime(task).last);
                 jobs.extend(life.map(|(first, last)| Job { id: task.index(), task, peer: writer.peer, first, last }));
                 continue;
             }

@@ -73,7 +73,7 @@ fn alive(material: &Material<'_, '_>, job: Job) -> Block {
 }
 
 fn waits_at_end(material: &Material<'_, '_>, job: Job) -> bool {
-    material.trace.task(job.task).end.is_none() && material.waits_of_job(job).any(|wait| wait.is_open())
+    material.trace.lifetime(job.task).end.is_none() && material.waits_of_job(job).any(|wait| wait.is_open())
 }
 
 /// Appends when `job` ran, if it is an async one: from each poll until it was pending again, or over.

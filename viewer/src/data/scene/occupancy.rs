@@ -34,7 +34,7 @@ impl Scene {
             let events = events.before(times.first_since(view.end)).iter().rev().take(SAMPLE);
             events.take_while(|event| times.at(*event) >= view.begin).any(|event| {
                 let is_bound = matches!(trace.event(event).kind(), Some(Kind::TaskBegin | Kind::TaskEnd));
-                let counts = !is_bound || trace.task(task).spawn.is_some();
+                let counts = !is_bound || trace.lifetime(task).spawn.is_some();
                 counts && is_in_test(event) && self.lane_of(trace, event) == Some(lane)
             })
         };

@@ -223,7 +223,7 @@ fn tasks_of_one_name_that_follow_each_other_share_a_lane() {
     let lives = render_lane(&trace, &scene.lanes[0]);
     assert_eq!(lives, "vote ×2\n  main: Alive 0-2 | Alive 3-5\n");
     let lanes: Vec<Option<usize>> =
-        trace.tasks().ids().map(|task| scene.lane_of(&trace, trace.task(task).first?)).collect();
+        trace.tasks().ids().map(|task| scene.lane_of(&trace, trace.lifetime(task).first?)).collect();
     assert_eq!(lanes, [Some(0), Some(1), Some(0), Some(2), Some(3), Some(3)]);
 }
 

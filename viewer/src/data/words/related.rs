@@ -104,13 +104,13 @@ fn tasks(event: Event<'_>, found: &mut Vec<(String, EventId)>) {
         _ => None,
     };
     if let Some(child) = child.and_then(|child| trace.task_of(event, child)) {
-        let child = trace.task(child);
+        let child = trace.lifetime(child);
         put("the task's spawn", child.spawn);
         put("the task's start", child.begin);
         put("the task's end", child.end);
     }
     if let (Some(Kind::TaskBegin | Kind::TaskEnd), Some(task)) = (event.kind(), event.task()) {
-        let task = trace.task(task);
+        let task = trace.lifetime(task);
         put("its spawn", task.spawn);
         put("its start", task.begin);
         put("its end", task.end);

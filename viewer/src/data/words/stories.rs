@@ -181,7 +181,7 @@ fn role_story(
 
 fn task_story(facts: &Facts<'_>, times: Times<'_>, id: TaskId) -> Vec<String> {
     let trace = facts.trace();
-    let task = trace.task(id);
+    let task = trace.lifetime(id);
     let of = task.peer.map_or_else(String::new, |peer| format!(" of {}", names::peer(trace, peer)));
     let mut lines = vec![format!("{}{of}", names::task(trace, id))];
     let events = trace.task_events(id);

@@ -88,7 +88,7 @@ fn dropped_by(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Option<(TaskId, EventId, Even
     let mut last = None;
     for &recv in rpc.recvs.iter().filter(|_| is_open) {
         let task = trace.event(recv).task()?;
-        last = Some((task, recv, trace.task(task).end.filter(|end| *end > recv && is_own_end(facts, *end))?));
+        last = Some((task, recv, trace.lifetime(task).end.filter(|end| *end > recv && is_own_end(facts, *end))?));
     }
     // The answer may be among the events that are missing.
     last.filter(|(_, recv, end)| !facts.losses().may_hide_own(trace.event(*recv), *end))

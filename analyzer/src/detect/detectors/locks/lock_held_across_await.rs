@@ -119,7 +119,7 @@ fn judge(facts: &Facts<'_>, mut cases: Vec<Kept<()>>) -> Option<Finding> {
 fn who_could_come(facts: &Facts<'_>, case: &Kept<()>) -> Option<EventId> {
     let trace = facts.trace();
     let lives = |task: TaskId| {
-        let life = trace.task(task);
+        let life = trace.lifetime(task);
         let is_there = life.spawn.or(life.first).is_some_and(|begin| case.end.is_none_or(|end| begin < end));
         is_there && life.end.is_none_or(|end| end > case.begin)
     };

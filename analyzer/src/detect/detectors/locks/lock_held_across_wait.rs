@@ -72,7 +72,7 @@ fn cycles<'f>(facts: &'f Facts<'_>, kept: &BTreeMap<EventId, Vec<&'f Stuck>>) ->
     let blocked = kept.iter().flat_map(|(acquire, blocked)| blocked.iter().map(|child| (*acquire, *child)));
     let steps = blocked.filter_map(|(acquire, child)| {
         let holder = facts.wait_graph().of(facts.holds().began_at(acquire)?.task?)?;
-        let parent = facts.trace().task(child.wait.task).parent.filter(|parent| *parent != holder.wait.task)?;
+        let parent = facts.trace().lifetime(child.wait.task).parent.filter(|parent| *parent != holder.wait.task)?;
         Some((parent, Step { child, acquire, holder }))
     });
     let mut by_parent: BTreeMap<TaskId, Step<'f>> = steps.collect();

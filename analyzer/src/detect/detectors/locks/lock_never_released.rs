@@ -54,7 +54,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut kept = kept(facts);
     let stops = facts.stops();
     // A peer that was killed needs its locks no more.
-    let end = |hold: &Hold| hold.task.and_then(|task| facts.trace().task(task).end);
+    let end = |hold: &Hold| hold.task.and_then(|task| facts.trace().lifetime(task).end);
     kept.retain(|hold| !end(hold).is_some_and(|end| stops.killed(facts.trace().event(hold.acquire), end)));
     let mut wanted = if kept.is_empty() { FxHashMap::default() } else { wanted(facts, &kept) };
     let findings = kept.iter().filter_map(|hold| judge(facts, hold, wanted.remove(&hold.lock))).collect();
@@ -66,7 +66,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 /// The holds whose tasks have ended in the course of them. One lock can have several that share it: the first counts.
 fn kept(facts: &Facts<'_>) -> Vec<Hold> {
     let (trace, holds) = (facts.trace(), facts.holds());
-    let ended = |hold: &Hold| hold.task.and_then(|task| trace.task(task).end).is_some_and(|end| end > hold.acquire);
+    let ended = |hold: &Hold| hold.task.and_then(|task| trace.lifetime(task).end).is_some_and(|end| end > hold.acquire);
     let mut kept: Vec<Hold> =
         trace.locks().ids().filter_map(|lock| holds.still_held(lock).filter(ended).last()).collect();
     kept.sort_by_key(|hold| hold.acquire);
@@ -85,7 +85,7 @@ enum Wanted {
 fn wanted(facts: &Facts<'_>, kept: &[Hold]) -> FxHashMap<LockId, Wanted> {
     let trace = facts.trace();
     let ends: FxHashMap<LockId, (EventId, Hold)> =
-        kept.iter().filter_map(|hold| Some((hold.lock, (trace.task(hold.task?).end?, *hold)))).collect();
+        kept.iter().filter_map(|hold| Some((hold.lock, (trace.lifetime(hold.task?).end?, *hold)))).collect();
     let mut wanted = FxHashMap::default();
     for wait in facts.waits().unfinished() {
         if let WaitOn::Lock(lock) = wait.on
@@ -117,7 +117,7 @@ fn keeps_out(facts: &Facts<'_>, hold: &Hold, wait: &Wait) -> bool {
 fn judge(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let holder = hold.task?;
-    let end = trace.task(holder).end?;
+    let end = trace.lifetime(holder).end?;
     let hangs = |wait: &Wait| facts.outlook(facts.wait_graph(), wait.task) == Outlook::Hung;
     let may_move =
         may_be_released_by_others(facts, hold) && !matches!(&wanted, Some(Wanted::Waits(wait)) if hangs(wait));

@@ -104,7 +104,7 @@ fn queues(facts: &Facts<'_>, thresholds: &Thresholds) -> BTreeMap<LockId, Vec<Wa
     };
     let is_most = |part: u64, life: u64| u128::from(part) * 100 >= u128::from(life) * u128::from(share);
     let life_ns = |task: TaskId| {
-        let life = facts.trace().task(task);
+        let life = facts.trace().lifetime(task);
         let ts = |event| facts.trace().event(event).ts();
         life.first.zip(life.last).map_or(0, |(first, last)| ts(last).saturating_sub(ts(first)))
     };

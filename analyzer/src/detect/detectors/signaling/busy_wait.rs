@@ -72,7 +72,7 @@ fn judge(facts: &Facts<'_>, watch: &Watch) -> Option<Finding> {
     let lock = words.lock(facts, watch.lock?, first.peer());
     let looked_at = format!("`{}`", trace.tables().variables.name(watch.variable));
     let within = duration::format(last.ts().saturating_sub(first.ts()));
-    let end = trace.task(watch.task).end.and_then(|end| trace.event(end).typed::<TaskEnd<'_>>());
+    let end = trace.lifetime(watch.task).end.and_then(|end| trace.event(end).typed::<TaskEnd<'_>>());
     let cpu = end.and_then(|end| end.cpu);
     let cpu = cpu.map_or_else(String::new, |ns| format!("; its total CPU time is {}", duration::format(ns)));
     let title = format!(

@@ -45,7 +45,8 @@ Spawn the task for the other end first. To buffer the value, give the channel ca
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     // A daemon may wait for work as long as the process lives.
-    let on_channel = |wait: &Wait| matches!(wait.on, WaitOn::Channel { .. }) && !facts.trace().task(wait.task).daemon;
+    let on_channel =
+        |wait: &Wait| matches!(wait.on, WaitOn::Channel { .. }) && !facts.trace().lifetime(wait.task).daemon;
     let causes = facts.wait_graph().causes();
     let in_cycles = causes.knots.iter().filter(|knot| knot.len() > 1).flatten();
     let explained: FxHashSet<TaskId> =
@@ -107,7 +108,7 @@ impl Users {
             }
         }
         let lives = |users: &BTreeSet<TaskId>| {
-            let ends = users.iter().map(|user| trace.task(*user).end);
+            let ends = users.iter().map(|user| trace.lifetime(*user).end);
             (ends.clone().filter(Option::is_none).count(), ends.max().flatten())
         };
         users.lives = users.ends.iter().map(|(end, users)| (*end, lives(users))).collect();

@@ -41,16 +41,16 @@ pub(crate) struct Watch {
 /// The watches of all tasks that read variables; `is_wanted` is told of each what kinds of events it writes (bit n:
 /// some of the nth kind), and how many events.
 pub(crate) fn watches(trace: &Trace, is_wanted: impl Fn(u128, usize) -> bool) -> Vec<Watch> {
-    let mut lines = vec![(0_u128, 0_usize); trace.line_count()];
-    for (scope, seen) in trace.seen().filter(|(scope, _)| scope.task.is_some()) {
-        if let Some((kinds, events)) = scope.line.map(|line| &mut lines[line.index()]) {
-            *kinds |= seen.kinds;
-            *events += seen.events as usize;
-        }
-    }
-    let reads = |kinds: u128| kinds >> Kind::VarRead as u32 & 1 == 1;
-    let wanted = lines.iter().enumerate().filter(|(_, (kinds, events))| reads(*kinds) && is_wanted(*kinds, *events));
-    wanted.flat_map(|(line, _)| of_line(trace, LineId::from_index(line))).collect()
+    let mut reads = vec![false; trace.line_count()];
+    let readers = trace.events_of(&[Kind::VarRead]).filter(|read| read.task().is_some());
+    readers.filter_map(Event::line).for_each(|line| reads[line.index()] = true);
+    let lines = (0..reads.len()).filter(|line| reads[*line]).map(LineId::from_index);
+    let wanted = lines.filter(|line| {
+        let events = trace.line_events(*line);
+        let kinds = events.iter().filter_map(|event| trace.event(event).kind());
+        is_wanted(kinds.fold(0, |kinds, kind| kinds | 1 << kind as u32), events.len())
+    });
+    wanted.flat_map(|line| of_line(trace, line)).collect()
 }
 
 fn of_line(trace: &Trace, line: LineId) -> Vec<Watch> {

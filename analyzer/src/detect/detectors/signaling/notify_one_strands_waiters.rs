@@ -170,7 +170,7 @@ fn has_gone_on(facts: &Facts<'_>, wake: EventId) -> bool {
     let trace = facts.trace();
     let Some(task) = trace.event(wake).task() else { return false };
     let mut after = trace.task_events(task).after(wake).iter().map(|event| trace.event(event).kind());
-    trace.task(task).end.is_some() && after.all(|kind| kind != Some(Kind::CondWait))
+    trace.lifetime(task).end.is_some() && after.all(|kind| kind != Some(Kind::CondWait))
 }
 
 #[cfg(test)]

@@ -132,7 +132,7 @@ fn ended_without_done(facts: &Facts<'_>, group: &Group) -> Vec<(TaskId, EventId)
         let Body::TaskSpawn(body) = spawn.body() else { return None };
         trace.task_of(spawn, body.child?)
     });
-    let ended = spawned.filter(|task| !done.contains(task)).filter_map(|task| Some((task, trace.task(task).end?)));
+    let ended = spawned.filter(|task| !done.contains(task)).filter_map(|task| Some((task, trace.lifetime(task).end?)));
     ended.take(MOST).collect()
 }
 

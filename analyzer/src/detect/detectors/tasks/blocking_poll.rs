@@ -114,7 +114,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     let tasks: Vec<TaskId> = kept.iter().map(|stuck| stuck.wait.task).collect();
     let never = if (class, nature) == (Class::Happened, Nature::Violation) { "; all are blocked forever" } else { "" };
     let is_home = |spawn| matches!(facts.trace().event(spawn).body(), Body::TaskSpawn(body) if body.thread.is_some());
-    let thread = match tasks.first().map(|task| facts.trace().task(*task).spawn.is_none_or(is_home)) {
+    let thread = match tasks.first().map(|task| facts.trace().lifetime(*task).spawn.is_none_or(is_home)) {
         Some(true) => format!("the only thread that polls {}", words.tasks(&tasks)),
         Some(false) => format!("its thread, and no other is left to poll {}", words.tasks(&tasks)),
         None => "its thread in a poll that does not return".to_owned(),
@@ -129,7 +129,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     let mut finding = Finding::new(class, nature, wait, title, if is_untracked { FIX_UNTRACKED } else { FIX });
     chains::tell(facts, &blocker.wait, blocker.via, &mut finding);
     if is_untracked {
-        if let Some(spawn) = facts.trace().task(blocker.wait.task).spawn {
+        if let Some(spawn) = facts.trace().lifetime(blocker.wait.task).spawn {
             // A poll has no source line of its own.
             finding.deed = if facts.trace().event(wait).src().is_some() { wait } else { spawn };
             finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.waiter(&blocker.wait)));
@@ -273,7 +273,7 @@ impl Ready {
 }
 
 fn lives(event: Event<'_>, task: TaskId) -> bool {
-    event.trace().task(task).end.is_none_or(|end| event.id() < end)
+    event.trace().lifetime(task).end.is_none_or(|end| event.id() < end)
 }
 
 #[cfg(test)]

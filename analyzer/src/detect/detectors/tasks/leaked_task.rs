@@ -54,7 +54,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let stops = facts.stops();
     let waits = facts.wait_graph().stuck().iter().filter(|stuck| {
-        let (task, begin) = (trace.task(stuck.wait.task), trace.event(stuck.wait.begin));
+        let (task, begin) = (trace.lifetime(stuck.wait.task), trace.event(stuck.wait.begin));
         // What can never end has a detector of its own; nor is it a leak that a dead peer's task still waits.
         stuck.root == Root::Unknown && !task.daemon && object_of(stuck.wait.on).is_some() && stops.of(begin).is_none()
     });
@@ -154,7 +154,7 @@ impl Used {
             || self.of_wait(stuck).into_iter().flat_map(|of| &of.users).filter(|user| **user != stuck.wait.task);
         // Of many who wait each is another who has not ended: the first tells.
         let mut gone: Vec<TaskId> =
-            others().all(|other| trace.task(*other).end.is_some()).then(|| others().copied().collect())?;
+            others().all(|other| trace.lifetime(*other).end.is_some()).then(|| others().copied().collect())?;
         gone.sort_unstable();
         Some(gone)
     }
@@ -189,7 +189,7 @@ fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId) -> Finding {
 fn bereft(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let others = used.gone(trace, stuck)?;
-    let last = others.iter().filter_map(|other| trace.task(*other).end).max()?;
+    let last = others.iter().filter_map(|other| trace.lifetime(*other).end).max()?;
     let who = match &others[..] {
         [one] => format!("its only other user, {}, has", words.task(*one)),
         several => {
@@ -208,7 +208,7 @@ fn bereft(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Finding> {
 fn told(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: String, class: Class) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let mut finding = Finding::new(class, Nature::Habit, stuck.wait.begin, title, FIX);
-    if let Some(spawn) = trace.task(stuck.wait.task).spawn {
+    if let Some(spawn) = trace.lifetime(stuck.wait.task).spawn {
         finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(stuck.wait.task)));
     }
     finding.witness(stuck.wait.begin, words.waiting(facts, &stuck.wait));

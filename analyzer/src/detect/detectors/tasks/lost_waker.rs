@@ -62,7 +62,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let findings = graph.stuck().iter().filter(forsaken).filter_map(|stuck| {
         let behind = behind.get(&stuck.wait.task).copied();
-        let is_daemon = trace.task(stuck.wait.task).daemon;
+        let is_daemon = trace.lifetime(stuck.wait.task).daemon;
         (behind.is_some() || !is_daemon).then(|| judge(facts, stuck, behind))
     });
     Outcome::new(findings.collect(), gaps)
@@ -78,7 +78,7 @@ fn judge(facts: &Facts<'_>, stuck: &Stuck, behind: Option<&Stuck>) -> Finding {
     let title = format!("{who} is pending with no waker{and}");
     let fix = "store the waker on every poll, and call `wake` when the future can make progress";
     let mut finding = Finding::new(class, Nature::Violation, stuck.wait.begin, title, fix);
-    if let Some(spawn) = trace.task(stuck.wait.task).spawn {
+    if let Some(spawn) = trace.lifetime(stuck.wait.task).spawn {
         finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(stuck.wait.task)));
     }
     finding.witness(stuck.wait.begin, format!("{who} returns `Pending` without storing a waker"));

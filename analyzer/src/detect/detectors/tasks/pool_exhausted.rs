@@ -54,7 +54,7 @@ fn report(facts: &Facts<'_>, waits: &[Wait], holds: &[EventId]) -> Finding {
             if stuck.via.is_none() && stuck.wait.on != waits[0].on || facts.wait_graph().is_in_circle(*holder) {
                 finding.suffers.push((Object::Task(*holder), waits[0].begin));
             }
-        } else if let Some(end) = trace.task(*holder).end {
+        } else if let Some(end) = trace.lifetime(*holder).end {
             finding.witness(end, format!("{} ends without returning it", words.author(end)));
         }
     }

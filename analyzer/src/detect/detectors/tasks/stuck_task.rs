@@ -62,7 +62,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             Root::Forsaken(task) => outcome.findings.push(behind_forsaken(facts, stuck, task)),
             Root::Standstill if stuck.via.is_none() => asleep.push(stuck),
             Root::Standstill => outcome.findings.push(behind_sleepers(facts, stuck)),
-            _ if facts.trace().task(stuck.wait.task).daemon => {}
+            _ if facts.trace().lifetime(stuck.wait.task).daemon => {}
             // A call that is not waited for elsewhere says little where it stands alone.
             _ if facts.certainty(&stuck.wait) == Certainty::Doubtful => {}
             _ if facts.coverage().ends_early => cut_short.push(stuck),
@@ -147,7 +147,7 @@ fn behind_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
 /// A task whose chain ends in a lock that nobody will ever release.
 fn bereft(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) -> Finding {
     let words = Words(facts.trace());
-    let end = facts.trace().task(holder).end;
+    let end = facts.trace().lifetime(holder).end;
     let fix = format!(
         "release the lock on every exit path of {}; use a guard in Rust, or defer in Go",
         words.author(acquire)

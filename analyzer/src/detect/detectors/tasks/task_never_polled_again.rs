@@ -105,7 +105,7 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
         );
         let mut finding = Finding::new(Class::Happened, Nature::Violation, begin, title, STAY);
         for task in tasks.iter().take(LONGEST_STORY) {
-            if let Some(spawn) = facts.trace().task(*task).spawn {
+            if let Some(spawn) = facts.trace().lifetime(*task).spawn {
                 finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(*task)));
             }
         }
@@ -151,8 +151,8 @@ fn ready_at_end(trace: &Trace) -> Vec<Ready> {
     let with_thread = |(task, since)| Some(Ready { task, since, thread: *threads.get(&task)?, behind: None });
     let mut ready: Vec<Ready> = ready.into_iter().filter_map(with_thread).collect();
     // A waker may be called when its task has long ended.
-    let lives = |task: TaskId| trace.task(task).end.is_none();
-    ready.retain(|ready| ready.thread != ready.task && !trace.task(ready.task).daemon && lives(ready.task));
+    let lives = |task: TaskId| trace.lifetime(task).end.is_none();
+    ready.retain(|ready| ready.thread != ready.task && !trace.lifetime(ready.task).daemon && lives(ready.task));
     ready.sort_by_key(|ready| ready.since);
     ready
 }
@@ -229,7 +229,7 @@ fn told(facts: &Facts<'_>, ready: &Ready, since: &str, fix: &str) -> Finding {
     let class = if ready.behind.is_some() { Class::Happened } else { Class::Suspected };
     let title = format!("{who} was {was} and {never}, {since}");
     let mut finding = Finding::new(class, Nature::Violation, ready.since, title, fix);
-    if let Some(spawn) = trace.task(ready.task).spawn {
+    if let Some(spawn) = trace.lifetime(ready.task).spawn {
         finding.witness(spawn, format!("{} spawns {who}", words.author(spawn)));
     }
     finding.witness(ready.since, format!("{who} is woken"));

@@ -67,7 +67,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
             continue;
         };
         // A tester can work in a peer's name for a while, and is none of its tasks.
-        let life = trace.task(task);
+        let life = trace.lifetime(task);
         let is_own = life.peer == event.peer()
             && trace.event(stop.event).task() != Some(task)
             && life.first.is_some_and(|first| first < stop.event)
@@ -105,7 +105,7 @@ fn comes_round(trace: &Trace, sleeps: &[EventId], least: usize) -> bool {
 
 fn judge(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
-    let life = trace.task(task);
+    let life = trace.lifetime(task);
     let (first, last) = (sleeps[0], life.last.unwrap_or(sleeps[sleeps.len() - 1]));
     let who = words.author(first);
     let lived_on = duration::format(trace.event(last).ts().saturating_sub(trace.event(stop.event).ts()));

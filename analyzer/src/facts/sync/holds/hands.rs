@@ -1,7 +1,8 @@
 //! At which events whoever wrote them has a lock in hand: one bit each. Most have none, and then nobody need search for it.
 
-use super::spans::Spans;
-use crate::model::{Dense, EventId, LineId, Trace};
+use std::mem::replace;
+
+use crate::model::{Dense, EventId, Trace};
 
 /// Events of a word.
 const WORD: usize = u64::BITS as usize;
@@ -13,25 +14,19 @@ pub(super) struct Hands {
 }
 
 impl Hands {
-    /// `line_of` says who took the hold at a place of `spans`.
-    pub(super) fn new(trace: &Trace, spans: &Spans, line_of: impl Fn(usize) -> Option<LineId>) -> Hands {
+    /// `holds` yields the acquire and the end of each hold, in trace order.
+    pub(super) fn new(trace: &Trace, holds: impl Iterator<Item = (EventId, Option<EventId>)>) -> Hands {
         let mut full = vec![0_u64; trace.len().div_ceil(WORD)];
-        if spans.len() == 0 {
-            return Hands { full };
-        }
-        let nobody = trace.line_count();
-        let number = |line: Option<LineId>| line.map_or(nobody, Dense::index);
+        let mut holds = holds.map(|(acquire, end)| (acquire.index(), end.map_or(u32::MAX, |end| end.0)));
+        let Some(mut next) = holds.next() else { return Hands { full } };
         // By line: when the last of the holds ends that it has begun by now.
-        let mut until = vec![0_u32; nobody + 1];
-        let mut holds = (0..spans.len()).map(|place| (spans.acquire(place), place)).peekable();
-        for event in trace.events() {
-            while let Some((_, place)) = holds.next_if(|(acquire, _)| *acquire <= event.id()) {
-                let until = &mut until[number(line_of(place))];
-                *until = (*until).max(spans.end(place).map_or(u32::MAX, |end| end.0));
+        let mut until = vec![0_u32; trace.line_count()];
+        for (event, line) in trace.event_lines().enumerate() {
+            let end = if event == next.0 { replace(&mut next, holds.next().unwrap_or_default()).1 } else { 0 };
+            if let Some(until) = line.map(|line| &mut until[line.index()]) {
+                *until = (*until).max(end);
+                full[event / WORD] |= u64::from(*until as usize > event) << (event % WORD);
             }
-            let line = number(event.line());
-            let is_full = line != nobody && until[line] > event.id().0;
-            full[event.id().index() / WORD] |= u64::from(is_full) << (event.id().index() % WORD);
         }
         Hands { full }
     }

@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use super::spans::Spans;
 use crate::facts::store::list::partition_point;
-use crate::model::EventId;
-use crate::model::packed::Packed;
+use crate::model::packed::{Packed, Packer};
+use crate::model::{EventId, OrNone, for_each_group};
 
 /// Holds by lock or by line, in the order of their acquires.
 #[derive(Debug, Default)]
@@ -24,26 +24,20 @@ const LATEST_END: usize = 1;
 const NEVER: u32 = u32::MAX;
 
 impl Index {
-    /// Sorts `spans` into `groups`; `group_of` says where each belongs, by its place.
-    pub(super) fn new(groups: usize, spans: &Spans, group_of: impl Fn(usize) -> Option<usize>) -> Self {
-        let places = || (0..spans.len()).filter_map(|place| Some((group_of(place)?, place)));
-        let mut starts = vec![0_u32; groups + 1];
-        places().for_each(|(group, _)| starts[group + 1] += 1);
-        (0..groups).for_each(|group| starts[group + 1] += starts[group]);
-        let mut next = starts.clone();
-        let mut sorted = vec![0_u32; starts[groups] as usize];
-        for (group, place) in places() {
-            sorted[next[group] as usize] = place as u32;
-            next[group] += 1;
-        }
-        drop(next);
-        let end = |place: &u32| spans.end(*place as usize).map_or(NEVER, |end| end.0);
-        let mut latest_end: Vec<u32> = sorted.iter().map(end).collect();
-        for group in starts.windows(2) {
-            grow(&mut latest_end[group[0] as usize..group[1] as usize]);
-        }
-        let entries = sorted.iter().zip(&latest_end).map(|(place, end)| [u64::from(*place), u64::from(*end)]);
-        Index { entries: entries.collect(), starts }
+    /// Sorts holds into `count` groups. `groups` yields the group of each hold, and `ends` has its [`Spans::end`].
+    pub(super) fn new<G: Iterator<Item = Option<usize>>>(
+        count: usize,
+        ends: &[OrNone<EventId>],
+        groups: impl Fn() -> G,
+    ) -> Self {
+        let (mut entries, mut latest_end) = (Packer::default(), Vec::new());
+        let places = || groups().zip(0_u32..).filter_map(|(group, place)| Some((group?, place)));
+        let starts = for_each_group(count, places, |places| {
+            latest_end.extend(places.iter().map(|place| ends[*place as usize].get().map_or(NEVER, |end| end.0)));
+            grow(&mut latest_end);
+            entries.extend(places.iter().zip(latest_end.drain(..)).map(|(place, end)| [(*place).into(), end.into()]));
+        });
+        Index { entries: entries.finish(), starts }
     }
 
     /// Where the entries of `group` stand; nowhere if there is no such group.
@@ -74,10 +68,14 @@ impl Index {
 /// Makes a tree of the ends of holds; returns the latest.
 fn grow(ends: &mut [u32]) -> u32 {
     let middle = ends.len() / 2;
-    let Some((left, rest)) = ends.split_at_mut_checked(middle) else { return 0 };
-    let Some((own, right)) = rest.split_first_mut() else { return 0 };
-    *own = (*own).max(grow(left)).max(grow(right));
-    *own
+    // Up to three holds are a root with leaves.
+    let latest = match ends {
+        [] => return 0,
+        [_] | [_, _] | [_, _, _] => ends.iter().copied().fold(0, u32::max),
+        _ => grow(&mut ends[..middle]).max(grow(&mut ends[middle + 1..])).max(ends[middle]),
+    };
+    ends[middle] = latest;
+    latest
 }
 
 #[derive(Clone, Copy)]
@@ -133,23 +131,25 @@ impl Iterator for Covering<'_> {
 mod tests {
     use super::*;
     use crate::facts::Mode;
-    use crate::facts::sync::holds::spans::Span;
+    use crate::facts::sync::holds::spans::Begins;
     use crate::model::LockId;
 
-    fn spans(all: impl IntoIterator<Item = (u32, Option<u32>)>) -> Spans {
-        Spans::new(all.into_iter().map(|(acquire, release)| {
-            let mut span = Span::new(LockId(0), EventId(acquire), None, Mode::Shared);
-            release.into_iter().for_each(|release| span.end_at(EventId(release)));
-            (span, None)
-        }))
+    /// Holds of one group, given by acquire and release.
+    fn indexed(all: impl IntoIterator<Item = (u32, Option<u32>)>) -> (Spans, Index) {
+        let (mut begins, mut ends) = (Begins::default(), Vec::<OrNone<EventId>>::new());
+        for (acquire, release) in all {
+            begins.push(LockId(0), EventId(acquire), None, Mode::Shared);
+            ends.push(release.map(EventId).into());
+        }
+        let index = Index::new(1, &ends, || ends.iter().map(|_| Some(0)));
+        (begins.finish(|place, _| [ends[place].get(), None]), index)
     }
 
     #[test]
     fn what_covers_a_moment_is_found_whatever_ends_when() {
         let all = [(0, Some(9)), (1, None), (2, Some(3)), (4, Some(8)), (5, Some(6)), (7, None), (10, Some(11))];
         for some in 0..=all.len() {
-            let spans = spans(all[..some].iter().copied());
-            let index = Index::new(1, &spans, |_| Some(0));
+            let (spans, index) = indexed(all[..some].iter().copied());
             for event in (0..13).chain([u32::MAX]) {
                 let found: Vec<_> = index.covering(&spans, 0, EventId(event)).map(|place| all[place].0).collect();
                 let covers = |(acquire, release): &&(u32, Option<u32>)| {
@@ -165,8 +165,7 @@ mod tests {
     fn a_hold_that_never_ends_does_not_make_questions_dear() {
         let count = 100_000;
         let ended = (0..count).map(|n| (2 * n + 1, Some(2 * n + 2)));
-        let spans = spans(std::iter::once((0, None)).chain(ended));
-        let index = Index::new(1, &spans, |_| Some(0));
+        let (spans, index) = indexed(std::iter::once((0, None)).chain(ended));
         let mut visits = 0;
         for n in (0..count).step_by(1000) {
             let mut covering = index.covering(&spans, 0, EventId(2 * n + 1));

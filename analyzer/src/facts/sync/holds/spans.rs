@@ -5,72 +5,63 @@ use crate::facts::store::packed::{Lost, LostPacker, at, behind};
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, EventId, LockId, Trace};
 
-/// A hold while it is being found.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Span {
-    pub(super) lock: LockId,
-    pub(super) acquire: EventId,
-    /// Its `lock.wait`; its acquire if there was none.
-    pub(super) wait: EventId,
-    /// What ended it; [`Span::GOES_ON`] as long as nothing has.
-    release: EventId,
-    pub(super) mode: Mode,
-}
-
-impl Span {
-    const GOES_ON: EventId = EventId(u32::MAX);
-
-    pub(super) fn new(lock: LockId, acquire: EventId, wait: Option<EventId>, mode: Mode) -> Span {
-        Span { lock, acquire, wait: wait.unwrap_or(acquire), release: Span::GOES_ON, mode }
-    }
-
-    #[inline]
-    pub(super) fn is_over(&self) -> bool {
-        self.release != Span::GOES_ON
-    }
-
-    #[inline]
-    pub(super) fn release(&self) -> Option<EventId> {
-        self.is_over().then_some(self.release)
-    }
-
-    #[inline]
-    pub(super) fn end_at(&mut self, event: EventId) {
-        self.release = event;
-    }
-}
-
 /// The holds of a trace in the order of their acquires.
 #[derive(Debug, Default)]
 pub(super) struct Spans {
-    /// The acquire; how far before it the wait began; how far behind it the end is, plus one (0 = it has none); the lock with
-    /// the mode in its lower bits.
-    rows: Packed<4>,
+    /// The acquire; how far before it the wait began; the lock with the mode in its lower bits.
+    rows: Packed<3>,
+    /// How far behind the acquire the release is, plus one (0 = it has none).
+    releases: Packed<1>,
     lost: Lost,
 }
 
 /// Columns of `rows`.
 const ACQUIRE: usize = 0;
 const WAIT: usize = 1;
-const END: usize = 2;
-const LOCK: usize = 3;
+const LOCK: usize = 2;
 
 /// How many bits say the mode.
 const MODE_BITS: u32 = 2;
 const MODES: [Mode; 3] = [Mode::Exclusive, Mode::Shared, Mode::Upgradable];
 
-impl Spans {
-    /// Packs what was found, each with the event from which on it is no longer known to go on.
-    pub(super) fn new(found: impl Iterator<Item = (Span, Option<EventId>)>) -> Spans {
-        let (mut rows, mut all_lost) = (Packer::default(), LostPacker::default());
-        for (place, (span, lost)) in found.enumerate() {
-            let acquire = span.acquire;
+/// The parts of [`Spans`] that are known at each acquire.
+#[derive(Default)]
+pub(super) struct Begins(Packer<3>);
+
+impl Begins {
+    #[inline]
+    pub(super) fn push(&mut self, lock: LockId, acquire: EventId, wait: Option<EventId>, mode: Mode) {
+        let waited = acquire.0 - wait.unwrap_or(acquire).0;
+        self.0.push([acquire.0.into(), waited.into(), (lock.index() as u64) << MODE_BITS | mode as u64]);
+    }
+
+    /// `end` maps a hold's place and acquire to its [`Hold::release`] and [`Hold::lost`].
+    pub(super) fn finish(self, mut end: impl FnMut(usize, EventId) -> [Option<EventId>; 2]) -> Spans {
+        let (rows, mut releases, mut all_lost) = (self.0.finish(), Packer::default(), LostPacker::default());
+        for (place, [acquire]) in rows.scan([ACQUIRE]).enumerate() {
+            let acquire = EventId(acquire as u32);
+            let [release, lost] = end(place, acquire);
+            releases.push([behind(acquire, release)]);
             all_lost.note(place, acquire, lost);
-            let lock = (span.lock.index() as u64) << MODE_BITS | span.mode as u64;
-            let waited = acquire.0 - span.wait.0;
-            rows.push([acquire.0.into(), waited.into(), behind(acquire, span.release()), lock]);
         }
-        Spans { rows: rows.finish(), lost: all_lost.finish() }
+        Spans { rows, releases: releases.finish(), lost: all_lost.finish() }
+    }
+}
+
+impl Spans {
+    /// The acquires of all holds.
+    pub(super) fn acquires(&self) -> impl Iterator<Item = EventId> {
+        self.rows.scan([ACQUIRE]).map(|[acquire]| EventId(acquire as u32))
+    }
+
+    /// The acquires of the holds that began with a wait.
+    pub(super) fn waited(&self) -> impl Iterator<Item = EventId> {
+        self.rows.scan([ACQUIRE, WAIT]).filter(|[_, wait]| *wait > 0).map(|[acquire, _]| EventId(acquire as u32))
+    }
+
+    /// The locks of all holds.
+    pub(super) fn locks(&self) -> impl Iterator<Item = LockId> {
+        self.rows.scan([LOCK]).map(|[lock]| LockId::from_index((lock >> MODE_BITS) as usize))
     }
 
     #[inline]
@@ -83,27 +74,16 @@ impl Spans {
         EventId(self.rows.get(place, ACQUIRE) as u32)
     }
 
-    /// Whether it began with a wait.
-    #[inline]
-    pub(super) fn has_waited(&self, place: usize) -> bool {
-        self.rows.get(place, WAIT) > 0
-    }
-
-    #[inline]
-    pub(super) fn lock(&self, place: usize) -> LockId {
-        LockId::from_index((self.rows.get(place, LOCK) >> MODE_BITS) as usize)
-    }
-
     /// The event before which the hold is known to go on.
     #[inline]
     pub(super) fn end(&self, place: usize) -> Option<EventId> {
         let acquire = self.acquire(place);
-        self.lost.of(place, acquire).or_else(|| at(acquire, self.rows.get(place, END)))
+        self.lost.of(place, acquire).or_else(|| at(acquire, self.releases.get(place, 0)))
     }
 
     /// The whole hold, which is one of `trace`.
     pub(super) fn hold(&self, trace: &Trace, place: usize) -> Hold {
-        let [acquire, wait, end, lock] = self.rows.row(place);
+        let [acquire, wait, lock] = self.rows.row(place);
         let acquire = EventId(acquire as u32);
         let taker = trace.event(acquire).head();
         Hold {
@@ -112,7 +92,7 @@ impl Spans {
             line: taker.line,
             wait: (wait > 0).then(|| EventId(acquire.0 - wait as u32)),
             acquire,
-            release: at(acquire, end),
+            release: at(acquire, self.releases.get(place, 0)),
             lost: self.lost.of(place, acquire),
             mode: MODES[(lock & ((1 << MODE_BITS) - 1)) as usize],
         }
@@ -150,18 +130,16 @@ mod tests {
                 mode: MODES[*mode],
             });
             let plain: Vec<Hold> = plain.collect();
-            let spans = Spans::new(plain.iter().map(|hold| {
-                let mut span = Span::new(hold.lock, hold.acquire, hold.wait, hold.mode);
-                hold.release.into_iter().for_each(|release| span.end_at(release));
-                (span, hold.lost)
-            }));
+            let mut begins = Begins::default();
+            plain.iter().for_each(|hold| begins.push(hold.lock, hold.acquire, hold.wait, hold.mode));
+            let spans = begins.finish(|place, _| [plain[place].release, plain[place].lost]);
             prop_assert_eq!(spans.len(), plain.len());
             for (place, hold) in plain.iter().enumerate() {
                 prop_assert_eq!(spans.hold(&trace, place), *hold);
-                let parts = (spans.acquire(place), spans.lock(place), spans.end(place));
-                prop_assert_eq!(parts, (hold.acquire, hold.lock, hold.lost.or(hold.release)));
-                prop_assert_eq!(spans.has_waited(place), hold.wait.is_some());
+                prop_assert_eq!((spans.acquire(place), spans.end(place)), (hold.acquire, hold.lost.or(hold.release)));
             }
+            prop_assert!(spans.acquires().zip(spans.locks()).eq(plain.iter().map(|hold| (hold.acquire, hold.lock))));
+            prop_assert!(spans.waited().eq(plain.iter().filter_map(|hold| hold.wait.and(Some(hold.acquire)))));
         }
     }
 }

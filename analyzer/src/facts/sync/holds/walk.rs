@@ -5,17 +5,33 @@ use std::collections::VecDeque;
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire, LockRelease, LockWait};
 use rustc_hash::FxHashMap;
 
-use super::spans::Span;
+use super::spans::Begins;
 use super::{Mode, Takers};
-use crate::facts::store::packed::OrNone;
-use crate::model::{Dense, Event, EventId, LineId, LockId, Stacks, Trace, granted};
+use crate::model::{Dense, Event, EventId, LineId, LockId, OrNone, Stacks, Trace, granted};
+
+/// The holds so far, in the order of their acquires.
+pub(super) struct Found {
+    pub(super) begins: Begins,
+    /// The event that ended each, if any.
+    pub(super) ends: Vec<OrNone<EventId>>,
+    /// The line that took it.
+    pub(super) lines: Vec<OrNone<LineId>>,
+    /// Whether its release named it by `seq`, so that no lost event can have ended it earlier.
+    pub(super) is_exact: Vec<bool>,
+}
+
+impl Found {
+    #[inline]
+    fn is_over(&self, place: u32) -> bool {
+        self.ends[place as usize].get().is_some()
+    }
+}
 
 pub(super) struct Walk<'t> {
     trace: &'t Trace,
-    /// In the order of their acquires.
-    pub(super) all: Vec<Span>,
-    /// Beside each hold: what the walk knows of it.
-    lives: Vec<Life>,
+    pub(super) found: Found,
+    /// The holds whose `lock.release` has not been seen, by place. This includes all that are not over.
+    unreleased: FxHashMap<u32, Unreleased>,
     /// Places of the holds that a line has not released, the youngest last; of some that others have released, too.
     own: Stacks<(LockId, Option<LineId>)>,
     /// By the number of its grant: the hold, until it is released.
@@ -26,30 +42,12 @@ pub(super) struct Walk<'t> {
     pub(super) changes: FxHashMap<EventId, Vec<(EventId, Mode)>>,
 }
 
-/// What the walk knows of one hold.
 #[derive(Clone, Copy)]
-struct Life {
-    /// Who took it.
-    line: OrNone<LineId>,
-    has_seq: bool,
-    seq: u64,
+struct Unreleased {
+    acquire: EventId,
+    seq: Option<u64>,
     /// How it is held now.
     mode: Mode,
-    /// Whether its `lock.release` was seen.
-    released: bool,
-    /// Whether that named the hold by its `seq`.
-    by_seq: bool,
-}
-
-impl Life {
-    fn new(line: Option<LineId>, seq: Option<u64>, mode: Mode) -> Life {
-        Life { line: line.into(), has_seq: seq.is_some(), seq: seq.unwrap_or(0), mode, released: false, by_seq: false }
-    }
-
-    #[inline]
-    fn seq(&self) -> Option<u64> {
-        self.has_seq.then_some(self.seq)
-    }
 }
 
 /// A lock at one moment of the walk.
@@ -80,8 +78,13 @@ impl<'t> Walk<'t> {
         let grants = trace.count_of(&[Kind::LockAcquire]);
         Walk {
             trace,
-            all: Vec::with_capacity(grants),
-            lives: Vec::with_capacity(grants),
+            found: Found {
+                begins: Begins::default(),
+                ends: Vec::with_capacity(grants),
+                lines: Vec::with_capacity(grants),
+                is_exact: Vec::with_capacity(grants),
+            },
+            unreleased: FxHashMap::default(),
             own: Stacks::default(),
             by_seq: FxHashMap::default(),
             locks: (0..trace.locks().len()).map(|_| LockNow::default()).collect(),
@@ -106,21 +109,16 @@ impl<'t> Walk<'t> {
         }
     }
 
-    /// Whether the release at the end of the hold at `place` named it by its `seq`, so that nothing lost in between can
-    /// have ended it.
-    pub(super) fn is_exact(&self, place: usize) -> bool {
-        self.lives[place].by_seq
-    }
-
     /// The line that took the hold at `place`.
-    pub(super) fn line(&self, place: usize) -> Option<LineId> {
-        self.lives[place].line.get()
+    fn line(&self, place: u32) -> Option<LineId> {
+        self.found.lines[place as usize].get()
     }
 
     fn acquire(&mut self, event: Event<'_>) {
         let Some(body) = event.typed::<LockAcquire<'_>>() else { return };
         let Some(lock) = body.lock.and_then(|id| self.trace.lock_of(event, id)) else { return };
-        let wait = event.line().and_then(|line| self.waiting.remove(&line));
+        let line = event.line();
+        let wait = line.filter(|_| !self.waiting.is_empty()).and_then(|line| self.waiting.remove(&line));
         if !granted(body.outcome) {
             return;
         }
@@ -131,29 +129,28 @@ impl<'t> Walk<'t> {
         if let Some(peer) = event.peer() {
             now.takers.add(peer);
         }
-        if now.run.is_none_or(|(line, _)| line != event.line()) {
-            now.run = Some((event.line(), event.id()));
+        if now.run.is_none_or(|(last, _)| last != line) {
+            now.run = Some((line, event.id()));
         }
         // A grant that excluded this one and has come already: so has the end of this hold.
         let is_over = body.seq.zip(now.latest).is_some_and(|(seq, latest)| seq < latest);
-        let place = self.all.len() as u32;
+        let place = self.found.ends.len() as u32;
         let wait = wait.filter(|(other, _)| *other == lock).map(|(_, begin)| begin);
-        let mut span = Span::new(lock, event.id(), wait, mode);
-        if is_over {
-            span.end_at(event.id());
-        }
-        self.all.push(span);
-        self.lives.push(Life::new(event.line(), body.seq, mode));
+        self.found.begins.push(lock, event.id(), wait, mode);
+        self.found.ends.push(is_over.then_some(event.id()).into());
+        self.found.lines.push(line.into());
+        self.found.is_exact.push(false);
+        self.unreleased.insert(place, Unreleased { acquire: event.id(), seq: body.seq, mode });
         if mode == Mode::Exclusive {
             now.latest = now.latest.max(body.seq);
         }
         self.index(lock);
         self.locks[lock.index()].unindexed = Some(place);
-        self.oldest_open(lock, |_| true);
+        self.oldest_open(lock);
         if !is_over {
             let now = &mut self.locks[lock.index()];
             now.open.push_back(place);
-            while now.excluding.pop_if(|place| self.all[*place as usize].is_over()).is_some() {}
+            while now.excluding.pop_if(|place| self.found.is_over(*place)).is_some() {}
             if mode != Mode::Shared {
                 now.excluding.push(place);
             }
@@ -162,78 +159,79 @@ impl<'t> Walk<'t> {
 
     fn index(&mut self, lock: LockId) {
         let Some(place) = self.locks[lock.index()].unindexed.take() else { return };
-        let life = self.lives[place as usize];
-        self.own.push((lock, life.line.get()), place);
-        self.by_seq.extend(life.seq().map(|seq| ((lock, seq), place)));
+        self.own.push((lock, self.line(place)), place);
+        self.by_seq.extend(self.unreleased[&place].seq.map(|seq| ((lock, seq), place)));
     }
 
     /// A grant proves that the holds before it that it excludes are over, whether or not their release was written.
     /// Which were before it, `seq` says; where there is none, the order of the file, if one writer wrote it.
     fn end_those_before(&mut self, event: Event<'_>, lock: LockId, seq: Option<u64>, mode: Mode, keep: Option<u32>) {
-        let Walk { trace, all, lives, locks, .. } = self;
+        let Walk { trace, found, unreleased, locks, .. } = self;
         let one_writer = trace.source(event.source()).header.one_writer;
         if seq.is_none() && !one_writer {
             return;
         }
         let mut goes_on = |place: &u32| {
-            let (hold, life) = (&mut all[*place as usize], lives[*place as usize]);
-            if hold.is_over() {
+            if found.is_over(*place) {
                 return false;
             }
-            let is_before = match life.seq().zip(seq) {
-                Some((earlier, later)) => earlier < later,
-                None => one_writer,
-            };
-            if is_before && !life.mode.goes_with(mode) && keep != Some(*place) {
-                hold.end_at(event.id());
+            let hold = unreleased[place];
+            let is_before = hold.seq.zip(seq).map_or(one_writer, |(earlier, later)| earlier < later);
+            if is_before && !hold.mode.goes_with(mode) && keep != Some(*place) {
+                found.ends[*place as usize] = Some(event.id()).into();
             }
-            !hold.is_over()
+            !found.is_over(*place)
         };
         let now = &mut locks[lock.index()];
         if mode == Mode::Exclusive {
             now.open.retain(&mut goes_on);
         }
-        now.excluding.retain(|place| goes_on(place) && lives[*place as usize].mode != Mode::Shared);
+        now.excluding.retain(|place| goes_on(place) && unreleased[place].mode != Mode::Shared);
     }
 
     /// Ends the hold that `seq` names. Without `seq`: the line's own youngest, else the oldest of another.
     fn release(&mut self, event: Event<'_>) {
         let Some(body) = event.typed::<LockRelease<'_>>() else { return };
         let Some(lock) = body.lock.and_then(|id| self.trace.lock_of(event, id)) else { return };
-        let is_named = |place: &mut u32| body.seq.is_some() && self.lives[*place as usize].seq() == body.seq;
-        let unindexed = self.locks[lock.index()].unindexed.take_if(is_named);
-        self.index(lock);
-        let named = unindexed.or(body.seq.and_then(|seq| self.by_seq.remove(&(lock, seq))));
-        let named = named.filter(|place| !self.lives[*place as usize].released);
-        let place = match (named, body.seq) {
+        let is_meant = |place: &u32| match body.seq {
+            Some(_) => self.unreleased[place].seq == body.seq,
+            None => self.line(*place) == event.line(),
+        };
+        let unindexed = self.locks[lock.index()].unindexed.filter(is_meant);
+        match unindexed {
+            Some(_) => self.locks[lock.index()].unindexed = None,
+            None => self.index(lock),
+        }
+        let named = body.seq.and_then(|seq| {
+            unindexed.or_else(|| self.by_seq.remove(&(lock, seq)).filter(|place| self.unreleased.contains_key(place)))
+        });
+        let place = match (unindexed.or(named), body.seq) {
             (Some(place), _) => Some(place),
-            (None, None) => self.own_youngest(lock, event.line()).or_else(|| self.oldest_open(lock, |_| true)),
+            (None, None) => self.own_youngest(lock, event.line()).or_else(|| self.oldest_open(lock)),
             (None, Some(seq)) => {
                 // Its grant is not in the trace, but was one; or grants have no `seq` here.
                 self.end_those_before(event, lock, Some(seq), Mode::Exclusive, None);
-                let unnamed = self.own_youngest(lock, event.line()).filter(|place| self.is_unnamed(*place));
-                unnamed.or_else(|| self.oldest_open(lock, |life| !life.has_seq))
+                let candidates = [self.own_youngest(lock, event.line()), self.oldest_open(lock)];
+                candidates.into_iter().flatten().find(|place| self.unreleased[place].seq.is_none())
             }
         };
-        let Some(place) = place.map(|place| place as usize) else { return };
-        let (hold, life) = (&mut self.all[place], &mut self.lives[place]);
-        life.released = true;
-        life.by_seq = named.is_some();
+        let Some((place, hold)) = place.and_then(|place| self.unreleased.remove_entry(&place)) else { return };
+        self.found.is_exact[place as usize] = named.is_some();
         // It went by another number than its release says.
-        if let Some(seq) = life.seq().filter(|seq| Some(*seq) != body.seq) {
+        if let Some(seq) = hold.seq.filter(|seq| Some(*seq) != body.seq && unindexed.is_none()) {
             self.by_seq.remove(&(lock, seq));
         }
-        let now = &mut self.locks[lock.index()];
-        now.passed_on |= life.line.get() != event.line();
+        let taker = self.line(place);
+        let (now, end) = (&mut self.locks[lock.index()], &mut self.found.ends[place as usize]);
+        now.passed_on |= taker != event.line();
         // Granted to the same line again, and to nobody else since: a lock that its holder may take several times.
-        let taken_again = hold.release().is_some_and(|end| end > hold.acquire)
-            && now.run.is_some_and(|(line, first)| line == life.line.get() && first <= hold.acquire);
-        if !hold.is_over() || taken_again {
-            hold.end_at(event.id());
+        let taken_again = || now.run.is_some_and(|(line, first)| line == taker && first <= hold.acquire);
+        if end.get().is_none_or(|end| end > hold.acquire && taken_again()) {
+            *end = Some(event.id()).into();
         }
         if unindexed.is_none() {
             // Drops the released hold from its stack.
-            self.own_youngest(lock, self.line(place));
+            self.own_youngest(lock, taker);
         }
     }
 
@@ -255,35 +253,29 @@ impl<'t> Walk<'t> {
             let now = &mut self.locks[lock.index()];
             now.latest = now.latest.max(seq);
         }
-        let life = &mut self.lives[place as usize];
+        let Some(hold) = self.unreleased.get_mut(&place) else { return };
         if let Some(seq) = seq {
             // From now on the hold goes by the number of its new grant; its release may still name the old one.
             self.by_seq.insert((lock, seq), place);
-            (life.has_seq, life.seq) = (true, seq);
+            hold.seq = Some(seq);
         }
-        let excluded = life.mode != Mode::Shared;
-        life.mode = mode;
+        let excluded = std::mem::replace(&mut hold.mode, mode) != Mode::Shared;
         if !excluded && mode != Mode::Shared {
             self.locks[lock.index()].excluding.push(place);
         }
-        let acquire = self.all[place as usize].acquire;
-        self.changes.entry(acquire).or_default().push((event.id(), mode));
-    }
-
-    fn is_unnamed(&self, place: u32) -> bool {
-        !self.lives[place as usize].has_seq
+        self.changes.entry(hold.acquire).or_default().push((event.id(), mode));
     }
 
     /// The youngest hold of `lock` that `line` took and nobody has released; perhaps one that a later grant has proved to
     /// be over, for the line of a release may come late.
     fn own_youngest(&mut self, lock: LockId, line: Option<LineId>) -> Option<u32> {
-        self.own.top((lock, line), |place| !self.lives[place].released)
+        self.own.top((lock, line), |place| self.unreleased.contains_key(&(place as u32)))
     }
 
-    /// The oldest open hold of `lock`, if it is as wanted.
-    fn oldest_open(&mut self, lock: LockId, wanted: impl Fn(&Life) -> bool) -> Option<u32> {
+    /// The oldest open hold of `lock`.
+    fn oldest_open(&mut self, lock: LockId) -> Option<u32> {
         let open = &mut self.locks[lock.index()].open;
-        while open.pop_front_if(|place| self.all[*place as usize].is_over()).is_some() {}
-        open.front().copied().filter(|place| wanted(&self.lives[*place as usize]))
+        while open.pop_front_if(|place| self.found.is_over(*place)).is_some() {}
+        open.front().copied()
     }
 }

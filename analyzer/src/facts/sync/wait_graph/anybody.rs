@@ -61,7 +61,7 @@ fn has_left_runtime(moment: &Moment<'_, '_>, task: TaskId) -> bool {
 
 /// Whether it is a thread that only runs other tasks. What those do is recorded under their own ids.
 fn is_idle_worker(trace: &Trace, task: TaskId, pollers: &mut Option<FxHashSet<TaskId>>) -> bool {
-    let life = trace.task(task);
+    let life = trace.lifetime(task);
     let find_pollers = || {
         let polls = trace.events_of(&[Kind::TaskPoll]);
         polls

@@ -90,7 +90,7 @@ impl Objects {
             WaitOn::Channel { sends: true, .. } if given.ends(moment, &first) => given.last_use,
             _ => None,
         };
-        let last = moment.facts.trace().task(first.task).last?;
+        let last = moment.facts.trace().lifetime(first.task).last?;
         // A receive is recorded after it has woken the sender.
         grant.filter(|grant| *grant < last || matches!(on, WaitOn::Channel { .. })).map(|grant| (first, grant))
     }

@@ -53,12 +53,12 @@ impl WaitGraph {
             let (wait, end) = (&stuck.wait, self.ends[place].last as usize);
             let (last, source) = (&self.stuck[end].wait, trace.tasks().scope(wait.task));
             // Joining an idle daemon is how a server's main thread waits; daemons also queue for their shared receiver.
-            let may_idle = trace.task(wait.task).daemon || matches!(stuck.via, Some(Blocker::Child(_)));
-            let ends_in_daemon = trace.task(last.task).daemon && !is_in_knot[end] && last.on != WaitOn::Poll;
+            let may_idle = trace.lifetime(wait.task).daemon || matches!(stuck.via, Some(Blocker::Child(_)));
+            let ends_in_daemon = trace.lifetime(last.task).daemon && !is_in_knot[end] && last.on != WaitOn::Poll;
             let doubt = match stuck.root {
                 Root::Cycle(cycle) => return cycles[cycle],
                 Root::HolderEnded { task, acquire } => {
-                    if trace.task(task).end.is_some_and(|end| moment.stops.killed(trace.event(acquire), end)) {
+                    if trace.lifetime(task).end.is_some_and(|end| moment.stops.killed(trace.event(acquire), end)) {
                         return Outlook::Idle;
                     }
                     let hold = facts.holds().began_at(acquire);

@@ -77,7 +77,7 @@ pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
     let mut polls: Vec<_> = blocked.values().copied().filter(|(task, _)| moment.process(*task).is_frozen()).collect();
     polls.sort_by_key(|(_, wait)| std::cmp::Reverse(*wait));
     let first: FxHashMap<SourceId, _> = polls.into_iter().map(|poll| (trace.tasks().scope(poll.0), poll)).collect();
-    let unstarted = trace.tasks().ids().filter(|task| moment.lives(*task) && trace.task(*task).first.is_none());
+    let unstarted = trace.tasks().ids().filter(|task| moment.lives(*task) && trace.lifetime(*task).first.is_none());
     for task in moment.schedule.due.iter().copied().chain(unstarted) {
         if let Some(&(blocker, wait)) = first.get(&trace.tasks().scope(task)) {
             let blockers = vec![Blocker::Poller { wait, task: blocker }];
@@ -89,13 +89,13 @@ pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
         let others = trace.tasks().ids().filter(|task| trace.tasks().scope(*task) == *process && *task != wait.task);
         for task in others.filter(|task| moment.lives(*task)) {
             // A thread that lives no more may have ended without a word.
-            let is_async = trace.task(task).first.is_none() || last_poll(trace, moment.now, task).is_some();
+            let is_async = trace.lifetime(task).first.is_none() || last_poll(trace, moment.now, task).is_some();
             let begin = last_word(trace, moment.now, task).filter(|_| is_async);
             found.extend(begin.map(|begin| stuck(task, begin, blockers(), Root::Unknown)));
         }
     }
     let without = |pend: Event<'_>| matches!(pend.body(), Body::TaskPend(body) if body.wakers == Some(0));
-    let polled = trace.tasks().ids().filter(|task| trace.task(*task).last.is_some() && moment.lives(*task));
+    let polled = trace.tasks().ids().filter(|task| trace.lifetime(*task).last.is_some() && moment.lives(*task));
     let last = polled.filter_map(|task| {
         let mut recent = back_from(trace, moment.now, task).take(AFTER_PEND);
         Some((task, recent.find(|event| event.kind() == Some(Kind::TaskPend)).filter(|pend| without(*pend))?.id()))
@@ -131,7 +131,7 @@ pub(super) fn back_from(trace: &Trace, now: EventId, task: TaskId) -> impl Itera
 
 /// The last that it did; before its first word, that it was started.
 fn last_word(trace: &Trace, now: EventId, task: TaskId) -> Option<EventId> {
-    back_from(trace, now, task).next().map(|event| event.id()).or(trace.task(task).spawn)
+    back_from(trace, now, task).next().map(|event| event.id()).or(trace.lifetime(task).spawn)
 }
 
 /// Who polled it last.

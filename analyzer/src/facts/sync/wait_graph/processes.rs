@@ -41,7 +41,7 @@ impl Process {
             let files = problem.source.map_or(0..all.len(), |source| source.index()..source.index() + 1);
             all.get_mut(files).into_iter().flatten().for_each(|process| process.has_exited = false);
         }
-        for (scope, seen) in trace.seen().filter(|(_, seen)| seen.events > 0) {
+        for (scope, seen) in trace.seen() {
             let process = &mut all[scope.source.index()];
             process.continues |= seen.last > now;
             process.last = process.last.max(trace.event(seen.last.min(now)).ts());

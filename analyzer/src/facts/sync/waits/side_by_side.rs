@@ -11,7 +11,7 @@
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind, Waiting};
 
-use super::{Wait, WaitOn, Walk, is_talk};
+use super::{Span, WaitOn, Walk, is_talk};
 use crate::model::{Event, TaskId};
 
 impl<'t> Walk<'t, '_> {
@@ -45,7 +45,7 @@ impl<'t> Walk<'t, '_> {
             if let Body::RpcSend(body) = body {
                 open.maybe_rpc = body.rpc;
             }
-            self.found.push(Some(Wait { task, begin: event.id(), end: None, lost: None, on: begin.on }));
+            self.found.push(Some(Span::new(event.id(), begin.on)));
         }
     }
 
@@ -53,7 +53,7 @@ impl<'t> Walk<'t, '_> {
     pub(super) fn forget_calls_behind_waits(&mut self) {
         for open in self.tasks.iter().filter(|open| open.maybe_rpc.is_some() && open.waits.len() > 1) {
             for place in &open.waits {
-                self.found[*place as usize].take_if(|wait| matches!(wait.on, WaitOn::Rpc(_)));
+                self.found[*place as usize].take_if(|wait| wait.is_call());
             }
         }
     }
@@ -65,9 +65,9 @@ impl<'t> Walk<'t, '_> {
         let (found, not_waited_for) = (&mut self.found, &mut self.not_waited_for);
         open.waits.retain(|place| {
             let slot = &mut found[*place as usize];
-            let Some(wait) = slot.as_mut().filter(|wait| matches!(wait.on, WaitOn::Rpc(_))) else { return true };
+            let Some(wait) = slot.as_mut().filter(|wait| wait.is_call()) else { return true };
             if was_waited_for {
-                wait.end = Some(event.id());
+                wait.end_at(event.id());
             } else {
                 not_waited_for.extend(slot.take().map(|wait| wait.begin));
             }
@@ -78,8 +78,8 @@ impl<'t> Walk<'t, '_> {
     fn end_where(&mut self, event: Event<'t>, task: TaskId, ends: impl Fn(WaitOn) -> bool) {
         let found = &mut self.found;
         self.tasks[task].waits.retain(|place| match &mut found[*place as usize] {
-            Some(wait) if ends(wait.on) => {
-                wait.end = Some(event.id());
+            Some(wait) if ends(wait.on()) => {
+                wait.end_at(event.id());
                 false
             }
             wait => wait.is_some(),
@@ -88,15 +88,14 @@ impl<'t> Walk<'t, '_> {
 
     /// Ends the oldest wait that is like `ended`; of two alike nobody knows which it was.
     fn end_first(&mut self, event: Event<'t>, task: TaskId, ended: WaitOn) {
-        let is_sleep = |on| matches!(on, WaitOn::Sleep { .. });
         let found = &mut self.found;
         let waits = &mut self.tasks[task].waits;
-        let alike = |wait: &Wait| wait.on == ended || is_sleep(ended) && is_sleep(wait.on);
+        let alike = |wait: &Span| wait.on() == ended;
         let place = waits.iter().position(|place| found[*place as usize].as_ref().is_some_and(alike));
         if let Some(place) = place
             && let Some(wait) = &mut found[waits.remove(place) as usize]
         {
-            wait.end = Some(event.id());
+            wait.end_at(event.id());
         }
     }
 

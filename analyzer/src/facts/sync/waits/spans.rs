@@ -1,13 +1,47 @@
 //! Waits as numbers, without what the events that began them say themselves.
 
+use std::num::NonZeroU64;
+
 use peerscope_format::vocabulary::Sleep;
 
 use super::{Wait, WaitOn};
 use crate::facts::store::packed::{Lost, LostPacker, at, behind};
 use crate::model::packed::{Packed, Packer};
 use crate::model::{
-    ChannelId, ConditionId, Dense, EventId, GroupId, LockId, RpcId, SemaphoreId, TaskId, TimerId, Trace,
+    ChannelId, ConditionId, Dense, EventId, GroupId, LockId, OrNone, RpcId, SemaphoreId, TaskId, TimerId, Trace,
 };
+
+/// A wait while the trace is being read.
+#[derive(Clone, Copy)]
+pub(super) struct Span {
+    pub(super) begin: EventId,
+    end: OrNone<EventId>,
+    /// Its [`number`] plus one, which leaves a niche for `Option`.
+    on: NonZeroU64,
+}
+
+impl Span {
+    pub(super) fn new(begin: EventId, on: WaitOn) -> Span {
+        Span { begin, end: OrNone::default(), on: NonZeroU64::MIN.saturating_add(number(on)) }
+    }
+
+    /// What it waits for, without the duration of a sleep.
+    pub(super) fn on(&self) -> WaitOn {
+        of_number(self.on.get() - 1, || None)
+    }
+
+    pub(super) fn is_call(&self) -> bool {
+        matches!(self.on(), WaitOn::Rpc(_))
+    }
+
+    pub(super) fn end(&self) -> Option<EventId> {
+        self.end.get()
+    }
+
+    pub(super) fn end_at(&mut self, event: EventId) {
+        self.end = Some(event).into();
+    }
+}
 
 /// The waits of a trace in the order of their begins.
 #[derive(Debug, Default)]
@@ -26,13 +60,14 @@ const ON: usize = 2;
 const SORT_BITS: u32 = 4;
 
 impl Spans {
-    pub(super) fn new(found: impl Iterator<Item = Wait>) -> Spans {
-        let (mut rows, mut lost) = (Packer::default(), LostPacker::default());
-        for (place, wait) in found.enumerate() {
-            lost.note(place, wait.begin, wait.lost);
-            rows.push([wait.begin.0.into(), behind(wait.begin, wait.end), number(wait.on)]);
+    /// Packs the waits, each with its [`Wait::lost`].
+    pub(super) fn new(found: impl Iterator<Item = (Span, Option<EventId>)>) -> Spans {
+        let (mut rows, mut all_lost) = (Packer::default(), LostPacker::default());
+        for (place, (wait, lost)) in found.enumerate() {
+            all_lost.note(place, wait.begin, lost);
+            rows.push([wait.begin.0.into(), behind(wait.begin, wait.end()), wait.on.get() - 1]);
         }
-        Spans { rows: rows.finish(), lost: lost.finish() }
+        Spans { rows: rows.finish(), lost: all_lost.finish() }
     }
 
     #[inline]
@@ -45,15 +80,16 @@ impl Spans {
         EventId(self.rows.get(place, BEGIN) as u32)
     }
 
-    /// Whether the task is known to wait at the trace's end.
-    #[inline]
-    pub(super) fn is_open(&self, place: usize) -> bool {
-        self.rows.get(place, END) == 0 && self.lost.of(place, EventId(0)).is_none()
+    /// The places of the waits that are known to go on at the trace's end.
+    pub(super) fn open(&self) -> impl Iterator<Item = usize> {
+        let unended = self.rows.scan([END]).enumerate().filter(|(_, [end])| *end == 0);
+        unended.map(|(place, _)| place).filter(|place| self.lost.of(*place, EventId(0)).is_none())
     }
 
-    #[inline]
-    pub(super) fn is_on_lock(&self, place: usize) -> bool {
-        matches!(of_number(self.rows.get(place, ON), || None), WaitOn::Lock(_))
+    /// The places of the waits for locks.
+    pub(super) fn on_locks(&self) -> impl Iterator<Item = usize> {
+        let all = self.rows.scan([ON]).enumerate();
+        all.filter_map(|(place, [on])| matches!(of_number(on, || None), WaitOn::Lock(_)).then_some(place))
     }
 
     /// The whole wait, which is one of `trace`.
@@ -129,11 +165,16 @@ mod tests {
                 on: if group % 3 == 0 { WaitOn::Sleep { for_ns: Some(begin.into()) } } else { WaitOn::Group(GroupId(*group)) },
             });
             let plain: Vec<Wait> = plain.collect();
-            let spans = Spans::new(plain.iter().copied());
+            let spans = Spans::new(plain.iter().map(|wait| {
+                let mut span = Span::new(wait.begin, wait.on);
+                wait.end.into_iter().for_each(|end| span.end_at(end));
+                (span, wait.lost)
+            }));
+            prop_assert!(spans.open().eq((0..plain.len()).filter(|place| plain[*place].is_open())));
             prop_assert_eq!(spans.len(), plain.len());
             for (place, wait) in plain.iter().enumerate() {
                 prop_assert_eq!(spans.wait(&trace, place), *wait);
-                prop_assert_eq!((spans.begin(place), spans.is_open(place)), (wait.begin, wait.is_open()));
+                prop_assert_eq!(spans.begin(place), wait.begin);
             }
         }
     }

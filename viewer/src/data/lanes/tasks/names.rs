@@ -101,7 +101,7 @@ pub(super) fn words(material: &Material<'_, '_>, site: &Site, jobs: &[Job], how:
 
 /// How a task ended, if it says so and it is not well.
 fn how_it_ended(material: &Material<'_, '_>, task: TaskId) -> String {
-    let end = material.trace.task(task).end;
+    let end = material.trace.lifetime(task).end;
     match end.map(|end| material.trace.event(end).body()) {
         Some(Body::TaskEnd(body)) => match body.how {
             Some(how) if how != "ok" => format!("; outcome: {}", shown(how)),

@@ -5,11 +5,11 @@
 //! tasks contradict is a gap.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
+use std::ops::{Bound, RangeInclusive};
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe;
 use crate::describe::Words;
@@ -18,7 +18,7 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::raft::changes;
-use crate::model::{Event, EventId, LineId, PeerId, Trace};
+use crate::model::{Event, EventId, LineId, PeerId, Scope, Trace};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -172,66 +172,49 @@ impl Life {
 
 /// Heads of events that were heard when no term was larger than theirs: as long as none has become so, they say nothing new.
 struct Known {
-    /// By row of a scope: the number of its life.
+    /// By base scope: the number of its life.
     lives: Vec<u32>,
-    /// By life: how often what was known of it has become old.
-    ages: Vec<u32>,
-    /// By row: the age of its life, plus one, when it was noted; 0 = never.
-    noted: Vec<u32>,
+    /// By life: the scope rows that were noted since its state last changed.
+    noted: Vec<FxHashSet<u32>>,
 }
 
 impl Known {
     fn new(trace: &Trace) -> Known {
         let (lives, count) = trace.lives();
-        Known { noted: vec![0; lives.len()], ages: vec![0; count], lives }
+        Known { lives, noted: vec![FxHashSet::default(); count] }
     }
 
-    #[inline]
-    fn is_known(&self, row: u32) -> bool {
-        self.noted[row as usize] == self.ages[self.lives[row as usize] as usize] + 1
+    /// The noted rows of the life to which `event` belongs.
+    fn of(&mut self, event: Event<'_>) -> &mut FxHashSet<u32> {
+        &mut self.noted[self.lives[event.base_index()] as usize]
     }
 
-    fn note(&mut self, row: u32) {
-        self.noted[row as usize] = self.ages[self.lives[row as usize] as usize] + 1;
-    }
-
-    /// Forgets all heads of the life to which `row` belongs.
-    fn forget(&mut self, row: u32) {
-        self.ages[self.lives[row as usize] as usize] += 1;
+    fn forget(&mut self, event: Event<'_>) {
+        *self.of(event) = FxHashSet::default();
     }
 }
 
-/// By scope row: whether its peer's incarnation has a higher term earlier in the trace or a lower term later. Only such
-/// scopes can take part in a regression.
-fn out_of_order(trace: &Trace, lives: &[u32]) -> Vec<bool> {
-    let scopes = || {
-        trace
-            .seen()
-            .zip(lives)
-            .map(|((scope, seen), life)| Some(((*life, scope.term.filter(|_| seen.events > 0)?), seen)))
-    };
+/// By base scope: the part of the trace in which its peer's incarnation has had all its lower terms and none of its higher
+/// terms. Only events outside it can take part in a regression.
+fn in_order(trace: &Trace) -> Vec<RangeInclusive<EventId>> {
+    let key = |scope: &Scope| Some(((scope.peer?, scope.incarnation), scope.term?));
     let mut spans = FxHashMap::default();
-    for (key, seen) in scopes().flatten() {
+    for (key, seen) in trace.seen().filter_map(|(scope, seen)| Some((key(&scope)?, seen))) {
         let (first, last) = spans.entry(key).or_insert((seen.first, seen.last));
         (*first, *last) = (seen.first.min(*first), seen.last.max(*last));
     }
     let mut spans: Vec<_> = spans.into_iter().collect();
     spans.sort_unstable();
+    let all = (EventId(u32::MAX), EventId(0));
     // Replace each term's span with the first event of any higher term and the last event of any lower term.
     for terms in spans.chunk_by_mut(|((one, _), _), ((other, _), _)| one == other) {
-        let (mut higher, mut lower) = (EventId(u32::MAX), EventId(0));
+        let (mut higher, mut lower) = all;
         terms.iter_mut().rev().for_each(|(_, (first, _))| higher = higher.min(std::mem::replace(first, higher)));
         terms.iter_mut().for_each(|(_, (_, last))| lower = lower.max(std::mem::replace(last, lower)));
     }
     let bounds: FxHashMap<_, _> = spans.into_iter().collect();
-    scopes()
-        .map(|scope| {
-            scope.is_some_and(|(key, seen)| {
-                let (higher, lower) = bounds[&key];
-                higher < seen.last || seen.first < lower
-            })
-        })
-        .collect()
+    let of_scope = |scope| key(scope).and_then(|key| bounds.get(&key).copied()).unwrap_or(all);
+    trace.base_scopes().iter().map(of_scope).map(|(higher, lower)| lower..=higher).collect()
 }
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
@@ -241,53 +224,54 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut unordered = Vec::new();
     let mut last = None;
     let mut known = Known::new(trace);
-    let out_of_order = out_of_order(trace, &known.lives);
+    let in_order = in_order(trace);
     for event in trace.events() {
-        let (Some(peer), Some(term)) = (event.peer(), event.term()) else { continue };
-        if event.kind().is_some_and(|kind| RECORDED_LATE.contains(&kind)) {
-            continue;
-        }
-        // Runs of events with one head say nothing new, nor does a head that was heard since the term rose.
-        let row = event.scope_row();
-        let is_known = last.replace(row) == Some(row) || !out_of_order[row as usize] || known.is_known(row);
+        let is_in_order = in_order[event.base_index()].contains(&event.id());
         let is_change = changes::is_change(event);
         let starts = event.kind() == Some(Kind::PeerStart);
-        if is_known && !is_change && !event.restored() && !starts {
+        let is_plain = !is_change && !starts && !event.restored();
+        if is_plain && is_in_order || event.kind().is_some_and(|kind| RECORDED_LATE.contains(&kind)) {
+            continue;
+        }
+        let (Some(peer), Some(term)) = (event.peer(), event.term()) else { continue };
+        // Runs of events with one head say nothing new, nor does a head that was heard since the term rose.
+        let row = event.scope_row();
+        if (last.replace(row) == Some(row) || known.of(event).contains(&row)) && is_plain {
             continue;
         }
         let life = lives.entry((peer, event.incarnation())).or_default();
         // Not everybody numbers its incarnations.
         if starts && life.has_term {
             *life = Life::default();
-            known.forget(row);
+            known.forget(event);
         }
         let before = life.highest();
         if event.restored() {
             life.restore();
-            known.forget(row);
+            known.forget(event);
         }
         life.has_term = true;
         if is_change {
             life.first.get_or_insert(term);
             life.largest = life.largest.max(Some(term));
         }
-        if !out_of_order[row as usize] {
+        if is_in_order {
             continue;
         }
         match life.against(facts, term, event) {
             Against::Before(from, earlier) => {
                 outcome.findings.push(tell(facts, (from, earlier), (term, event.id())));
-                known.forget(row);
+                known.forget(event);
             }
             Against::Beside if is_change => unordered.push(peer),
             Against::Beside | Against::Nothing => {}
         }
         life.state(event.line(), term, event.id());
         if life.highest() > before {
-            known.forget(row);
+            known.forget(event);
         }
         if life.highest() == Some(term) {
-            known.note(row);
+            known.of(event).insert(row);
         }
     }
     outcome.gaps.extend(gaps::of_peers(facts, unordered, |one| {
