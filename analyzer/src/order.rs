@@ -37,6 +37,7 @@ mod sweep;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -47,7 +48,7 @@ pub use self::past::Past;
 use self::places::Places;
 pub use self::steps::Steps;
 use self::sweep::{Bounds, Sweep};
-use crate::model::{Dense, Edge, EventId, Grouped, Trace};
+use crate::model::{Dense, Edge, Edges, EventId, Grouped, Trace};
 
 /// A clock: by chain, the number after the latest event of it that is known; 0 = none. Chains beyond its end: none.
 type Clock = Vec<u32>;
@@ -56,6 +57,7 @@ type Clock = Vec<u32>;
 #[derive(Debug)]
 pub struct Order<'t> {
     trace: &'t Trace,
+    edges: Cow<'t, Edges>,
     index: OnceLock<Index<'t>>,
     /// The cost of the queries made without the index, in edges visited.
     scanned: AtomicUsize,
@@ -101,17 +103,23 @@ const NO_CLOCK: u32 = u32::MAX;
 impl<'t> Order<'t> {
     /// Finds the order of `trace`.
     pub fn new(trace: &'t Trace) -> Self {
-        Self::by(trace, trace.edges().iter().collect())
-    }
-
-    /// The order that program order and these cross edges make, which stand sorted.
-    pub(crate) fn by(trace: &'t Trace, edges: Vec<Edge>) -> Self {
-        Order { index: Sweep::new(trace, edges, Bounds::USUAL).run().into(), ..Self::lazy(trace) }
+        let order = Self::lazy(trace);
+        order.index();
+        order
     }
 
     /// As [`Order::new`], but builds the index only if queries need it.
     pub(crate) fn lazy(trace: &'t Trace) -> Self {
-        Order { trace, index: OnceLock::new(), scanned: AtomicUsize::new(0) }
+        Self::by(trace, Cow::Borrowed(trace.edges()))
+    }
+
+    /// The same with these cross edges instead of the trace's.
+    pub(crate) fn by(trace: &'t Trace, edges: Cow<'t, Edges>) -> Self {
+        Order { trace, edges, index: OnceLock::new(), scanned: AtomicUsize::new(0) }
+    }
+
+    fn index(&self) -> &Index<'t> {
+        self.index.get_or_init(|| Sweep::new(self.trace, self.edges.iter().collect(), Bounds::USUAL).run())
     }
 
     /// Whether `a` happened before `b`; an event does not happen before itself.
@@ -119,8 +127,7 @@ impl<'t> Order<'t> {
         if self.index.get().is_none() && self.scanned.load(Ordering::Relaxed) < self.trace.len() {
             return self.scan(a, b);
         }
-        let build = || Sweep::new(self.trace, self.trace.edges().iter().collect(), Bounds::USUAL).run();
-        self.index.get_or_init(build).before(a, b)
+        self.index().before(a, b)
     }
 
     /// Whether any query has had to look at edges.
@@ -134,25 +141,38 @@ impl<'t> Order<'t> {
         a != b && !self.before(a, b) && !self.before(b, a)
     }
 
-    /// Computes [`Order::before`] from the edges between the two events.
+    /// Computes [`Order::before`] from the edges between the two events. It searches from both ends until they reach a common
+    /// line, which a long-lived task provides early even if the events are far apart.
     fn scan(&self, a: EventId, b: EventId) -> bool {
         // An event without a line is its own line.
         let line = |event: EventId| self.trace.event(event).line().ok_or(event);
         if a >= b || line(a) == line(b) {
             return a < b;
         }
-        // By line: its last event that is known to precede `b`.
-        let mut reached = FxHashMap::from_iter([(line(b), b)]);
-        let mut cost = SCAN_COST;
-        let found = self.trace.edges().back_from(b).take_while(|edge| edge.taker > a).any(|Edge { taker, giver }| {
+        // By line: its first event that is known to follow `a`, and its last that is known to precede `b`.
+        let (mut future, mut past) = (FxHashMap::from_iter([(line(a), a)]), FxHashMap::from_iter([(line(b), b)]));
+        let (mut edges, mut cost) = (self.edges.to(EventId(a.0 + 1)..=b), SCAN_COST);
+        let found = loop {
+            let is_forward = cost % 2 == 1;
+            let Some(Edge { taker, giver }) = (if is_forward { edges.next() } else { edges.next_back() }) else {
+                break false;
+            };
             cost += 1;
-            if giver < a || reached.get(&line(taker)).is_none_or(|last| *last < taker) {
-                return false;
+            if giver < a {
+                continue;
             }
-            let from = line(giver);
-            reached.entry(from).and_modify(|last| *last = giver.max(*last)).or_insert(giver);
-            from == line(a)
-        });
+            if is_forward && future.get(&line(giver)).is_some_and(|first| *first <= giver) {
+                future.entry(line(taker)).or_insert(taker);
+                if past.get(&line(taker)).is_some_and(|last| taker <= *last) {
+                    break true;
+                }
+            } else if !is_forward && past.get(&line(taker)).is_some_and(|last| taker <= *last) {
+                past.entry(line(giver)).and_modify(|last| *last = giver.max(*last)).or_insert(giver);
+                if future.get(&line(giver)).is_some_and(|first| *first <= giver) {
+                    break true;
+                }
+            }
+        };
         self.scanned.fetch_add(cost, Ordering::Relaxed);
         found
     }

@@ -19,9 +19,12 @@ mod needs;
 mod tests;
 mod windows;
 
+use std::borrow::Cow;
+use std::cell::OnceCell;
+
 use self::cut::Cut;
 pub(crate) use self::firm::Firm;
-use self::needs::Needs;
+use self::needs::{Needs, Sources};
 pub(crate) use self::windows::{NEAR, windows};
 use crate::facts::Facts;
 use crate::model::{EventId, LockId};
@@ -30,7 +33,9 @@ use crate::order::Order;
 /// The other runs of a trace.
 pub(crate) struct Reorder<'f, 't> {
     facts: &'f Facts<'t>,
-    needs: Needs,
+    sources: Sources<'f, 't>,
+    /// Built on first use: [`Firm`] often rules out every question.
+    needs: OnceCell<Needs>,
 }
 
 /// What is taken to decide nothing of what tasks do.
@@ -57,12 +62,12 @@ pub(crate) enum Meeting {
 impl<'f, 't> Reorder<'f, 't> {
     /// Finds what each event needs.
     pub(crate) fn new(facts: &'f Facts<'t>) -> Self {
-        Reorder { facts, needs: Needs::new(facts) }
+        Reorder { facts, sources: Sources::new(facts), needs: OnceCell::new() }
     }
 
     /// What comes before what in every such run, in whatever order tasks take locks; `data` = what is written within locks may matter.
     pub(crate) fn firm(&self, data: bool) -> Firm<'t> {
-        Firm::new(self.facts.trace(), Order::by(self.facts.trace(), self.needs.firm(data)))
+        Firm::new(self.facts.trace(), Order::by(self.facts.trace(), Cow::Owned(self.sources.firm(data))))
     }
 
     /// Whether there is a run in which tasks stand at once right before one event each of `candidates`: by task, in their order.
@@ -83,7 +88,7 @@ impl<'f, 't> Reorder<'f, 't> {
         const BEGIN: usize = 32;
         *work = work.saturating_sub(BEGIN);
         let trace = self.facts.trace();
-        let mut cut = Cut::new(self.facts, &self.needs, ignored, since);
+        let mut cut = Cut::new(self.facts, self.needs.get_or_init(|| Needs::new(&self.sources)), ignored, since);
         let mut places = vec![0; candidates.len()];
         loop {
             if *work == 0 {

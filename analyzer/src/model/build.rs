@@ -14,10 +14,11 @@ use rustc_hash::FxHashMap;
 use super::columns::{Columns, Growing, MAX_SHAPES, Part};
 use super::edges::{Collector, Edge, Edges, Locks, in_order};
 use super::naming::End;
-use super::packed::BLOCK;
 use super::present::Present;
 use super::scopes::{Interner, Scopes};
-use super::{Correction, Dense, Event, EventId, PeerScope, Scope, Source, SourceId, SourceShape, Tables, Trace};
+use super::{
+    Correction, Dense, Event, EventId, EventsOf, PeerScope, Scope, Source, SourceId, SourceShape, Tables, Trace,
+};
 use crate::parallel;
 
 /// Events are numbered with 32 bits, of which the last values have meanings of their own.
@@ -237,21 +238,15 @@ fn walk<'t>(
     goes_on: &mut dyn FnMut(usize) -> bool,
     mut take_in: impl FnMut(Event<'t>),
 ) -> bool {
-    let (mut scopes, mut shapes) = ([0; BLOCK], [0; BLOCK]);
-    for first in (0..trace.len()).step_by(BLOCK) {
-        if first.is_multiple_of(BETWEEN_WORDS) && !goes_on(first) {
-            return false;
+    let mut next_report = 0;
+    for event in EventsOf::new(trace, (0..trace.shapes.len()).map(wanted).collect()) {
+        if event.id().index() >= next_report {
+            if !goes_on(event.id().index()) {
+                return false;
+            }
+            next_report = event.id().index() + BETWEEN_WORDS;
         }
-        trace.columns.read_scopes(first / BLOCK, &mut scopes);
-        trace.columns.read_shapes(first / BLOCK, &mut shapes);
-        // A mask avoids an unpredictable branch per event.
-        let block = &shapes[..BLOCK.min(trace.len() - first)];
-        let mut mask = block.iter().rfold(0, |mask, shape| mask << 1 | u64::from(wanted(*shape as usize)));
-        while mask != 0 {
-            let at = mask.trailing_zeros() as usize;
-            mask &= mask - 1;
-            take_in(Event::read(trace, EventId::from_index(first + at), scopes[at] as u32, shapes[at] as u32));
-        }
+        take_in(event);
     }
     true
 }

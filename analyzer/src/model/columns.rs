@@ -72,7 +72,7 @@ impl Columns {
     }
 
     /// The event's values and all that follow them: a record knows its own end.
-    #[inline]
+    #[inline(always)]
     pub(super) fn values_of(&self, id: EventId) -> &[u8] {
         &self.values[self.places.get(id.0 as usize, 0) as usize..]
     }

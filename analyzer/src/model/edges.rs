@@ -11,6 +11,8 @@ mod items;
 mod notifies;
 mod versions;
 
+use std::ops::RangeInclusive;
+
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind, RpcReturn, VarRead, VarWrite};
 
@@ -39,6 +41,11 @@ pub(crate) struct Edge {
 }
 
 impl Edge {
+    #[inline]
+    fn unpack([taker, before]: [u64; 2]) -> Edge {
+        Edge { taker: EventId(taker as u32), giver: EventId((taker - before) as u32) }
+    }
+
     /// The `chan.sent` of the value that `taker` receives. It is recorded after the send, so the edge starts just before it.
     pub(crate) fn channel_send(self, trace: &Trace) -> Option<EventId> {
         let is = |event, kind| trace.event(event).kind() == Some(kind);
@@ -52,7 +59,7 @@ impl Edge {
 impl Edges {
     /// The edges of events that `place` has put where they now stand. Those that this order contradicts are left out, and
     /// counted.
-    pub(super) fn new(mut edges: Vec<Edge>, place: impl Fn(EventId) -> EventId) -> (Self, u64) {
+    pub(crate) fn new(mut edges: Vec<Edge>, place: impl Fn(EventId) -> EventId) -> (Self, u64) {
         let before = edges.len();
         edges.iter_mut().for_each(|edge| *edge = Edge { taker: place(edge.taker), giver: place(edge.giver) });
         edges.retain(|edge| edge.giver < edge.taker);
@@ -62,38 +69,26 @@ impl Edges {
         (Edges { pairs: edges.into_iter().map(pair).collect() }, left_out)
     }
 
-    /// The place of the first edge whose taker is `taker`, or comes behind it.
-    fn since(&self, taker: EventId) -> usize {
-        let (mut low, mut high) = (0, self.pairs.len());
-        while low < high {
-            let middle = low.midpoint(high);
-            if self.pairs.get(middle, 0) < u64::from(taker.0) { low = middle + 1 } else { high = middle }
-        }
-        low
+    /// The edges whose taker is in `takers`, in their order.
+    pub(crate) fn to(&self, takers: RangeInclusive<EventId>) -> impl DoubleEndedIterator<Item = Edge> {
+        let since = |first, taker| self.pairs.lower_bound(first..self.pairs.len(), 0, taker);
+        let first = since(0, takers.start().0.into());
+        (first..since(first, u64::from(takers.end().0) + 1)).map(|place| Edge::unpack(self.pairs.row(place)))
     }
 
     /// The edges from that taker on, in their order.
     pub(crate) fn from(&self, taker: EventId) -> impl Iterator<Item = Edge> {
-        (self.since(taker)..self.pairs.len()).map(|place| {
-            let [taker, before] = self.pairs.row(place);
-            Edge { taker: EventId(taker as u32), giver: EventId((taker - before) as u32) }
-        })
+        self.to(taker..=EventId(u32::MAX))
     }
 
     /// The edges to `last` and to whatever stands before it, the latest taker first.
     pub(crate) fn back_from(&self, last: EventId) -> impl Iterator<Item = Edge> {
-        let end = last.0.checked_add(1).map_or(self.pairs.len(), |next| self.since(EventId(next)));
-        (0..end).rev().map(|place| {
-            let [taker, before] = self.pairs.row(place);
-            Edge { taker: EventId(taker as u32), giver: EventId((taker - before) as u32) }
-        })
+        self.to(EventId(0)..=last).rev()
     }
 
     /// All edges by taker.
     pub(crate) fn iter(&self) -> impl Iterator<Item = Edge> + Clone {
-        self.pairs
-            .scan([0, 1])
-            .map(|[taker, before]| Edge { taker: EventId(taker as u32), giver: EventId((taker - before) as u32) })
+        self.pairs.scan([0, 1]).map(Edge::unpack)
     }
 }
 

@@ -163,7 +163,7 @@ impl<'t> Event<'t> {
     }
 
     /// All its fields, as they were written.
-    #[inline]
+    #[inline(always)]
     pub fn record(self) -> Record<'t> {
         let shape = self.shape();
         let strings = &self.trace.sources[shape.source.0 as usize].strings;
@@ -208,6 +208,7 @@ impl<'t> Event<'t> {
     }
 
     /// Whether it is state read back from disk after a restart, not a new deed.
+    #[inline]
     pub fn restored(self) -> bool {
         self.shape().may_restore && self.record().common(Common::Restored).unwrap_or(false)
     }

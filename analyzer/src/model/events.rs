@@ -99,8 +99,9 @@ impl<'t> EventsOf<'t> {
         }
         let left = self.trace.len() - self.next * BLOCK;
         self.trace.columns.read_shapes(self.next, &mut self.shapes);
-        let bit = |(place, shape): (usize, &u64)| u64::from(self.wanted[*shape as usize]) << place;
-        self.found = self.shapes.iter().enumerate().take(left).map(bit).fold(0, |found, bit| found | bit);
+        // A short block is filled with one of its own shapes. The constant length lets the loop be unrolled.
+        let found = self.shapes.iter().rfold(0, |found, shape| 2 * found + u64::from(self.wanted[*shape as usize]));
+        self.found = found & u64::MAX >> BLOCK.saturating_sub(left);
         self.has_scopes = self.found.count_ones() >= MANY;
         if self.has_scopes {
             self.trace.columns.read_scopes(self.next, &mut self.scopes);

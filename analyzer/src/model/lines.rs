@@ -92,16 +92,7 @@ impl<'t> EventList<'t> {
 
     /// Where the first stands that is not before `event`.
     fn place(self, event: EventId) -> usize {
-        let (mut from, mut to) = (self.begin, self.end);
-        while from < to {
-            let middle = from + (to - from) / 2;
-            if (self.events.get(middle, 0) as u32) < event.0 {
-                from = middle + 1;
-            } else {
-                to = middle;
-            }
-        }
-        from
+        self.events.lower_bound(self.begin..self.end, 0, event.0.into())
     }
 }
 

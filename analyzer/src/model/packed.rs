@@ -7,6 +7,8 @@
 //!
 //! To read many rows in order, use [`Packed::read`], which decodes a column of a whole block at once.
 
+use std::ops::Range;
+
 /// Rows of a block.
 pub const BLOCK: usize = 64;
 /// Distances of more bits than this take all 64: read from any bit on, they would not fit into one word.
@@ -130,6 +132,24 @@ impl<const N: usize> Packed<N> {
     /// These `columns` of all rows. It decodes whole blocks, which is several times as fast as [`Packed::rows`].
     pub(crate) fn scan<const M: usize>(&self, columns: [usize; M]) -> Scan<'_, N, M> {
         Scan { packed: self, columns, next: 0, block: [[0; BLOCK]; M] }
+    }
+
+    /// The first of `rows` whose `column` is at least `number`, or their end. The column must ascend within `rows`.
+    #[inline]
+    pub(crate) fn lower_bound(&self, rows: Range<usize>, column: usize, number: u64) -> usize {
+        let Range { mut start, mut end } = rows;
+        if end - start > BLOCK {
+            // A block that lies within the rows starts with its least number, so only the last step decodes any.
+            let (first, whole) = (start.div_ceil(BLOCK), end / BLOCK);
+            let next = first + self.blocks[first..whole].partition_point(|block| block.least[column] < number);
+            start = if next > first { (next - 1) * BLOCK } else { start };
+            end = if next < whole { next * BLOCK } else { end };
+        }
+        while start < end {
+            let middle = start.midpoint(end);
+            (start, end) = if self.get(middle, column) < number { (middle + 1, end) } else { (start, middle) };
+        }
+        start
     }
 }
 
@@ -384,6 +404,16 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn a_sorted_range_is_searched_like_a_slice(before in column(), mut sorted in column(), after in column()) {
+            sorted.sort_unstable();
+            let packed: Packed<1> = [&before, &sorted, &after].into_iter().flatten().map(|number| [*number]).collect();
+            for number in sorted.iter().flat_map(|number| [*number, number.wrapping_add(1)]).chain([0]) {
+                let found = packed.lower_bound(before.len()..before.len() + sorted.len(), 0, number);
+                prop_assert_eq!(found, before.len() + sorted.partition_point(|other| *other < number));
+            }
+        }
+
         #[test]
         fn rows_stand_where_they_were_moved(one in column(), swaps in prop::collection::vec(any::<(u32, u32)>(), 0..9)) {
             let mut order: Vec<u32> = (0..one.len() as u32).collect();

@@ -3,29 +3,65 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use peerscope_format::value::Id;
-use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
 
 use crate::facts::Facts;
-use crate::model::{Dense, Edge, Event, EventId, Grouped, LockId, Trace, granted};
+use crate::model::packed::{Packed, Packer};
+use crate::model::{Dense, Edge, Edges, Event, EventId, LockId, Trace, for_each_group, granted};
 
 /// By line, in the order of their events: the needs of all events that have some beside the one before them.
-pub(super) struct Needs(Grouped<Need>);
+pub(super) struct Needs {
+    /// Where each line's rows start, and where the last end.
+    starts: Vec<u32>,
+    /// The event, and [`Need::code`].
+    rows: Packed<2>,
+}
+
+/// What the needs are derived from.
+pub(super) struct Sources<'f, 't> {
+    facts: &'f Facts<'t>,
+    hidden: Hidden,
+    /// The needs that are neither edges of the trace nor acquires.
+    others: Vec<Edge>,
+}
 
 /// One thing that an event needs.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Need {
     pub(super) event: EventId,
     pub(super) what: What,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) enum What {
     /// This event.
     Event(EventId),
     /// This one, for what was written within the lock that the event takes.
     Data(EventId),
     /// That nobody has the lock that the event takes in a way that excludes it.
+    #[default]
     Lock,
+}
+
+impl Need {
+    /// `what` as a number that is small if the needed event is near.
+    fn code(self) -> u64 {
+        match self.what {
+            What::Lock => 0,
+            What::Event(giver) => u64::from(self.event.0 - giver.0) << 1,
+            What::Data(giver) => u64::from(self.event.0 - giver.0) << 1 | 1,
+        }
+    }
+
+    fn unpack([event, code]: [u64; 2]) -> Need {
+        let giver = EventId((event - (code >> 1)) as u32);
+        let what = match code {
+            0 => What::Lock,
+            _ if code & 1 == 0 => What::Event(giver),
+            _ => What::Data(giver),
+        };
+        Need { event: EventId(event as u32), what }
+    }
 }
 
 /// Kinds whose events are as they are because of what was done to their object before.
@@ -50,46 +86,61 @@ const OF_OBJECTS: &[Kind] = &[
 
 const OF_LOCKS: &[Kind] = &[Kind::LockAcquire, Kind::LockRelease, Kind::LockUpgrade, Kind::LockDowngrade];
 
-impl Needs {
-    pub(super) fn new(facts: &Facts<'_>) -> Self {
-        let trace = facts.trace();
-        let mut all: Vec<Need> = Vec::new();
-        let hidden = Hidden::of(trace);
-        for edge in trace.edges().iter() {
-            let taker = trace.event(edge.taker);
-            let is_lock = taker.kind().is_some_and(|kind| OF_LOCKS.contains(&kind));
-            if !is_lock {
-                all.push(Need { event: edge.taker, what: What::Event(edge.giver) });
-            } else if lock_of(taker).is_none_or(|lock| hidden.is_in(lock)) {
-                all.push(Need { event: edge.taker, what: What::Data(edge.giver) });
-            }
-        }
-        of_objects(facts, &mut all);
-        of_locks(facts, &mut all);
-        all.sort_by_key(|need| need.event);
-        let line = |need: &Need| Some((trace.event(need.event).line()?.index(), *need));
-        Needs(Grouped::new(trace.line_count(), || all.iter().filter_map(line)))
+impl<'f, 't> Sources<'f, 't> {
+    pub(super) fn new(facts: &'f Facts<'t>) -> Self {
+        let mut others = Vec::new();
+        of_objects(facts.trace(), &mut others);
+        of_locks(facts.trace(), &mut others);
+        Sources { facts, hidden: Hidden::of(facts.trace()), others }
     }
 
-    /// Whom each event needs, whichever locks are free, by taker; for the sake of `data` within locks only if that is asked for.
-    pub(super) fn firm(&self, data: bool) -> Vec<Edge> {
-        let giver = |need: &Need| match need.what {
+    /// All needs except [`What::Lock`].
+    fn of_events(&self) -> impl Iterator<Item = Need> {
+        let trace = self.facts.trace();
+        let of_edges = trace.edges().iter().filter_map(|Edge { taker, giver }| {
+            let event = trace.event(taker);
+            if !event.kind().is_some_and(|kind| OF_LOCKS.contains(&kind)) {
+                return Some(Need { event: taker, what: What::Event(giver) });
+            }
+            self.hidden.is_in(event).then_some(Need { event: taker, what: What::Data(giver) })
+        });
+        of_edges.chain(self.others.iter().map(|edge| Need { event: edge.taker, what: What::Event(edge.giver) }))
+    }
+
+    /// The events that each event needs whichever locks are free. Data within locks counts only if `data` is set.
+    pub(super) fn firm(&self, data: bool) -> Edges {
+        let edge = |need: Need| match need.what {
             What::Event(giver) => Some(Edge { taker: need.event, giver }),
             What::Data(giver) if data => Some(Edge { taker: need.event, giver }),
             What::Data(_) | What::Lock => None,
         };
-        let mut edges: Vec<Edge> = (0..self.0.len()).flat_map(|line| self.0.of(line)).filter_map(giver).collect();
-        edges.sort_unstable();
+        let has_line = |edge: &Edge| self.facts.trace().event(edge.taker).line().is_some();
+        let mut edges: Vec<Edge> = self.of_events().filter_map(edge).filter(has_line).collect();
+        edges.sort();
         edges.dedup();
-        edges
+        Edges::new(edges, |event| event).0
+    }
+}
+
+impl Needs {
+    pub(super) fn new(sources: &Sources<'_, '_>) -> Self {
+        let (trace, mut rows) = (sources.facts.trace(), Packer::default());
+        let all = || {
+            let acquires = sources.facts.holds().acquires().map(|event| Need { event, what: What::Lock });
+            sources.of_events().chain(acquires).filter_map(|need| Some((trace.event(need.event).line()?.index(), need)))
+        };
+        let starts = for_each_group(trace.line_count(), all, |needs| {
+            needs.sort_by_key(|need| need.event);
+            rows.extend(needs.iter().map(|need| [need.event.0.into(), need.code()]));
+        });
+        Needs { starts, rows: rows.finish() }
     }
 
     /// The needs of the events of a line that stand behind `since` and not behind `until`.
-    pub(super) fn between(&self, line: usize, since: Option<EventId>, until: EventId) -> &[Need] {
-        let needs = self.0.of(line);
-        let start = since.map_or(0, |since| needs.partition_point(|need| need.event <= since));
-        let end = needs.partition_point(|need| need.event <= until);
-        &needs[start..end.max(start)]
+    pub(super) fn between(&self, line: usize, since: Option<EventId>, until: EventId) -> impl Iterator<Item = Need> {
+        let (start, end) = (self.starts[line] as usize, self.starts[line + 1] as usize);
+        let start = since.map_or(start, |since| self.rows.lower_bound(start..end, 0, u64::from(since.0) + 1));
+        (start..end).map(|place| Need::unpack(self.rows.row(place))).take_while(move |need| need.event <= until)
     }
 }
 
@@ -114,8 +165,9 @@ impl Hidden {
         Hidden { said: said.filter_map(lock_of).collect(), tells }
     }
 
-    fn is_in(&self, lock: LockId) -> bool {
-        !self.tells || self.said.contains(&lock)
+    /// Whether the lock that `event` is about may have such a value.
+    fn is_in(&self, event: Event<'_>) -> bool {
+        !self.tells || lock_of(event).is_none_or(|lock| self.said.contains(&lock))
     }
 }
 
@@ -134,8 +186,7 @@ fn lock_of(event: Event<'_>) -> Option<LockId> {
 
 /// Channels, condition variables, groups, semaphores and variables: an event needs the one before it at the same object. That is more
 /// than most of them need, and never too little. Who writes a plain variable needs nothing.
-fn of_objects(facts: &Facts<'_>, all: &mut Vec<Need>) {
-    let trace = facts.trace();
+fn of_objects(trace: &Trace, all: &mut Vec<Edge>) {
     // By object: its last event, and the last that others need.
     let mut last: FxHashMap<(u8, usize), EventId> = FxHashMap::default();
     for event in trace.events_of(OF_OBJECTS) {
@@ -147,7 +198,7 @@ fn of_objects(facts: &Facts<'_>, all: &mut Vec<Need>) {
         if matches!(event.body(), Body::VarWrite(body) if body.atomic.is_none()) {
             continue;
         }
-        all.extend(before.map(|before| Need { event: event.id(), what: What::Event(before) }));
+        all.extend(before.map(|giver| Edge { taker: event.id(), giver }));
     }
 }
 
@@ -183,26 +234,18 @@ fn object(event: Event<'_>) -> Option<((u8, usize), bool)> {
     }
 }
 
-/// Locks: who takes one needs it free; who was refused needs whoever had it; and where holds change their mode, each event needs the
-/// one before it.
-fn of_locks(facts: &Facts<'_>, all: &mut Vec<Need>) {
-    let trace = facts.trace();
+/// Locks: a refused attempt needs the event before it at that lock, as does every event at a lock whose holds change their mode.
+fn of_locks(trace: &Trace, all: &mut Vec<Edge>) {
     let changes = trace.events_of(&[Kind::LockUpgrade, Kind::LockDowngrade]);
     let changing: FxHashSet<LockId> = changes.filter_map(lock_of).collect();
+    let is_refused = |event: Event<'_>| event.typed::<LockAcquire<'_>>().is_some_and(|body| !granted(body.outcome));
+    if changing.is_empty() && !trace.events_saying(&[Kind::LockAcquire], "outcome").any(is_refused) {
+        return;
+    }
     let mut last: FxHashMap<LockId, EventId> = FxHashMap::default();
     for event in trace.events_of(OF_LOCKS) {
         let Some(lock) = lock_of(event) else { continue };
-        let takes = match event.body() {
-            Body::LockAcquire(body) => Some(granted(body.outcome)),
-            _ => None,
-        };
-        if takes == Some(true) {
-            all.push(Need { event: event.id(), what: What::Lock });
-        }
-        if takes == Some(false) || changing.contains(&lock) {
-            let before = last.get(&lock).copied();
-            all.extend(before.map(|before| Need { event: event.id(), what: What::Event(before) }));
-        }
-        last.insert(lock, event.id());
+        let before = last.insert(lock, event.id()).filter(|_| changing.contains(&lock) || is_refused(event));
+        all.extend(before.map(|giver| Edge { taker: event.id(), giver }));
     }
 }

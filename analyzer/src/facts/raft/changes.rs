@@ -39,6 +39,7 @@ impl Changes {
 pub(crate) const KINDS: [Kind; 3] = [Kind::Role, Kind::TermChange, Kind::Vote];
 
 /// Whether the event is of one of these kinds.
+#[inline]
 pub(crate) fn is_change(event: Event<'_>) -> bool {
     event.kind().is_some_and(|kind| KINDS.contains(&kind))
 }

@@ -80,20 +80,6 @@ impl<S: Store<Fact: fmt::Debug>> fmt::Debug for List<'_, S> {
     }
 }
 
-/// The first place in `places` of which `is_before` says no: as [`slice::partition_point`], for what is no slice.
-pub(crate) fn partition_point(places: Range<usize>, is_before: impl Fn(usize) -> bool) -> usize {
-    let Range { mut start, mut end } = places;
-    while start < end {
-        let middle = start + (end - start) / 2;
-        if is_before(middle) {
-            start = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
-    start
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -116,10 +102,6 @@ mod tests {
         for count in 0..12 {
             assert_eq!(list.get(count), slice.get(count).copied());
             assert!(list.iter().skip(count).eq(slice.iter().skip(count).copied()));
-        }
-        for bound in 0..400 {
-            let expected = 5 + slice.partition_point(|number| *number < bound);
-            assert_eq!(partition_point(5..15, |place| all[place] < bound), expected);
         }
     }
 }

@@ -19,7 +19,7 @@ use self::hands::Hands;
 use self::index::Index;
 use self::spans::Spans;
 use self::walk::{Found, Walk};
-use crate::facts::store::list::{List, Store, partition_point};
+use crate::facts::store::list::{List, Store};
 use crate::facts::trace::losses::Losses;
 use crate::model::{Dense, EventId, LineId, LockId, OrNone, PeerId, TaskId, Trace};
 
@@ -174,10 +174,14 @@ impl<'t> Holds<'t> {
         self.spans.waited()
     }
 
+    /// The acquire of each hold, in trace order. Much faster than [`Holds::all`].
+    pub(crate) fn acquires(&self) -> impl Iterator<Item = EventId> {
+        self.spans.acquires()
+    }
+
     /// The holds that began after `event`, in the order of their acquires.
     pub fn after(&self, event: EventId) -> List<'_, Self> {
-        let count = self.spans.len();
-        List::new(self, partition_point(0..count, |place| self.spans.acquire(place) <= event)..count)
+        List::new(self, self.spans.begun_by(event)..self.spans.len())
     }
 
     /// The holds of `lock` in the order of their acquires.
@@ -204,8 +208,7 @@ impl<'t> Holds<'t> {
 
     /// Where the holds of `lock` end in its index that began at `event` or before.
     fn known(&self, lock: LockId, event: EventId) -> usize {
-        let acquire = |entry| self.spans.acquire(self.by_lock.place(entry));
-        partition_point(self.by_lock.range(lock.index()), |entry| acquire(entry) <= event)
+        self.by_lock.begun_by(&self.spans, lock.index(), event)
     }
 
     /// The holds that `task` took, in the order of their acquires.
@@ -264,8 +267,7 @@ impl<'t> Holds<'t> {
 
     /// The hold that began with `acquire`.
     pub fn began_at(&self, acquire: EventId) -> Option<Hold> {
-        let place = partition_point(0..self.spans.len(), |place| self.spans.acquire(place) < acquire);
-        (place < self.spans.len() && self.spans.acquire(place) == acquire).then(|| self.fact(place))
+        self.spans.began_at(acquire).map(|place| self.fact(place))
     }
 
     /// In which mode `hold` has its lock right after `event`.

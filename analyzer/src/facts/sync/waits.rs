@@ -36,13 +36,13 @@ mod spans;
 
 use peerscope_format::filter::{FILTER_KEY, Filter, Wanted};
 use peerscope_format::value::{Id, Value};
-use peerscope_format::vocabulary::{Body, Kind, RpcSend, Waiting};
+use peerscope_format::vocabulary::{Body, Kind, RpcSend, Sleep, Waiting};
 use rustc_hash::FxHashMap;
 
 use self::open::Opens;
 use self::spans::{Span, Spans};
 use crate::facts::Rpcs;
-use crate::facts::store::list::{List, Store, partition_point};
+use crate::facts::store::list::{List, Store};
 use crate::facts::trace::losses::{Losses, said_lost};
 use crate::model::{
     ChannelId, ConditionId, Dense, Event, EventId, GroupId, LockId, RpcId, SemaphoreId, Source, TaskId, TimerId, Trace,
@@ -167,7 +167,7 @@ impl<'t> Waits<'t> {
 
     /// The waits that had begun right after `event`, in the order of their begins.
     pub fn begun_by(&self, event: EventId) -> List<'_, Self> {
-        List::new(self, 0..partition_point(0..self.spans.len(), |place| self.spans.begin(place) <= event))
+        List::new(self, 0..self.spans.begun_by(event))
     }
 
     /// The waits that the trace's end cut short, in the order of their begins.
@@ -177,8 +177,7 @@ impl<'t> Waits<'t> {
 
     /// The wait that `event` began.
     pub fn began_at(&self, event: EventId) -> Option<Wait> {
-        let place = partition_point(0..self.spans.len(), |place| self.spans.begin(place) < event);
-        (place < self.spans.len() && self.spans.begin(place) == event).then(|| self.fact(place))
+        self.spans.began_at(event).map(|place| self.fact(place))
     }
 
     /// How sure it is that `wait` is one, as far as tasks and places alone show; see [`crate::facts::Facts::certainty`].
@@ -235,7 +234,7 @@ impl<'t> Walk<'t, '_> {
         }
         let ends_rpc = kind == Kind::RpcReturn && open.maybe_rpc.is_some();
         let implied = kind == Kind::LockRelease && open.implied_release.is_some();
-        let body = if begins || ends_rpc || implied { event.body() } else { Body::Unknown };
+        let body = if begins || ends_rpc || implied { body_of(event) } else { Body::Unknown };
         if let Body::LockRelease(body) = body
             && self.tasks[task].implied_release.take().is_some_and(|lock| body.lock == Some(lock))
         {
@@ -244,7 +243,7 @@ impl<'t> Walk<'t, '_> {
         let begin = self.begin(event, &body);
         let open = &self.tasks[task];
         let same_select = begin.as_ref().is_some_and(|begin| begin.select.is_some() && begin.select == open.select);
-        if !same_select {
+        if !same_select && !open.waits.is_empty() {
             let returned = if let Body::RpcReturn(body) = body { body.rpc } else { None };
             self.end(event, task, returned);
         }
@@ -353,7 +352,7 @@ impl<'t> Walk<'t, '_> {
                 let rpc = tables.rpcs.get((), body.rpc?).filter(|rpc| !self.rpcs.is_ambiguous(*rpc))?;
                 (WaitOn::Rpc(rpc), None)
             }
-            Body::Sleep(body) => (WaitOn::Sleep { for_ns: body.duration }, None),
+            Body::Sleep(_) => (WaitOn::Sleep { for_ns: None }, None),
             Body::CondWait(body) => (WaitOn::Condition(tables.conditions.get(file, body.cond?)?), None),
             Body::SemWait(body) => (WaitOn::Semaphore(tables.semaphores.get(file, body.sem?)?), None),
             Body::GroupWait(body) => (WaitOn::Group(tables.groups.get(file, body.group?)?), None),
@@ -365,6 +364,11 @@ impl<'t> Walk<'t, '_> {
         };
         Some(Begin { on, select })
     }
+}
+
+/// [`Event::body`], without decoding a sleep: most waits are sleeps, and a [`Span`] does not keep the duration.
+fn body_of(event: Event<'_>) -> Body<'_> {
+    if event.kind() == Some(Kind::Sleep) { Body::Sleep(Sleep::default()) } else { event.body() }
 }
 
 /// The kinds by which waits begin and end, and those by which it is known who could end them.

@@ -80,8 +80,12 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     gaps.extend(gaps::taskless(facts, &[Kind::RpcSend]));
     let least = usize::try_from(thresholds.value(&TASKS)).unwrap_or(usize::MAX);
     let members = voters(facts.trace());
-    let fan_outs = fan_outs(facts.trace(), least);
-    let mut findings: Vec<_> = fan_outs.iter().filter_map(|fan_out| judge(facts, fan_out, &members, least)).collect();
+    let mut findings = BTreeMap::new();
+    fan_outs(facts.trace(), |fan_out| {
+        let finding = (fan_out.children.len() >= least).then(|| judge(facts, fan_out, &members, least)).flatten();
+        findings.extend(finding.map(|finding| (fan_out.spawns[0], finding)));
+    });
+    let mut findings: Vec<_> = findings.into_values().collect();
     if findings.iter().any(|finding| finding.class == Class::Suspected) {
         let site = |send: EventId| (facts.trace().event(send).peer(), facts.trace().event(send).src());
         let mut callees: FxHashMap<_, BTreeSet<PeerId>> = FxHashMap::default();
@@ -94,28 +98,30 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// All fan-outs of at least so many tasks.
-fn fan_outs(trace: &Trace, least: usize) -> Vec<FanOut<'_>> {
+/// Passes each fan-out to `take`.
+fn fan_outs<'t>(trace: &'t Trace, mut take: impl FnMut(&FanOut<'t>)) {
     let mut open: FxHashMap<TaskId, FanOut<'_>> = FxHashMap::default();
-    let mut done = Vec::new();
-    let is_one = |fan_out: &FanOut<'_>| fan_out.children.len() >= least;
-    for spawn in trace.events_of(&[Kind::TaskSpawn]) {
-        let Some(body) = spawn.typed::<TaskSpawn<'_>>() else { continue };
-        let child = body.child.and_then(|id| trace.task_of(spawn, id));
-        let (Some(parent), Some(child), Some(src)) = (spawn.task(), child, spawn.src()) else { continue };
-        let last = open.get(&parent).filter(|last| last.src == src).and_then(|last| last.spawns.last().copied());
-        if last.is_none_or(|last| !in_one_go(trace, parent, last, spawn.id())) {
-            let new = FanOut { src, spawns: Vec::new(), children: Vec::new() };
-            done.extend(open.insert(parent, new).filter(is_one));
+    for event in trace.events_of(&[Kind::TaskSpawn, Kind::TaskEnd]) {
+        let Some(parent) = event.task() else { continue };
+        let Some(body) = event.typed::<TaskSpawn<'_>>() else {
+            open.remove(&parent).iter().for_each(&mut take);
+            continue;
+        };
+        let (Some(child), Some(src)) = (body.child.and_then(|id| trace.task_of(event, id)), event.src()) else {
+            continue;
+        };
+        let fan_out = open.entry(parent).or_insert(FanOut { src, spawns: Vec::new(), children: Vec::new() });
+        if fan_out.spawns.last().is_some_and(|last| fan_out.src != src || !in_one_go(trace, parent, *last, event.id()))
+        {
+            take(fan_out);
+            fan_out.spawns.clear();
+            fan_out.children.clear();
         }
-        if let Some(fan_out) = open.get_mut(&parent) {
-            fan_out.spawns.push(spawn.id());
-            fan_out.children.push(child);
-        }
+        fan_out.src = src;
+        fan_out.spawns.push(event.id());
+        fan_out.children.push(child);
     }
-    done.extend(open.into_values().filter(is_one));
-    done.sort_by_key(|fan_out| fan_out.spawns[0]);
-    done
+    open.values().for_each(take);
 }
 
 /// Whether the task did nothing between the two starts that a loop over peers has no need to do.
@@ -125,12 +131,12 @@ fn in_one_go(trace: &Trace, parent: TaskId, last: EventId, next: EventId) -> boo
     if last.0 + 1 == next.0 {
         return true;
     }
-    let between = trace.task_events(parent).after(last).before(next);
+    let mut between = trace.task_events(parent).after(last).iter().take_while(|event| *event < next).enumerate();
     let waits = |event: EventId| {
         let kind = trace.event(event).kind();
         kind.is_none_or(|kind| kind.waiting() == Waiting::Begins || matches!(kind, Kind::RpcReturn | Kind::TaskJoined))
     };
-    between.len() <= MOST && !between.iter().any(waits)
+    between.all(|(count, event)| count < MOST && !waits(event))
 }
 
 fn judge(

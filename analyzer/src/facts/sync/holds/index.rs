@@ -3,7 +3,6 @@
 use std::ops::Range;
 
 use super::spans::Spans;
-use crate::facts::store::list::partition_point;
 use crate::model::packed::{Packed, Packer};
 use crate::model::{EventId, OrNone, for_each_group};
 
@@ -54,12 +53,17 @@ impl Index {
         self.entries.get(entry, PLACE) as usize
     }
 
+    /// The end of the group's entries that began at or before `event`.
+    pub(super) fn begun_by(&self, spans: &Spans, group: usize, event: EventId) -> usize {
+        self.entries.lower_bound(self.range(group), PLACE, spans.begun_by(event) as u64)
+    }
+
     /// The places among all holds of the group's that cover `event`, the youngest first.
     pub(super) fn covering<'h>(&'h self, spans: &'h Spans, group: usize, event: EventId) -> Covering<'h> {
         let range = self.range(group);
         // What covers the end of the trace covers every moment behind it.
         let event = event.0.min(NEVER - 1);
-        let known = partition_point(range.clone(), |entry| spans.acquire(self.place(entry)).0 <= event);
+        let known = self.begun_by(spans, group, EventId(event));
         let to_visit = vec![Visit::Range(range.start, range.end)];
         Covering { spans, index: self, known, event, to_visit, visits: 0 }
     }

@@ -75,6 +75,16 @@ impl Spans {
         self.rows.len()
     }
 
+    /// How many began at or before `event`.
+    pub(super) fn begun_by(&self, event: EventId) -> usize {
+        self.rows.lower_bound(0..self.len(), BEGIN, u64::from(event.0) + 1)
+    }
+
+    /// The place of the one that began at `event`.
+    pub(super) fn began_at(&self, event: EventId) -> Option<usize> {
+        self.begun_by(event).checked_sub(1).filter(|place| self.begin(*place) == event)
+    }
+
     #[inline]
     pub(super) fn begin(&self, place: usize) -> EventId {
         EventId(self.rows.get(place, BEGIN) as u32)
