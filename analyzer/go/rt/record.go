@@ -20,6 +20,7 @@ const (
 	firstShape     = 4
 
 	fieldConstant = 0
+	fieldUnsigned = 1
 	fieldAny      = 7
 )
 
@@ -163,7 +164,7 @@ func (k kind) withName() *kind {
 }
 
 type eventShape struct {
-	key uint64 // The address of a static kind, or the hash of a name and its keys.
+	key uint64 // The address of a static kind plus its absent fields, or the hash of a name and its keys.
 	id  uint32
 }
 
@@ -183,7 +184,8 @@ func (s *Site) shape(key uint64) uint32 {
 	return 0
 }
 
-func (s *Site) define(key uint64, k *kind) uint32 {
+// define adds a shape whose variable fields have this encoding. Bit i of absent omits the i-th of them.
+func (s *Site) define(key uint64, k *kind, encoding byte, absent uint64) uint32 {
 	if !rec.open {
 		return 0
 	}
@@ -193,9 +195,11 @@ func (s *Site) define(key uint64, k *kind) uint32 {
 	e := rec.beginDefinition(defineShape)
 	e.varint(uint64(id))
 	e.text(k.name)
-	for _, key := range k.keys {
-		e.text(key)
-		e.byte(fieldAny)
+	for i, key := range k.keys {
+		if absent>>i&1 == 0 {
+			e.text(key)
+			e.byte(encoding)
+		}
 	}
 	for i := 0; i < len(k.constants); i += 2 {
 		e.constant(k.constants[i].(string), k.constants[i+1])
@@ -227,7 +231,7 @@ func (s *Site) shapeFor(name string, pairs []interface{}) uint32 {
 	for i := 0; i+1 < len(pairs); i += 2 {
 		k.keys = push(k.keys, privateCopy(pairs[i].(string)))
 	}
-	return s.define(key, k)
+	return s.define(key, k, fieldAny, 0)
 }
 
 // Scope is the test and the peer incarnation that events belong to.
@@ -314,23 +318,27 @@ func (g *G) write(shape uint32, numbers []uint64, pairs []interface{}) stamp {
 	return stamp{}
 }
 
-// numbers encodes ids, sequence numbers and durations. Zero means absent.
+// numbers encodes ids, sequence numbers and durations. Zero means absent: the shape has no such field.
 func (e *encoder) numbers(numbers []uint64) {
 	for _, n := range numbers {
-		if n == 0 {
-			e.byte(tagNull)
-		} else {
-			e.tagged(tagUnsigned, n)
+		if n != 0 {
+			e.varint(n)
 		}
 	}
 }
 
 // record is the allocation-free form of emit, for at most three numbers.
 func (g *G) record(site *Site, k *kind, numbers ...uint64) pin {
-	key := addressKey(unsafe.Pointer(k))
+	var absent uint64
+	for i, n := range numbers {
+		if n == 0 {
+			absent |= 1 << i
+		}
+	}
+	key := addressKey(unsafe.Pointer(k)) + absent // A kind is larger than 8 bytes, so keys stay distinct.
 	shape := site.shape(key)
 	if shape == 0 {
-		shape = site.define(key, k)
+		shape = site.define(key, k, fieldUnsigned, absent)
 	}
 	p := pin{stamp: g.write(shape, numbers, nil), count: len(numbers)}
 	for i, n := range numbers {

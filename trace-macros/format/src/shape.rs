@@ -42,7 +42,7 @@ enum Step {
     Number(u8),
     /// The own field with this number is in the string table.
     TextRef(u8),
-    /// The own field with this number is self-describing, as all are in traces from Go.
+    /// The own field with this number is self-describing, as many are in traces from Go.
     Any(u8),
     /// The own field with this number is this constant.
     ConstNumber(u8, u64),
