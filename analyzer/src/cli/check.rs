@@ -1,6 +1,7 @@
 //! `peerscope check`: what went wrong in a run.
 
 use std::ffi::OsString;
+use std::mem::{self, ManuallyDrop};
 use std::path::PathBuf;
 
 use clap::builder::PossibleValuesParser;
@@ -81,7 +82,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let (report, unreadable) = if args.each {
         check_each(&traces, &settings, &mut invocation, &mut page)?
     } else {
-        (check(&traces, &findings, &settings, &mut invocation, &mut page)?, Vec::new())
+        (check(&traces, &findings, &settings, &mut invocation, &mut page, true)?, Vec::new())
     };
     let mut empty: Vec<_> = report.traces.iter().filter(|trace| trace.events == 0).collect();
     if !args.each && empty.len() < report.traces.len() {
@@ -103,19 +104,22 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         return Ok(exit);
     }
     (invocation.strict, invocation.unreadable) = (args.strict, unreadable);
+    // The process exits next, which is faster than freeing many findings.
+    let report = ManuallyDrop::new(report);
     output::print(exit, |out| match format {
         Some(format) => format.write_for(&report, out, output::style(), &invocation),
         None => page.unwrap_or_default().write(&report, out, &invocation),
     })
 }
 
-/// The verdict on `paths` as one run.
+/// The verdict on `paths` as one run. If it `is_only_run`, its memory is left for the exit to free.
 fn check(
     paths: &[PathBuf],
     findings: &[PathBuf],
     settings: &Settings,
     invocation: &mut Invocation,
     page: &mut Option<Page>,
+    is_only_run: bool,
 ) -> Result<Report, Failure> {
     let Reading { mut trace, problems, .. } = input::open_even_if_empty(paths, settings)?;
     let invalid = |error: custom::Error| Failure::Input(error.to_string());
@@ -134,6 +138,10 @@ fn check(
     report.add_invariants(&trace, &invariants, &settings.options).map_err(invalid)?;
     if let Some(page) = page {
         page.add_run(&facts, &report, invocation);
+    }
+    if is_only_run {
+        mem::forget(facts);
+        mem::forget(trace);
     }
     Ok(report)
 }
@@ -164,7 +172,7 @@ fn check_each(
     input::say(&notes);
     let mut all = Report { simulated: settings.options.simulated, ..Report::default() };
     for file in files {
-        match check(std::slice::from_ref(&file), &[], settings, invocation, page) {
+        match check(std::slice::from_ref(&file), &[], settings, invocation, page, false) {
             Ok(report) => all.append(report),
             Err(failure) => told(&failure),
         }

@@ -27,7 +27,7 @@ pub(crate) struct Caught {
 pub(crate) fn tune_allocator() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     for (parameter, bytes) in [
-        (libc::M_MMAP_THRESHOLD, 1 << 20),
+        (libc::M_MMAP_THRESHOLD, 1 << 18),
         (libc::M_TOP_PAD, 1 << 20),
         (libc::M_TRIM_THRESHOLD, 1 << 20),
         (libc::M_MXFAST, 0),

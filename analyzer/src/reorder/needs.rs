@@ -116,7 +116,7 @@ impl<'f, 't> Sources<'f, 't> {
         };
         let has_line = |edge: &Edge| self.facts.trace().event(edge.taker).line().is_some();
         let mut edges: Vec<Edge> = self.of_events().filter_map(edge).filter(has_line).collect();
-        edges.sort();
+        edges.sort_unstable();
         edges.dedup();
         Edges::new(edges, |event| event).0
     }

@@ -79,14 +79,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             "async tasks wait on channels while holding locks, and it is unknown which of them can run in parallel";
         gaps.push(Gap::everywhere(why));
     }
-    let ends = Ends::new(facts, places.values().flatten().map(|case| case.channel).collect());
+    let ends = Ends::new(facts, places.keys().map(|(channel, ..)| *channel).collect());
     let mut encounters = Encounters::new(facts);
     let mut found = Vec::new();
-    for cases in places.values() {
-        // Of a loop, the first turns stand for all.
-        const MOST: usize = 8;
+    for (cases, count) in places.values() {
         let meet = |case| ends.meet(&mut encounters, case).map(|encounter| Met { case, encounter });
-        found.extend(cases.iter().take(MOST).find_map(meet).map(|met| tell(facts, met, cases.len())));
+        found.extend(cases.iter().find_map(meet).map(|met| tell(facts, met, *count)));
     }
     gaps.extend(encounters.gap());
     Outcome::new(found, gaps)
@@ -95,9 +93,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 /// A channel, the line that waits there, and whether it wants to send.
 type Place<'t> = (ChannelId, Option<&'t str>, bool);
 
-/// The waits on channels with a lock in hand, by place; and whether some were those of async tasks.
-fn places<'t>(facts: &Facts<'t>) -> (BTreeMap<Place<'t>, Vec<Case>>, bool) {
-    let mut places: BTreeMap<_, Vec<Case>> = BTreeMap::new();
+/// By place: the first waits on a channel under a lock, and how many there are in all.
+type Places<'t> = BTreeMap<Place<'t>, (Vec<Case>, usize)>;
+
+/// Also returns whether some waits were those of async tasks.
+fn places<'t>(facts: &Facts<'t>) -> (Places<'t>, bool) {
+    /// The first iterations of a loop stand for all.
+    const MOST: usize = 8;
+    let mut places = Places::new();
     let (mut hang, mut are_async) = (FxHashSet::default(), false);
     for event in facts.trace().events_of(&[Kind::ChanSend, Kind::ChanRecv]) {
         let Some(wait) = facts.waits().began_at(event.id()) else { continue };
@@ -116,7 +119,9 @@ fn places<'t>(facts: &Facts<'t>) -> (BTreeMap<Place<'t>, Vec<Case>>, bool) {
             if wait.end.is_none() {
                 hang.insert(channel);
             }
-            places.entry((channel, event.src(), sends)).or_default().push(Case { hold, wait, channel, sends });
+            let (cases, count) = places.entry((channel, event.src(), sends)).or_default();
+            cases.extend((*count < MOST).then_some(Case { hold, wait, channel, sends }));
+            *count += 1;
         }
     }
     places.retain(|(channel, ..), _| !hang.contains(channel));

@@ -1,6 +1,7 @@
 //! A task adds itself to a wait group, while another may have waited for it already.
 
 use peerscope_format::vocabulary::{Kind, Waiting};
+use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
 use crate::detect::chains::finish;
@@ -63,7 +64,9 @@ fn judge(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
         group.initial.is_none() && before == Some(Some(Kind::GroupDone))
     };
     let to_empty = to_empty.filter(|add| !refills(add));
-    let unordered: Vec<_> = to_empty.filter_map(|add| unordered(facts, group, add)).collect();
+    let mut earliest = FxHashMap::default();
+    let mut unordered: Vec<_> = to_empty.rev().filter_map(|add| unordered(facts, group, add, &mut earliest)).collect();
+    unordered.reverse();
     let worst = unordered.iter().find(|unordered| unordered.too_late).or(unordered.first())?;
     let words = Words(trace);
     let (waits, adds) = (words.author(worst.pass), words.author(worst.add.event));
@@ -91,7 +94,14 @@ fn judge(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
 /// round.
 const NEIGHBOURS: usize = 4;
 
-fn unordered(facts: &Facts<'_>, group: &Group, add: &Change) -> Option<Unordered> {
+/// `earliest` has the earliest add that is known to precede each wait. A wait at shutdown is far from most adds, so it is cheaper to
+/// compare an add with the next one.
+fn unordered(
+    facts: &Facts<'_>,
+    group: &Group,
+    add: &Change,
+    earliest: &mut FxHashMap<EventId, EventId>,
+) -> Option<Unordered> {
     let order = facts.order();
     let next = group.passes.partition_point(|(pass, _)| *pass < add.event);
     let near = &group.passes[next.saturating_sub(NEIGHBOURS)..group.passes.len().min(next + NEIGHBOURS)];
@@ -100,7 +110,11 @@ fn unordered(facts: &Facts<'_>, group: &Group, add: &Change) -> Option<Unordered
     near.iter().find_map(|&(pass, seen)| {
         let call = call(facts, pass);
         let is_later_round = known.is_none_or(|known| known == call || order.before(known, call));
-        if order.before(pass, add.event) || order.before(add.event, call) || add.event == call || !is_later_round {
+        if order.before(pass, add.event) || add.event == call || !is_later_round {
+            return None;
+        }
+        if earliest.get(&call).is_some_and(|next| order.before(add.event, *next)) || order.before(add.event, call) {
+            earliest.insert(call, add.event);
             return None;
         }
         // What orders them may be among the events that are missing.

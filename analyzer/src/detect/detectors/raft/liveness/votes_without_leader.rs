@@ -9,7 +9,7 @@ use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Round, Sender};
-use crate::model::{Edge, EventId};
+use crate::model::EventId;
 
 const TERMS: Threshold = Threshold {
     name: "votes-without-leader.terms",
@@ -80,8 +80,10 @@ fn won<'r>(facts: &Facts<'_>, candidate: &'r Sender) -> Option<Won<'r>> {
 fn dequeued(facts: &Facts<'_>, returned: EventId, limit: u64) -> EventId {
     const MAX_EDGES: usize = 4096;
     let trace = facts.trace();
-    let is_received = |edge: &Edge| trace.event(edge.taker).kind() == Some(Kind::ChanReceived);
-    let edges = trace.edges().from(returned).take(MAX_EDGES).filter(is_received);
+    if !trace.event(returned).peer().is_some_and(|peer| facts.coverage().peer(peer).writes(Kind::ChanReceived)) {
+        return returned;
+    }
+    let edges = trace.edges().from(returned).take(MAX_EDGES);
     edges.take_while(|edge| stalls::elapsed(facts, returned, edge.taker) <= limit).fold(returned, |at, edge| {
         let [holder, sender, received] = [at, edge.giver, edge.taker].map(|event| trace.event(event));
         let is_passed_on = sender.line() == holder.line() && edge.channel_send(trace) > Some(at);
