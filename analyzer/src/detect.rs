@@ -90,7 +90,7 @@ fn prepare(facts: &Facts<'_>, detectors: &[&Detector], is_stopped: &(dyn Fn() ->
     let compute = |need: &Need| match need {
         Need::Order => drop(facts.order()),
         Need::Logs => drop(facts.logs()),
-        Need::Advances => drop(facts.advances()),
+        Need::Advances => drop(facts.steps()),
         Need::Ballots => drop(facts.ballots()),
         Need::Configs => drop(facts.configs()),
         Need::Holds => drop(facts.holds()),

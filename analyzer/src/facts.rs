@@ -120,7 +120,7 @@ impl<'t> Facts<'t> {
         self.configs();
         self.ballots();
         self.logs();
-        self.advances();
+        self.steps();
         self.timeline();
     }
 
@@ -258,15 +258,16 @@ impl<'t> Facts<'t> {
 
     /// The steps of commit and apply indexes and of snapshots, in the trace's order.
     pub fn advances(&self) -> &[Advance] {
-        &self.all_advances().steps
+        self.steps().expanded()
     }
 
     /// Who writes `commit`, `apply` or `snapshot` and does not say up to which index.
     pub(crate) fn unread_advances(&self) -> &BTreeSet<PeerId> {
-        &self.all_advances().unread
+        &self.steps().unread
     }
 
-    fn all_advances(&self) -> &Advances {
+    /// As [`Facts::advances`], packed.
+    pub(crate) fn steps(&self) -> &Advances {
         self.cache.advances.get_or_init(|| raft::advances::of(self.trace, self.losses()))
     }
 

@@ -11,7 +11,8 @@ use std::collections::VecDeque;
 
 use rustc_hash::FxHashMap;
 
-use super::{Dense, Event, EventId, LineId, LockId, Stacks};
+use super::packed::Packer;
+use super::{Dense, Event, EventId, LineId, LockId, OrNone, Stacks};
 
 /// What an event does to a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,22 +37,19 @@ pub(crate) fn granted(outcome: Option<&str>) -> bool {
 struct Grant {
     lock: LockId,
     shared: bool,
-    /// Whether `seq` is known. If not, its place in a file of one writer orders it. An `Option` would take 8 bytes more.
-    numbered: bool,
-    seq: u64,
+    /// If it is unknown, the grant's place in a file of one writer orders it.
+    seq: Option<u64>,
     begin: EventId,
-    /// Its release; its begin as long as none is known, for whoever comes later follows at least that.
+    /// Its release; its begin if none is known, for whoever comes later follows at least that.
     end: EventId,
 }
 
-impl Grant {
-    fn seq(&self) -> Option<u64> {
-        self.numbered.then_some(self.seq)
-    }
-
-    fn is_open(&self) -> bool {
-        self.end == self.begin
-    }
+/// The latest grant of a lock.
+#[derive(Clone, Copy, Debug)]
+struct Latest {
+    row: u32,
+    line: Option<LineId>,
+    seq: Option<u64>,
 }
 
 /// How far before a grant the holder's last deed is looked for, if its release was written late.
@@ -60,18 +58,22 @@ const FARTHEST: usize = 1024;
 /// All grants, gathered while events pass by.
 #[derive(Debug, Default)]
 pub(super) struct Grants {
-    /// In the order in which they passed by.
-    all: Vec<Grant>,
-    /// By lock: the row and line of its latest grant, while that is open. It enters the maps below only if the lock's next
-    /// event is not its release, which is rare.
-    latest: Vec<Option<(u32, Option<LineId>)>>,
+    /// In the order in which they passed by: the lock with two flags (shared, numbered), `seq` and the event.
+    begins: Packer<3>,
+    /// By row of `begins`: the release.
+    releases: Vec<OrNone<EventId>>,
+    /// By lock: its latest grant, while that is open. It enters the maps below only if the lock's next event is not its release,
+    /// which is rare.
+    latest: Vec<Option<Latest>>,
+    /// By row: the `seq` of each open grant in the maps below.
+    indexed: FxHashMap<u32, Option<u64>>,
     /// Ends that name a grant which had not passed by.
     ends: FxHashMap<(LockId, u64), EventId>,
-    /// By number: places in `all` of grants whose end has not passed by.
+    /// By number: rows of grants whose end has not passed by.
     by_seq: FxHashMap<(LockId, u64), u32>,
-    /// Places in `all` of what each line holds.
+    /// Rows of what each line holds.
     open: Stacks<(Option<LineId>, LockId)>,
-    /// Places in `all` of what is held, by lock, the oldest first, and of some that has ended since: for releases by
+    /// Rows of what is held, by lock, the oldest first, and of some that has ended since: for releases by
     /// another line, in files of one writer.
     open_in_file: FxHashMap<LockId, VecDeque<u32>>,
 }
@@ -101,19 +103,20 @@ impl Grants {
             return;
         }
         self.index_latest(lock, one_writer);
-        self.latest[lock.index()] = Some((self.all.len() as u32, event.line()));
-        let (numbered, seq) = (seq.is_some(), seq.unwrap_or(0));
-        self.all.push(Grant { lock, shared, numbered, seq, begin: event.id(), end: event.id() });
+        self.latest[lock.index()] = Some(Latest { row: self.releases.len() as u32, line: event.line(), seq });
+        let flags = u64::from(shared) << 1 | u64::from(seq.is_some());
+        self.begins.push([u64::from(lock.0) << 2 | flags, seq.unwrap_or(0), event.id().0.into()]);
+        self.releases.push(OrNone::default());
     }
 
     fn index_latest(&mut self, lock: LockId, one_writer: bool) {
-        let Some((row, line)) = self.latest[lock.index()].take() else { return };
-        self.by_seq.extend(self.all[row as usize].seq().map(|seq| ((lock, seq), row)));
-        let all = &self.all;
+        let Some(Latest { row, line, seq }) = self.latest[lock.index()].take() else { return };
+        self.indexed.insert(row, seq);
+        self.by_seq.extend(seq.map(|seq| ((lock, seq), row)));
         self.open.push((line, lock), row);
         if one_writer {
             let open = self.open_in_file.entry(lock).or_default();
-            while open.pop_front_if(|row| !all[*row as usize].is_open()).is_some() {}
+            while open.pop_front_if(|row| !self.indexed.contains_key(row)).is_some() {}
             open.push_back(row);
         }
     }
@@ -121,30 +124,29 @@ impl Grants {
     /// Ends the hold that `seq` names; without `seq`, the line's own youngest, or the oldest in a file of one writer.
     fn end(&mut self, event: Event<'_>, lock: LockId, seq: Option<u64>, one_writer: bool) {
         let is_named =
-            |row: u32, line| if seq.is_some() { self.all[row as usize].seq() == seq } else { line == event.line() };
-        if let Some((row, _)) = self.latest[lock.index()].take_if(|(row, line)| is_named(*row, *line)) {
-            self.all[row as usize].end = event.id();
+            |latest: &mut Latest| if seq.is_some() { latest.seq == seq } else { latest.line == event.line() };
+        if let Some(latest) = self.latest[lock.index()].take_if(is_named) {
+            self.releases[latest.row as usize] = Some(event.id()).into();
             return;
         }
         self.index_latest(lock, one_writer);
-        let all = &mut self.all;
-        let named = seq.and_then(|seq| self.by_seq.remove(&(lock, seq))).filter(|row| all[*row as usize].is_open());
-        let unnamed = |row: &u32| seq.is_none() || !all[*row as usize].numbered;
-        let row = named.or_else(|| self.open.top((event.line(), lock), |row| all[row].is_open()).filter(unnamed));
+        let is_open = |row: usize| self.releases[row].get().is_none();
+        let named = seq.and_then(|seq| self.by_seq.remove(&(lock, seq))).filter(|row| is_open(*row as usize));
+        let unnamed = |row: &u32| seq.is_none() || self.indexed[row].is_none();
+        let row = named.or_else(|| self.open.top((event.line(), lock), is_open).filter(unnamed));
         let row = row.or_else(|| {
             let open = self.open_in_file.get_mut(&lock)?;
-            while open.pop_front_if(|row| !all[*row as usize].is_open()).is_some() {}
+            while open.pop_front_if(|row| !is_open(*row as usize)).is_some() {}
             open.pop_front_if(|row| unnamed(row))
         });
         match (row, seq) {
             (Some(row), _) => {
-                let grant = &mut all[row as usize];
-                grant.end = event.id();
+                self.releases[row as usize] = Some(event.id()).into();
                 // It went by another number than its release says.
-                if let Some(own) = grant.seq().filter(|own| Some(*own) != seq) {
+                if let Some(own) = self.indexed.remove(&row).flatten().filter(|own| Some(*own) != seq) {
                     self.by_seq.remove(&(lock, own));
                 }
-                self.open.top((event.line(), lock), |row| all[row].is_open());
+                self.open.top((event.line(), lock), |row| self.releases[row].get().is_none());
             }
             (None, Some(seq)) if !one_writer => {
                 self.ends.entry((lock, seq)).or_insert(event.id());
@@ -160,11 +162,16 @@ impl Grants {
         line_of: impl Fn(EventId) -> Option<LineId>,
         add: &mut impl FnMut(EventId, EventId) -> bool,
     ) {
-        let Grants { mut all, ends, latest, .. } = self;
-        for grant in all.iter_mut().filter(|grant| grant.is_open()) {
-            let end = grant.seq().and_then(|seq| ends.get(&(grant.lock, seq)));
-            grant.end = end.copied().unwrap_or(grant.end);
-        }
+        let Grants { begins, releases, ends, latest, .. } = self;
+        let begins = begins.finish();
+        let all = || {
+            begins.scan([0, 1, 2]).zip(&releases).map(|([lock, seq, begin], release)| {
+                let (shared, seq) = (lock & 2 != 0, (lock & 1 != 0).then_some(seq));
+                let (lock, begin) = (LockId((lock >> 2) as u32), EventId(begin as u32));
+                let end = release.get().or_else(|| ends.get(&(lock, seq?)).copied()).unwrap_or(begin);
+                Grant { lock, shared, seq, begin, end }
+            })
+        };
         let mut follow = |earlier: &Grant, later: &Grant| {
             let line = line_of(earlier.begin);
             if !add(earlier.end, later.begin) {
@@ -176,37 +183,35 @@ impl Grants {
                 add(earlier.begin, later.begin);
             }
         };
-        order_by_seq(&mut all, latest.len());
+        // Usually no grant has to be sorted, and none is copied.
+        let unordered = unordered(all(), latest.len());
+        let mut sorted: Vec<Grant> = Vec::new();
         // By lock: its last exclusive grant, and the shared ones since.
-        let mut earlier: Vec<(Option<&Grant>, Vec<&Grant>)> = vec![(None, Vec::new()); latest.len()];
-        for grant in &all {
+        let mut earlier: Vec<(Option<Grant>, Vec<Grant>)> = vec![(None, Vec::new()); latest.len()];
+        let mut visit = |grant: Grant| {
             let (exclusive, readers) = &mut earlier[grant.lock.index()];
             if let Some(exclusive) = exclusive {
-                follow(exclusive, grant);
+                follow(exclusive, &grant);
             }
             if grant.shared {
                 readers.push(grant);
             } else {
-                readers.drain(..).for_each(|reader| follow(reader, grant));
+                readers.drain(..).for_each(|reader| follow(&reader, &grant));
                 *exclusive = Some(grant);
             }
-        }
+        };
+        all().for_each(|grant| if unordered[grant.lock.index()] { sorted.push(grant) } else { visit(grant) });
+        sorted.sort_by_key(|grant| grant.seq);
+        sorted.into_iter().for_each(visit);
     }
 }
 
-/// Orders each lock's grants by number; if one has none, they keep the file's order. Usually nothing has to move.
-fn order_by_seq(grants: &mut [Grant], locks: usize) {
-    let (mut last, mut numbered, mut unordered) = (vec![0; locks], vec![true; locks], vec![false; locks]);
-    for grant in &*grants {
-        let lock = grant.lock.index();
-        numbered[lock] &= grant.numbered;
-        unordered[lock] |= std::mem::replace(&mut last[lock], grant.seq) > grant.seq;
+/// By lock: whether its grants have to be sorted by number. If one has no number, they keep the file's order.
+fn unordered(grants: impl Iterator<Item = Grant>, locks: usize) -> Vec<bool> {
+    let (mut last, mut numbered, mut unordered) = (vec![None; locks], vec![true; locks], vec![false; locks]);
+    for Grant { lock, seq, .. } in grants {
+        numbered[lock.index()] &= seq.is_some();
+        unordered[lock.index()] |= std::mem::replace(&mut last[lock.index()], seq) > seq;
     }
-    if (0..locks).any(|lock| numbered[lock] && unordered[lock]) {
-        grants.sort_by_key(|grant| grant.lock);
-        let by_lock = grants.chunk_by_mut(|one, other| one.lock == other.lock);
-        by_lock
-            .filter(|grants| numbered[grants[0].lock.index()])
-            .for_each(|grants| grants.sort_by_key(|grant| grant.seq));
-    }
+    numbered.into_iter().zip(unordered).map(|(numbered, unordered)| numbered && unordered).collect()
 }

@@ -1,12 +1,15 @@
 //! Commit and apply indexes: how far each peer came, and how far it had come before.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use peerscope_format::value::{Ids, LogIndex};
 use peerscope_format::vocabulary::{Apply, Commit, Fault, Kind, PeerStart, Snapshot};
 
 use crate::facts::Losses;
+use crate::facts::store::packed::behind;
 use crate::facts::trace::lives::{Lives, Turn};
+use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, Event, EventId, PeerId, Trace};
 
 /// What a peer did with its log.
@@ -50,10 +53,46 @@ pub struct Advance {
 /// What all peers did with their logs.
 #[derive(Debug, Default)]
 pub(crate) struct Advances {
-    /// In the trace's order, but for what was read back from disk.
-    pub(crate) steps: Vec<Advance>,
+    /// In the trace's order, but for what was read back from disk: the peer with the step in its lower bits, and `to`.
+    steps: Packed<3>,
+    /// `from` and `committed`: how far before `to` each is, plus one (0 = unknown), and its index.
+    before: Packed<4>,
+    /// All steps in full, for [`Facts::advances`](crate::facts::Facts::advances), which returns a slice.
+    expanded: OnceLock<Vec<Advance>>,
     /// Who writes steps that do not say where they lead.
     pub(crate) unread: BTreeSet<PeerId>,
+}
+
+const STEPS: [Step; 4] = [Step::Commit, Step::Apply, Step::Install, Step::Compact];
+
+impl Advances {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.steps.is_empty()
+    }
+
+    /// All steps, in trace order.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = Advance> {
+        self.steps.scan([0, 1, 2]).zip(self.before.scan([0, 1, 2, 3])).map(|([who, event, index], before)| {
+            let mark =
+                |distance: u64, index| Some(Mark { index, event: EventId((event - distance.checked_sub(1)?) as u32) });
+            Advance {
+                peer: PeerId((who >> 2) as u32),
+                step: STEPS[who as usize % STEPS.len()],
+                to: Mark { index, event: EventId(event as u32) },
+                from: mark(before[0], before[1]),
+                committed: mark(before[2], before[3]),
+            }
+        })
+    }
+
+    /// The steps of one sort.
+    pub(crate) fn of(&self, step: Step) -> impl Iterator<Item = Advance> {
+        self.iter().filter(move |advance| advance.step == step)
+    }
+
+    pub(crate) fn expanded(&self) -> &[Advance] {
+        self.expanded.get_or_init(|| self.iter().collect())
+    }
 }
 
 /// Where an incarnation is.
@@ -70,11 +109,10 @@ struct Now {
 pub(crate) fn of(trace: &Trace, losses: &Losses) -> Advances {
     let mut lives = Lives::new(trace);
     let mut peers = vec![Now::default(); trace.peers().len()];
-    let count = trace.count_of(&[Kind::Commit, Kind::Apply, Kind::Snapshot]);
-    let mut advances = Advances { steps: Vec::with_capacity(count), ..Advances::default() };
-    if count == 0 {
-        return advances;
+    if trace.count_of(&[Kind::Commit, Kind::Apply, Kind::Snapshot]) == 0 {
+        return Advances::default();
     }
+    let (mut steps, mut before, mut unread) = (Packer::default(), Packer::default(), BTreeSet::new());
     let kinds = [Kind::Commit, Kind::Apply, Kind::Snapshot, Kind::PeerStart, Kind::Fault, Kind::Lost];
     for event in trace.events_of(&kinds) {
         if event.kind() == Some(Kind::Lost) {
@@ -110,16 +148,19 @@ pub(crate) fn of(trace: &Trace, losses: &Losses) -> Advances {
         }
         let Some((step, index)) = step(event, now) else {
             *now = Now::default();
-            advances.unread.insert(peer);
+            unread.insert(peer);
             continue;
         };
         let (to, committed) = (Mark { index, event: event.id() }, now.farthest);
         let from = now.advance(step, to, event.restored());
         if !event.restored() {
-            advances.steps.push(Advance { peer, step, to, from, committed });
+            let distance = |mark: Option<Mark>| mark.map_or(0, |mark| behind(mark.event, Some(to.event)));
+            let index_of = |mark: Option<Mark>| mark.map_or(index, |mark| mark.index);
+            steps.push([u64::from(peer.0) << 2 | step as u64, to.event.0.into(), index]);
+            before.push([distance(from), index_of(from), distance(committed), index_of(committed)]);
         }
     }
-    advances
+    Advances { steps: steps.finish(), before: before.finish(), expanded: OnceLock::new(), unread }
 }
 
 fn step(event: Event<'_>, now: &mut Now) -> Option<(Step, u64)> {

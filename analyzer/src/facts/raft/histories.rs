@@ -43,7 +43,7 @@ impl Commitments {
         // By peer. After a restart, some have a commit index before they have read their term.
         let mut terms: FxHashMap<PeerId, Term> = FxHashMap::default();
         let mut farthest: FxHashMap<(u32, Term), Commitment> = FxHashMap::default();
-        for advance in facts.advances() {
+        for advance in facts.steps().iter() {
             // Who never says what is committed applies nothing else.
             let commits = match advance.step {
                 Advanced::Commit => true,

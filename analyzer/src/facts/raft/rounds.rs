@@ -126,7 +126,7 @@ impl Rounds {
         rounds.commits = vec![Vec::new(); trace.peers().len()];
         rounds.applied = vec![None; trace.peers().len()];
         let life = |mark: &Mark| trace.event(mark.event).incarnation();
-        for advance in facts.advances() {
+        for advance in facts.steps().iter() {
             let is_new = |last: &Mark| last.index < advance.to.index || life(last) < life(&advance.to);
             let commits = &mut rounds.commits[advance.peer.index()];
             if commits.last().is_none_or(is_new) {

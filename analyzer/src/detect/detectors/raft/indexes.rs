@@ -13,12 +13,12 @@ use crate::facts::{Advance, Facts, Mark};
 pub(super) fn check(
     facts: &Facts<'_>,
     kinds: &[Kind],
-    report: fn(&Facts<'_>, &Advance, Mark) -> Finding,
+    report: impl Fn(&Facts<'_>, &Advance, Mark) -> Finding,
     violated: impl Fn(&Advance) -> Option<(Mark, bool)>,
 ) -> Outcome {
     let (mut found, mut unordered) = (BTreeMap::new(), Vec::new());
-    for advance in facts.advances() {
-        match violated(advance) {
+    for advance in facts.steps().iter() {
+        match violated(&advance) {
             Some((bound, true)) => found.entry(advance.peer).or_insert((advance, bound, 0)).2 += 1,
             Some((_, false)) => unordered.push(advance.peer),
             None => {}
@@ -26,7 +26,7 @@ pub(super) fn check(
     }
     let findings = found.into_iter().map(|(peer, (advance, bound, count))| {
         let term = facts.trace().event(advance.to.event).term();
-        Finding { count, term, peers: vec![peer], ..report(facts, advance, bound) }
+        Finding { count, term, peers: vec![peer], ..report(facts, &advance, bound) }
     });
     let mut gaps = protocol::gaps(facts, kinds);
     gaps.extend(protocol::unordered(facts, unordered, protocol::INDEXES));

@@ -41,14 +41,14 @@ term committed by counting replicas (section 5.4.2).",
         if facts.logs().is_empty() {
             return Some("no peer appends an entry");
         }
-        facts.advances().is_empty().then_some("no peer commits an entry")
+        facts.steps().is_empty().then_some("no peer commits an entry")
     },
     run,
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let gaps = protocol::log_gaps(facts, &[Kind::Role, Kind::Commit]);
-    if facts.logs().is_empty() || facts.advances().is_empty() {
+    if facts.logs().is_empty() || facts.steps().is_empty() {
         return Outcome::new(Vec::new(), gaps);
     }
     let commitments = facts.commitments();

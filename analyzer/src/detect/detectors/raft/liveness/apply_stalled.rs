@@ -92,7 +92,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     backlogs.retain(|_, backlog| backlog.streak.is_some());
     let mut applied: FxHashMap<PeerScope, BTreeSet<u64>> = FxHashMap::default();
     if !backlogs.is_empty() {
-        for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Apply) {
+        for advance in facts.steps().of(Advanced::Apply) {
             applied.entry(trace.peers().scope(advance.peer)).or_default().insert(advance.to.index);
         }
     }

@@ -53,8 +53,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), protocol::log_gaps(facts, &[Kind::Commit]));
     let mut unsure = Unsure::default();
     // By peer: the first, with the last entry that it had, and how many there are.
-    let mut found: BTreeMap<PeerId, (&Advance, Option<Entry>, usize)> = BTreeMap::new();
-    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Commit) {
+    let mut found: BTreeMap<PeerId, (Advance, Option<Entry>, usize)> = BTreeMap::new();
+    for advance in facts.steps().of(Advanced::Commit) {
         let (peer, event) = (advance.peer, advance.to.event);
         let lacks = |at| facts.logs().at(peer, at).filter(|log| log.slot(advance.to.index) == Slot::Absent);
         if lacks(event).is_none() || facts.roles().leading_at(facts.trace().event(event)).is_some() {

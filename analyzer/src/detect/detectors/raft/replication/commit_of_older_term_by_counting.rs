@@ -58,13 +58,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let says_again = restates(facts);
     // By peer: the last commit of the step that was judged last.
     let mut judged: FxHashMap<PeerId, EventId> = FxHashMap::default();
-    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Commit) {
+    for advance in facts.steps().of(Advanced::Commit) {
         let event = advance.to.event;
         if judged.get(&advance.peer).is_some_and(|last| event <= *last) {
             continue;
         }
         let Some((role, _)) = old_entry(facts, advance.peer, event, advance.to.index) else {
-            unknown.extend(is_untold(facts, advance).then_some(advance.peer));
+            unknown.extend(is_untold(facts, &advance).then_some(advance.peer));
             continue;
         };
         // The first commit of a trace is a step too, unless it may only say where the peer is.
@@ -84,7 +84,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             && is_over
         {
             if leads {
-                outcome.findings.push(tell(facts, advance, role, &entry, last));
+                outcome.findings.push(tell(facts, &advance, role, &entry, last));
             } else {
                 unordered.push(advance.peer);
             }
@@ -97,7 +97,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 
 /// Whether anybody writes `commit` where its commit index stays as it was.
 fn restates(facts: &Facts<'_>) -> bool {
-    let mut commits = facts.advances().iter().filter(|advance| advance.step == Advanced::Commit);
+    let mut commits = facts.steps().of(Advanced::Commit);
     commits.any(|advance| advance.from.is_some_and(|from| from.index == advance.to.index))
 }
 

@@ -71,7 +71,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let (mut lonely, mut unsure) = (Vec::new(), Vec::new());
     let disks = Disks::new(facts);
     let exchanges = LazyCell::new(|| Exchanges::new(facts));
-    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Commit) {
+    for advance in facts.steps().of(Advanced::Commit) {
         let judged = judged.entry(clusters[advance.peer.index()]).or_default();
         let event = trace.event(advance.to.event);
         let leads = facts.roles().leading_at(event).is_some();
@@ -98,14 +98,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         if reaches_quorum(earlier, minority, |peers| quorums.judge(config, term, event, peers) == Quorum::Seen) {
             continue;
         }
-        let copies = copies(facts, advance, &entry);
-        let is_durable = |copy: &&Entry| disks.may_have(facts, advance, copy);
+        let copies = copies(facts, &advance, &entry);
+        let is_durable = |copy: &&Entry| disks.may_have(facts, &advance, copy);
         let mut having: Vec<_> = copies.iter().chain([&entry]).filter(is_durable).map(|copy| copy.peer).collect();
         having.sort_unstable();
         having.dedup();
         match quorums.judge(config, term, event, &having) {
             Quorum::Missing(minority) => {
-                let mut finding = tell(facts, advance, &entry, (&copies, &disks), &format!("{minority} have"));
+                let mut finding = tell(facts, &advance, &entry, (&copies, &disks), &format!("{minority} have"));
                 if !having.contains(&advance.peer) && saves_at_once(facts, event.id()) {
                     having.push(advance.peer);
                     if !matches!(quorums.judge(config, term, event, &having), Quorum::Missing(_)) {
@@ -114,11 +114,17 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 }
                 outcome.findings.push(finding);
             }
-            _ if is_only_copy(facts, advance, &entry, &copies)
+            _ if is_only_copy(facts, &advance, &entry, &copies)
                 && !facts.configs().get(config).is_alone(advance.peer)
                 && exchanges.is_unacknowledged(&entry, event.id()) =>
             {
-                outcome.findings.push(tell(facts, advance, &entry, (&[entry], &disks), "no follower has acknowledged"));
+                outcome.findings.push(tell(
+                    facts,
+                    &advance,
+                    &entry,
+                    (&[entry], &disks),
+                    "no follower has acknowledged",
+                ));
             }
             Quorum::Seen => {}
             Quorum::Possible => unsure.push(advance.peer),

@@ -35,10 +35,10 @@ struct Follower {
 pub(crate) fn uncompared(facts: &Facts<'_>) -> Vec<Uncompared> {
     let trace = facts.trace();
     // To say a commit index again is no commit.
-    let rises = |advance: &&Advance| {
+    let rises = |advance: &Advance| {
         advance.step == Advanced::Commit && advance.from.is_some_and(|from| from.index < advance.to.index)
     };
-    let mut commits = facts.advances().iter().filter(rises).peekable();
+    let mut commits = facts.steps().iter().filter(rises).peekable();
     if commits.peek().is_none() || facts.logs().is_empty() {
         return Vec::new();
     }
@@ -57,7 +57,7 @@ pub(crate) fn uncompared(facts: &Facts<'_>) -> Vec<Uncompared> {
             }
             Some(Kind::Commit) => {
                 let commit = commit.filter(|_| facts.roles().leading_at(event).is_none());
-                found.extend(commit.and_then(|commit| follower.judge(facts, line, event, *commit)));
+                found.extend(commit.and_then(|commit| follower.judge(facts, line, event, commit)));
             }
             _ => follower.answers(line, event),
         }

@@ -75,7 +75,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     // By the two peers: the first index, both events, and how many there are.
     let mut found: BTreeMap<(PeerId, PeerId), (u64, [EventId; 2], usize)> = BTreeMap::new();
     let mut silent = Vec::new();
-    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Apply) {
+    for advance in facts.steps().of(Advanced::Apply) {
         let Some(applied) = Applied::new(trace.event(advance.to.event)) else { continue };
         if applied.says_nothing() {
             silent.push(advance.peer);

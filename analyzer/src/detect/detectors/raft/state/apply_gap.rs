@@ -94,13 +94,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 fn jumps(facts: &Facts<'_>) -> Vec<Jump> {
     // By peer: the latest apply and the highest one.
     let mut peers: Vec<Option<(Mark, Mark)>> = vec![None; facts.trace().peers().len()];
-    let applies = facts.advances().iter().filter(|advance| advance.step == Advanced::Apply);
+    let applies = facts.steps().of(Advanced::Apply);
     let jumps = applies.filter_map(|advance| {
         let known = &mut peers[advance.peer.index()];
         let from =
             known.filter(|(latest, _)| Some(*latest) == advance.from).map(|(_, highest)| highest).or(advance.from);
         *known = Some((advance.to, from.map_or(advance.to, |from| from.max(advance.to))));
-        jump(facts, &Advance { from, ..*advance })
+        jump(facts, &Advance { from, ..advance })
     });
     jumps.collect()
 }
@@ -117,7 +117,7 @@ fn jump(facts: &Facts<'_>, advance: &Advance) -> Option<Jump> {
 /// By cluster: who applied each entry first.
 fn first_applied(facts: &Facts<'_>, clusters: &[u32]) -> FxHashMap<u32, Applied> {
     let mut applied: FxHashMap<u32, Applied> = FxHashMap::default();
-    for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Apply) {
+    for advance in facts.steps().of(Advanced::Apply) {
         applied.entry(clusters[advance.peer.index()]).or_default().push(advance.to);
     }
     for of_cluster in applied.values_mut() {

@@ -1,6 +1,9 @@
 //! A peer applies an entry that it has applied already.
 
+use std::cell::LazyCell;
+
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -8,6 +11,7 @@ use crate::detect::detectors::raft::indexes;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::{Advance, Advanced, Facts, Mark};
+use crate::model::PeerId;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -37,7 +41,17 @@ When installing a snapshot, set lastApplied = lastIncludedIndex, and never decre
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
-    indexes::check(facts, &[Kind::Apply], tell, |advance| {
+    let first_applies = LazyCell::new(|| {
+        let mut first = FxHashMap::default();
+        facts
+            .steps()
+            .of(Advanced::Apply)
+            .for_each(|apply| _ = first.entry(entry(facts, &apply)).or_insert(apply.to.event));
+        first
+    });
+    let is_again = |advance: &Advance| first_applies[&entry(facts, advance)] < advance.to.event;
+    let report = |facts: &Facts<'_>, advance: &Advance, from| tell(facts, advance, from, is_again(advance));
+    indexes::check(facts, &[Kind::Apply], report, |advance| {
         let from = advance.from.filter(|from| advance.step == Advanced::Apply && advance.to.index <= from.index)?;
         // Some count from 0.
         let is_first = facts.trace().event(from.event).kind() == Some(Kind::PeerStart);
@@ -45,15 +59,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     })
 }
 
-/// Whether this incarnation was seen to apply the entry before.
-fn has_applied(facts: &Facts<'_>, advance: &Advance) -> bool {
-    let incarnation = |event| facts.trace().event(event).incarnation();
-    let before = facts.advances().iter().take_while(|other| other.to.event < advance.to.event);
-    let mut same = before.filter(|other| (other.peer, other.step) == (advance.peer, Advanced::Apply));
-    same.any(|other| other.to.index == advance.to.index && incarnation(other.to.event) == incarnation(advance.to.event))
+/// The peer, incarnation and index of an apply.
+fn entry(facts: &Facts<'_>, apply: &Advance) -> (PeerId, u64, u64) {
+    (apply.peer, facts.trace().event(apply.to.event).incarnation(), apply.to.index)
 }
 
-fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
+fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: bool) -> Finding {
     let trace = facts.trace();
     let (peer, index) = (Words(trace).peer(advance.peer), advance.to.index);
     let is_snapshot = trace.event(from.event).kind() == Some(Kind::Snapshot);
@@ -62,7 +73,7 @@ fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
         (format!("{peer} applies entry {index}, which its snapshot already covers"), before)
     } else {
         let after = if from.index == index { String::new() } else { format!(" after entry {}", from.index) };
-        let again = if has_applied(facts, advance) { " again" } else { "" };
+        let again = if is_again { " again" } else { "" };
         (format!("{peer} applies entry {index}{again}{after}"), format!("{peer} applies entry {}", from.index))
     };
     let fix = "apply entries in one place, and increment lastApplied before delivering the entry (Figure 2, All \

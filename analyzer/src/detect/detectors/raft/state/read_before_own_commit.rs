@@ -47,7 +47,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     facts.roles().all().iter().for_each(|role| roles.entry(role.peer).or_default().push(role));
     // By cluster: the first commit of each new highest index.
     let mut commits: FxHashMap<PeerScope, Vec<Mark>> = FxHashMap::default();
-    for advance in facts.advances() {
+    for advance in facts.steps().iter() {
         let commits = commits.entry(trace.peers().scope(advance.peer)).or_default();
         commits.extend(commits.last().is_none_or(|last| last.index < advance.to.index).then_some(advance.to));
     }

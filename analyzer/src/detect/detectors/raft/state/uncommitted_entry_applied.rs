@@ -68,7 +68,7 @@ struct Commits {
 impl Commits {
     fn new(facts: &Facts<'_>) -> Self {
         let mut commits = Commits { told: FxHashSet::default(), marks: FxHashMap::default() };
-        for advance in facts.advances().iter().filter(|advance| advance.step == Advanced::Commit) {
+        for advance in facts.steps().of(Advanced::Commit) {
             commits.told.insert((advance.peer, leads(facts, advance.to.event)));
             commits.marks.entry(advance.peer).or_default().push(advance.to);
         }
