@@ -58,6 +58,7 @@ pub struct Facts<'t> {
 #[derive(Default)]
 struct Cache<'t> {
     stops: OnceLock<Stops>,
+    clusters: OnceLock<FxHashMap<PeerScope, Vec<PeerId>>>,
     losses: OnceLock<Losses>,
     order: OnceLock<Order<'t>>,
     holds: OnceLock<Holds<'t>>,
@@ -137,6 +138,17 @@ impl<'t> Facts<'t> {
     /// Where events are missing, and whose.
     pub(crate) fn losses(&self) -> &Losses {
         self.cache.losses.get_or_init(|| Losses::new(self.trace, self.problems))
+    }
+
+    /// All peers of the test and cluster that `peer` belongs to.
+    pub(crate) fn cluster_of(&self, peer: PeerId) -> &[PeerId] {
+        let peers = self.trace.peers();
+        let clusters = self.cache.clusters.get_or_init(|| {
+            let mut clusters: FxHashMap<_, Vec<_>> = FxHashMap::default();
+            peers.ids().for_each(|peer| clusters.entry(peers.scope(peer)).or_default().push(peer));
+            clusters
+        });
+        &clusters[&peers.scope(peer)]
     }
 
     /// When peers were killed.

@@ -63,13 +63,20 @@ fn key(raised: &Raised) -> (EventId, &'static str, &str) {
     (raised.finding.deed, raised.detector, &raised.finding.title)
 }
 
+/// How many findings of one detector count as causes through one object. A bug that recurs would otherwise link every pair of
+/// occurrences.
+const MAX_CAUSES: usize = 16;
+
 /// For each finding the places of those that cause it; no circles. An edge from an earlier deed to a later one can close
 /// none; the few others are added last, each only if it closes none.
 fn causes(facts: &Facts<'_>, raised: &[Raised]) -> Vec<Vec<usize>> {
     let mut actors: FxHashMap<Object, Vec<usize>> = FxHashMap::default();
+    let mut counts: FxHashMap<(Object, &str), usize> = FxHashMap::default();
     for (place, raised) in raised.iter().enumerate() {
         for object in &raised.finding.acts {
-            actors.entry(*object).or_default().push(place);
+            let count = counts.entry((*object, raised.detector)).or_default();
+            *count += 1;
+            actors.entry(*object).or_default().extend((*count <= MAX_CAUSES).then_some(place));
         }
     }
     let mut causes = causes_of_failed_tests(facts.trace(), raised);
@@ -92,10 +99,10 @@ fn causes(facts: &Facts<'_>, raised: &[Raised]) -> Vec<Vec<usize>> {
     }
     backward.sort_unstable();
     backward.dedup();
-    for (actor, place) in backward {
-        if !reaches(&causes, actor, place) {
-            causes[place].push(actor);
-        }
+    for edges in backward.chunk_by(|one, other| one.0 == other.0) {
+        let actor = edges[0].0;
+        let ancestors = ancestors(&causes, actor);
+        edges.iter().filter(|(_, place)| !ancestors.contains(place)).for_each(|(_, place)| causes[*place].push(actor));
     }
     causes
 }
@@ -175,19 +182,16 @@ fn comes_first(facts: &Facts<'_>, object: Object, deed: EventId, at: EventId) ->
     }
 }
 
-/// Whether `cause` is among the causes of `of`, through others as well.
-fn reaches(causes: &[Vec<usize>], of: usize, cause: usize) -> bool {
+/// The direct and indirect causes of `of`, and `of` itself.
+fn ancestors(causes: &[Vec<usize>], of: usize) -> FxHashSet<usize> {
     let mut seen = FxHashSet::default();
     let mut open = vec![of];
     while let Some(place) = open.pop() {
-        if place == cause {
-            return true;
-        }
         if seen.insert(place) {
             open.extend(&causes[place]);
         }
     }
-    false
+    seen
 }
 
 /// An order in which causes stand first; otherwise that of the places.
@@ -327,6 +331,15 @@ mod tests {
         before.finding.suffers = vec![(Object::Task(TaskId(1)), EventId(0))];
         stuck.finding.acts = vec![Object::Task(TaskId(1))];
         assert_eq!(linked(vec![before, stuck]), [row("stuck/1", 1, &[]), row("before/1", 1, &["stuck/1"])]);
+    }
+
+    #[test]
+    fn a_recurring_bug_has_a_bounded_number_of_causes() {
+        let trace = trace_from_jsonl(TRACE);
+        let mut all: Vec<_> = (0..100).map(|_| raised("recurs", 0, &[7], &[])).collect();
+        all.extend([raised("once", 1, &[7], &[]), raised("effect", 2, &[], &[7])]);
+        let expected: Vec<_> = (0..MAX_CAUSES).chain([100]).collect();
+        assert_eq!(causes(&Facts::new(&trace, &[]), &all)[101], expected);
     }
 
     #[test]

@@ -184,7 +184,7 @@ impl<'t> Event<'t> {
     /// The same, if it is of that kind: `event.typed::<LockAcquire>()`. Much faster where many events are looked at.
     #[inline]
     pub fn typed<T: Typed<'t>>(self) -> Option<T> {
-        self.record().typed()
+        if self.kind() == Some(T::KIND) { self.record().typed() } else { None }
     }
 
     /// "file:line" of the call that wrote it.

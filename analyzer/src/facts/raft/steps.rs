@@ -52,15 +52,21 @@ pub(crate) enum Section {
 
 /// Finds the peer's last event of these kinds in the critical section or handler that contains `event`.
 pub(crate) fn last_of_section(facts: &Facts<'_>, event: EventId, kinds: &[Kind]) -> Section {
+    const UNLOCKS: [Kind; 2] = [Kind::LockRelease, Kind::CondWait];
+    const INPUTS: [Kind; 5] = [Kind::RpcRecv, Kind::RpcReturn, Kind::MsgRecv, Kind::ChanReceived, Kind::TimerFire];
+    let mut marks = UNLOCKS.into_iter().chain(INPUTS).chain([Kind::RpcReply, Kind::MsgSend, Kind::LockAcquire]);
+    if !marks.any(|kind| facts.coverage().writes(kind)) {
+        return Section::Unmarked;
+    }
     let (begin, mut last) = (facts.trace().event(event), event);
     for next in following(facts, event) {
         let closes = match next.kind() {
-            Some(Kind::LockRelease | Kind::CondWait) => true,
+            Some(kind) if UNLOCKS.contains(&kind) => true,
             Some(Kind::PeerStart | Kind::PeerStop | Kind::Lost | Kind::Sleep | Kind::TaskEnd) => {
                 return Section::Unmarked;
             }
             _ if next.peer().is_some() && next.peer() != begin.peer() => return Section::Unmarked,
-            Some(Kind::RpcRecv | Kind::RpcReturn | Kind::MsgRecv | Kind::ChanReceived | Kind::TimerFire) => true,
+            Some(kind) if INPUTS.contains(&kind) => true,
             Some(kind) if kinds.contains(&kind) => {
                 last = next.id();
                 false
@@ -95,6 +101,6 @@ pub(crate) fn last_of_step(facts: &Facts<'_>, event: EventId, kinds: &[Kind], be
             _ => return (last, facts.losses().between(begin, Some(next.id())).is_none()),
         }
     }
-    let is_too_long = std::iter::successors(Some(event), |at| trace.next_in_line(*at)).nth(LONGEST).is_some();
+    let is_too_long = begin.line().is_some_and(|line| trace.line_events(line).after(event).len() >= LONGEST);
     (last, facts.coverage().is_whole() && !is_too_long)
 }

@@ -63,16 +63,17 @@ pub(crate) fn by_place<T>(facts: &Facts<'_>, cases: impl Iterator<Item = Kept<T>
     let locks: FxHashSet<LockId> = groups.values().flatten().map(|case| case.hold.lock).collect();
     let waits = waits_by_lock(facts, &locks);
     for case in groups.values_mut().flatten() {
-        let waits = waits.get(&case.hold.lock).map_or(&[][..], |waits| waits);
-        case.queue = queue(facts, case.hold.acquire, (case.begin, case.end), waits);
+        if let Some(waiters) = waits.get(&case.hold.lock) {
+            case.queue = waiters.queue(facts, case.begin, case.end);
+        }
     }
     groups.into_values().collect()
 }
 
-fn waits_by_lock(facts: &Facts<'_>, locks: &FxHashSet<LockId>) -> FxHashMap<LockId, Vec<Wait>> {
+fn waits_by_lock(facts: &Facts<'_>, locks: &FxHashSet<LockId>) -> FxHashMap<LockId, Waiters> {
     let mut waits: FxHashMap<LockId, Vec<Wait>> = FxHashMap::default();
     if locks.is_empty() {
-        return waits;
+        return FxHashMap::default();
     }
     for wait in facts.waits().on_locks() {
         if let WaitOn::Lock(lock) = wait.on
@@ -81,40 +82,60 @@ fn waits_by_lock(facts: &Facts<'_>, locks: &FxHashSet<LockId>) -> FxHashMap<Lock
             waits.entry(lock).or_default().push(wait);
         }
     }
-    waits
+    waits.into_iter().map(|(lock, waits)| (lock, Waiters::new(waits))).collect()
 }
 
-/// Finds who waited between two events of a hold. `waits` are those for its lock, by their begins.
-fn queue(facts: &Facts<'_>, acquire: EventId, (from, until): (EventId, Option<EventId>), waits: &[Wait]) -> Queue {
-    /// How many ended waits before the hold are looked at in search of one that did not end.
-    const LONGEST: usize = 64;
-    let trace = facts.trace();
-    let last = EventId(trace.len().saturating_sub(1) as u32);
-    let until = until.unwrap_or(last);
-    let begun = waits.partition_point(|wait| wait.begin <= until);
-    let mut over = 0;
-    let mut queue = Queue::default();
-    let mut tasks = FxHashSet::default();
-    for wait in waits[..begun].iter().rev() {
-        if wait.end.is_none_or(|end| end > from) {
+/// The waits for one lock.
+struct Waiters {
+    /// In the order of their begins.
+    waits: Vec<Wait>,
+    /// For each, the latest end of it and the waits before it.
+    latest_ends: Vec<EventId>,
+    /// All ends, sorted.
+    ends: Vec<EventId>,
+}
+
+/// The end of a wait that outlasts the trace.
+const NEVER: EventId = EventId(u32::MAX);
+
+impl Waiters {
+    fn new(waits: Vec<Wait>) -> Waiters {
+        let mut ends: Vec<_> = waits.iter().map(|wait| wait.end.unwrap_or(NEVER)).collect();
+        let mut latest = EventId(0);
+        let latest_ends = ends.iter().map(|end| {
+            latest = latest.max(*end);
+            latest
+        });
+        let latest_ends = latest_ends.collect();
+        ends.sort_unstable();
+        Waiters { waits, latest_ends, ends }
+    }
+
+    /// Finds who waited between two events of a hold.
+    fn queue(&self, facts: &Facts<'_>, from: EventId, until: Option<EventId>) -> Queue {
+        /// The longest wait is one of the oldest. Looking at all would be quadratic when tasks pile up behind the lock.
+        const OLDEST: usize = 64;
+        let trace = facts.trace();
+        let until = until.unwrap_or(EventId(trace.len().saturating_sub(1) as u32));
+        let begun = self.waits.partition_point(|wait| wait.begin <= until);
+        let oldest = self.latest_ends[..begun].partition_point(|end| *end <= from);
+        let mut queue = Queue {
+            tasks: begun - self.ends.partition_point(|end| *end <= from),
+            blocks: self.latest_ends[..begun].last() == Some(&NEVER),
+            longest: None,
+        };
+        let mut tasks = FxHashSet::default();
+        for wait in self.waits[oldest..begun].iter().take(OLDEST).filter(|wait| wait.end.is_none_or(|end| end > from)) {
             let begin = trace.event(wait.begin).ts().max(trace.event(from).ts());
-            let end = trace.event(wait.end.unwrap_or(last).min(until)).ts();
-            let ns = end.saturating_sub(begin);
-            tasks.insert(wait.task);
-            queue.blocks |= wait.end.is_none();
-            if queue.longest.is_none_or(|(_, longest)| ns >= longest) {
+            let ns = trace.event(wait.end.unwrap_or(NEVER).min(until)).ts().saturating_sub(begin);
+            // A task that gives up may try again.
+            queue.tasks -= usize::from(!tasks.insert(wait.task));
+            if queue.longest.is_none_or(|(_, longest)| ns > longest) {
                 queue.longest = Some((*wait, ns));
             }
-        } else if wait.begin < acquire {
-            // Whoever waits through a hold began before it at most as long ago as the queue is long.
-            over += 1;
-            if over > LONGEST {
-                break;
-            }
         }
+        queue
     }
-    queue.tasks = tasks.len();
-    queue
 }
 
 impl Queue {
@@ -152,4 +173,42 @@ pub(crate) fn finish<T>(facts: &Facts<'_>, finding: &mut Finding, cases: &[Kept<
     finding.acts = cases.iter().map(|case| Object::Hold(case.hold.acquire)).collect();
     finding.acts.dedup();
     finding.count = cases.len();
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::testing::trace_from_jsonl;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+
+        #[test]
+        fn a_queue_has_the_waits_that_overlap_the_hold(
+            lengths in prop::collection::vec(prop::option::weighted(0.95, 1_u32..100), 0..150),
+            from in 0_u32..150,
+            length in 1_u32..50,
+        ) {
+            let lines = (0..250).map(|ts| format!("{{\"ts\":{ts},\"kind\":\"log\"}}\n"));
+            let trace = trace_from_jsonl(&lines.collect::<String>());
+            let wait = |(begin, length): (u32, &Option<u32>)| Wait {
+                task: TaskId(begin),
+                begin: EventId(begin),
+                end: length.map(|length| EventId(begin + length)),
+                lost: None,
+                on: WaitOn::Lock(LockId(0)),
+            };
+            let waits: Vec<_> = (0..).zip(&lengths).map(wait).collect();
+            let (from, until) = (EventId(from), EventId(from + length));
+            let queue = Waiters::new(waits.clone()).queue(&Facts::new(&trace, &[]), from, Some(until));
+            let waiting: Vec<_> = waits.iter().filter(|wait| wait.begin <= until && wait.end.is_none_or(|end| end > from)).collect();
+            prop_assert_eq!((queue.tasks, queue.blocks), (waiting.len(), waiting.iter().any(|wait| wait.end.is_none())));
+            prop_assert_eq!(queue.longest.is_some(), !waiting.is_empty());
+            if let Some(oldest) = waiting.first().filter(|wait| wait.covers(until)) {
+                prop_assert_eq!(queue.longest.map(|(wait, _)| wait), Some(**oldest));
+            }
+        }
+    }
 }

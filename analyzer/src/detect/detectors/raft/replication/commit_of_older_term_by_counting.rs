@@ -110,7 +110,6 @@ fn is_untold(facts: &Facts<'_>, advance: &Advance) -> bool {
 
 /// Whether every voter has the entry. Section 5.4.2 of the paper allows committing an entry that is on every server.
 fn is_everywhere(facts: &Facts<'_>, entry: &Entry, commit: EventId) -> bool {
-    let trace = facts.trace();
     let has_it = |peer: PeerId| {
         facts.logs().at(peer, commit).is_some_and(|log| {
             log.is_compacted(facts, entry.index)
@@ -120,10 +119,8 @@ fn is_everywhere(facts: &Facts<'_>, entry: &Entry, commit: EventId) -> bool {
     match facts.configs().at(entry.peer, commit) {
         Some(config) => facts.configs().get(config).sets().iter().flatten().copied().all(has_it),
         None => {
-            let cluster =
-                trace.peers().ids().filter(|peer| trace.peers().scope(*peer) == trace.peers().scope(entry.peer));
-            let cluster: Vec<_> = cluster.collect();
-            cluster.len() > 1 && cluster.into_iter().all(has_it)
+            let cluster = facts.cluster_of(entry.peer);
+            cluster.len() > 1 && cluster.iter().copied().all(has_it)
         }
     }
 }

@@ -3,6 +3,8 @@
 //! What counts is the farthest commit index that the same incarnation has told. Some move it as they apply, and tell both in one
 //! step; and some tell it only while they lead, or only while they follow.
 
+use std::cell::RefCell;
+
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -14,7 +16,7 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::steps::{HANDING_ON, last_of_step};
 use crate::facts::{Advance, Advanced, Facts, Mark};
-use crate::model::{EventId, PeerId};
+use crate::model::{EventId, LineId, PeerId};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -58,16 +60,19 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 }
 
 /// What peers tell of their commit indexes.
+#[derive(Default)]
 struct Commits {
     /// Who tells them while it leads (`true`), or while it does not.
     told: FxHashSet<(PeerId, bool)>,
     /// By peer, in the trace's order.
     marks: FxHashMap<PeerId, Vec<Mark>>,
+    /// By line: how far its last step without a known end was followed.
+    unfinished: RefCell<FxHashMap<Option<LineId>, EventId>>,
 }
 
 impl Commits {
     fn new(facts: &Facts<'_>) -> Self {
-        let mut commits = Commits { told: FxHashSet::default(), marks: FxHashMap::default() };
+        let mut commits = Commits::default();
         for advance in facts.steps().of(Advanced::Commit) {
             commits.told.insert((advance.peer, leads(facts, advance.to.event)));
             commits.marks.entry(advance.peer).or_default().push(advance.to);
@@ -79,16 +84,22 @@ impl Commits {
         self.told.contains(&(advance.peer, leads(facts, advance.to.event)))
     }
 
-    /// The first commit after `advance` that covers it.
+    /// The first commit after `advance` that covers it, if it is near enough to be in the same step or concurrent.
     fn next(&self, advance: &Advance) -> Option<Mark> {
+        const NEAR: usize = 1 << 12;
         let marks = self.marks.get(&advance.peer)?;
         let behind = &marks[marks.partition_point(|mark| mark.event < advance.to.event)..];
-        behind.iter().find(|mark| mark.index >= advance.to.index).copied()
+        behind.iter().take(NEAR).find(|mark| mark.index >= advance.to.index).copied()
     }
 
     /// Whether the peer says in the same step that the entry is committed; or may, behind the end of the trace.
     fn come_in_step(&self, facts: &Facts<'_>, advance: &Advance) -> bool {
+        let (line, mut unfinished) = (facts.trace().event(advance.to.event).line(), self.unfinished.borrow_mut());
+        if unfinished.get(&line) > Some(&advance.to.event) {
+            return true;
+        }
         let (last, is_over) = last_of_step(facts, advance.to.event, &[Kind::Commit], &HANDING_ON);
+        unfinished.extend((!is_over).then_some((line, last)));
         !is_over || self.next(advance).is_some_and(|next| next.event <= last)
     }
 
