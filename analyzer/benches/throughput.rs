@@ -8,11 +8,14 @@
 //! - `peerscope check` of a lab run of 12,000 events, from start to exit, beside starting `peerscope --version`.
 //!
 //! - only if it is named: `memory`, what a check of 100 million events takes; `growth`, the cost of
-//!   many shapes of trace at two sizes.
+//!   many shapes of trace at two sizes; `examples`, the same for each detector's example.
 //!
 //! `cargo bench -p peerscope-analyzer`; `--bench throughput -- raft check` measures these two alone, of `decode json picture
 //! check raft start`. The traces are synthetic: peers that elect, replicate and lock as the Raft lab does.
 
+#[cfg(unix)]
+#[path = "throughput/examples.rs"]
+mod examples;
 #[cfg(unix)]
 #[path = "throughput/growth.rs"]
 mod growth;
@@ -50,6 +53,10 @@ fn main() {
     #[cfg(unix)]
     if named.iter().any(|part| part == "growth") {
         growth::run();
+    }
+    #[cfg(unix)]
+    if named.iter().any(|part| part == "examples") {
+        examples::run();
     }
     for (_, run) in parts.iter().filter(|(name, _)| named.is_empty() || named.iter().any(|part| part == name)) {
         run();

@@ -42,7 +42,7 @@ pub(crate) fn run() {
     }
 }
 
-fn check_ms(path: &Path) -> f64 {
+pub(crate) fn check_ms(path: &Path) -> f64 {
     let before = children_ms();
     let status = Command::new(env!("CARGO_BIN_EXE_peerscope")).arg("check").arg(path).stdout(Stdio::null()).status();
     assert!(matches!(status.expect("peerscope starts").code(), Some(0 | 1)));
