@@ -44,7 +44,10 @@ pub(super) fn trailing(text: &str) -> Fields {
 }
 
 fn find<'a>(fields: &'a Fields, names: &[&str]) -> Option<&'a Value> {
-    names.iter().filter_map(|&name| fields.get(name)).find(|value| value.is_string() || value.is_number())
+    // The h2 crate, and so every gRPC program, has spans with `peer=Client` or `peer=Server`.
+    let is_side = |name: &str, value: &Value| name == "peer" && (value == "Client" || value == "Server");
+    let mut values = names.iter().filter_map(|&name| fields.get(name).filter(|value| !is_side(name, value)));
+    values.find(|value| value.is_string() || value.is_number())
 }
 
 /// The fields that identify the peer that logged a line.

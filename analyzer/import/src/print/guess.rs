@@ -33,6 +33,8 @@ fn numbers(text: &str) -> impl Iterator<Item = (&str, &str, u64)> {
     runs.filter_map(move |(before, digits, after)| {
         let continues = matches!(after.as_bytes(), [b'.' | b'/', b'0'..=b'9', ..] | [b'a'..=b'z', ..]);
         let (words, separator) = before.split_at(before.trim_end_matches(|c| " :=[({<#-_".contains(c)).len());
+        // In `node.id=1` and `partition.id=1`, the first word says what the number is.
+        let words = words.strip_suffix(".id").unwrap_or(words);
         let start = words.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '_').len();
         Some((
             &words[start..],

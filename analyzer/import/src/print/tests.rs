@@ -87,10 +87,16 @@ fn time_advances_despite_jitter_and_midnight() {
 
 #[test]
 fn guesses_follow_common_conventions() {
-    for text in ["[Server 1] term=2", "L[1] to F[0], Term:[2]", "T2 S1 -> S0", "[1] prevLogTerm 7, currentTerm: 2"] {
+    for text in [
+        "[Server 1] term=2",
+        "L[1] to F[0], Term:[2]",
+        "T2 S1 -> S0",
+        "[1] prevLogTerm 7, currentTerm: 2",
+        "node.id=1 term=2",
+    ] {
         assert_eq!((guess::peer(text), guess::term(text)), (Some(1), Some(2)), "{text}");
     }
-    for text in ["entries 3", "S2831172116 failed", "server 10.0.0.1", "10.0.0.1 connected"] {
+    for text in ["entries 3", "S2831172116 failed", "server 10.0.0.1", "10.0.0.1 connected", "moved partition.id=3"] {
         assert_eq!(guess::peer(text), None, "{text}");
     }
 }
@@ -99,6 +105,7 @@ fn guesses_follow_common_conventions() {
 fn structured_fields_become_events() {
     for line in [
         r#"0.5s  INFO run:node{peer=1 term=1}:tick: lab: won role=Leader why="a b" term=2 voted_for=Some(1)"#,
+        "INFO Connection{peer=Server}: lab: won peer_id=1 role=Leader term=2 voted_for=1",
         "[INFO  lab] won node=1 peer=0 state=leader term=2 voted_for=1",
         r#"{"level":"INFO","message":"won","role":"Leader","term":2,"voted_for":"Some(1)","spans":[{"me":1}]}"#,
     ] {
@@ -107,6 +114,16 @@ fn structured_fields_become_events() {
     }
     for line in ["INFO lab: S1 role=Leader term=2", "INFO node{peer=1 role=Leader}: lab: request term=2"] {
         assert_eq!(import(&FORMAT, line).0[0]["kind"], "log", "{line}");
+    }
+}
+
+#[test]
+fn bridged_records_keep_their_origin() {
+    for bridge in ["log", "slog"] {
+        let line =
+            r#"{"level":"INFO","fields":{"message":"up","X.target":"raft","X.file":"a.rs","X.line":7},"target":"X"}"#;
+        let found = columns(&import(&FORMAT, &line.replace('X', bridge)).0, &["msg", "topic", "src"]);
+        assert_eq!(found, json!([["up", "raft", "a.rs:7"]]), "{bridge}");
     }
 }
 

@@ -37,9 +37,17 @@ pub(super) fn parse(line: &str) -> Option<Record<'_>> {
         Some(Value::Object(fields)) => fields,
         _ => object,
     };
-    // Records of the `log` crate carry their origin as fields.
-    let [message, target, file, line, _] = ["message", "log.target", "log.file", "log.line", "log.module_path"]
-        .map(|name| record.fields.remove(name).map(|value| text(&value)));
+    let mut take = |name: &str| record.fields.remove(name).map(|value| text(&value));
+    let message = take("message");
+    // Records of the `log` and `slog` crates carry their origin as fields.
+    let [target, file, line, ..] = [
+        ["log.target", "slog.target"],
+        ["log.file", "slog.file"],
+        ["log.line", "slog.line"],
+        ["log.module_path", "slog.module_path"],
+        ["log.column", "slog.column"],
+    ]
+    .map(|[log, slog]| take(log).or_else(|| take(slog)));
     record.topic = target.or(record.topic);
     record.src = file.zip(line).map(|(file, line)| format!("{file}:{line}")).or(record.src);
     let pairs = record.fields.iter().map(|(name, value)| format!("{name}={}", text(value)));
