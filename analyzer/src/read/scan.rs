@@ -81,12 +81,14 @@ impl Scan {
             lost_events: image.lost_events,
             strings: tables.strings.clone(),
         });
+        let cuts = problems.iter().filter(|problem| problem.kind == wire::ProblemKind::Truncated);
+        let cuts = cuts.map(|problem| problem.offset).collect();
         self.problems.extend(problems.into_iter().map(|problem| of_file(source, problem)));
         let is_rare = |kind: Option<Kind>| matches!(kind, None | Some(Kind::Lost));
         self.has_rare |= tables.shapes.iter().any(|(_, shape)| is_rare(shape.kind));
         let mut rows = Rows { source, tables, bases: vec![None; tables.contexts.len() + 1], empty: Context::default() };
-        let decoder =
-            Decoder { clock, tables, shapes: self.shapes(source, tables), splits: one_writer, room: self.draft.room() };
+        let (shapes, room) = (self.shapes(source, tables), self.draft.room());
+        let decoder = Decoder { clock, tables, shapes, splits: one_writer, room, cuts };
         let (first, mut ended, mut broken) = (self.draft.len() as u32, false, Vec::new());
         // One writer's chunks follow one another; those of several overlap, and are opened in the order of their begins.
         let mut numbered: Vec<(u32, EventChunk)> = (0..).zip(chunks).collect();

@@ -283,8 +283,13 @@ fn a_cut_through_a_chunk_is_reported_once() {
     let mut bytes = Vec::new();
     crate::testing::synthetic::lab(1_000).write_to(&mut bytes).expect("a vector can grow");
     let read = |bytes: &[u8]| peerscope_format::wire::Image::read(&mut std::io::Cursor::new(bytes)).expect("a trace");
-    let cut = read(&bytes).0.chunks.last().expect("a chunk").offset as usize + 10;
-    let (_, problems) = read(&bytes[..cut]);
-    let cuts = problems.iter().filter(|problem| problem.detail.contains("truncated in a chunk"));
-    assert_eq!(cuts.count(), 1, "{problems:?}");
+    let (folder, start) =
+        (tempfile::tempdir().expect("a folder"), read(&bytes).0.chunks.last().expect("a chunk").offset);
+    let path = folder.path().join("cut.pscope");
+    for cut in (start as usize + 1..).take(40) {
+        std::fs::write(&path, &bytes[..cut]).expect("written");
+        let (_, problems) = super::read(std::slice::from_ref(&path)).expect("a trace");
+        let kinds: Vec<_> = problems.iter().map(|problem| problem.kind).collect();
+        assert_eq!(kinds, [ProblemKind::Truncated, ProblemKind::CutOff], "{problems:?}");
+    }
 }

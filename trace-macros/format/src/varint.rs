@@ -77,7 +77,7 @@ impl<'a> Cursor<'a> {
     pub fn take(&mut self, len: usize) -> Result<&'a [u8], Corrupt> {
         let rest = &self.bytes[self.at..];
         if len > rest.len() {
-            return Err(Corrupt("a value runs past the end of its chunk"));
+            return Err(Corrupt::PAST_END);
         }
         self.at += len;
         Ok(&rest[..len])
@@ -91,7 +91,7 @@ impl<'a> Cursor<'a> {
                 self.at += 1;
                 Ok(byte)
             }
-            None => Err(Corrupt("a value runs past the end of its chunk")),
+            None => Err(Corrupt::PAST_END),
         }
     }
 
