@@ -17,7 +17,7 @@
 //! walk further and return the same result.
 //!
 //! Most checks make only a few queries about nearby events. [`Facts`](crate::facts::Facts) therefore scans the edges
-//! between the two events, and builds the clocks only after the scans have used up a linear budget.
+//! between the two events from both ends, and builds the clocks only after the scans have used up a linear budget.
 //!
 //! # Alternatives
 //!

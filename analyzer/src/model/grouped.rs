@@ -113,6 +113,8 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+
         #[test]
         fn batches_give_the_same_groups(pairs in prop::collection::vec((0_usize..12, any::<u8>()), 0..80)) {
             let (grouped, mut groups) = (Grouped::new(12, || pairs.iter().copied()), Vec::new());

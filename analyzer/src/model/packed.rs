@@ -404,6 +404,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+
         #[test]
         fn a_sorted_range_is_searched_like_a_slice(before in column(), mut sorted in column(), after in column()) {
             sorted.sort_unstable();

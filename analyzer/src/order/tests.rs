@@ -495,3 +495,18 @@ fn a_lock_that_was_free_is_no_reason_unless_there_is_no_other() {
     assert_eq!(story(50, 60), (Some((30, 20)), Some((20, 30))), "it was free");
     assert_eq!(story(35, 60), (Some((60, 40)), Some((20, 30))), "it had to wait for it");
 }
+
+#[test]
+fn a_long_lived_task_answers_a_query_about_distant_events_early() {
+    let mut lines = String::new();
+    for child in 1..=1000 {
+        let steps = [(0, "task.spawn"), (child, "task.begin"), (child, "task.end"), (0, "task.joined")];
+        lines.extend(
+            steps.map(|(task, kind)| format!("{{\"ts\":1,\"task\":{task},\"kind\":\"{kind}\",\"child\":{child}}}\n")),
+        );
+    }
+    let trace = trace_from_jsonl(&lines);
+    let order = Order::lazy(&trace);
+    assert!(order.before(EventId(1), EventId(3998)));
+    assert!(order.scanned.load(Ordering::Relaxed) < SCAN_COST + 10);
+}
