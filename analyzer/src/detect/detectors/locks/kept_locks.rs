@@ -116,7 +116,8 @@ impl Waiters {
         /// The longest wait is one of the oldest. Looking at all would be quadratic when tasks pile up behind the lock.
         const OLDEST: usize = 64;
         let trace = facts.trace();
-        let until = until.unwrap_or(EventId(trace.len().saturating_sub(1) as u32));
+        // In a damaged trace, a reply can come before its request.
+        let until = until.unwrap_or(EventId(trace.len().saturating_sub(1) as u32)).max(from);
         let begun = self.waits.partition_point(|wait| wait.begin <= until);
         let oldest = self.latest_ends[..begun].partition_point(|end| *end <= from);
         let mut queue = Queue {
