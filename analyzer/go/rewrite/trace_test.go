@@ -78,9 +78,12 @@ func readEvents(t testing.TB, path string) (events []traceEvent) {
 		if shape := shapes[id]; id >= 4 {
 			event := traceEvent{"kind": shape.text(), "context": context}
 			for len(shape) > 0 {
-				if key := shape.text(); shape.varint() == 0 {
+				switch key, encoding := shape.text(), shape.varint(); encoding {
+				case 0:
 					event[key] = shape.value()
-				} else {
+				case 1:
+					event[key] = fmt.Sprint(records.varint())
+				default:
 					event[key] = records.value()
 				}
 			}
