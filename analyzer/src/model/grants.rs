@@ -40,7 +40,7 @@ struct Grant {
     /// If it is unknown, the grant's place in a file of one writer orders it.
     seq: Option<u64>,
     begin: EventId,
-    /// Its release; its begin if none is known, for whoever comes later follows at least that.
+    /// Its release, or its begin if no release is known: a later grant follows at least that.
     end: EventId,
 }
 
