@@ -436,7 +436,7 @@ impl Trace {
         self.base_scopes().iter().copied().zip(seen.iter().copied()).filter(|(_, seen)| seen.events > 0)
     }
 
-    /// Each event's line, in trace order. Faster than [`Trace::events`], which also reads the kinds.
+    /// Each event's line, in trace order. Unlike [`Trace::events`], it does not read the kinds.
     pub(crate) fn event_lines(&self) -> impl Iterator<Item = Option<LineId>> {
         self.columns.scopes().map(|row| self.scopes.line(row))
     }

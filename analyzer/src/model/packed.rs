@@ -129,7 +129,7 @@ impl<const N: usize> Packed<N> {
 }
 
 impl<const N: usize> Packed<N> {
-    /// These `columns` of all rows. It decodes whole blocks, which is several times as fast as [`Packed::rows`].
+    /// These `columns` of all rows. Unlike [`Packed::rows`], it decodes a whole block at a time.
     pub(crate) fn scan<const M: usize>(&self, columns: [usize; M]) -> Scan<'_, N, M> {
         Scan { packed: self, columns, next: 0, block: [[0; BLOCK]; M] }
     }

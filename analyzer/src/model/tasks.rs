@@ -1,4 +1,4 @@
-//! When each task began and ended. A Go lab starts a task every ten events, so the rows are compact.
+//! When each task began and ended. A Go lab starts a task every 13 to 22 events, so the rows are compact.
 
 use std::sync::OnceLock;
 

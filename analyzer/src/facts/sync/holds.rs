@@ -174,7 +174,7 @@ impl<'t> Holds<'t> {
         self.spans.waited()
     }
 
-    /// The acquire of each hold, in trace order. Much faster than [`Holds::all`].
+    /// The acquire of each hold, in trace order. No other field is decoded.
     pub(crate) fn acquires(&self) -> impl Iterator<Item = EventId> {
         self.spans.acquires()
     }
