@@ -43,6 +43,14 @@ func (t timerState) remaining() uint64 {
 	return 0
 }
 
+var startTime, startNanos = time.Now(), nanotime()
+
+// hasFakeClock reports whether the goroutine is in a testing/synctest bubble, whose clock starts in the year 2000.
+// A timer of a bubble fires as soon as the bubble is idle, so it is never pending in real time.
+func hasFakeClock() bool {
+	return (time.Since(startTime) - time.Duration(nanotime()-startNanos)).Abs() > time.Hour
+}
+
 // pendingCallbacks counts the timers that will start a goroutine, which could end any wait.
 func pendingCallbacks() int {
 	for _, node := range callbacksDue.nodes() {
@@ -70,7 +78,7 @@ func (s *Site) setTimer(address unsafe.Pointer, d, period time.Duration, hasCall
 	defer rec.Unlock()
 	o, _ := timerTable.find(address)
 	o.state = timerState{now() + positiveNanos(d), uint64(period)}
-	if hasCallback && Enabled() {
+	if hasCallback && Enabled() && !hasFakeClock() {
 		callbacksDue.put(o.id, o.state.due)
 	}
 	g.record(s, timerSet, o.id, positiveNanos(d))
@@ -132,7 +140,7 @@ func (s *Site) AfterFunc(d time.Duration, body func()) *time.Timer {
 // AfterFunc replaces time.AfterFunc in a quiet package. Only the census learns of the callback.
 func AfterFunc(d time.Duration, body func()) *time.Timer {
 	rec.Lock()
-	if due := now() + positiveNanos(d); due > callbacksDue.get(0) {
+	if due := now() + positiveNanos(d); due > callbacksDue.get(0) && !hasFakeClock() {
 		callbacksDue.put(0, due)
 	}
 	rec.Unlock()
