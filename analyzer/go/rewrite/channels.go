@@ -30,8 +30,7 @@ func isChannelType(t types.Type) bool {
 func (in *instrumenter) channelOperation(node ast.Node) {
 	switch n := node.(type) {
 	case *ast.SendStmt:
-		in.Wrap(n, "_ps.Send("+in.siteOf(n.Chan)+", ", ")")
-		in.Replace(n.Arrow, n.Arrow+2, ").Value(")
+		in.send(n)
 	case *ast.UnaryExpr:
 		if n.Op == token.ARROW {
 			function := " _ps.Recv("
@@ -50,6 +49,25 @@ func (in *instrumenter) channelOperation(node ast.Node) {
 	case *ast.CallExpr:
 		in.channelCall(n)
 	}
+}
+
+// send prefers one call with both operands, which the compiler evaluates in the order of the statement: in
+// `p.ch <- p.open()`, it reads p.ch last. That form cannot convert a constant, or a value of another concrete type.
+func (in *instrumenter) send(s *ast.SendStmt) {
+	function, separator := "_ps.Send(", ").Value("
+	ch, _ := in.pkg.Info.TypeOf(s.Chan).Underlying().(*types.Chan)
+	value, hasCall := in.pkg.Info.Types[s.Value], false
+	switch operand := stripParens(s.Value).(type) {
+	case *ast.CallExpr, *ast.CompositeLit:
+		hasCall = value.Value == nil
+	case *ast.UnaryExpr:
+		hasCall = operand.Op == token.AND || operand.Op == token.ARROW
+	}
+	if ch != nil && hasCall && (types.Identical(value.Type, ch.Elem()) || types.IsInterface(ch.Elem())) {
+		function, separator = "_ps.SendResult(", ", "
+	}
+	in.Wrap(s, function+in.siteOf(s.Chan)+", ", ")")
+	in.Replace(s.Arrow, s.Arrow+2, separator)
 }
 
 func (in *instrumenter) channelCall(call *ast.CallExpr) {

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"fmt"
 	"go/ast"
-	"go/build/constraint"
 	"go/token"
 	"go/types"
 	"hash/fnv"
@@ -127,31 +126,13 @@ func hashText(text string) uint64 {
 	return sum.Sum64()
 }
 
-// allowGenerics removes the file's build constraints, and returns them with go1.21 added. That
-// raises the file's language version, but not to 1.22, which changes the scope of loop variables.
-func (f *File) allowGenerics() string {
-	var all constraint.Expr = &constraint.TagExpr{Tag: "go1.21"}
-	for _, group := range f.AST.Comments {
-		for _, comment := range group.List {
-			if expr, err := constraint.Parse(comment.Text); err == nil && comment.Pos() < f.AST.Package {
-				all = &constraint.AndExpr{X: all, Y: expr}
-				f.Replace(comment.Pos(), comment.End(), "//")
-			}
-		}
-	}
-	return "//go:build " + all.String() + "\n\n"
-}
-
-// render applies the edits. It returns nil if there are none.
-func (f *File) render(hasGenerics bool) ([]byte, error) {
+// render applies the edits to a file of a package with this language version. It returns nil if there are none.
+func (f *File) render(language int) ([]byte, error) {
 	if len(f.edits)+len(f.appended) == 0 {
 		return nil, nil
 	}
 	var out bytes.Buffer
-	if !hasGenerics {
-		out.WriteString(f.allowGenerics())
-	}
-	fmt.Fprintf(&out, "//line %s:1:1\n", f.Path)
+	f.allowGenerics(language)
 	f.prepend(f.AST.Name.End(), fmt.Sprintf("; import _ps %q", runtimePath))
 	sort.Slice(f.edits, func(i, j int) bool {
 		a, b := f.edits[i], f.edits[j]

@@ -152,7 +152,11 @@ func debugParameters(object types.Object) (format, args string) {
 }
 
 func (in *instrumenter) takesOnly(t *ast.FuncType, parameter string) bool {
-	return t.Params.NumFields() == 1 && t.Results.NumFields() == 0 && fmt.Sprint(in.pkg.Info.TypeOf(t.Params.List[0].Type)) == parameter
+	if t.Params.NumFields() != 1 || t.Results.NumFields() != 0 {
+		return false
+	}
+	pointer, ok := unalias(in.pkg.Info.TypeOf(t.Params.List[0].Type)).(*types.Pointer)
+	return ok && "*"+unalias(pointer.Elem()).String() == parameter
 }
 
 func (in *instrumenter) testFunction(t *ast.FuncType, body *ast.BlockStmt) {

@@ -83,7 +83,7 @@ func findFunc(p *Package, owner, name string) *labFunc {
 
 // pointee removes one pointer from t, if it has one.
 func pointee(t types.Type) types.Type {
-	if pointer, ok := t.(*types.Pointer); ok {
+	if pointer, ok := unalias(t).(*types.Pointer); ok {
 		return pointer.Elem()
 	}
 	return t
@@ -94,7 +94,7 @@ func bareName(t types.Type) string {
 	if t == nil {
 		return ""
 	}
-	return types.TypeString(pointee(t), func(*types.Package) string { return "" })
+	return types.TypeString(unalias(pointee(t)), func(*types.Package) string { return "" })
 }
 
 func (fn *labFunc) owner() string {

@@ -154,7 +154,7 @@ func (m *stateMapping) overlaps(target ast.Expr, b *binding, whole bool) bool {
 		return m.overlaps(e.X, b, false)
 	case *ast.StarExpr:
 		for _, field := range b.path {
-			if _, named := pointee(field.Type()).(*types.Named); named && pointee(field.Type()) == m.p.Info.TypeOf(e) {
+			if _, named := unalias(pointee(field.Type())).(*types.Named); named && pointee(field.Type()) == m.p.Info.TypeOf(e) {
 				return true
 			}
 		}

@@ -25,6 +25,25 @@ type listing struct {
 	ImportPath, Name, Dir, Export                                string
 	GoFiles, CgoFiles, TestGoFiles, XTestGoFiles, IgnoredGoFiles []string
 	Imports, TestImports, XTestImports                           []string
+	CompiledGoFiles                                              []string
+	Module                                                       *struct{ GoVersion string }
+}
+
+// language returns the minor version of the language that the compiler uses for the package.
+func (l *listing) language() int {
+	if l.Module == nil {
+		return len(build.Default.ReleaseTags)
+	}
+	if minor := minorVersion(l.Module.GoVersion); minor > 0 {
+		return minor
+	}
+	return 16
+}
+
+// minorVersion returns 22 for "1.22.3" or "go1.22rc1", and 0 for "".
+func minorVersion(version string) (minor int) {
+	fmt.Sscanf(strings.TrimPrefix(version, "go"), "1.%d", &minor)
+	return minor
 }
 
 func concat(lists ...[]string) (all []string) {
@@ -55,11 +74,24 @@ func goList(dir string, args ...string) (all []*listing, err error) {
 	return all, err
 }
 
+// home is a directory in which the go command sees the whole project.
+func (p *project) home() string {
+	if p.env.GOWORK != "" && p.env.GOWORK != "off" && !p.isGopath {
+		return p.dir
+	}
+	return p.root
+}
+
 // listPackages lists the whole tree or, if an unrelated package makes that fail, the package in the
 // working directory and those that it imports.
 func (p *project) listPackages() ([]*listing, error) {
-	const fields = "-json=ImportPath,Name,Dir,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles,Imports,TestImports,XTestImports"
-	packages, err := goList(p.root, fields, "./...")
+	const fields = "-json=ImportPath,Name,Dir,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles,Imports,TestImports,XTestImports,Module"
+	args := []string{fields}
+	for _, tree := range p.trees {
+		relative, _ := filepath.Rel(p.home(), tree)
+		args = append(args, "./"+filepath.Join(relative, "..."))
+	}
+	packages, err := goList(p.home(), args...)
 	if err == nil {
 		return packages, nil
 	}
@@ -80,6 +112,7 @@ type loader struct {
 	packages []*listing
 	local    map[string]*listing // By import path and by directory.
 	compiled types.Importer
+	cgoTypes map[*listing]*ast.File
 }
 
 func newLoader(p *project) (*loader, error) {
@@ -91,12 +124,15 @@ func newLoader(p *project) (*loader, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &loader{project: p, fset: token.NewFileSet(), packages: packages, local: map[string]*listing{}}
+	l := &loader{project: p, fset: token.NewFileSet(), packages: packages, local: map[string]*listing{}, cgoTypes: map[*listing]*ast.File{}}
 	l.local[runtimePath] = &listing{ImportPath: runtimePath, Dir: rt.Dir, GoFiles: rt.GoFiles}
 	imports := append(rt.Imports, "testing")
 	for _, pkg := range packages {
 		l.local[pkg.ImportPath], l.local[pkg.Dir] = pkg, pkg
 		imports = append(imports, concat(pkg.Imports, pkg.TestImports, pkg.XTestImports)...)
+		if len(pkg.CgoFiles) > 0 {
+			imports = append(imports, "runtime/cgo", "syscall")
+		}
 	}
 	args, exports := []string{"-export", "-json=ImportPath,Export", "--"}, map[string]string{"C": ""}
 	for _, path := range imports {
@@ -104,7 +140,7 @@ func newLoader(p *project) (*loader, error) {
 			args, exports[path] = append(args, path), ""
 		}
 	}
-	dependencies, err := goList(p.root, args...)
+	dependencies, err := goList(p.home(), args...)
 	for _, pkg := range dependencies {
 		exports[pkg.ImportPath] = pkg.Export
 	}
@@ -202,9 +238,10 @@ func (v *view) check(u unit, info *types.Info) (p *Package, err error) {
 		f.relative, _ = filepath.Rel(v.project.base, f.Path)
 		p.Name, p.Files, trees = f.AST.Name.Name, append(p.Files, f), append(trees, f.AST)
 	}
-	config := types.Config{Importer: v, IgnoreFuncBodies: info == nil, FakeImportC: true, Sizes: types.SizesFor("gc", runtime.GOARCH)}
-	if u.path != runtimePath {
-		config.GoVersion = fmt.Sprintf("go1.%d", v.language)
+	config := types.Config{Importer: v, IgnoreFuncBodies: info == nil, Sizes: types.SizesFor("gc", runtime.GOARCH)}
+	config.GoVersion = fmt.Sprintf("go1.%d", u.pkg.language())
+	if u.path == u.pkg.ImportPath && len(u.pkg.CgoFiles) > 0 {
+		trees = v.resolveCgo(u.pkg, &config, trees)
 	}
 	p.Types, err = config.Check(u.path, v.fset, trees, info)
 	return p, err

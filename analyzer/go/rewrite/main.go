@@ -79,6 +79,9 @@ func prepare(dir, base, out, runtimeSource string, overrides map[string]string) 
 	if err = p.writeOverlay(r.files); err != nil {
 		return nil, "", err
 	}
+	if err = r.writeManifest(); err != nil {
+		return nil, "", err
+	}
 	mapping = strings.Join(r.mapping, "\n")
 	return p.environment(), mapping, writeIfChanged(stampPath, []byte(fingerprint+mapping))
 }
@@ -86,19 +89,20 @@ func prepare(dir, base, out, runtimeSource string, overrides map[string]string) 
 // fingerprint hashes everything that the overlay depends on.
 func (p *project) fingerprint() string {
 	sum := sha256.New()
-	fmt.Fprintln(sum, p.root, p.vendored, p.env, p.overrides)
+	fmt.Fprintln(sum, p.root, p.base, p.trees, p.vendored, p.env, p.overrides)
 	self, _ := os.Executable()
 	if info, err := os.Stat(self); err == nil {
 		fmt.Fprintln(sum, self, info.Size(), info.ModTime().UnixNano())
 	}
 	// The trailing slash follows a root that is a symbolic link.
-	for _, root := range []string{p.root + "/", p.runtimeDir()} {
+	for _, root := range concat(p.trees, []string{p.runtimeDir()}) {
+		root += "/"
 		filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 			switch {
 			case err != nil, path == root:
 			case entry.IsDir() && (strings.ContainsAny(entry.Name()[:1], "._") || entry.Name() == "testdata"):
 				return filepath.SkipDir
-			case listed(".go .mod .sum .work", filepath.Ext(path)):
+			case listed(".go .mod .sum .work .h", filepath.Ext(path)):
 				content, _ := os.ReadFile(path)
 				fmt.Fprintln(sum, path, len(content))
 				sum.Write(content)

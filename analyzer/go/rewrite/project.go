@@ -16,7 +16,6 @@ import (
 const runtimePath = "peerscope.local/rt"
 
 var (
-	goDirective     = regexp.MustCompile(`(?m)^\s*go\s+1\.(\d+)`)
 	moduleDirective = regexp.MustCompile(`(?m)^\s*module[\s("]+([^\s"]+)`)
 	buildLine       = regexp.MustCompile(`^//go:build (.*)`)
 	functionStart   = regexp.MustCompile(`(?m)^func .*\{`)
@@ -27,16 +26,16 @@ type project struct {
 	dir       string // The working directory.
 	base      string // Recorded paths are relative to it.
 	root, out string
-	language  int    // The minor version of the language.
-	goMod     []byte // Nil in GOPATH mode.
+	trees     []string // The directories of the main modules, or the root in GOPATH mode.
+	isGopath  bool
 	vendored  bool
 	overrides map[string]string
-	env       struct{ GOMOD, GOFLAGS, GOPATH, GOVERSION, GOOS, GOARCH, CGO_ENABLED string }
+	env       struct{ GOMOD, GOWORK, GOFLAGS, GOPATH, GOVERSION, GOOS, GOARCH, CGO_ENABLED string }
 }
 
 func findProject(dir string) (*project, error) {
-	p := &project{dir: dir, language: 21}
-	out, err := goCommand(dir, "env", "-json", "GOMOD", "GOFLAGS", "GOPATH", "GOVERSION", "GOOS", "GOARCH", "CGO_ENABLED")
+	p := &project{dir: dir}
+	out, err := goCommand(dir, "env", "-json", "GOMOD", "GOWORK", "GOFLAGS", "GOPATH", "GOVERSION", "GOOS", "GOARCH", "CGO_ENABLED")
 	if err == nil {
 		err = json.Unmarshal(out, &p.env)
 	}
@@ -47,19 +46,35 @@ func findProject(dir string) (*project, error) {
 		return nil, fmt.Errorf("cannot trace Go on %s/%s: expected Linux or macOS on amd64 or arm64", p.env.GOOS, p.env.GOARCH)
 	case strings.Contains(p.env.GOFLAGS, "-overlay"):
 		return nil, fmt.Errorf("GOFLAGS already has an -overlay, and Go accepts only one; remove it")
+	case p.env.GOMOD != "" && p.env.GOWORK != "" && p.env.GOWORK != "off":
+		return p, p.findWorkspace()
 	case p.env.GOMOD == "" || p.env.GOMOD == os.DevNull:
-		p.root = treeRoot(dir, p.env.GOPATH)
-		return p, os.Setenv("GO111MODULE", "off")
+		p.root, p.isGopath = treeRoot(dir, p.env.GOPATH), true
+		err = os.Setenv("GO111MODULE", "off")
+	default:
+		p.root = filepath.Dir(p.env.GOMOD)
+		info, err := os.Stat(filepath.Join(p.root, "vendor"))
+		p.vendored = err == nil && info.IsDir()
 	}
-	p.root, p.language = filepath.Dir(p.env.GOMOD), 16
-	p.goMod, err = os.ReadFile(p.env.GOMOD)
-	if match := goDirective.FindSubmatch(p.goMod); match != nil {
-		p.language, _ = strconv.Atoi(string(match[1]))
-	}
-	if info, err := os.Stat(filepath.Join(p.root, "vendor")); err == nil {
-		p.vendored = info.IsDir()
-	}
+	p.trees = []string{p.root}
 	return p, err
+}
+
+// findWorkspace lists the modules of a go.work. The root is the directory that holds them all.
+func (p *project) findWorkspace() error {
+	p.root = filepath.Dir(p.env.GOWORK)
+	if list, _ := os.ReadFile(filepath.Join(p.root, "vendor", "modules.txt")); bytes.HasPrefix(list, []byte("## workspace")) &&
+		!strings.Contains(p.env.GOFLAGS, "-mod=readonly") {
+		return fmt.Errorf("cannot trace a workspace with a vendor directory; set GOFLAGS=-mod=readonly or GOWORK=off")
+	}
+	out, err := goCommand(p.dir, "list", "-m", "-f", "{{.Dir}}")
+	p.trees = strings.Split(strings.TrimSpace(string(out)), "\n")
+	for _, tree := range p.trees {
+		for p.root != "/" && !strings.HasPrefix(tree+"/", p.root+"/") {
+			p.root = filepath.Dir(p.root)
+		}
+	}
+	return err
 }
 
 // treeRoot returns the directory that holds dir and the packages it imports, if there is no module.
@@ -85,18 +100,19 @@ func treeRoot(dir, gopath string) string {
 	return root
 }
 
-// gopath starts with an underscore, so that `./...` skips it if the output is inside the module.
-func (p *project) gopath() string      { return filepath.Join(p.out, "_gopath") }
+// gopath holds the runtime. All projects share it, because the directory is part of the key in Go's build cache.
+func (p *project) gopath() string {
+	self, _ := os.Executable()
+	return filepath.Join(filepath.Dir(self), "_gopath")
+}
+
 func (p *project) runtimeDir() string  { return filepath.Join(p.gopath(), "src", runtimePath) }
 func (p *project) overlayPath() string { return filepath.Join(p.out, "overlay.json") }
 
 // installRuntime copies the runtime and hides its functions from the race detector. The copy is a
 // real directory, because vet and the assembler cannot run in one that exists only in an overlay.
 func (p *project) installRuntime(source string) error {
-	files := map[string][]byte{
-		"go.mod":  []byte("module " + runtimePath + "\n\ngo 1.20\n"),
-		"root.go": []byte(fmt.Sprintf("package rt\n\nfunc init() { sourceRoot, workingDir = %q, %q }\n", p.root+"/", p.base)),
-	}
+	files := map[string][]byte{"go.mod": []byte("module " + runtimePath + "\n\ngo 1.20\n")}
 	entries, err := os.ReadDir(source)
 	if err != nil {
 		return err
@@ -151,12 +167,20 @@ func (p *project) vendorRuntime(files map[string][]byte, module string) error {
 }
 
 func (p *project) writeOverlay(files map[string][]byte) error {
-	if module := moduleDirective.FindSubmatch(p.goMod); module != nil && p.vendored {
-		if err := p.vendorRuntime(files, string(module[1])); err != nil {
+	for _, tree := range p.trees {
+		if p.isGopath {
+			break
+		}
+		path := filepath.Join(tree, "go.mod")
+		goMod, err := os.ReadFile(path)
+		if module := moduleDirective.FindSubmatch(goMod); module != nil && p.vendored {
+			err = p.vendorRuntime(files, string(module[1]))
+		} else {
+			files[path] = []byte(fmt.Sprintf("%s\nrequire %s v0.0.0\n\nreplace %[2]s => %q\n", goMod, runtimePath, p.runtimeDir()))
+		}
+		if err != nil {
 			return err
 		}
-	} else if p.goMod != nil {
-		files[p.env.GOMOD] = []byte(fmt.Sprintf("%s\nrequire %s v0.0.0\n\nreplace %[2]s => %q\n", p.goMod, runtimePath, p.runtimeDir()))
 	}
 	replace := map[string]string{}
 	for path, content := range files {
@@ -178,7 +202,7 @@ func (p *project) environment() []string {
 		flag = `"` + flag + `"`
 	}
 	env := []string{"GOFLAGS=" + strings.TrimSpace(p.env.GOFLAGS+" "+flag)}
-	if p.goMod == nil {
+	if p.isGopath {
 		env = append(env, "GO111MODULE=off", "GOPATH="+strings.TrimPrefix(p.env.GOPATH+":"+p.gopath(), ":"))
 	}
 	return env
@@ -189,11 +213,11 @@ func writeIfChanged(path string, content []byte) error {
 	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, content) {
 		return nil
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
 	temporary := filepath.Join(filepath.Dir(path), fmt.Sprintf(".%d.tmp", os.Getpid()))
-	if err := os.WriteFile(temporary, content, 0o666); err != nil {
+	if err := os.WriteFile(temporary, content, 0o600); err != nil {
 		return err
 	}
 	return os.Rename(temporary, path)

@@ -19,11 +19,12 @@ type rewriter struct {
 	files               map[string][]byte
 	visited             map[*listing]bool
 	traced              map[string]bool
+	untraced            map[*listing]string // The cause.
 	mapping             []string
 }
 
 func rewriteAll(l *loader) *rewriter {
-	r := &rewriter{loader: l, files: map[string][]byte{}, visited: map[*listing]bool{}, traced: map[string]bool{}}
+	r := &rewriter{loader: l, files: map[string][]byte{}, visited: map[*listing]bool{}, traced: map[string]bool{}, untraced: map[*listing]string{}}
 	r.original, r.rewritten = l.newView(nil, nil), l.newView(r.files, nil)
 	for _, pkg := range l.packages {
 		r.visit(pkg)
@@ -65,14 +66,8 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 	if p == nil {
 		return false // The compiler reports the syntax error.
 	}
-	untraced := func(cause error) {
-		p.Gap(p.Files[len(p.Files)-1].AST.Package, fmt.Sprintf("package %s is not traced, because it does not type-check (%v); if it needs build tags, set them in GOFLAGS", p.Path, cause))
-	}
 	if err != nil {
-		// The language version is left alone, so the compiler reports the user's errors unchanged.
-		untraced(err)
-		last := p.Files[len(p.Files)-1]
-		r.files[last.Path], _ = last.render(true)
+		r.leaveUntraced(p, u, fmt.Sprintf("package %s is not traced, because it does not type-check (%v); if it needs build tags, set them in GOFLAGS", p.Path, err))
 		return false
 	}
 	general := func() {
@@ -80,9 +75,10 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 		instrument(p, func(other *types.Package) bool { return other != nil && r.traced[other.Path()] })
 		addTestMain(p, u.pkg)
 	}
-	gap := func(what string) {
-		p.Gap(token.NoPos, fmt.Sprintf("package %s runs without %s, because its rewritten form does not compile (%v); simplify that statement or report it as a Peerscope bug", p.Path, what, err))
+	without := func(what string) string {
+		return fmt.Sprintf("package %s runs without %s, because its rewritten form does not compile (%v); simplify that statement or report it as a Peerscope bug", p.Path, what, err)
 	}
+	gap := func(what string) { p.Gap(token.NoPos, without(what)) }
 	for _, edit := range []func(){
 		func() {
 			if packageHook != nil {
@@ -92,15 +88,28 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 		},
 		func() { gap("lab events"); general() },
 		func() { gap("lock, channel and lab events"); p.Quiet = true; general() },
-		func() { gap("tracing") },
-		func() {},
 	} {
 		if err = r.attempt(p, u, rewritten, edit); err == nil {
-			break
+			r.mapping = append(r.mapping, p.mapping...)
+			return true
 		}
 	}
-	r.mapping = append(r.mapping, p.mapping...)
+	r.leaveUntraced(p, u, without("tracing"))
 	return true
+}
+
+// leaveUntraced keeps the unit's files as they are, so the compiler reports the user's errors unchanged, and adds one
+// that records the cause.
+func (r *rewriter) leaveUntraced(p *Package, u unit, cause string) {
+	name := "peerscope_untraced"
+	for _, f := range p.Files {
+		delete(r.files, f.Path)
+	}
+	if p.Files[len(p.Files)-1].isTest() {
+		name += "_" + p.Name + "_test"
+	}
+	r.traced[p.Path], r.untraced[u.pkg] = false, cause
+	r.files[filepath.Join(p.Dir, name+".go")] = []byte(fmt.Sprintf("package %s\n\nimport _ps %q\n\nfunc init() { _ps.Gap(nil, %q) }\n", p.Name, runtimePath, cause))
 }
 
 // attempt edits the original files and type-checks the result.
@@ -115,8 +124,10 @@ func (r *rewriter) attempt(p *Package, u unit, rewritten *view, edit func()) (er
 		f.edits, f.appended = nil, nil
 	}
 	edit()
+	// Every package imports the runtime, so that waiting for it delays the initialization of all alike.
+	p.Files[0].Append(fmt.Sprintf("func init() { _ps.SetRoot(%q, %q) }", r.root+"/", r.base))
 	for _, f := range p.Files {
-		if r.files[f.Path], err = f.render(r.language >= 21); err != nil {
+		if r.files[f.Path], err = f.render(u.pkg.language()); err != nil {
 			return err
 		}
 	}

@@ -192,7 +192,7 @@ func Send[T any](site *Site, ch chan<- T) Sender[T] { return Sender[T]{site, ch}
 
 func (s Sender[T]) Value(value T) {
 	g := Current()
-	if beforeSend != nil {
+	if g.Scope.Lab != nil {
 		beforeSend(g, s.site, value)
 	}
 	op := g.begin(sendOp(s.site, s.ch))
@@ -205,6 +205,16 @@ func (s Sender[T]) Value(value T) {
 		s.ch <- value
 	}
 	op.ok = true
+}
+
+// SendResult replaces a send whose value has the element type, or implements it.
+func SendResult[T, V any](site *Site, ch chan<- T, value V) {
+	if same, ok := interface{}(&value).(*T); ok {
+		Send(site, ch).Value(*same)
+		return
+	}
+	converted, _ := interface{}(value).(T)
+	Send(site, ch).Value(converted)
 }
 
 // Recv replaces `<-ch`.
@@ -241,8 +251,15 @@ type Selection struct {
 	ready bool // A case can proceed because of its buffer.
 }
 
+// Select reuses the goroutine's last finished selection, so that a loop does not allocate.
 func Select(cases int) *Selection {
-	return &Selection{g: Current(), cases: make([]channelOp, 0, cases)}
+	g := Current()
+	s := g.spareSelection
+	if g.spareSelection = nil; s == nil || cap(s.cases) < cases {
+		s = &Selection{cases: make([]channelOp, 0, cases)}
+	}
+	*s = Selection{g: g, cases: s.cases[:0]}
+	return s
 }
 
 func SendCase[T any](s *Selection, site *Site, ch chan<- T) chan<- T {
@@ -252,7 +269,9 @@ func SendCase[T any](s *Selection, site *Site, ch chan<- T) chan<- T {
 
 // CaseValue wraps the value of the latest SendCase.
 func CaseValue[T any](s *Selection, value T) T {
-	s.cases[len(s.cases)-1].value = value
+	if s.g.Scope.Lab != nil {
+		s.cases[len(s.cases)-1].value = value
+	}
 	return value
 }
 
@@ -313,7 +332,11 @@ func (s *Selection) Chose(index int) {
 		}
 	}
 	rec.Unlock()
-	if index >= 0 && s.cases[index].direction == sending && beforeSend != nil {
+	if index >= 0 && s.cases[index].direction == sending && s.g.Scope.Lab != nil {
 		beforeSend(s.g, s.cases[index].site, s.cases[index].value)
 	}
+	for i := range s.cases {
+		s.cases[i] = channelOp{} // The channels may be collected.
+	}
+	s.g.spareSelection = s
 }

@@ -67,10 +67,10 @@ func tracePath(pattern string) string {
 
 // create opens and locks the file. The lock shows readers that the process is alive.
 func (f *traceFile) create(path string) (err error) {
-	if err = os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+	if err = os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	if f.fd, err = syscall.Open(path, syscall.O_RDWR|syscall.O_CREAT|syscall.O_CLOEXEC, 0o666); err != nil {
+	if f.fd, err = syscall.Open(path, syscall.O_RDWR|syscall.O_CREAT|syscall.O_CLOEXEC, 0o600); err != nil {
 		return err
 	}
 	// A reader holds the lock briefly; another recorder holds it until it exits.
@@ -88,11 +88,29 @@ func (f *traceFile) create(path string) (err error) {
 		}
 	}
 	f.started = nanotime()
-	if _, err = syscall.Pwrite(f.fd, encodeFileHead(), 0); err != nil {
+	defer func() {
+		if err != nil {
+			os.Remove(path)
+		}
+	}()
+	if n, err := syscall.Pwrite(f.fd, encodeFileHead(), 0); err != nil {
 		return err
+	} else if n < fileHead {
+		return syscall.ENOSPC
 	}
-	f.mapped, err = syscall.Mmap(f.fd, 0, maxFileSize, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
-	return err
+	if f.mapped, err = syscall.Mmap(f.fd, 0, mappingSize(), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED); err != nil {
+		return fmt.Errorf("cannot map it into memory (see `ulimit -v`): %w", err)
+	}
+	return nil
+}
+
+// mappingSize leaves most of a limited address space to the program.
+func mappingSize() int {
+	var limit syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_AS, &limit) == nil && limit.Cur/8 < maxFileSize {
+		return int(limit.Cur / 8)
+	}
+	return maxFileSize
 }
 
 func encodeFileHead() []byte {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"unsafe"
 )
 
@@ -42,6 +43,9 @@ type stamp struct {
 	context, shape uint32
 }
 
+// parentEnv passes the id of a traced process to its descendants.
+const parentEnv = "PEERSCOPE_PARENT"
+
 var rec = newRecorder(os.Getenv("PEERSCOPE_TRACE"))
 
 func newRecorder(pattern string) *recorder {
@@ -52,6 +56,8 @@ func newRecorder(pattern string) *recorder {
 	path := tracePath(pattern)
 	if err := r.file.create(path); err != nil {
 		fmt.Fprintf(os.Stderr, "peerscope: cannot record to %s: %v\n", path, err)
+		// The go command hides the output of tests that pass.
+		os.WriteFile(path+".error", []byte(err.Error()), 0o600)
 		return r
 	}
 	r.open = true
@@ -61,6 +67,16 @@ func newRecorder(pattern string) *recorder {
 	if run := os.Getenv("PEERSCOPE_RUN"); run != "" {
 		r.meta("run", run)
 	}
+	if directory, err := os.Getwd(); err == nil {
+		r.meta("directory", directory)
+	}
+	if parent, err := strconv.Atoi(os.Getenv(parentEnv)); err == nil {
+		r.meta("parent", parent)
+	}
+	if os.Getenv(labEnv+"TEST") != "" {
+		r.meta("daemon", true)
+	}
+	os.Setenv(parentEnv, strconv.Itoa(os.Getpid()))
 	return r
 }
 

@@ -47,6 +47,8 @@ type taskState struct {
 	first     stamp
 	condition conditionWait
 	op        singleOp
+
+	spareSelection *Selection
 }
 
 // Hooks for the lab support. They run without the recorder's lock.
@@ -74,9 +76,11 @@ var (
 
 	mainTask = newTask(&Site{Name: "main"}, nil).attach()
 
-	// The rewriter sets the prefix of the user's files, and the directory that sites are relative to.
 	sourceRoot, workingDir string
 )
+
+// SetRoot gives the prefix of the user's files, and the directory that sites are relative to.
+func SetRoot(root, base string) { sourceRoot, workingDir = root, base }
 
 func addressKey(p unsafe.Pointer) uint64 { return uint64(uintptr(p)) }
 

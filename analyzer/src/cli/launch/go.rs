@@ -127,7 +127,7 @@ impl Project {
         if !self.directory.is_dir() {
             return Err(Failure::Input(format!("{}: no such directory", self.directory.display())));
         }
-        let toolchain = Toolchain::prepare(&self.go)?;
+        let toolchain = Toolchain::prepare(&self.go, &self.directory)?;
         let base = self.source_root();
         let key = toolchain::hash((&toolchain.rewriter, &self.directory, &base, &self.flags, settings.go_mapping()));
         let out = cache::directory(&format!("overlays/{key}"))?;

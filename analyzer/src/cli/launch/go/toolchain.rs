@@ -22,18 +22,19 @@ pub(super) struct Toolchain {
 }
 
 impl Toolchain {
-    pub(super) fn prepare(go: &Path) -> Result<Toolchain, Failure> {
-        let version = version(go)?;
+    /// Uses the Go that builds the project in `project`, whose `go.mod` may make `go` switch to another version.
+    pub(super) fn prepare(go: &Path, project: &Path) -> Result<Toolchain, Failure> {
+        let version = version(go, project)?;
         let checkout = env::var_os("PEERSCOPE_GO_SOURCES").and_then(|path| std::path::absolute(path).ok());
         let directory = cache::directory(&format!("go/{}", hash((SOURCES, &version, &checkout))))?;
         let _lock = cache::lock(&directory)?;
         let rewriter = directory.join("peerscope-rewrite");
         if let Some(checkout) = &checkout {
-            build(go, checkout, &rewriter)?;
+            build(go, &version, checkout, &rewriter)?;
         } else if !rewriter.is_file() {
             input::say(&["building the Go instrumentation (first use only)"]);
             unpack(&directory).map_err(|error| cache::unwritable(&directory, &error))?;
-            build(go, &directory, &rewriter)?;
+            build(go, &version, &directory, &rewriter)?;
         }
         Ok(Toolchain { rewriter, runtime: checkout.unwrap_or(directory).join("rt") })
     }
@@ -46,13 +47,13 @@ pub(super) fn hash(value: impl Hash) -> String {
     format!("{:016x}", hasher.finish())
 }
 
-/// The output of `go version`, if that version is supported.
-fn version(go: &Path) -> Result<String, Failure> {
+/// The output of `go version` in `directory`, if that version is supported.
+fn version(go: &Path, directory: &Path) -> Result<String, Failure> {
     let unusable = |why: String| {
         let (major, minor) = MIN_VERSION;
         Failure::Input(format!("{why}; install Go {major}.{minor} or later (https://go.dev/dl) and add it to PATH"))
     };
-    let done = Command::new(go).arg("version").stderr(Stdio::inherit()).output();
+    let done = Command::new(go).arg("version").current_dir(directory).stderr(Stdio::inherit()).output();
     let done = done.map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => unusable(format!("`{}` was not found", go.display())),
         _ => unusable(format!("cannot run `{}`: {error}", go.display())),
@@ -79,13 +80,17 @@ fn unpack(directory: &Path) -> io::Result<()> {
     })
 }
 
-fn build(go: &Path, sources: &Path, rewriter: &Path) -> Result<(), Failure> {
+fn build(go: &Path, wanted: &str, sources: &Path, rewriter: &Path) -> Result<(), Failure> {
     // An interrupted build must not look like a finished one.
     let partial = rewriter.with_extension("partial");
     let mut command = Command::new(go);
     command.args(["build", "-o"]).arg(&partial).arg("./rewrite").current_dir(sources);
     // The settings for the user's project do not apply to this module.
     command.envs([("GOFLAGS", "-buildvcs=false"), ("GO111MODULE", "on"), ("GOWORK", "off")]);
+    // The rewriter type-checks with the library of the Go that built it.
+    if version(go, sources).ok().as_deref() != Some(wanted) {
+        command.envs(wanted.split_whitespace().nth(2).map(|name| ("GOTOOLCHAIN", name)));
+    }
     command.env_remove("GOOS").env_remove("GOARCH").stderr(Stdio::inherit());
     if !command.output().is_ok_and(|done| done.status.success()) {
         return Err(Failure::Input(format!("cannot build Peerscope's Go instrumentation in {}", sources.display())));
