@@ -1,6 +1,5 @@
 //! The command line: parsing, dispatch and exit statuses. Each command has a module with its `Args` and `run`.
 
-mod analysis;
 mod args;
 mod check;
 mod convert;

@@ -15,6 +15,7 @@ import io
 import json
 import logging
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -192,7 +193,8 @@ def _message(done: subprocess.CompletedProcess[str]) -> str:
 
 
 def _output(done: subprocess.CompletedProcess[str]) -> str:
-    if done.returncode not in (0, 1) or not done.stdout:
+    # With a summary, status 2 means that tests were not recorded.
+    if done.returncode not in (0, 1, 2) or not done.stdout:
         raise Error(_message(done))
     return done.stdout
 
@@ -242,14 +244,31 @@ def _pack(root: Path, paths: Iterable[Path]) -> bytes:
 
 def _unpack(data: bytes, folder: Path) -> None:
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
-        archive.extractall(folder)
+        for member in archive.infolist():
+            path = folder / member.filename
+            if not path.resolve().is_relative_to(folder.resolve()):
+                raise Error(f"invalid file name {member.filename!r} from the cluster: expected a relative path")
+            _make_private(path.parent)
+            with archive.open(member) as source, open(path, "wb", opener=_open_private) as target:
+                shutil.copyfileobj(source, target)
+
+
+def _make_private(folder: Path) -> None:
+    """Create `folder` and its missing parents for their owner only."""
+    for path in reversed([folder, *folder.parents]):
+        if not path.is_dir():
+            path.mkdir(mode=0o700, exist_ok=True)
+
+
+def _open_private(path: str, flags: int) -> int:
+    return os.open(path, flags, 0o600)
 
 
 @contextmanager
 def _journal(folder: Path, command: list[str], resume: bool) -> Iterator[tuple[BinaryIO, dict[int, _Json]]]:
     """Lock the journal as `peerscope soak` does, and return it with the finished runs."""
-    folder.mkdir(parents=True, exist_ok=True)
-    with (folder / _JOURNAL).open("a+b") as journal:
+    _make_private(folder)
+    with open(folder / _JOURNAL, "a+b", opener=_open_private) as journal:
         try:
             fcntl.flock(journal, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
@@ -274,7 +293,7 @@ def _make_room(folder: Path, run: int, resume: bool) -> None:
     for old in filter(Path.exists, [folder / str(run), folder / "passed" / str(run)]):
         if not resume:
             raise Error(f"{old} already exists; choose another -o")
-        (folder / "interrupted").mkdir(exist_ok=True)
+        _make_private(folder / "interrupted")
         old.rename(tempfile.mkdtemp(prefix=f"{run}.", dir=folder / "interrupted"))
 
 
@@ -313,8 +332,9 @@ def _soak_command(arguments: _Json, as_json: bool) -> int:
     except KeyboardInterrupt:
         print("peerscope: interrupted; to continue, repeat the command with --resume", file=sys.stderr)
         summary = _summary(folder) | {"interrupted": True}
-    print(json.dumps(summary) if as_json else _output(_peerscope(["soak", "--summary", str(folder)])).rstrip())
-    return 1 if summary["failed"] else 130 if summary["interrupted"] else 0
+    done = _peerscope(["soak", "--summary", str(folder)])
+    print(json.dumps(summary) if as_json else _output(done).rstrip())
+    return 130 if summary["interrupted"] and not summary["failed"] else done.returncode
 
 
 def _check_command(arguments: _Json, as_json: bool) -> int:

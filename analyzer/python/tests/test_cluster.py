@@ -94,3 +94,16 @@ def test_a_killed_worker_loses_no_run_and_counts_none_twice(client: Client) -> N
     assert summary == local("soak", "-n", "8", "-o", "local", "--", *COMMAND) | {"folder": "runs"}
     for run in (3, 5, 6):
         assert Path(f"runs/{run}/t.jsonl").read_bytes() == Path(f"local/{run}/t.jsonl").read_bytes()
+
+
+def test_unrecorded_tests_have_no_verdict(client: Client, capsys: pytest.CaptureFixture[str]) -> None:
+    command = ["sh", "-c", "echo 'test elects ... ok'"]
+    assert cluster.main(["soak", "--scheduler", client.scheduler.address, "-n", "2", "-o", "runs", "--", *command]) == 2
+    assert "not recorded in runs 1, 2: 1 test (elects)" in capsys.readouterr().out
+
+
+def test_returned_files_are_private(client: Client) -> None:
+    cluster.soak(COMMAND, "runs", runs=3, scheduler=client)
+    paths = [Path("runs"), *Path("runs").rglob("*")]
+    assert Path("runs/3/t.jsonl") in paths
+    assert [path for path in paths if path.stat().st_mode & 0o077] == []

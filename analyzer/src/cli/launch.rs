@@ -1,7 +1,14 @@
-//! What `test`, `run` and `soak` share to start, record and supervise a command.
+//! What `test`, `run` and `soak` share to start, record, supervise and check a command.
 
 pub(super) mod cache;
 pub(super) mod captured;
 pub(super) mod go;
+pub(super) mod launcher;
+pub(super) mod outcome;
 pub(super) mod place;
+pub(super) mod private;
+mod processes;
+pub(super) mod recording;
+mod scratch;
 pub(super) mod supervisor;
+mod transcript;

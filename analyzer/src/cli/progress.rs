@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal as _, Write};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Whoever waits less than that needs no word.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -17,6 +17,12 @@ pub(crate) fn told<R>(say: impl Fn() -> String + Sync, work: impl FnOnce() -> R)
         return work();
     }
     told_to(io::stderr(), PATIENCE, say, work)
+}
+
+/// Does `work`, and shows the name of that phase with its duration so far.
+pub(crate) fn timed<R>(phase: &str, work: impl FnOnce() -> R) -> R {
+    let begin = Instant::now();
+    told(|| format!("{phase}, {} s", begin.elapsed().as_secs()), work)
 }
 
 fn told_to<R>(

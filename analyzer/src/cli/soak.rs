@@ -15,7 +15,8 @@ use self::journal::Record;
 use self::runs::Plan;
 use self::summary::Summary;
 use super::args::{self, Format};
-use super::launch::go::{self, prebuilt::Prebuilt};
+use super::launch::go;
+use super::launch::launcher::{Launcher, Options};
 use super::selection::Selection;
 use super::{Exit, Failure, os, output};
 
@@ -34,7 +35,7 @@ Examples:
 Exit status:
   0    no run failed
   1    a run failed
-  2    invalid arguments, or the program cannot be started
+  2    invalid arguments, the program cannot be built or started, or a test was not recorded
   130  interrupted before any run failed";
 
 /// Run a program many times, check each run, and group failures by root cause
@@ -59,7 +60,7 @@ pub(super) struct Args {
     /// Kill a run when a task has been hung for this long; idle tasks are not hung
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = args::duration)]
     stall: Duration,
-    /// Kill a run that takes longer than this
+    /// Kill a run that takes longer than this, not counting its build
     #[arg(long, value_name = "TIME", default_value = "2min", value_parser = args::duration)]
     time_limit: Duration,
     /// Keep failed runs in this directory [default: NAME.PID.soak]
@@ -93,7 +94,9 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         None => execute(args)?,
     };
     let exit = match summary.failed() {
+        _ if summary.is_untraced() => Exit::Unusable,
         0 if summary.is_interrupted => Exit::Status(128 + os::SIGINT as u8),
+        0 if !summary.unrecorded().is_empty() => Exit::Unusable,
         0 => Exit::Clean,
         _ => Exit::Found,
     };
@@ -104,42 +107,13 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 fn execute(args: Args) -> Result<Summary, Failure> {
-    let Args {
-        runs, first, resume, keep_passing, until_failure, stall, time_limit, keep, command: mut arguments, ..
-    } = args;
-    let project = args.go.project(&arguments);
-    let command = arguments.iter().map(|word| word.to_string_lossy().into_owned()).collect();
-    let first_command: Vec<_> = arguments.iter().map(|word| runs::numbered(word, first)).collect();
-    let program = arguments.remove(0);
-    let folder = args.output.unwrap_or_else(|| named_after(Path::new(&program)));
+    let Args { runs, first, resume, keep_passing, until_failure, stall, time_limit, keep, .. } = args;
+    let command = args.command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
+    let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
-    let mut settings = args.selection.settings()?;
-    if let Some(project) = &project {
-        settings.options.source_root = Some(project.source_root());
-    }
-    let overlay = project.map(|project| project.instrument(&settings)).transpose()?;
-    let prebuilt = overlay.as_ref().and_then(|overlay| Prebuilt::build(overlay, &first_command));
-    if let Some(prebuilt) = &prebuilt {
-        prebuilt.apply(&mut arguments);
-    }
-    let plan = Plan {
-        runs,
-        first,
-        resume,
-        command,
-        keep_passing,
-        at_once,
-        until_failure,
-        stall,
-        time_limit,
-        folder,
-        keep,
-        settings,
-        overlay,
-        program,
-        arguments,
-    };
-    runs::all(&plan)
+    let options = Options { stall, time_limit: Some(time_limit), first: Some(first) };
+    let launcher = Launcher::new(args.command, &args.go, args.selection.settings()?, options)?;
+    runs::all(&Plan { runs, first, resume, command, at_once, until_failure, folder, keep, keep_passing, launcher })
 }
 
 /// The trace files of each run.

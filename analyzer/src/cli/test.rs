@@ -1,22 +1,22 @@
 //! `peerscope test`: runs a test command with tracing enabled, and checks each test.
 
-mod process;
 mod results;
 
 use std::ffi::OsString;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::time::Duration;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::{Duration, Instant};
 
 use peerscope_analyzer::read;
-use peerscope_analyzer::report::escape::Escaped;
+use peerscope_analyzer::report::escape::{Escaped, clip};
 
 use self::results::Results;
-use super::launch::captured::OUTPUT;
-use super::launch::place::{self, Place};
-use super::launch::{cache, go};
+use super::launch::captured::{OUTPUT, Tail};
+use super::launch::launcher::{Launcher, Options, Run};
+use super::launch::place::Place;
+use super::launch::{cache, go, private};
 use super::selection::Selection;
 use super::{Exit, Failure, args, output, progress};
 
@@ -36,7 +36,7 @@ Examples:
 Exit status:
   0    the command passed, with no errors or denied findings
   1    the command failed or hung, or there are errors or denied findings
-  2    invalid arguments, the tests could not be built or started, or nothing was recorded
+  2    invalid arguments, the tests could not be built or started, or a test was not recorded
   130  interrupted before any error";
 
 /// Run Go or Rust tests with tracing enabled, and check each test
@@ -59,7 +59,7 @@ pub(super) struct Args {
     /// Kill the command when a task has been hung for this long; idle tasks are not hung
     #[arg(long, value_name = "TIME", default_value = "2s", value_parser = args::duration)]
     stall: Duration,
-    /// Kill the command if it takes longer than this
+    /// Kill the command if it takes longer than this, not counting its build
     #[arg(long, value_name = "TIME", value_parser = args::duration)]
     time_limit: Option<Duration>,
     /// Print which Go fields are recorded as the Raft state, and exit without running CMD
@@ -72,28 +72,29 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let mut settings = args.selection.settings()?;
+    let settings = args.selection.settings()?;
     if args.print_mapping {
         let lines = go::Project::of(&args.command).mapping(&settings)?;
         return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
     }
-    let project = args.go.project(&args.command);
-    if let Some(project) = &project {
-        settings.options.source_root = Some(project.source_root());
-    }
-    let overlay = project.map(|project| project.instrument(&settings)).transpose()?;
+    let program = PathBuf::from(&args.command[0]);
+    let options = Options { stall: args.stall, time_limit: args.time_limit, first: None };
+    let launcher = Launcher::new(args.command, &args.go, settings, options)?;
     let directory = args.output.as_deref().map_or_else(directory_in_cache, empty_directory)?;
-    let place = Place::new(Some(&directory), Path::new(&args.command[0])).map_err(Failure::Input)?;
-    let mut command = Command::new(&args.command[0]);
-    command.args(&args.command[1..]);
-    command.env("PEERSCOPE_TRACE", place.pattern().map_err(Failure::Input)?).env("PEERSCOPE_RUN", place::mark());
-    if let Some(overlay) = overlay {
-        overlay.apply(&mut command, &place);
-    }
-    let options = process::Options { stall: args.stall, time_limit: args.time_limit, echo: args.verbose };
-    let end = process::run(command, &place, &options)?;
-    go::record_timeout(&place, end);
-    let results = progress::told(|| "checking".into(), || Results::check(&place, end, &settings))?;
+    let place = Place::new(Some(&directory), &program).map_err(Failure::Input)?;
+    let (begin, has_started) = (Instant::now(), AtomicBool::new(false));
+    let status_line = || {
+        let phase = if has_started.load(Relaxed) { "testing" } else { "compiling" };
+        let last = Tail::read(&directory).0.lines().last().unwrap_or_default().replace('\t', " ");
+        format!("{phase}, {} s  {}", begin.elapsed().as_secs(), clip(&Escaped(last).to_string(), 48))
+    };
+    let run = Run { echo: args.verbose, has_started: Some(&has_started), ..Run::default() };
+    let execute = || launcher.execute(&place, &run);
+    let end = if args.verbose { execute() } else { progress::told(status_line, execute) }?;
+    // From here on, Ctrl-C ends a long check at once.
+    let checker = launcher.finish();
+    let outcome = progress::timed("checking", || checker.check(&place, end))?;
+    let results = Results::new(outcome, Tail::read(&directory), &checker.settings.options)?;
     let keep = args.keep || args.output.is_some() || results.need_attention();
     if !keep {
         // A later run removes what is left.
@@ -104,7 +105,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 
 /// Older traces in the directory would be checked as part of this run.
 fn empty_directory(path: &Path) -> Result<PathBuf, Failure> {
-    match fs::create_dir_all(path).and_then(|()| fs::read_dir(path)).map(Iterator::count) {
+    match private::create_dir_all(path).and_then(|()| fs::read_dir(path)).map(Iterator::count) {
         Ok(0) => Ok(path.to_owned()),
         Ok(_) => Err(Failure::Input(format!("{} is not empty; remove it or choose another -o", path.display()))),
         Err(error) => Err(Failure::Input(format!("cannot create {}: {error}", path.display()))),

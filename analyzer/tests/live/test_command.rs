@@ -1,6 +1,7 @@
 //! `peerscope test`, and the Go support that it shares with `run` and `soak`. A shell script stands in for Go.
 
 use std::fs;
+use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::process::Command;
 
 use serde_json::json;
@@ -29,6 +30,11 @@ fn expect(command: &mut Command, status: i32, parts: &[&str]) -> String {
 
 /// Writes a trace of tests, each given by its name, its verdict and the peers that lead term 1.
 fn write_trace(stage: &Stage, file: &str, tests: &[(&str, &str, &[u32])]) {
+    write_process(stage, file, json!({}), tests);
+}
+
+/// The same with `meta` in the header.
+fn write_process(stage: &Stage, file: &str, meta: serde_json::Value, tests: &[(&str, &str, &[u32])]) {
     let mut events = vec![json!({"kind": "log", "topic": "coverage", "level": "warn", "msg": "cgo.go uses cgo"})];
     for (test, verdict, leaders) in tests {
         let leads = |peer| json!({"test": test, "peer": peer, "term": 1, "kind": "role", "role": "leader"});
@@ -37,7 +43,8 @@ fn write_trace(stage: &Stage, file: &str, tests: &[(&str, &str, &[u32])]) {
         events.push(json!({"test": test, "kind": "test.end", "name": test, "verdict": verdict}));
     }
     events.push(json!({"kind": "process.end", "how": "exit 0"}));
-    let mut lines = vec![json!({"peerscope": 1, "unit": "ns", "boot": "b", "monotonic_start": 5}).to_string()];
+    let mut lines =
+        vec![json!({"peerscope": 1, "unit": "ns", "boot": "b", "monotonic_start": 5, "meta": meta}).to_string()];
     for (number, mut event) in events.into_iter().enumerate() {
         event["ts"] = json!(number * 1000);
         lines.push(event.to_string());
@@ -96,7 +103,10 @@ fn packages_with_the_same_test_name_are_checked_separately() {
 fn a_failed_or_unchecked_command_never_exits_with_zero() {
     let stage = Stage::new();
     write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[])]);
-    let broken = "echo 'a.go:3: undefined: x'; echo 'FAIL lab [build failed]'; exit 1";
+    let broken = r"printf 'a.go:3: undefined: x\nFAIL\tlab [build failed]\n'; exit 1";
+    let broken_json = r##"printf '%s\n' '{"Action":"build-output","Output":"# lab\n"}' \
+        '{"Action":"build-output","Output":"a.go:3: undefined: x\n"}' \
+        '{"Action":"output","Output":"FAIL\tlab [build failed]\n"}'; seq 50000; exit 1"##;
     for (args, script, status, parts) in [
         ("test go test", "record a.jsonl 1; echo oops; exit 3", 1, &["oops", "exit status 3"][..]),
         ("test go test", "echo 'panic: test timed out'; seq 50000; exit 1", 1, &["panic: test timed out"]),
@@ -105,10 +115,152 @@ fn a_failed_or_unchecked_command_never_exits_with_zero() {
         ("test go test", "echo 'testing: warning: no tests to run'", 2, &["no test matches"]),
         ("test go test", broken, 2, &["a.go:3: undefined: x", "the build failed"]),
         ("soak go test", broken, 2, &["a.go:3: undefined: x", "the build failed"]),
-        ("test --time-limit 50ms go test", "sleep 600", 1, &["took longer than 50ms"]),
+        ("test go test -json", broken_json, 2, &["# lab\na.go:3: undefined: x\n", "the build failed"]),
+        ("soak -n 1 go test", "", 2, &["1 with unrecorded tests"]),
+        ("test --time-limit 50ms go test", "record a.jsonl 1; sleep 600", 1, &["took longer than 50ms"]),
         ("test ./missing", "", 2, &["cannot run `./missing`"]),
     ] {
         expect(&mut with_go(&stage, args, script), status, parts);
+    }
+}
+
+#[test]
+fn tests_that_ran_are_compared_with_the_traces() {
+    let stage = Stage::new();
+    write_process(&stage, "a.jsonl", json!({"directory": "/m/a", "program": "a.test"}), &[("TestA", "pass", &[])]);
+    let manifest = json!({"packages": [
+        {"path": "m/a", "dir": "/m/a", "tests": ["TestA", "TestLeftOutByTestMain"], "untraced": ""},
+        {"path": "m/b", "dir": "/m/b", "tests": ["TestA", "TestB"], "untraced": "b.go uses cgo"},
+        {"path": "m/examples", "dir": "/m/examples", "tests": null, "untraced": ""},
+    ]});
+    let prelude = r#"ok() { printf 'ok  \tm/%s\t0.1s%s\n' "$1" "$2"; }; a() { record a.jsonl 1; ok a; }
+        trace=${PEERSCOPE_TRACE%/*}/lab.1.pscope"#;
+    for (flags, script, status, part) in [
+        ("./...", "a; ok examples; ok b ' [no tests to run]'", 0, ""),
+        ("-run A|Example", "a; ok b", 2, "1 test (TestA): b.go uses cgo"),
+        ("-skip Test", "a; ok b", 0, ""),
+        ("./...", "ok b", 2, "2 tests (TestA, TestB): b.go uses cgo"),
+        ("-args -test.run=B", "a; ok b", 2, "the tests of 1 package (m/b): b.go uses cgo"),
+        ("./...", "a; ok other", 2, "(m/other): the package is not in the instrumented module"),
+        ("-v", "echo '--- PASS: TestZ (0.0s)'; a", 2, "1 test (TestZ): the test function was not instrumented"),
+        ("-run A$", "echo x >$trace; echo 'no memory' >$trace.error; ok a", 2, "(TestA): cannot record: no memory"),
+        ("./...", r"printf 'ok  \tm/a\t(cached)\n'", 2, "cached result"),
+        ("./...", r"printf -- '--- FAIL: TestB (0.0s)\nFAIL\tm/b\t0.1s\n'; exit 1", 2, "2 tests (TestA, TestB)"),
+        ("./...", r"a; printf 'panic: x\nFAIL\tm/b\t0.1s\n'; exit 1", 1, "the tests of 1 package (m/b)"),
+    ] {
+        for command in ["test", "soak -n 1"] {
+            let mut command = with_go(&stage, &format!("{command} go test {flags}"), &format!("{prelude}; {script}"));
+            let text = expect(command.env("MANIFEST", manifest.to_string()), status, &[part]);
+            assert_eq!(text.contains("no errors found") || text.contains("none failed"), status == 0, "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_test_with_lost_events_is_not_recorded() {
+    const LOST_EVENTS_OFFSET: u64 = 24;
+    let stage = Stage::new();
+    write_trace(&stage, "a.jsonl", &[("TestEarlier", "pass", &[]), ("TestA", "skip", &[])]);
+    let trace = fs::read_to_string(stage.path("a.jsonl")).unwrap();
+    fs::write(stage.path("a.jsonl"), Vec::from_iter(trace.lines().take_while(|it| !it.contains("skip"))).join("\n"))
+        .unwrap();
+    expect(&mut stage.peerscope(&["convert", "a.jsonl", "a.pscope"]), 0, &[]);
+    let file = fs::File::options().write(true).open(stage.path("a.pscope")).unwrap();
+    file.write_all_at(&7_u64.to_le_bytes(), LOST_EVENTS_OFFSET).unwrap();
+    let script = r#"cp a.pscope "${PEERSCOPE_TRACE%/*}/lab.1.pscope""#;
+    expect(
+        &mut with_go(&stage, "test go test", script),
+        2,
+        &["1 test (TestA): events were lost", "1 passed, 1 not recorded"],
+    );
+}
+
+#[test]
+fn rust_tests_need_not_all_use_the_crate() {
+    let stage = Stage::new();
+    write_trace(&stage, "a.jsonl", &[("a", "pass", &[])]);
+    let output = r"printf 'test a ... ok\ntest b - should panic ... ok\ntest c ... ignored\n'";
+    for args in ["test --go never go test", "soak -n 1 --go never go run"] {
+        let script = format!("record a.jsonl 1; {output}");
+        expect(&mut with_go(&stage, args, &script), 0, &["not checked: 1 test (b) without events"]);
+        expect(&mut with_go(&stage, args, output), 2, &["2 tests (a, b): Rust tests must use the peerscope crate"]);
+    }
+}
+
+#[test]
+fn a_child_process_counts_only_if_it_is_a_daemon_or_its_test_failed() {
+    let stage = Stage::new();
+    for (verdict, is_daemon, status, part) in [
+        ("pass", false, 0, "a child process of a test that passed"),
+        ("pass", true, 1, "two-leaders-in-term"),
+        ("fail", false, 1, "two-leaders-in-term"),
+    ] {
+        write_trace(&stage, "parent.jsonl", &[("TestA", verdict, &[])]);
+        let meta = json!({"parent": 1, "parent_test": "TestA", "daemon": is_daemon});
+        write_process(&stage, "child.jsonl", meta, &[("TestHelper", "pass", &[0, 1])]);
+        let script = "record parent.jsonl 1; record child.jsonl 2";
+        let text = expect(&mut with_go(&stage, "test go test", script), status, &[part]);
+        assert_eq!(text.contains("FAIL  TestHelper"), is_daemon, "{text}");
+        let text = expect(&mut with_go(&stage, "soak -n 1 go test", script), status, &[]);
+        assert!(!text.contains("subdirectories"), "{text}");
+    }
+    expect(&mut stage.peerscope(&["check", "cache/test-runs/1"]), 0, &[]);
+}
+
+#[test]
+fn equal_results_of_a_repeated_test_take_one_line() {
+    let stage = Stage::new();
+    let mut lines = vec![json!({"peerscope": 1, "unit": "ns"}).to_string()];
+    for (run, verdict) in ["pass", "fail", "pass", "pass"].into_iter().enumerate() {
+        let (test, ts) = (format!("TestA#{}", run + 2), run * 100);
+        lines.push(json!({"ts": ts, "test": test, "kind": "test.begin", "name": "TestA"}).to_string());
+        lines.push(
+            json!({"ts": ts + 1 + run, "test": test, "kind": "test.end", "name": "TestA", "verdict": verdict})
+                .to_string(),
+        );
+    }
+    fs::write(stage.path("a.jsonl"), lines.join("\n")).unwrap();
+    let parts = ["ok    TestA (3 times, 1 ns to 4 ns)\nFAIL  TestA (2 ns", "3 passed, 1 failed"];
+    expect(&mut with_go(&stage, "test go test", "record a.jsonl 1; exit 1"), 1, &parts);
+}
+
+#[test]
+fn the_time_limit_starts_after_the_build() {
+    let stage = Stage::new();
+    write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[])]);
+    let script = "sleep 0.3; touch built; record a.jsonl 1; sleep 600";
+    expect(&mut with_go(&stage, "test --time-limit 1ms go run", script), 1, &["took longer than 1ms"]);
+    assert!(stage.path("built").exists());
+}
+
+#[test]
+fn a_stopped_run_leaves_no_temporary_files() {
+    let stage = Stage::new();
+    write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[])]);
+    fs::create_dir(stage.path("tmp")).unwrap();
+    let litter = r#"mkdir "$TMPDIR/go-build1" && touch "$TMPDIR/go-build1/x""#;
+    let terminate = format!("{litter}; kill $PPID; sleep 600");
+    for (args, build, script, status) in [
+        ("test --time-limit 1ms go test", "", &*format!("{litter}; record a.jsonl 1; sleep 600"), 1),
+        ("test go test", "", &terminate, 130),
+        ("soak -j 1 go test", "", &terminate, 130),
+        ("soak -j 1 go test", &terminate, "", 130),
+    ] {
+        expect(with_go(&stage, args, script).env("BUILD", build).env("TMPDIR", stage.path("tmp")), status, &[]);
+        assert_eq!((stage.files("tmp"), stage.files("cache/binaries")), (vec![], vec![".lock".into()]), "{args}");
+    }
+    let script = format!("{litter}; exit 1");
+    expect(with_go(&stage, "test go test", &script).env("TMPDIR", stage.path("tmp")), 1, &[]);
+    assert_eq!(stage.files("tmp").len(), 1, "a command that ends by itself keeps its files");
+}
+
+#[test]
+fn the_cache_and_the_output_are_private() {
+    let stage = Stage::new();
+    expect(&mut with_go(&stage, "test -o kept go test", "exit 1"), 1, &[]);
+    expect(&mut with_go(&stage, "soak -n 1 -o runs go test", "exit 1"), 1, &[]);
+    for path in ["cache", "cache/overlays", "kept", "kept/output.txt", "runs", "runs/journal.ndjson", "runs/1"] {
+        assert_eq!(stage.path(path).metadata().unwrap().permissions().mode() & 0o077, 0, "{path}");
     }
 }
 
@@ -124,7 +276,11 @@ fn the_rewriter_is_built_once_and_runs_once_per_command() {
     let stage = Stage::new();
     fs::write(stage.path("peerscope.toml"), "[go]\nterm = \"rf.epoch\"").unwrap();
     expect(&mut with_go(&stage, "run go test", "echo $GOFLAGS"), 0, &["-count=1 -overlay=/"]);
-    expect(&mut with_go(&stage, "soak -n 3 go test", "echo $GOFLAGS | grep overlay"), 0, &["3 runs"]);
+    expect(
+        &mut with_go(&stage, "soak -n 3 go test", "echo $GOFLAGS | grep overlay"),
+        2,
+        &["s: 3 with unrecorded tests"],
+    );
     let mapping = expect(&mut with_go(&stage, "test --print-mapping", ""), 0, &["term = \"rf.term\""]);
     assert!(!mapping.contains("GOFLAGS"), "{mapping}");
     let rewrites = calls(&stage, "-out");
@@ -135,13 +291,13 @@ fn the_rewriter_is_built_once_and_runs_once_per_command() {
 #[test]
 fn soak_links_go_tests_once() {
     let stage = Stage::new();
-    expect(&mut with_go(&stage, "soak -n 2 -j 1 go test -C . -seed={run}", ""), 0, &["2 runs"]);
+    expect(&mut with_go(&stage, "soak -n 2 -j 1 go test -C . -seed={run}", ""), 2, &["2 runs"]);
     let tests = calls(&stage, "test -C . -o /");
     let (directories, flags): (Vec<_>, Vec<_>) = tests.iter().map(|call| call.split_once("/ ").unwrap()).unzip();
     assert_eq!(flags, ["-exec=true -seed=1", "-seed=1", "-seed=2"]);
     assert_eq!(directories, [directories[0]; 3]);
-    assert!(stage.files("cache/binaries").is_empty());
-    expect(&mut with_go(&stage, "soak -n 1 go test -o mine", ""), 0, &[]);
+    assert_eq!(stage.files("cache/binaries"), [".lock"]);
+    expect(&mut with_go(&stage, "soak -n 1 go test -o mine", ""), 2, &[]);
     assert_eq!(calls(&stage, "test -o"), ["test -o mine"]);
 }
 
@@ -230,7 +386,8 @@ fn cargo_results_are_read_from_the_output() {
 fn a_hang_is_reported_and_killed() {
     let stage = Stage::new();
     let mut command = stage.below("test", &["--stall", "300ms", "-o", "kept"], "deadlock");
-    expect(&mut command, 1, &["(deadlock, deadlock-cycle)", &marked("other"), "hung for 300ms"]);
+    let text = expect(&mut command, 1, &["(deadlock, deadlock-cycle)", &marked("other"), "hung for 300ms"]);
+    assert!(!text.contains("truncated"), "{text}");
 }
 
 #[test]

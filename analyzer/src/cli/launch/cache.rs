@@ -3,17 +3,21 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+use super::private;
 use crate::cli::Failure;
 
 /// Creates the subdirectory `name` of the cache and returns its absolute path.
 pub(crate) fn directory(name: &str) -> Result<PathBuf, Failure> {
     let variable = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    let path = variable("PEERSCOPE_CACHE")
+    let root = variable("PEERSCOPE_CACHE")
         .or_else(|| Some(variable("XDG_CACHE_HOME").filter(|path| path.is_absolute())?.join("peerscope")))
         .or_else(|| Some(env::home_dir()?.join(".cache/peerscope")))
-        .ok_or_else(|| Failure::Input("no home directory; set PEERSCOPE_CACHE to a writable directory".into()))?
-        .join(name);
-    fs::create_dir_all(&path).and_then(|()| std::path::absolute(&path)).map_err(|error| unwritable(&path, &error))
+        .ok_or_else(|| Failure::Input("no home directory; set PEERSCOPE_CACHE to a writable directory".into()))?;
+    let path = root.join(name);
+    private::create_dir_all(&path).map_err(|error| unwritable(&path, &error))?;
+    // Earlier releases let others read the cache. The root itself may be a directory that the user shares.
+    private::restrict(&root.join(name.split('/').next().unwrap_or(name)));
+    std::path::absolute(&path).map_err(|error| unwritable(&path, &error))
 }
 
 /// Waits for exclusive use of `directory`, which lasts until the file is dropped.

@@ -1,7 +1,8 @@
 //! Go support for `test`, `run` and `soak`: recognizes Go commands and computes the environment that instruments them.
 
 mod flags;
-pub(crate) mod prebuilt;
+pub(super) mod packages;
+pub(super) mod prebuilt;
 pub(crate) mod races;
 mod toolchain;
 
@@ -16,12 +17,14 @@ use peerscope_analyzer::settings::Settings;
 use peerscope_analyzer::vocabulary::Kind;
 use peerscope_format::header::{StopReason, Stopped};
 
+use self::packages::Packages;
 use self::toolchain::Toolchain;
 use super::cache;
 use super::captured::Tail;
 use super::place::Place;
+use super::processes::Process;
 use super::supervisor::End;
-use crate::cli::{Failure, input};
+use crate::cli::{Failure, input, progress};
 
 #[derive(Clone, Copy, Default, clap::ValueEnum)]
 enum When {
@@ -51,6 +54,11 @@ impl Args {
         };
         wanted.then_some(project)
     }
+}
+
+/// Whether `command` is `go test`.
+pub(super) fn is_test(command: &[OsString]) -> bool {
+    program_name(command) == "go" && flags::start_of_test_flags(&command[1..]).is_some()
 }
 
 fn program_name(command: &[OsString]) -> &str {
@@ -104,21 +112,22 @@ impl Project {
 
     /// Rewrites the project into an overlay in the cache.
     pub(crate) fn instrument(&self, settings: &Settings) -> Result<Overlay, Failure> {
-        let printed = self.rewrite(settings, false)?;
+        let (printed, directory) = self.rewrite(settings, false)?;
         let mut variables: BTreeMap<_, _> = printed.lines().filter_map(variable).collect();
         // Go does not run a test whose result is cached. The user's own `-count` comes later and wins.
         variables.entry("GOFLAGS".into()).or_default().insert_str(0, "-count=1 ");
-        Ok(Overlay { variables })
+        Ok(Overlay { variables, directory })
     }
 
     /// The lines that describe the Raft state mapping.
     pub(crate) fn mapping(&self, settings: &Settings) -> Result<Vec<String>, Failure> {
-        let printed = self.rewrite(settings, true)?;
+        let (printed, _) = self.rewrite(settings, true)?;
         Ok(printed.lines().filter(|line| variable(line).is_none()).map(str::to_owned).collect())
     }
 
-    /// Runs the rewriter and returns its standard output, preceded by the mapping if that is requested.
-    fn rewrite(&self, settings: &Settings, print_mapping: bool) -> Result<String, Failure> {
+    /// Runs the rewriter and returns its standard output, preceded by the mapping if that is requested, and the
+    /// overlay's directory.
+    fn rewrite(&self, settings: &Settings, print_mapping: bool) -> Result<(String, PathBuf), Failure> {
         if cfg!(windows) {
             return Err(Failure::Input(
                 "Go instrumentation requires Linux or macOS; run peerscope and Go in WSL".into(),
@@ -127,7 +136,7 @@ impl Project {
         if !self.directory.is_dir() {
             return Err(Failure::Input(format!("{}: no such directory", self.directory.display())));
         }
-        let toolchain = Toolchain::prepare(&self.go, &self.directory)?;
+        let toolchain = progress::timed("building the rewriter", || Toolchain::prepare(&self.go, &self.directory))?;
         let base = self.source_root();
         let key = toolchain::hash((&toolchain.rewriter, &self.directory, &base, &self.flags, settings.go_mapping()));
         let out = cache::directory(&format!("overlays/{key}"))?;
@@ -155,11 +164,11 @@ impl Project {
             let path = [bin.into(), env::var_os("PATH").unwrap_or_default()];
             command.env("PATH", path.join(OsStr::new(":")));
         }
-        let done = command.current_dir(&self.directory).output();
+        let done = progress::timed("instrumenting", || command.current_dir(&self.directory).output());
         let done = done.map_err(|error| Failure::Input(format!("{}: {error}", toolchain.rewriter.display())))?;
-        let [out, notes] = [&done.stdout, &done.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
+        let [printed, notes] = [&done.stdout, &done.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
         if print_mapping && done.status.success() {
-            return Ok(notes + &out);
+            return Ok((notes + &printed, out));
         }
         input::say(
             &notes.lines().map(|line| line.trim_start_matches("peerscope: ").replace('\t', "    ")).collect::<Vec<_>>(),
@@ -167,17 +176,18 @@ impl Project {
         if !done.status.success() {
             return Err(Failure::Input(format!("cannot instrument the Go code in {}", self.directory.display())));
         }
-        Ok(out)
+        Ok((printed, out))
     }
 }
 
-/// Marks the trace of a test that exceeded `go test -timeout`, which the runtime cannot observe.
-pub(crate) fn record_timeout(place: &Place, end: End) {
+/// Marks the trace of a test that exceeded `go test -timeout`, which the runtime cannot observe. Returns whether one did.
+pub(super) fn record_timeout(place: &Place, end: End) -> bool {
     let timed_out = || Tail::of_crash(place.path()).is_some_and(|crash| crash.0.starts_with("panic: test timed out"));
     if end == End::Status(0) || !timed_out() {
-        return;
+        return false;
     }
-    let unfinished = place.files().into_iter().filter_map(|file| {
+    let testers = place.files().into_iter().filter(|file| Process::read(file.clone()).parent().is_none());
+    let unfinished = testers.filter_map(|file| {
         let (trace, _) = read::read(std::slice::from_ref(&file)).ok()?;
         (trace.count_of(&[Kind::TestBegin]) > trace.count_of(&[Kind::TestEnd])).then_some((file, trace.times().max()?))
     });
@@ -187,6 +197,7 @@ pub(crate) fn record_timeout(place: &Place, end: End) {
     {
         let _ = Stopped::new(*at_ns, StopReason::TimeLimit).write_to(&mut file);
     }
+    true
 }
 
 /// Parses `NAME=VALUE`.
@@ -199,9 +210,17 @@ fn variable(line: &str) -> Option<(String, String)> {
 /// An instrumented project, usable for any number of runs.
 pub(crate) struct Overlay {
     variables: BTreeMap<String, String>,
+    directory: PathBuf,
 }
 
 impl Overlay {
+    /// The instrumented packages, with the tests that `command` selects.
+    pub(super) fn packages(&self, command: &[OsString]) -> Packages {
+        let inherited = self.variables.get("GOFLAGS").into_iter().flat_map(|flags| flags.split_whitespace());
+        let arguments: Vec<_> = inherited.map(OsString::from).chain(command[1..].iter().cloned()).collect();
+        Packages::read(&self.directory, is_test(command).then_some(&arguments))
+    }
+
     /// Makes `command` build the instrumented code, and write its race reports to `place`.
     pub(crate) fn apply(&self, command: &mut Command, place: &Place) {
         let options = self.variables.get("GORACE").cloned().or_else(|| env::var("GORACE").ok()).unwrap_or_default();

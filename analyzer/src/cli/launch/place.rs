@@ -7,6 +7,8 @@ use std::time::SystemTime;
 
 use peerscope_analyzer::read;
 
+use super::private;
+
 /// Where a run is recorded.
 #[derive(Debug)]
 pub(crate) enum Place {
@@ -55,7 +57,7 @@ impl Place {
             return Ok(Place::File { path, begin: SystemTime::now() });
         }
         let is_new = !path.exists();
-        fs::create_dir_all(&path).map_err(|error| format!("cannot create {}: {error}", path.display()))?;
+        private::create_dir_all(&path).map_err(|error| format!("cannot create {}: {error}", path.display()))?;
         let before = traces(&path);
         Ok(Place::Folder { path, is_new, before })
     }

@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::causes::Cause;
+use crate::cli::launch::private;
+use crate::cli::launch::recording::Unrecorded;
 use crate::cli::{Failure, os};
 
 /// Not `.jsonl`, which would be read as a trace.
@@ -34,6 +36,12 @@ pub(super) struct Record {
     /// `None` if it passed.
     pub(super) cause: Option<Cause>,
     pub(super) title: String,
+    /// The tests that ran and were not recorded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) unrecorded: Vec<Unrecorded>,
+    /// Whether that is true of all its tests, and there are no findings.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) untraced: bool,
 }
 
 impl Record {
@@ -57,7 +65,7 @@ impl Journal {
         let path = folder.join(JOURNAL);
         let refuse = |why: &str| Err(Failure::Input(format!("{} {why}, or choose another -o", folder.display())));
         // Windows cannot truncate a file that is opened for appending.
-        let mut file = File::options().write(true).create(true).truncate(false).open(&path).map_err(unusable(&path))?;
+        let mut file = private::file_options().truncate(false).open(&path).map_err(unusable(&path))?;
         if let Err(TryLockError::WouldBlock) = os::try_lock(&file) {
             return refuse("is in use by another soak; wait for it");
         }

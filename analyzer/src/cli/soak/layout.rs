@@ -5,8 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::journal::{JOURNAL, Records};
+use crate::cli::launch::outcome::CHILDREN;
 use crate::cli::launch::place::candidates;
 pub(super) use crate::cli::launch::place::traces;
+use crate::cli::launch::private;
 
 const PASSED: &str = "passed";
 const INTERRUPTED: &str = "interrupted";
@@ -26,7 +28,7 @@ pub(super) fn find(root: &Path, run: usize) -> Option<PathBuf> {
 }
 
 pub(super) fn keep_passed(root: &Path, run: usize) -> io::Result<()> {
-    fs::create_dir_all(root.join(PASSED))?;
+    private::create_dir_all(&root.join(PASSED))?;
     fs::rename(of_run(root, run), of_passed(root, run))
 }
 
@@ -34,7 +36,7 @@ pub(super) fn keep_passed(root: &Path, run: usize) -> io::Result<()> {
 pub(super) fn set_aside(root: &Path, run: usize) -> io::Result<()> {
     while let Some(folder) = find(root, run) {
         let parent = root.join(INTERRUPTED);
-        fs::create_dir_all(&parent)?;
+        private::create_dir_all(&parent)?;
         let (mut target, mut attempt) = (of_run(&parent, run), 1);
         while target.exists() {
             attempt += 1;
@@ -57,7 +59,11 @@ pub(super) fn clean(root: &Path, records: &Records) {
 
 /// Whether any file in or below `folder` has the name of a trace but is not among `checked`.
 pub(super) fn has_unchecked(folder: &Path, checked: &[PathBuf]) -> bool {
+    let is_checked = |file: &PathBuf| checked.iter().any(|other| other.file_name() == file.file_name());
     let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    candidates(folder).iter().any(|file| !checked.iter().any(|other| other.file_name() == file.file_name()))
-        || entries.any(|entry| entry.file_type().is_ok_and(|it| it.is_dir()) && has_unchecked(&entry.path(), &[]))
+    !candidates(folder).iter().all(is_checked)
+        || entries.any(|entry| {
+            let checked = if entry.file_name() == CHILDREN { checked } else { &[] };
+            entry.file_type().is_ok_and(|it| it.is_dir()) && has_unchecked(&entry.path(), checked)
+        })
 }

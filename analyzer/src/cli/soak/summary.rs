@@ -12,6 +12,7 @@ use super::causes::Cause;
 use super::journal::{Record, Records};
 use super::layout;
 use crate::cli::launch::captured::OUTPUT;
+use crate::cli::launch::recording::Unrecorded;
 use crate::cli::launch::supervisor::End;
 
 pub(super) struct Summary {
@@ -29,6 +30,36 @@ impl Summary {
 
     pub(super) fn failed(&self) -> usize {
         self.records.values().filter(|record| record.cause.is_some()).count()
+    }
+
+    /// Whether tests ran, and no run recorded any.
+    pub(super) fn is_untraced(&self) -> bool {
+        self.records.values().any(|record| record.untraced)
+            && self.records.values().all(|record| record.untraced || !record.recorded)
+    }
+
+    /// The tests that were not recorded, each with the runs in which that happened.
+    pub(super) fn unrecorded(&self) -> BTreeMap<&Unrecorded, Vec<usize>> {
+        let mut runs = BTreeMap::<_, Vec<_>>::new();
+        for record in self.records.values() {
+            record.unrecorded.iter().for_each(|tests| runs.entry(tests).or_default().push(record.run));
+        }
+        runs
+    }
+
+    /// The failure counts in words. A run that was not recorded in full cannot be said to have passed.
+    pub(super) fn verdict(&self) -> String {
+        match (self.failed(), self.numbers(|record| !record.unrecorded.is_empty()).len()) {
+            (0, 0) => "none failed".into(),
+            (failed, 0) => format!("{failed} failed"),
+            (0, incomplete) => format!("{incomplete} with unrecorded tests"),
+            (failed, incomplete) => format!("{failed} failed, {incomplete} with unrecorded tests"),
+        }
+    }
+
+    /// Runs without a verdict are left out.
+    fn rate(&self) -> Option<Rate> {
+        Rate::new(self.failed(), self.numbers(|record| record.cause.is_some() || record.unrecorded.is_empty()).len())
     }
 
     /// The passing runs whose traces are kept.
@@ -52,17 +83,21 @@ impl Summary {
     }
 
     pub(super) fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (failed, all, ms) = (self.failed(), self.records.len(), self.elapsed_ms);
+        let (all, ms) = (self.records.len(), self.elapsed_ms);
         let folder = quoted(&self.folder);
-        let verdict = if failed == 0 { "none failed".into() } else { format!("{failed} failed") };
+        let verdict = self.verdict();
         let interrupted = if self.is_interrupted { ", then interrupted" } else { "" };
         writeln!(out, "{} in {}.{} s{interrupted}: {verdict}", runs(all), ms / 1000, ms % 1000 / 100)?;
-        if let Some(Rate { estimate, low, high }) = Rate::new(failed, all) {
+        if let Some(Rate { estimate, low, high }) = self.rate() {
             let digits = all.ilog10().saturating_sub(1) as usize;
             let [estimate, low, high] = [estimate, low, high].map(|share| format!("{:.digits$}%", share * 100.0));
             writeln!(out, "failure rate: {estimate} (95% confidence interval: {low} to {high})")?;
         }
-        if all > 0 && !self.records.values().any(|record| record.recorded) {
+        let unrecorded = self.unrecorded();
+        for (tests, runs) in &unrecorded {
+            writeln!(out, "not recorded in {}: {tests}", names(runs))?;
+        }
+        if all > 0 && unrecorded.is_empty() && !self.records.values().any(|record| record.recorded) {
             writeln!(out, "no traces, so only exit statuses were checked: is it instrumented with peerscope?")?;
         }
         let unchecked = self.numbers(|record| record.unchecked);
@@ -107,6 +142,13 @@ impl Summary {
             failure_rate: Option<Rate>,
             kept_passing: Vec<usize>,
             unchecked: Vec<usize>,
+            unrecorded: Vec<UnrecordedDto<'c>>,
+        }
+        #[derive(Serialize)]
+        struct UnrecordedDto<'c> {
+            #[serde(flatten)]
+            tests: &'c Unrecorded,
+            runs: Vec<usize>,
         }
         #[derive(Serialize)]
         struct CauseDto<'c> {
@@ -135,9 +177,10 @@ impl Summary {
             interrupted: self.is_interrupted,
             folder: self.folder.display().to_string(),
             causes: causes.collect(),
-            failure_rate: Rate::new(self.failed(), self.records.len()),
+            failure_rate: self.rate(),
             kept_passing: self.kept_passing(),
             unchecked: self.numbers(|record| record.unchecked),
+            unrecorded: self.unrecorded().into_iter().map(|(tests, runs)| UnrecordedDto { tests, runs }).collect(),
         };
         report::write_json(out, &dto)
     }

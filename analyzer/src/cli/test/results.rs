@@ -2,80 +2,76 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::facts::WAITING_KINDS;
-use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
-use peerscope_analyzer::report::verdicts::{self, TestResult, Verdict};
+use peerscope_analyzer::report::verdicts::Verdict;
 use peerscope_analyzer::report::{Options, Report, duration};
-use peerscope_analyzer::settings::Settings;
 
 use crate::cli::launch::captured::{OUTPUT, Tail};
-use crate::cli::launch::go::races;
-use crate::cli::launch::place::Place;
+use crate::cli::launch::outcome::{Outcome, Test};
 use crate::cli::launch::supervisor::End;
-use crate::cli::{Exit, Failure, analysis, os, output};
+use crate::cli::{Exit, Failure, os, output};
 
-struct Test {
+/// The repetitions of a test that have the same result.
+struct Line {
     name: String,
     verdict: Verdict,
     notes: Vec<String>,
+    count: usize,
+    durations_ns: Vec<u64>,
 }
 
 pub(super) struct Results {
-    end: End,
+    outcome: Outcome,
     tail: Tail,
-    tests: Vec<Test>,
-    /// One for each independent run; empty if nothing was recorded.
-    reports: Vec<Report>,
-    races: Vec<PathBuf>,
+    lines: Vec<Line>,
     has_failure: bool,
 }
 
 impl Results {
-    pub(super) fn check(place: &Place, end: End, settings: &Settings) -> Result<Results, Failure> {
-        let (traces, races) = (place.traces(), races::convert(place, settings.options.source_root.as_deref())?);
-        let tail = Tail::read(place.path());
-        let (mut tests, mut reports) = (Vec::new(), Vec::new());
-        if !traces.is_empty() || !races.is_empty() {
-            let mut take = |trace: &Trace, report| {
-                tests.extend(tests_of(trace, &report, end, &tail, &settings.options));
-                reports.push(report);
-            };
-            analysis::check_tests(&traces, &races, settings, &mut take)
-                .map_err(|error| Failure::Input(error.to_string()))?;
+    pub(super) fn new(mut outcome: Outcome, tail: Tail, options: &Options) -> Result<Results, Failure> {
+        if let Some(error) = &outcome.unreadable {
+            return Err(Failure::Input(error.to_string()));
         }
-        let has_failure = reports.iter().any(|report| report.fails(&settings.options))
-            || tests.iter().any(|test| test.verdict == Verdict::Failed);
+        let (mut lines, mut places) = (Vec::new(), BTreeMap::new());
+        for test in &outcome.tests {
+            let (verdict, notes) = result_of(test, &outcome, options);
+            let place = *places.entry((test.findings.0, &test.name, verdict, notes.clone())).or_insert(lines.len());
+            if place == lines.len() {
+                lines.push(Line { name: test.name.clone(), verdict, notes, count: 0, durations_ns: Vec::new() });
+            }
+            lines[place].count += 1;
+            lines[place].durations_ns.extend(test.duration_ns);
+        }
+        let has_failure = outcome.reports.iter().any(|report| report.fails(options))
+            || lines.iter().any(|line| line.verdict == Verdict::Failed);
         // Findings of severity info are left to `check`, unless they may explain a failure.
-        if !has_failure && end == End::Status(0) {
-            let harmless = reports.iter_mut().filter(|report| report.worst() == Some(Severity::Info));
+        if !has_failure && outcome.end == End::Status(0) {
+            let harmless = outcome.reports.iter_mut().filter(|report| report.worst() == Some(Severity::Info));
             harmless.for_each(|report| report.findings.clear());
         }
-        Ok(Results { end, tail, tests, reports, races, has_failure })
+        Ok(Results { outcome, tail, lines, has_failure })
     }
 
-    /// Why tests could not be checked, if so.
+    /// Why the run has no verdict, if so.
     fn obstacle(&self) -> Option<&'static str> {
-        match self.end {
-            End::Status(0) if self.tests.is_empty() && self.tail.0.contains("no tests to run") => {
-                Some("no test matches the filter, so nothing was checked")
-            }
-            End::Status(0) if self.reports.is_empty() => Some(
-                "nothing was recorded, so nothing was checked: Rust tests must use the peerscope crate, and Go tests must \
-                 be built by the command (for a script, pass `--go always`)",
-            ),
-            End::Status(1..) if self.tail.shows_build_failure() => Some("the build failed; fix the errors above"),
+        match self.outcome.end {
+            _ if self.outcome.build_failure.is_some() => Some("the build failed; fix the errors above"),
+            End::Interrupted => None,
+            _ if self.has_failure => None,
+            _ if self.outcome.is_untraced() => Some("no test was recorded, so nothing was checked"),
+            End::Status(0) if !self.outcome.unrecorded.is_empty() => Some("the check is incomplete"),
             _ => None,
         }
     }
 
     pub(super) fn exit(&self) -> Exit {
-        match self.end {
-            _ if self.has_failure => Exit::Found,
+        match self.outcome.end {
             _ if self.obstacle().is_some() => Exit::Unusable,
+            _ if self.has_failure => Exit::Found,
             End::Status(0) => Exit::Clean,
             End::Interrupted => Exit::Status(128 + os::SIGINT as u8),
             _ => Exit::Found,
@@ -83,20 +79,34 @@ impl Results {
     }
 
     pub(super) fn need_attention(&self) -> bool {
-        self.exit() != Exit::Clean || self.reports.iter().any(|report| !report.findings.is_empty())
+        self.exit() != Exit::Clean
+            || !self.outcome.notes.is_empty()
+            || self.outcome.reports.iter().any(|report| !report.findings.is_empty())
     }
 
     /// Writes the results; `kept` is the run's directory, unless it was removed.
     pub(super) fn write(&self, out: &mut dyn Write, kept: Option<&Path>, verbose: bool) -> io::Result<()> {
-        let is_explained = self.reports.iter().any(|report| report.worst() == Some(Severity::Error));
-        if !verbose && (self.obstacle().is_some() || self.end != End::Status(0) && !is_explained) {
+        let is_explained = self.outcome.reports.iter().any(|report| report.worst() == Some(Severity::Error));
+        if let Some(messages) = self.outcome.build_failure.as_ref().filter(|_| !verbose) {
+            messages.write(out)?;
+        } else if !verbose && (self.outcome.is_untraced() || self.outcome.end != End::Status(0) && !is_explained) {
             kept.and_then(Tail::of_crash).as_ref().unwrap_or(&self.tail).write(out)?;
         }
-        for Test { name, verdict, notes } in &self.tests {
+        for Line { name, verdict, notes, count, durations_ns } in &self.lines {
+            let mut range = Vec::from_iter(
+                [durations_ns.iter().min(), durations_ns.iter().max()]
+                    .into_iter()
+                    .flatten()
+                    .map(|ns| duration::format(*ns)),
+            );
+            range.dedup();
+            let figures =
+                [(*count > 1).then(|| format!("{count} times")), (!range.is_empty()).then(|| range.join(" to "))];
+            let notes: Vec<_> = figures.into_iter().flatten().chain(notes.iter().cloned()).collect();
             let notes = if notes.is_empty() { String::new() } else { format!(" ({})", notes.join(", ")) };
             writeln!(out, "{:<4}  {}{notes}", verdict.words().0, Escaped(clip(name, 200)))?;
         }
-        for report in self.reports.iter().filter(|report| !report.findings.is_empty()) {
+        for report in self.outcome.reports.iter().filter(|report| !report.findings.is_empty()) {
             writeln!(out)?;
             report.write_story(out, output::style())?;
         }
@@ -108,8 +118,13 @@ impl Results {
 
     fn write_gaps(&self, out: &mut dyn Write, verbose: bool) -> io::Result<()> {
         const MAX_GAPS: usize = 5;
+        self.outcome.unrecorded.iter().try_for_each(|tests| writeln!(out, "not recorded: {tests}"))?;
+        if let Some(tests) = &self.outcome.silent {
+            writeln!(out, "not checked: {} without events", Escaped(tests))?;
+        }
+        self.outcome.notes.iter().try_for_each(|note| writeln!(out, "note: {}", Escaped(clip(note, 600))))?;
         let mut seen = BTreeSet::new();
-        let gaps = self.reports.iter().flat_map(|report| &report.gaps);
+        let gaps = self.outcome.reports.iter().flat_map(|report| &report.gaps);
         let mut gaps = gaps.filter(|gap| seen.insert(&gap.why));
         for gap in gaps.by_ref().take(if verbose { usize::MAX } else { MAX_GAPS }) {
             let separator = if gap.advice.is_empty() { "" } else { "; " };
@@ -123,15 +138,18 @@ impl Results {
 
     fn summary(&self) -> String {
         let mut counts: BTreeMap<Verdict, usize> = BTreeMap::new();
-        self.tests.iter().for_each(|test| *counts.entry(test.verdict).or_default() += 1);
-        let counts: Vec<_> = counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.words().1)).collect();
-        let end = self.obstacle().map(str::to_owned).unwrap_or_else(|| match self.end {
+        self.lines.iter().for_each(|line| *counts.entry(line.verdict).or_default() += line.count);
+        let mut counts: Vec<_> =
+            counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.words().1)).collect();
+        let unrecorded: usize = self.outcome.unrecorded.iter().map(|it| it.tests.len()).sum();
+        counts.extend((unrecorded > 0).then(|| format!("{unrecorded} not recorded")));
+        let end = self.obstacle().map(str::to_owned).unwrap_or_else(|| match self.outcome.end {
             End::Status(0) if self.has_failure => "the command passed, but the check failed".into(),
             End::Status(0) => "no errors found".into(),
-            End::Status(_) if self.reports.is_empty() => {
-                format!("the command failed ({}) and recorded nothing", self.end)
+            End::Status(_) if self.outcome.reports.is_empty() => {
+                format!("the command failed ({}) and recorded nothing", self.outcome.end)
             }
-            End::Status(_) => format!("the command failed ({})", self.end),
+            End::Status(_) => format!("the command failed ({})", self.outcome.end),
             end => format!("the command was stopped ({end}), so any later tests did not run"),
         });
         if counts.is_empty() { end } else { format!("{}; {end}", counts.join(", ")) }
@@ -139,28 +157,18 @@ impl Results {
 
     fn write_paths(&self, out: &mut dyn Write, directory: &Path) -> io::Result<()> {
         writeln!(out, "output: {}", quoted(directory.join(OUTPUT)))?;
-        for race in &self.races {
+        for race in &self.outcome.races {
             writeln!(out, "races:  {}", quoted(race.with_extension("txt")))?;
         }
-        if self.reports.len() == 1 {
+        if self.outcome.reports.len() == 1 {
             return writeln!(out, "open:   peerscope view {}", quoted(directory));
         }
-        for report in self.reports.iter().filter(|report| !self.has_failure || !report.findings.is_empty()) {
+        for report in self.outcome.reports.iter().filter(|report| !self.has_failure || !report.findings.is_empty()) {
             let files: Vec<_> = report.traces.iter().map(|trace| quoted(Path::new(&trace.path))).collect();
             writeln!(out, "open:   peerscope view {}", files.join(" "))?;
         }
         Ok(())
     }
-}
-
-/// The results that Rust's test harness printed; it does not record them.
-fn cargo_verdicts(tail: &Tail) -> BTreeMap<&str, Verdict> {
-    let verdicts = tail.0.lines().filter_map(|line| match line.strip_prefix("test ")?.split_once(" ... ")? {
-        (name, "ok") => Some((name, Verdict::Passed)),
-        (name, "FAILED") => Some((name, Verdict::Failed)),
-        _ => None,
-    });
-    verdicts.collect()
 }
 
 /// Whether an error involves a wait, as every hang does.
@@ -171,28 +179,20 @@ fn shows_blocked_task(report: &Report) -> bool {
         .any(|witness| WAITING_KINDS.iter().any(|kind| kind.name() == witness.kind))
 }
 
-fn tests_of(trace: &Trace, report: &Report, end: End, tail: &Tail, options: &Options) -> Vec<Test> {
-    let printed = cargo_verdicts(tail);
-    let test = |TestResult { id, recorded, findings }| {
-        let name = trace.tests().name(id).into_owned();
-        let (mut verdict, mut notes) = match recorded {
-            Some((verdict, ns)) => (verdict, vec![duration::format(ns)]),
-            None if end == End::Status(0) => (Verdict::Passed, Vec::new()),
-            None => (printed.get(name.as_str()).copied().unwrap_or(Verdict::Unknown), Vec::new()),
-        };
-        let findings = findings.iter().map(|index| report.findings[*index].clone()).collect();
-        let own = Report { findings, ..Report::default() };
-        if let Some(finding) = own.first_failure(options) {
-            if matches!(end, End::Hung(_)) && verdict == Verdict::Unknown && shows_blocked_task(&own) {
-                notes.push("deadlock".into());
-            }
-            let prefix = if verdict == Verdict::Passed { "its assertions passed, but found " } else { "" };
-            notes.push(format!("{prefix}{}", finding.detector));
-            verdict = Verdict::Failed;
-        } else if own.worst() == Some(Severity::Warning) {
-            notes.push("with warnings".into());
-        }
-        Test { name, verdict, notes }
+/// The verdict of a test, given its findings, and the reasons for it.
+fn result_of(test: &Test, outcome: &Outcome, options: &Options) -> (Verdict, Vec<String>) {
+    let (report, findings) = &test.findings;
+    let findings = findings.iter().map(|index| outcome.reports[*report].findings[*index].clone()).collect();
+    let own = Report { findings, ..Report::default() };
+    let mut notes = Vec::new();
+    let Some(finding) = own.first_failure(options) else {
+        notes.extend((own.worst() == Some(Severity::Warning)).then(|| "with warnings".into()));
+        return (test.verdict, notes);
     };
-    verdicts::of_tests(trace, report).into_iter().map(test).collect()
+    if matches!(outcome.end, End::Hung(_)) && test.verdict == Verdict::Unknown && shows_blocked_task(&own) {
+        notes.push("deadlock".into());
+    }
+    let prefix = if test.verdict == Verdict::Passed { "its assertions passed, but found " } else { "" };
+    notes.push(format!("{prefix}{}", finding.detector));
+    (Verdict::Failed, notes)
 }

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 /// The flags whose value may be the next word.
 const WITH_VALUE: &str = "C asmflags bench buildmode compiler covermode coverpkg exec gccgoflags gcflags installsuffix \
-    ldflags list mod modfile o overlay p pgo pkgdir run skip tags toolexec";
+    ldflags list mod modfile o overlay p pgo pkgdir run skip tags test.run test.skip toolexec";
 
 /// The names and values of the flags in `arguments`, up to those that belong to the user's program.
 pub(super) fn parse(arguments: &[OsString]) -> Vec<(&str, &str)> {

@@ -1,35 +1,47 @@
 //! Links test binaries once for many runs. Go does not cache them, but `go test -o DIR/` reuses those in `DIR`.
 
 use std::ffi::OsString;
-use std::fs;
+use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::{self, Command};
 
 use super::{Overlay, flags, program_name};
 use crate::cli::launch::cache;
+use crate::cli::os;
 
 /// A directory of test binaries, which is removed on drop.
 pub(crate) struct Prebuilt {
     directory: PathBuf,
     flags_at: usize,
+    /// Shows other processes that the directory is in use.
+    _lock: File,
 }
 
 impl Prebuilt {
-    /// Builds the tests of `command` without running them. Returns `None` if it is not a plain `go test` or the build
-    /// fails; the unchanged command then reports its own errors.
-    pub(crate) fn build(overlay: &Overlay, command: &[OsString]) -> Option<Prebuilt> {
+    /// Returns the command that builds the tests of `command` without running them, if it is a plain `go test`.
+    pub(crate) fn plan(overlay: &Overlay, command: &[OsString]) -> Option<(Prebuilt, Command)> {
         let (go, arguments) = command.split_first().filter(|_| program_name(command) == "go")?;
         let flags_at = flags::start_of_test_flags(arguments)?;
         if flags::parse(arguments).iter().any(|(name, _)| matches!(*name, "c" | "o" | "exec")) {
             return None;
         }
-        let prebuilt = Prebuilt { directory: cache::directory(&format!("binaries/{}", process::id())).ok()?, flags_at };
+        let parent = cache::directory("binaries").ok()?;
+        let _parent_lock = cache::lock(&parent).ok()?;
+        // A process that was killed could not remove its directory.
+        for old in fs::read_dir(&parent).ok()?.flatten().map(|entry| entry.path()) {
+            if File::open(old.join(".lock")).is_ok_and(|lock| os::try_lock(&lock).is_ok()) {
+                let _ = fs::remove_dir_all(old);
+            }
+        }
+        let directory = cache::directory(&format!("binaries/{}", process::id())).ok()?;
+        let prebuilt = Prebuilt { _lock: cache::lock(&directory).ok()?, directory, flags_at };
         let mut arguments = arguments.to_vec();
         // Unlike `-c`, this accepts flags that the tests define.
         arguments.insert(flags_at, "-exec=true".into());
         prebuilt.apply(&mut arguments);
-        let done = Command::new(go).args(arguments).envs(&overlay.variables).output().ok()?;
-        done.status.success().then_some(prebuilt)
+        let mut build = Command::new(go);
+        build.args(arguments).envs(&overlay.variables);
+        Some((prebuilt, build))
     }
 
     /// Makes `go` with these arguments use the binaries.

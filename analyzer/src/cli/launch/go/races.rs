@@ -4,7 +4,7 @@
 //! just before the end of the test that they failed.
 
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::model::{Event, Trace};
@@ -14,8 +14,9 @@ use peerscope_import::go::race_events;
 use serde_json::{Value, json};
 
 use crate::cli::Failure;
-use crate::cli::analysis::process_of;
 use crate::cli::launch::place::Place;
+use crate::cli::launch::private;
+use crate::cli::launch::processes::process_of;
 
 /// How much of one process's reports is converted: thousands of races.
 const MAX_BYTES: u64 = 16 << 20;
@@ -62,7 +63,8 @@ fn convert_log(log: &Path, recorded: &Path, root: &Path, out: &Path) -> io::Resu
         }
         line.to_string() + "\n"
     });
-    fs::write(out, lines.collect::<String>())?;
+    private::create(out)?.write_all(lines.collect::<String>().as_bytes())?;
+    private::restrict(log);
     fs::rename(log, log.with_added_extension("txt"))
 }
 

@@ -1,0 +1,139 @@
+//! The rewriter's list of packages, and the tests in them that a command selects.
+
+use std::ffi::OsString;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use regex::Regex;
+use serde::Deserialize;
+
+use super::flags;
+
+#[derive(Deserialize)]
+pub(crate) struct Package {
+    path: String,
+    pub(crate) dir: PathBuf,
+    tests: Option<Vec<String>>,
+    /// Why it is not instrumented; empty if it is.
+    #[serde(default)]
+    pub(crate) untraced: String,
+}
+
+pub(crate) struct Packages {
+    all: Vec<Package>,
+    /// `None` if the command does not show which tests it runs.
+    filter: Option<Filter>,
+}
+
+impl Packages {
+    /// Reads the manifest in the overlay's directory. `arguments` are those of `go test`, if that is the command.
+    pub(super) fn read(overlay: &Path, arguments: Option<&[OsString]>) -> Packages {
+        #[derive(Deserialize)]
+        struct Manifest {
+            packages: Vec<Package>,
+        }
+        let bytes = fs::read(overlay.join("manifest.json")).unwrap_or_default();
+        let all = serde_json::from_slice::<Manifest>(&bytes).map(|manifest| manifest.packages).unwrap_or_default();
+        Packages { all, filter: arguments.and_then(Filter::parse) }
+    }
+
+    /// Finds a package by the name that `go test` prints, which is `_` and its directory outside of a module.
+    pub(crate) fn find(&self, name: &str) -> Option<&Package> {
+        self.all
+            .iter()
+            .find(|package| package.path == name || name.strip_prefix('_').map(Path::new) == Some(&package.dir))
+    }
+
+    /// The tests of `package` that the command runs, if that is known.
+    pub(crate) fn selected(&self, package: &Package) -> Option<Vec<String>> {
+        let mut tests = package.tests.clone().unwrap_or_default();
+        if !tests.is_empty() {
+            let filter = self.filter.as_ref()?;
+            tests.retain(|test| filter.selects(test));
+        }
+        Some(tests)
+    }
+}
+
+/// `-run` and `-skip`, as they apply to top-level tests.
+#[derive(Default)]
+struct Filter {
+    run: Vec<Regex>,
+    skip: Vec<Regex>,
+}
+
+impl Filter {
+    fn parse(arguments: &[OsString]) -> Option<Filter> {
+        if arguments.iter().any(|word| word == "-args" || word == "--args") {
+            return None;
+        }
+        let mut filter = Filter::default();
+        for (name, value) in flags::parse(arguments) {
+            // Skipping a subtest does not skip its parent.
+            let compile = |is_skip: bool| {
+                let patterns = alternatives(value).into_iter().filter(|(_, has_subtest)| !(is_skip && *has_subtest));
+                patterns.filter(|_| !value.is_empty()).map(|(top, _)| Regex::new(top).ok()).collect::<Option<Vec<_>>>()
+            };
+            match name.strip_prefix("test.").unwrap_or(name) {
+                "run" | "skip" if value.contains("{run}") => return None,
+                "run" => filter.run = compile(false)?,
+                "skip" => filter.skip = compile(true)?,
+                "failfast" | "list" => return None,
+                _ => {}
+            }
+        }
+        Some(filter)
+    }
+
+    fn selects(&self, test: &str) -> bool {
+        let matches = |patterns: &[Regex]| patterns.iter().any(|pattern| pattern.is_match(test));
+        (self.run.is_empty() || matches(&self.run)) && !matches(&self.skip)
+    }
+}
+
+/// Splits a pattern as Go does, at each `|` outside of brackets. Returns the part of each alternative before its first
+/// `/`, and whether it has one.
+fn alternatives(pattern: &str) -> Vec<(&str, bool)> {
+    let (mut parts, mut start, mut slash) = (Vec::new(), 0, None);
+    let (mut depth, mut in_class, mut characters) = (0, false, pattern.char_indices());
+    while let Some((at, character)) = characters.next() {
+        match character {
+            '\\' => _ = characters.next(),
+            '[' | ']' => in_class = character == '[',
+            _ if in_class => {}
+            '(' => depth += 1,
+            ')' => depth -= 1,
+            '/' if depth == 0 => slash = slash.or(Some(at)),
+            '|' if depth == 0 => {
+                parts.push((&pattern[start..slash.unwrap_or(at)], slash.is_some()));
+                (start, slash) = (at + 1, None);
+            }
+            _ => {}
+        }
+    }
+    parts.push((&pattern[start..slash.unwrap_or(pattern.len())], slash.is_some()));
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn filters_select_top_level_tests_as_go_does() {
+        for (arguments, expected) in [
+            ("test", Some("TestA TestB TestC")),
+            ("test -run A/x|C", Some("TestA TestC")),
+            ("test -run=Test(A|B) -test.skip [/B]", Some("TestA")),
+            ("test -skip A/x -run= .", Some("TestA TestB TestC")),
+            ("test -run ^$ -bench .", Some("")),
+            ("test -run (", None),
+            ("test -args -test.run=A", None),
+        ] {
+            let filter = Filter::parse(&Vec::from_iter(arguments.split(' ').map(OsString::from)));
+            let selected =
+                |it: Filter| Vec::from_iter(["TestA", "TestB", "TestC"].into_iter().filter(|t| it.selects(t)));
+            assert_eq!(filter.map(|filter| selected(filter).join(" ")).as_deref(), expected, "{arguments}");
+        }
+    }
+}

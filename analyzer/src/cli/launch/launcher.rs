@@ -1,0 +1,242 @@
+//! Builds a command once, then executes it any number of times, recorded and supervised.
+
+use std::ffi::{OsStr, OsString};
+use std::fs::{self, File};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use peerscope_analyzer::settings::Settings;
+use peerscope_format::header::StopReason;
+
+use super::captured::{OUTPUT, Tail};
+use super::go::prebuilt::Prebuilt;
+use super::go::{self, Overlay};
+use super::outcome::{Checker, Outcome};
+use super::place::{self, Place};
+use super::private;
+use super::scratch::Scratch;
+use super::supervisor::{End, Supervisor};
+use crate::cli::os::{self, Job, Signals};
+use crate::cli::{Failure, progress};
+
+/// What is the same for all runs.
+pub(crate) struct Options {
+    pub(crate) stall: Duration,
+    /// Does not count the build.
+    pub(crate) time_limit: Option<Duration>,
+    /// The number of the first run of a series. `None` for a single run, whose command is taken to be a test.
+    pub(crate) first: Option<usize>,
+}
+
+/// One execution of the command.
+#[derive(Default)]
+pub(crate) struct Run<'a> {
+    /// Replaces `{run}` in the arguments.
+    pub(crate) number: Option<usize>,
+    /// Additional environment variables.
+    pub(crate) variables: &'a [(&'a str, String)],
+    /// Copy the output to stderr as it arrives.
+    pub(crate) echo: bool,
+    /// Is set when the build is over.
+    pub(crate) has_started: Option<&'a AtomicBool>,
+}
+
+pub(crate) struct Launcher {
+    command: Vec<OsString>,
+    options: Options,
+    overlay: Option<Overlay>,
+    prebuilt: Option<Prebuilt>,
+    checker: Checker,
+    signals: Signals,
+    /// Whether a signal has arrived. The lock lets only one thread fetch signals.
+    is_interrupted: Mutex<bool>,
+}
+
+impl Launcher {
+    /// Instruments and builds `command`. Call it before starting threads, because it blocks signals until
+    /// [`Launcher::finish`].
+    pub(crate) fn new(
+        command: Vec<OsString>,
+        go: &go::Args,
+        mut settings: Settings,
+        options: Options,
+    ) -> Result<Launcher, Failure> {
+        let project = go.project(&command);
+        if let Some(project) = &project {
+            settings.options.source_root = Some(project.source_root());
+        }
+        let overlay = project.map(|project| project.instrument(&settings)).transpose()?;
+        let checker = Checker {
+            settings,
+            packages: overlay.as_ref().map(|overlay| overlay.packages(&command)),
+            is_test: options.first.is_none() || go::is_test(&command) || is_cargo_test(&command),
+        };
+        let signals = Signals::block(&[os::SIGINT, os::SIGTERM, os::SIGHUP, os::SIGQUIT]);
+        let is_interrupted = Mutex::new(false);
+        let mut launcher = Launcher { command, options, overlay, prebuilt: None, checker, signals, is_interrupted };
+        if launcher.options.time_limit.is_some() {
+            launcher.prebuilt = launcher.prebuild();
+        }
+        Ok(launcher)
+    }
+
+    /// Returns `None` if the command is not a plain `go test` or its build fails; it then reports its own errors.
+    fn prebuild(&self) -> Option<Prebuilt> {
+        let (prebuilt, mut command) = Prebuilt::plan(self.overlay.as_ref()?, &self.words(self.options.first))?;
+        let scratch = Scratch::apply(&mut command);
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        let job = Job::background(command, &self.signals).ok()?;
+        let interrupt = || self.is_interrupted().then(|| job.kill());
+        progress::timed("compiling", || wait(&job, interrupt));
+        let status = job.finish();
+        scratch.clear();
+        (status.ok()? == 0).then_some(prebuilt)
+    }
+
+    /// Whether Ctrl-C or another signal has asked to stop all runs.
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.is_interrupted.lock().map_or(true, |mut is_interrupted| {
+            *is_interrupted |= self.signals.wait(Duration::ZERO).is_some();
+            *is_interrupted
+        })
+    }
+
+    /// Executes the command once with its traces and output in `place`, and checks them. Runs may overlap.
+    pub(crate) fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
+        self.checker.check(place, self.execute(place, run)?)
+    }
+
+    pub(crate) fn checker(&self) -> &Checker {
+        &self.checker
+    }
+
+    /// Removes the build's files, and lets signals end the process again.
+    pub(crate) fn finish(self) -> Checker {
+        drop(self.prebuilt);
+        self.signals.restore();
+        self.checker
+    }
+
+    /// The first half of [`Launcher::run`].
+    pub(crate) fn execute(&self, place: &Place, run: &Run<'_>) -> Result<End, Failure> {
+        let path = place.path().join(OUTPUT);
+        let unusable = |error: io::Error| Failure::Input(format!("{}: {error}", path.display()));
+        let mut command = self.command(place, run)?;
+        let output = private::create(&path).map_err(unusable)?;
+        // The lock protects a running test from the cleanup of old runs.
+        let _ = os::try_lock(&output);
+        let mut echo = run.echo.then(|| File::open(&path)).transpose().map_err(unusable)?;
+        command.stdin(Stdio::null());
+        command.stdout(output.try_clone().map_err(unusable)?).stderr(output.try_clone().map_err(unusable)?);
+        // Other programs may share files through the temporary directory, from one run to the next.
+        let is_isolated = self.checker.is_test || self.overlay.is_some();
+        let scratch = if is_isolated { Scratch::apply(&mut command) } else { Scratch::default() };
+        let job = Job::background(command, &self.signals).map_err(|error| {
+            let _ = fs::remove_file(&path);
+            let program = self.command[0].display();
+            let subject = if run.number.is_some() { program.to_string() } else { format!("cannot run `{program}`") };
+            Failure::Input(format!("{subject}: {error}"))
+        })?;
+        let mut copy_output = || {
+            // A closed stderr does not stop the tests.
+            let _ = echo.as_mut().map(|output| io::copy(output, &mut io::stderr()));
+        };
+        let stopped = self.supervise(&job, place, run, &mut copy_output);
+        let status = job.finish().map_err(unusable)?;
+        copy_output();
+        let end = stopped.unwrap_or(End::Status(status));
+        if go::record_timeout(place, end) || stopped.is_some() {
+            scratch.clear();
+        }
+        Ok(end)
+    }
+
+    /// Waits until the command has exited. Returns why it was killed, if it was.
+    fn supervise(&self, job: &Job, place: &Place, run: &Run<'_>, each_time: &mut dyn FnMut()) -> Option<End> {
+        let (begin, mut build_time) = (Instant::now(), None);
+        let time_limit = self.options.time_limit.unwrap_or(Duration::MAX);
+        let mut supervisor = Supervisor::new(Some(self.options.stall));
+        wait(job, || {
+            each_time();
+            if self.is_interrupted() {
+                supervisor.kill(place, job, StopReason::Signal);
+                return Some(End::Interrupted);
+            }
+            if build_time.is_none() && self.is_built(place, begin.elapsed()) {
+                build_time = Some(begin.elapsed());
+                run.has_started.inspect(|flag| flag.store(true, Relaxed));
+            }
+            match supervisor.enforce(place, job, build_time.map_or(Duration::MAX, |it| it.saturating_add(time_limit))) {
+                Some(End::TookTooLong(_)) => Some(End::TookTooLong(time_limit)),
+                end => end,
+            }
+        })
+    }
+
+    /// Whether the command has finished building. One that never shows it is given a generous allowance.
+    fn is_built(&self, place: &Place, elapsed: Duration) -> bool {
+        let is_cargo = is_cargo_test(&self.command);
+        let allowance = match &self.prebuilt {
+            Some(_) => Duration::from_secs(5),
+            None if self.overlay.is_some() || is_cargo => Duration::from_secs(20 * 60),
+            None => Duration::ZERO,
+        };
+        let starts_tests = |line: &str| {
+            line.starts_with("=== RUN")
+                || is_cargo && ["running ", "Starting "].iter().any(|it| line.trim_start().starts_with(it))
+        };
+        elapsed >= allowance || !place.files().is_empty() || Tail::read(place.path()).0.lines().any(starts_tests)
+    }
+
+    fn words(&self, number: Option<usize>) -> Vec<OsString> {
+        let numbered = |word: &OsString| match (word.to_str(), number) {
+            (Some(text), Some(number)) => text.replace("{run}", &number.to_string()).into(),
+            _ => word.clone(),
+        };
+        self.command[..1].iter().cloned().chain(self.command[1..].iter().map(numbered)).collect()
+    }
+
+    fn command(&self, place: &Place, run: &Run<'_>) -> Result<Command, Failure> {
+        let mut arguments = self.words(run.number);
+        let mut command = Command::new(arguments.remove(0));
+        if let Some(prebuilt) = &self.prebuilt {
+            prebuilt.apply(&mut arguments);
+        }
+        command.args(arguments);
+        command.env("PEERSCOPE_TRACE", place.pattern().map_err(Failure::Input)?).env("PEERSCOPE_RUN", place::mark());
+        if let Some(overlay) = &self.overlay {
+            overlay.apply(&mut command, place);
+        }
+        command.envs(run.variables.iter().map(|(name, value)| (name, value)));
+        Ok(command)
+    }
+}
+
+/// Waits until `job` has exited, without reaping it. Calls `poll` regularly, which returns a reason if it killed the job.
+fn wait<R>(job: &Job, mut poll: impl FnMut() -> Option<R>) -> Option<R> {
+    const PAUSE: Duration = Duration::from_millis(20);
+    let (running, exited) = mpsc::channel::<()>();
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            job.wait();
+            drop(running);
+        });
+        loop {
+            let reason = poll();
+            if reason.is_some() || exited.recv_timeout(PAUSE) != Err(RecvTimeoutError::Timeout) {
+                return reason;
+            }
+        }
+    })
+}
+
+fn is_cargo_test(command: &[OsString]) -> bool {
+    let subcommand = command[1..].iter().filter_map(|word| word.to_str()).find(|word| !word.starts_with(['-', '+']));
+    Path::new(&command[0]).file_stem() == Some(OsStr::new("cargo"))
+        && matches!(subcommand, Some("test" | "t" | "nextest"))
+}

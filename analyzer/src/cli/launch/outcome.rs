@@ -1,0 +1,219 @@
+//! Checks a finished run: its findings, the result of each test, and the tests that were not recorded.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::model::{TestId, Trace};
+use peerscope_analyzer::read;
+use peerscope_analyzer::report::escape::quoted;
+use peerscope_analyzer::report::verdicts::{self, Verdict};
+use peerscope_analyzer::report::{self, Report};
+use peerscope_analyzer::settings::Settings;
+use peerscope_analyzer::vocabulary::Kind;
+
+use super::captured::Tail;
+use super::go::packages::Packages;
+use super::go::races;
+use super::place::Place;
+use super::private;
+use super::processes::{self, Group, Process, Role};
+use super::recording::{self, Recorded, Unrecorded};
+use super::supervisor::End;
+use super::transcript::Transcript;
+use crate::cli::Failure;
+
+/// The subdirectory of a run for the child processes of tests that passed, which a later `check` must not count either.
+pub(crate) const CHILDREN: &str = "children";
+
+/// One execution of a test.
+pub(crate) struct Test {
+    pub(crate) name: String,
+    /// Its own result, whatever was found.
+    pub(crate) verdict: Verdict,
+    pub(crate) duration_ns: Option<u64>,
+    /// An index into [`Outcome::reports`], and those of its findings in that report.
+    pub(crate) findings: (usize, Vec<usize>),
+}
+
+pub(crate) struct Outcome {
+    pub(crate) end: End,
+    /// The recorded tests.
+    pub(crate) tests: Vec<Test>,
+    /// One for each independent group of processes; empty if there is no trace.
+    pub(crate) reports: Vec<Report>,
+    /// Why the traces cannot be read.
+    pub(crate) unreadable: Option<read::Error>,
+    /// The traces and converted race reports that were considered.
+    pub(crate) files: Vec<PathBuf>,
+    pub(crate) races: Vec<PathBuf>,
+    pub(crate) unrecorded: Vec<Unrecorded>,
+    /// The Rust tests without events, in a run where others have some.
+    pub(crate) silent: Option<String>,
+    /// Errors in the child processes of tests that passed.
+    pub(crate) notes: Vec<String>,
+    /// The compiler's messages, if the build failed.
+    pub(crate) build_failure: Option<Tail>,
+}
+
+impl Outcome {
+    /// Whether tests ran and none of them was recorded.
+    pub(crate) fn is_untraced(&self) -> bool {
+        !self.unrecorded.is_empty() && self.tests.is_empty()
+    }
+}
+
+pub(crate) struct Checker {
+    pub(crate) settings: Settings,
+    /// `None` unless Go code was instrumented.
+    pub(super) packages: Option<Packages>,
+    /// Whether the command is known to run tests. Other programs need not record anything.
+    pub(super) is_test: bool,
+}
+
+impl Checker {
+    pub(crate) fn check(&self, place: &Place, end: End) -> Result<Outcome, Failure> {
+        let transcript = Transcript::read(place.path());
+        let races = races::convert(place, self.settings.options.source_root.as_deref())?;
+        let mut traces = place.traces();
+        let files = [&traces[..], &races].concat();
+        let failed = processes::take_failed(place.path(), &mut traces);
+        let processes = traces.into_iter().map(Process::read).collect();
+        let mut recorded = Recorded { processes, failed, ..Recorded::default() };
+        let builds = self.is_test || self.packages.is_some();
+        let mut groups = processes::groups(&recorded.processes, &races);
+        if !builds && groups.len() > 1 {
+            groups = vec![Group { role: Role::Main, files: groups.into_iter().flat_map(|it| it.files).collect() }];
+        }
+        let has_failed = matches!(end, End::Status(1..));
+        let build_failure = (builds && has_failed).then(|| build_failure(&transcript, place, &files)).flatten();
+        let mut outcome = Outcome {
+            end,
+            tests: Vec::new(),
+            reports: Vec::new(),
+            unreadable: None,
+            files,
+            races,
+            unrecorded: Vec::new(),
+            silent: None,
+            notes: Vec::new(),
+            build_failure,
+        };
+        let add = |group| self.add(group, place, &transcript, &mut recorded, &mut outcome);
+        outcome.unreadable = groups.into_iter().try_for_each(add).err();
+        if outcome.unreadable.is_none() {
+            self.compare(&transcript, &recorded, &mut outcome);
+        }
+        Ok(outcome)
+    }
+
+    fn add(
+        &self,
+        group: Group,
+        place: &Place,
+        transcript: &Transcript,
+        recorded: &mut Recorded,
+        outcome: &mut Outcome,
+    ) -> Result<(), read::Error> {
+        let (mut trace, problems) = read::read(&group.files)?;
+        self.settings.complete(&mut trace);
+        let mut report = report::check(&trace, &problems, &self.settings.options);
+        let partial = partly_recorded(&trace);
+        let results = verdicts::of_tests(&trace, &report);
+        for file in &group.files {
+            let tests = recorded.tests.entry(file.clone()).or_default();
+            for test in &results {
+                *tests.entry(trace.tests().name(test.id).into_owned()).or_insert(true) &= !partial.contains(&test.id);
+            }
+        }
+        if group.role == Role::ChildOfPassed {
+            outcome.notes.extend(set_aside(&group.files, &report, place.path()));
+            outcome.races.retain(|race| !group.files.contains(race));
+            return Ok(());
+        }
+        for test in results.into_iter().filter(|test| group.role == Role::Main && !partial.contains(&test.id)) {
+            let name = trace.tests().name(test.id).into_owned();
+            let verdict = match test.recorded {
+                Some((verdict, _)) => verdict,
+                None if outcome.end == End::Status(0) => Verdict::Passed,
+                None => transcript.rust_tests.get(&name).copied().unwrap_or(Verdict::Unknown),
+            };
+            let (duration_ns, findings) = (test.recorded.map(|(_, ns)| ns), (outcome.reports.len(), test.findings));
+            outcome.tests.push(Test { name, verdict, duration_ns, findings });
+        }
+        if !matches!(outcome.end, End::Status(_)) || trace.sources().iter().any(|it| it.stopped_ns().is_some()) {
+            reword_truncation(&mut report);
+        }
+        outcome.reports.push(report);
+        Ok(())
+    }
+
+    fn compare(&self, transcript: &Transcript, recorded: &Recorded, outcome: &mut Outcome) {
+        outcome.unrecorded = recorded.missing(transcript, self.packages.as_ref(), self.is_test);
+        if outcome.end == End::Status(0) && outcome.unrecorded.is_empty() && outcome.tests.is_empty() {
+            if transcript.has_unmatched_filter && transcript.packages.is_empty() {
+                outcome
+                    .unrecorded
+                    .push(Unrecorded { cause: "no test matches the filter".into(), ..Unrecorded::default() });
+            } else if self.is_test && outcome.reports.is_empty() {
+                outcome.unrecorded.push(Recorded::nothing());
+            }
+        }
+        let names: BTreeSet<_> = recorded.tests.values().flat_map(BTreeMap::keys).collect();
+        let silent: Vec<_> = transcript.rust_tests.keys().filter(|name| !names.contains(name)).cloned().collect();
+        // Tests that are recorded under other names cannot be told from those without events.
+        let are_comparable = !names.is_empty() && names.iter().all(|name| transcript.rust_tests.contains_key(*name));
+        outcome.silent = (are_comparable && !silent.is_empty()).then(|| recording::listed(&silent, "test"));
+    }
+}
+
+fn build_failure(transcript: &Transcript, place: &Place, traces: &[PathBuf]) -> Option<Tail> {
+    let has_messages = transcript.compiler_messages.iter().any(|line| line.contains(".go:"));
+    // `go build` prints no summary, only the package and its errors.
+    let has_failed =
+        transcript.has_build_failure || has_messages && traces.is_empty() && transcript.packages.is_empty();
+    has_failed
+        .then(|| if has_messages { Tail(transcript.compiler_messages.join("\n")) } else { Tail::read(place.path()) })
+}
+
+/// The tests that may have lost events. A file with one writer loses only its end, so tests that ended there are complete.
+fn partly_recorded(trace: &Trace) -> BTreeSet<TestId> {
+    if trace.sources().iter().all(|source| source.lost_events == 0) {
+        return BTreeSet::new();
+    }
+    let lossy = trace.events().filter(|event| trace.source(event.source()).lost_events > 0);
+    let mut open: BTreeSet<_> = lossy.filter_map(|event| Some((event.test()?, event.source()))).collect();
+    for end in trace.events_of(&[Kind::TestEnd]).filter(|end| trace.source(end.source()).header.one_writer) {
+        end.test().inspect(|test| _ = open.remove(&(*test, end.source())));
+    }
+    open.into_iter().map(|(test, _)| test).collect()
+}
+
+/// Moves the files of a passed test's children out of the run. Returns a note if they have errors beyond how they ended.
+fn set_aside(files: &[PathBuf], report: &Report, run: &Path) -> Option<String> {
+    let directory = run.join(CHILDREN);
+    let _ = private::create_dir_all(&directory);
+    let moved = |file: &PathBuf| {
+        let target = directory.join(file.file_name().unwrap_or_default());
+        quoted(if fs::rename(file, &target).is_ok() { &target } else { file }).to_string()
+    };
+    let paths: Vec<_> = files.iter().map(moved).collect();
+    let mut errors = report.findings.iter().filter(|it| it.severity == Severity::Error && it.caused_by.is_empty());
+    let error = errors.find(|finding| !matches!(finding.detector, "test-failed" | "task-panicked"))?;
+    Some(format!(
+        "{} in a child process of a test that passed; see `peerscope check {}`",
+        error.detector,
+        paths.join(" ")
+    ))
+}
+
+/// The traces of a run that was stopped are complete up to that point, and the summary reports the stop.
+fn reword_truncation(report: &mut Report) {
+    const TRUNCATED: &str = "the trace is truncated";
+    report.gaps.retain(|gap| !gap.why.starts_with(TRUNCATED));
+    let titles = report.findings.iter_mut().map(|finding| &mut finding.title);
+    for text in report.gaps.iter_mut().map(|gap| &mut gap.why).chain(titles) {
+        *text = text.replace(TRUNCATED, "the run was stopped");
+    }
+}
