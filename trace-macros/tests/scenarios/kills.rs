@@ -212,7 +212,7 @@ fn all_die(stages: &[Stage], seeds: u64) {
     });
 }
 
-/// `.ci/run` asks for a thousand.
+/// `.ci/long` runs a thousand.
 #[test]
 fn ends_at_any_moment_cost_no_event() {
     let ends = std::env::var("PEERSCOPE_TEST_KILLS").map_or(100, |ends| ends.parse().expect("a number"));

@@ -1,5 +1,6 @@
 //! The mapped file: room for chunks, handed out whole; in a ring, the chunk of events that was closed first again and again.
 
+use std::cell::Cell;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -20,6 +21,11 @@ use super::{holes, os, protocol};
 pub(crate) const CHUNK_SIZE: usize = 32 << 10;
 /// Where a file could not grow, it is tried again after so many lost events.
 const TRY_AGAIN: u64 = 4096;
+
+thread_local! {
+    /// This thread is recording the end of the process.
+    static IS_EXITING: Cell<bool> = const { Cell::new(false) };
+}
 
 /// The file of a recorder. Its mappings live as long as the process: a thread may write until the very end.
 #[cfg_attr(not(unix), expect(dead_code, reason = "only a forked child reads some fields"))]
@@ -137,7 +143,7 @@ impl TraceFile {
             // The file's head is changed under the lock, so that its numbers never fall.
             return Some(self.take_again(oldest, generation, (base_ticks, base_ns)));
         }
-        let place = match growing.place(&self.file) {
+        let place = match growing.place(&self.file, IS_EXITING.get()) {
             Ok(Some(place)) => place,
             Ok(None) => {
                 self.full.store(true, Ordering::Relaxed);
@@ -256,7 +262,7 @@ impl TraceFile {
         let again = Chunk { start: chunk.start };
         chunk.seal(contents.len);
         let mut growing = self.lock();
-        if let Some(ring) = &mut growing.ring {
+        if let Some(ring) = growing.open_ring() {
             self.closed_until.fetch_max(contents.last_ticks, Ordering::Relaxed);
             ring.closed.push_back(Closed { chunk: again, contents });
             self.look_again();
@@ -295,9 +301,9 @@ impl TraceFile {
         }
     }
 
-    /// Whether no chunk is to be had.
+    /// Whether this thread can get no chunk.
     pub(crate) fn is_full(&self) -> bool {
-        self.full.load(Ordering::Relaxed)
+        self.full.load(Ordering::Relaxed) && !IS_EXITING.get()
     }
 
     /// Counts an event that found no room; `bytes` as far as known.
@@ -313,10 +319,10 @@ impl TraceFile {
     }
 
     /// A trace that is full must still say that the process ended by itself: one chunk for that, one for what it refers to.
+    /// Only the calling thread gets them, because the others continue to record.
     pub(crate) fn make_room_for_last_words(&self) {
-        let mut growing = self.lock();
-        growing.make_room_for_last_words();
-        self.full.store(false, Ordering::Relaxed);
+        IS_EXITING.set(true);
+        self.lock().make_room_for_last_words();
     }
 
     /// Hands out no more chunks and gives the unused rest of the file back. Chunks in use stay usable.

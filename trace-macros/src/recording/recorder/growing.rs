@@ -22,6 +22,8 @@ pub(super) struct Growing {
     left: u32,
     pub(super) used: u32,
     limit: u32,
+    /// Once the process is exiting: the limit for all threads but the exiting one.
+    limit_at_exit: Option<u32>,
     /// Chunks that were taken in vain: the disk had no room for them.
     pub(super) spare: Vec<Place>,
     /// How long the file was made, and the sum of its head: what it is as long as nobody else changes it.
@@ -95,6 +97,7 @@ impl Growing {
             left: 0,
             used: 0,
             limit: limit.max(2),
+            limit_at_exit: None,
             spare: Vec::new(),
             len: 0,
             head_crc: 0,
@@ -107,9 +110,17 @@ impl Growing {
         }
     }
 
-    /// Two chunks more than the limit allows, for the last words of the process.
+    /// Reserves two chunks beyond the limit for the exiting thread. A ring grows from now on, by at most its own size.
     pub(super) fn make_room_for_last_words(&mut self) {
+        let room = self.ring.as_ref().and_then(|ring| u32::try_from(ring.limit).ok()).unwrap_or(u32::MAX);
+        self.limit_at_exit = Some(self.limit.min(self.used.saturating_add(room)));
         self.limit = self.limit.saturating_add(2);
+    }
+
+    /// The ring, if a chunk that is closed now may be reused. During the exit it may not: readers drop everything older than an
+    /// overwritten event, which would include `process.end`.
+    pub(super) fn open_ring(&mut self) -> Option<&mut Ring> {
+        self.ring.as_mut().filter(|_| self.limit_at_exit.is_none())
     }
 
     /// More stretches than this a file of `limit` chunks never has.
@@ -132,6 +143,7 @@ impl Growing {
     #[cfg(unix)]
     pub(super) fn forget(&mut self) {
         self.stretches = 0;
+        self.limit_at_exit = None;
         self.spare.clear();
         if let Some(ring) = &mut self.ring {
             ring.closed.clear();
@@ -148,11 +160,11 @@ impl Growing {
     }
 
     /// Where the next chunk goes; `None` if the file is as long as it may be.
-    pub(super) fn place(&mut self, file: &File) -> io::Result<Option<Place>> {
+    pub(super) fn place(&mut self, file: &File, is_exiting_thread: bool) -> io::Result<Option<Place>> {
         if let Some(place) = self.spare.pop() {
             return Ok(Some(place));
         }
-        if self.used >= self.limit {
+        if self.used >= self.limit_at_exit.filter(|_| !is_exiting_thread).unwrap_or(self.limit) {
             return Ok(None);
         }
         if self.left == 0 {
