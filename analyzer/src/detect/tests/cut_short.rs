@@ -57,9 +57,9 @@ fn errors(events: &str) -> Vec<(&'static str, String)> {
 fn a_truncated_trace_reports_what_a_whole_one_reports_up_to_that_point() {
     const END: &str = r#"{"ts":999999999999,"kind":"process.end","how":"exit 0"}"#;
     let (mut compared, mut missed) = (0, Vec::new());
-    for (seed, fault) in (0..u64::from(cases(1).cases))
+    for (seed, fault) in (0..u64::from(cases(8).cases))
         .flat_map(|seed| raft::Fault::ALL.map(|(fault, _)| (seed, fault)))
-        .chain([(2, raft::Fault::CommittedEntryLost)])
+        .chain([2, 3].map(|seed| (seed, raft::Fault::CommittedEntryLost)))
     {
         let story = raft::run(seed, Some(fault)).story;
         let lines: Vec<_> = story.lines().filter(|line| !line.contains("process.end")).collect();
@@ -69,7 +69,13 @@ fn a_truncated_trace_reports_what_a_whole_one_reports_up_to_that_point() {
         let witnesses = first.finding.witnesses.iter().map(|witness| witness.event.0 as usize + 1);
         // A peer that is still reading its disk may yet restore the rest.
         let is_restoring = |end: &usize| lines.get(end - 1).is_some_and(|line| line.contains("restored"));
-        for end in witnesses.chain([lines.len()]).filter(|end| !is_restoring(end)) {
+        // A removal that is undecided directly after the truncation must be reported once the peer has replied.
+        let after_reply = |end: usize| {
+            lines.get(end - 1).filter(|line| line.contains("log.truncate"))?;
+            Some(end + 1 + lines[end..].iter().position(|line| line.contains("rpc.reply"))?)
+        };
+        let ends = witnesses.flat_map(|end| [Some(end), after_reply(end)]).flatten();
+        for end in ends.chain([lines.len()]).filter(|end| !is_restoring(end)) {
             let prefix = lines[..end.min(lines.len())].join("\n");
             let truncated = errors(&prefix);
             for (detector, title) in errors(&format!("{prefix}\n{END}")) {
