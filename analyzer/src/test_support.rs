@@ -5,7 +5,7 @@ pub(crate) mod program;
 pub(crate) mod raft;
 pub(crate) mod script;
 
-/// Whether seeded campaigns run at their full size, as in CI.
+/// Whether seeded campaigns run at their full size, as in `.ci/long`.
 pub(crate) fn is_thorough() -> bool {
     std::env::var_os("PEERSCOPE_TEST_THOROUGH").is_some()
 }
