@@ -108,6 +108,11 @@ impl Source {
         self.header.meta("language") == Some(&"go".into())
     }
 
+    /// Whether the process has handed a callback to untracked code, which may run it at any time.
+    pub(crate) fn expects_callbacks(&self) -> bool {
+        self.header.meta("callbacks") == Some(&true.into())
+    }
+
     /// The time of the run, in ns, at which a supervisor ended or last observed its process.
     pub fn stopped_ns(&self) -> Option<u64> {
         Some(self.run_ns(self.header.stopped()?.at_ns))

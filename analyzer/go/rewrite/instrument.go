@@ -42,6 +42,7 @@ type instrumenter struct {
 	*File
 	pkg      *Package
 	isTraced func(*types.Package) bool
+	handoffs *handoffs
 	stack    []ast.Node
 	handled  map[ast.Node]bool // Operations that their select or go statement has rewritten.
 	function string
@@ -49,8 +50,10 @@ type instrumenter struct {
 }
 
 func instrument(p *Package, isTraced func(*types.Package) bool) {
+	rewrittenPackages[p.Types.Path()] = true
+	handoffs := findHandoffs(p)
 	for _, f := range p.Files {
-		in := &instrumenter{File: f, pkg: p, isTraced: isTraced, handled: map[ast.Node]bool{}}
+		in := &instrumenter{File: f, pkg: p, isTraced: isTraced, handoffs: handoffs, handled: map[ast.Node]bool{}}
 		for _, decl := range f.AST.Decls {
 			in.function, in.inDebug = "init", false
 			ast.Inspect(decl, in.visit)
@@ -265,6 +268,7 @@ func (in *instrumenter) tracesLog(name string) bool {
 
 // libraryFunction replaces a function of package time, log or os with a method of its site.
 func (in *instrumenter) libraryFunction(e ast.Expr, ident *ast.Ident) {
+	in.noteCallback(ident)
 	f, ok := in.pkg.Info.Uses[ident].(*types.Func)
 	if !ok || f.Pkg() == nil || f.Type().(*types.Signature).Recv() != nil {
 		return
@@ -317,6 +321,9 @@ func (in *instrumenter) method(e *ast.SelectorExpr, selection *types.Selection) 
 	address := "&"
 	if _, pointer := receiver.Underlying().(*types.Pointer); pointer || types.IsInterface(receiver) {
 		address = ""
+	}
+	if in.handoffs.includes(e) {
+		standIn = "Handoff()." + standIn
 	}
 	in.Wrap(e.X, fmt.Sprintf("%s.%s(%s", in.siteOf(e.X), standIn, address), path+")")
 }

@@ -11,6 +11,7 @@ import (
 
 type lockState struct {
 	seq     uint64
+	handoff bool // It was acquired at a Handoff site.
 	holders []*G
 	inline  [1]*G // The initial storage of holders.
 }
@@ -24,12 +25,13 @@ type lockHold struct {
 	acquired pin
 }
 
-type lockMode struct{ declare, wait, acquire, tried, release *kind }
+type lockMode struct{ declare, wait, handoffWait, acquire, tried, release *kind }
 
 func newLockMode(mode string, properties ...interface{}) *lockMode {
 	return &lockMode{
 		newKind("lock.new", "lock").withName().with(properties...),
 		newKind("lock.wait", "lock").with("mode", mode),
+		newKind("lock.wait", "lock").with("mode", mode, "handoff", true),
 		newKind("lock.acquire", "lock", "seq").with("mode", mode),
 		newKind("lock.acquire", "lock", "seq").with("mode", mode, "for", 0),
 		newKind("lock.release", "lock", "seq").with("mode", mode),
@@ -52,6 +54,12 @@ type TracedLock struct {
 	site    *Site
 	address unsafe.Pointer
 	mode    *lockMode
+}
+
+// Handoff marks a site whose mutex may be unlocked by a goroutine that has not locked it.
+func (s *Site) Handoff() *Site {
+	s.handoff = true
+	return s
 }
 
 func (s *Site) Mutex(m *sync.Mutex) TracedLock { return TracedLock{s, unsafe.Pointer(m), mutexMode} }
@@ -128,11 +136,19 @@ func (l TracedLock) object(g *G) *object[lockState] {
 	return lockTable.declare(g, l.site, l.mode.declare, l.address)
 }
 
+func (l TracedLock) recordWait(g *G) {
+	o, wait := l.object(g), l.mode.wait
+	if l.site.handoff || o.state.handoff {
+		wait = l.mode.handoffWait
+	}
+	g.recordWait(l.site, wait, o.id)
+}
+
 func (l TracedLock) Lock() {
 	g := Current()
 	if !l.try() {
 		rec.Lock()
-		g.recordWait(l.site, l.mode.wait, l.object(g).id)
+		l.recordWait(g)
 		rec.Unlock()
 		l.plain().Lock()
 	}
@@ -158,6 +174,7 @@ func (l TracedLock) acquired(g *G, k *kind) {
 		o.state.holders = o.state.inline[:0]
 	}
 	o.state.seq++
+	o.state.handoff = o.state.handoff || l.site.handoff
 	o.state.holders = push(o.state.holders, g)
 	g.holds = push(g.holds, lockHold{l.site, o, l.address, l.mode, o.state.seq, g.record(l.site, k, o.id, o.state.seq)})
 	rec.Unlock()

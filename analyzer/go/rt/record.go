@@ -128,6 +128,7 @@ type Site struct {
 	shapes    []eventShape
 	inline    [2]eventShape // The initial storage of shapes.
 	stackSize uintptr       // The final stack size of the latest goroutine that started here.
+	handoff   bool          // See Handoff.
 	Src, Name string
 }
 

@@ -81,7 +81,7 @@ func (g *G) noteBlockedWakeup() {
 	w := g.condition
 	if w.seq != 0 && now()-w.notifiedAt > uint64(censusInterval) && len(w.lock.object(g).state.holders) > 0 {
 		g.recordWakeup()
-		g.recordWait(w.lock.site, w.lock.mode.wait, w.lockID)
+		w.lock.recordWait(g)
 	}
 }
 

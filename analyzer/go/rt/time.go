@@ -18,6 +18,7 @@ var (
 	sleepBegin = newKind("sleep", "for")
 	sleepEnd   = newKind("sleep.end")
 	timerSet   = newKind("timer.set", "timer", "after")
+	timerCall  = timerSet.with("callback", true)
 	timerWait  = newKind("timer.set", "timer", "after", "select")
 	timerFire  = newKind("timer.fire", "timer", "select")
 	timerStop  = newKind("timer.stop", "timer")
@@ -61,6 +62,20 @@ func pendingCallbacks() int {
 	return callbacksDue.size
 }
 
+var expectsCallbacks bool
+
+// ExpectCallbacks records that uninstrumented code may keep a callback, and run it from a timer of its own.
+func ExpectCallbacks() {
+	if expectsCallbacks || hasFakeClock() {
+		return
+	}
+	rec.Lock()
+	defer rec.Unlock()
+	if expectsCallbacks = true; rec.open {
+		rec.meta("callbacks", true)
+	}
+}
+
 func (s *Site) Sleep(d time.Duration) {
 	g := Current()
 	rec.Lock()
@@ -78,10 +93,12 @@ func (s *Site) setTimer(address unsafe.Pointer, d, period time.Duration, hasCall
 	defer rec.Unlock()
 	o, _ := timerTable.find(address)
 	o.state = timerState{now() + positiveNanos(d), uint64(period)}
+	set := timerSet
 	if hasCallback && Enabled() && !hasFakeClock() {
 		callbacksDue.put(o.id, o.state.due)
+		set = timerCall
 	}
-	g.record(s, timerSet, o.id, positiveNanos(d))
+	g.record(s, set, o.id, positiveNanos(d))
 }
 
 func (s *Site) stopTimer(address unsafe.Pointer) {

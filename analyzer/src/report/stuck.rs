@@ -89,6 +89,9 @@ struct TaskNote {
     daemon: bool,
     #[serde(serialize_with = "outlook_name")]
     outlook: Outlook,
+    /// Whether a supervisor may end the run because of this task.
+    #[serde(skip)]
+    is_fatal: bool,
     /// How long both its own wait and the last wait of its chain have lasted.
     #[serde(skip)]
     unchanged_ns: u64,
@@ -183,6 +186,7 @@ impl StuckReport {
         let words = Words(trace);
         let until = Until { last: at.unwrap_or(last), now };
         let deeds = (!from_slots).then(|| LastDeeds::of(trace, graph, until.last));
+        let fatal = live.map(|_| graph.fatal_hangs(&facts)).unwrap_or_default();
         let (mut waiting, mut running) = (Vec::new(), Vec::new());
         let dumps = goroutines::dumps(trace, until.last);
         for task in trace.tasks().ids() {
@@ -201,6 +205,7 @@ impl StuckReport {
             {
                 note.outlook = Outlook::Uncertain("only the open waits were read; `peerscope stuck` reads all events");
             }
+            note.is_fatal = note.outlook == Outlook::Hung && fatal.contains(&task);
             let sought = stuck.filter(|stuck| matches!(stuck.root, Root::Unknown | Root::Standstill));
             let wait = sought.map(|stuck| stuck.wait);
             note.last_deed = wait.and_then(|wait| deeds.as_ref()?.in_words(trace, wait.on, wait.begin));
@@ -466,6 +471,7 @@ fn note(
         hop: stuck.map(hop).unwrap_or_default(),
         cause: stuck.map(|stuck| cause(trace, graph, stuck)).unwrap_or_default(),
         outlook: facts.outlook(graph, task),
+        is_fatal: false,
         unchanged_ns: graph
             .end(task)
             .map_or(0, |(last, _)| until.since(trace.event(last.wait.begin)).min(until.since(event))),

@@ -72,18 +72,16 @@ impl Supervisor {
 
     /// Returns a report if the run has a hang that has not been reported yet.
     pub(crate) fn poll(&mut self, place: &Place) -> Option<StuckReport> {
-        let files = self.running(place);
-        let start = self.begin.elapsed();
-        let stall = self.stall.filter(|_| start >= self.due && !files.is_empty())?;
-        let hang = self.new_hang(&files, ns(stall));
-        let pause = (stall / 4).clamp(Duration::from_millis(20), Duration::from_secs(2));
-        self.due = start + pause.max(10 * (self.begin.elapsed() - start));
-        hang
+        let before = self.stalls.clone();
+        let report = self.analyze(place, |report, _| before.clone().are_new_in(report))?;
+        self.stalls.are_new_in(&report).then_some(report)
     }
 
-    /// Kills `job` if the run hangs or has exceeded `time_limit`, and returns the reason.
+    /// Kills `job` if the run certainly hangs or has exceeded `time_limit`, and returns the reason.
     pub(crate) fn enforce(&mut self, place: &Place, job: &Job, time_limit: Duration) -> Option<End> {
-        let hang = self.poll(place).and(self.stall).map(|stall| (StopReason::Hang, End::Hung(stall)));
+        let report = self.analyze(place, StuckReport::has_fatal_hang);
+        let hang = report.zip(self.stall).filter(|(report, stall)| report.has_fatal_hang(ns(*stall)));
+        let hang = hang.map(|(_, stall)| (StopReason::Hang, End::Hung(stall)));
         let is_late = self.begin.elapsed() >= time_limit;
         let (why, end) = hang.or(is_late.then_some((StopReason::TimeLimit, End::TookTooLong(time_limit))))?;
         self.kill(place, job, why);
@@ -115,7 +113,24 @@ impl Supervisor {
         files
     }
 
-    fn new_hang(&mut self, files: &[PathBuf], stall_ns: u64) -> Option<StuckReport> {
+    /// Analyzes the run if that is due. A report that `is_hang` accepts, given the stall time in ns, is returned only if a second
+    /// snapshot confirms it.
+    fn analyze(&mut self, place: &Place, is_hang: impl Fn(&StuckReport, u64) -> bool) -> Option<StuckReport> {
+        let files = self.running(place);
+        let start = self.begin.elapsed();
+        let stall = self.stall.filter(|_| start >= self.due && !files.is_empty())?;
+        let report = self.snapshot(&files, ns(stall), |report| is_hang(report, ns(stall)));
+        let pause = (stall / 4).clamp(Duration::from_millis(20), Duration::from_secs(2));
+        self.due = start + pause.max(10 * (self.begin.elapsed() - start));
+        report
+    }
+
+    fn snapshot(
+        &mut self,
+        files: &[PathBuf],
+        stall_ns: u64,
+        is_hang: impl Fn(&StuckReport) -> bool,
+    ) -> Option<StuckReport> {
         // A large trace is read in full only when its slots have changed or suggest a hang.
         if live::is_large(files) {
             let slots = live::snapshot(files, false).ok()?;
@@ -126,15 +141,13 @@ impl Supervisor {
             self.analyzed = waits;
         }
         let first = live::snapshot(files, true).ok()?;
-        let mut stalls = self.stalls.clone();
-        let is_new = stalls.are_new_in(&first);
         // Threads are read one after the other, so a single snapshot can show a state that never existed.
-        if is_new && !live::snapshot(files, true).ok()?.confirms(&first) {
+        if is_hang(&first) && !live::snapshot(files, true).is_ok_and(|again| is_hang(&again) && again.confirms(&first))
+        {
             self.analyzed.clear();
             return None;
         }
-        self.stalls = stalls;
-        is_new.then_some(first)
+        Some(first)
     }
 
     fn record(&self, files: &[PathBuf], why: StopReason) {

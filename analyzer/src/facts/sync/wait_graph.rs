@@ -21,6 +21,7 @@ mod outlook;
 mod partners;
 mod polls;
 mod processes;
+mod proofs;
 mod schedule;
 
 use peerscope_format::value::FromValue;
@@ -148,6 +149,8 @@ pub struct WaitGraph {
     causes: Causes,
     /// Processes that are known to have no waker outside the trace.
     closed: FxHashSet<SourceId>,
+    /// By process: nothing runs, and no callback is expected.
+    is_still: Vec<bool>,
     /// By lock: the first of those who wait to have it alone, without a limit.
     writers: FxHashMap<LockId, Wait>,
     /// By place in `stuck`.
@@ -301,7 +304,7 @@ impl WaitGraph {
 }
 
 /// Whether `event` has the extra field `name` set to true.
-fn flag(event: Event<'_>, name: &str) -> bool {
+pub(crate) fn flag(event: Event<'_>, name: &str) -> bool {
     event.record().fields().any(|(field, _, value)| field == name && bool::from_value(value) == Some(true))
 }
 

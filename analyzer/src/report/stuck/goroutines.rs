@@ -87,6 +87,7 @@ impl Dump {
                 (true, Some(_)) if text("cause").contains("all goroutines are asleep") => Outlook::Hung,
                 (true, Some(_)) => Outlook::Uncertain("a dump shows only one moment"),
             },
+            is_fatal: false,
             unchanged_ns: 0,
             title: String::new(),
             hop: object.to_owned(),

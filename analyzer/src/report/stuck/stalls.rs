@@ -53,6 +53,12 @@ impl StuckReport {
         self.waiting.iter().filter(|note| note.outlook == Outlook::Hung)
     }
 
+    /// Whether a hang has lasted for `ns`, and is certain enough to end the run.
+    #[doc(hidden)]
+    pub fn has_fatal_hang(&self, ns: u64) -> bool {
+        self.waiting.iter().any(|note| note.is_fatal && note.unchanged_ns >= ns)
+    }
+
     /// Whether a task is hung or possibly hung.
     pub fn may_hang(&self) -> bool {
         self.waiting.iter().any(|note| matches!(note.outlook, Outlook::Hung | Outlook::Uncertain(_)))
@@ -120,6 +126,54 @@ mod tests {
         assert_eq!(with(r#"{"ts":0,"task":2,"kind":"log","msg":"at work"}"#), [false]);
         assert_eq!(with(r#"{"ts":0,"task":2,"kind":"sleep","for":99}"#), [false]);
         assert_eq!(with(r#"{"ts":0,"task":2,"kind":"chan.recv","chan":"other"}"#), [true]);
+    }
+
+    const OBSERVED: &str = r#""stopped_at":60000000000,"stopped_why":"observed""#;
+
+    /// A Go trace in which task 1 runs a test, followed by `events`.
+    fn go_test(meta: &str, events: &str) -> Trace {
+        let header = format!(r#"{{"peerscope":1,"unit":"ns","meta":{{"language":"go",{OBSERVED}{meta}}}}}"#);
+        let begin = r#"{"ts":0,"test":"T","task":1,"kind":"test.begin","name":"T"}"#;
+        trace_from_jsonl(&format!("{header}\n{begin}\n{events}"))
+    }
+
+    /// Whether a supervisor ends the run after a minute.
+    fn is_stopped(trace: Trace) -> bool {
+        StuckReport::live(&trace, &[], &[Some(60 * SECOND)], Evidence::Events).has_fatal_hang(2 * SECOND)
+    }
+
+    const SLEEPER: &str = r#"{"ts":9,"test":"T","task":9,"kind":"sleep","for":99}"#;
+
+    fn relock(who: &str, extra: &str) -> String {
+        format!(
+            r#"{{"ts":1,"test":"T",{who},"kind":"lock.acquire","lock":"mu","seq":1}}
+               {{"ts":2,"test":"T",{who},"kind":"lock.wait","lock":"mu"{extra}}}"#
+        )
+    }
+
+    #[test]
+    fn a_go_deadlock_stops_the_run_if_a_test_needs_the_goroutine() {
+        let stops = |who, then| is_stopped(go_test("", &format!("{}\n{SLEEPER}\n{then}", relock(who, ""))));
+        assert!(stops(r#""task":1"#, ""));
+        assert!(!stops(r#""task":2"#, ""), "the test continues");
+        assert!(stops(r#""task":2"#, r#"{"ts":10,"test":"T","task":1,"kind":"lock.wait","lock":"mu"}"#));
+        assert!(stops(r#""task":2,"peer":0"#, ""));
+        assert!(!stops(r#""task":2,"peer":0"#, r#"{"ts":10,"test":"T","task":1,"kind":"test.end","verdict":"fail"}"#));
+    }
+
+    #[test]
+    fn a_handoff_stops_the_run_only_if_nothing_can_run() {
+        let gate = relock(r#""task":1"#, r#","handoff":true"#);
+        assert!(is_stopped(go_test("", &gate)));
+        assert!(!is_stopped(go_test("", &format!("{gate}\n{SLEEPER}"))));
+        assert!(!is_stopped(go_test(r#","callbacks":true"#, &gate)));
+    }
+
+    #[test]
+    fn a_callback_can_end_any_wait() {
+        let waits = r#"{"ts":1,"test":"T","task":1,"kind":"chan.recv","chan":"done"}"#;
+        assert!(is_stopped(go_test("", waits)));
+        assert!(!is_stopped(go_test(r#","callbacks":true"#, waits)));
     }
 
     #[test]

@@ -12,7 +12,7 @@ use crate::detect::chains::{finish, may_be_released_by_others};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::{Facts, Hold, Mode, Outlook, Wait, WaitOn, wanted as wanted_mode};
+use crate::facts::{Facts, Hold, Mode, Outlook, Wait, WaitOn, doubts, wanted as wanted_mode};
 use crate::model::{EventId, LockId};
 
 /// The declaration.
@@ -119,8 +119,12 @@ fn judge(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Findi
     let holder = hold.task?;
     let end = trace.lifetime(holder).end?;
     let hangs = |wait: &Wait| facts.outlook(facts.wait_graph(), wait.task) == Outlook::Hung;
-    let may_move =
-        may_be_released_by_others(facts, hold) && !matches!(&wanted, Some(Wanted::Waits(wait)) if hangs(wait));
+    let may_move = match &wanted {
+        Some(Wanted::Waits(wait)) => {
+            (may_be_released_by_others(facts, hold) || doubts::is_handoff(facts, wait)) && !hangs(wait)
+        }
+        _ => may_be_released_by_others(facts, hold),
+    };
     let others = facts.holds().of_lock(hold.lock).any(|other| other.task != Some(holder));
     if wanted.is_none() && (may_move || !others) {
         return None;

@@ -8,11 +8,11 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
-use crate::detect::chains::finish;
+use crate::detect::chains::{but, class, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::sync::wait_graph::objects;
+use crate::facts::sync::wait_graph::{flag, objects};
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Facts, Root, Stuck, WaitOn};
 use crate::model::{Event, EventId, TaskId, TestId, Trace};
@@ -25,7 +25,8 @@ pub const DETECTOR: Detector = Detector {
     explain: Explain {
         what_it_is: "\
 A test has passed, and a task that it started is still blocked in a send that no task will receive. Idle workers and \
-the tasks of peers are not reported. After a normal program exit, a blocked task is reported as `info` if all other \
+the tasks of peers are not reported. In Go, it is only `info` if another goroutine or a callback of the test can still \
+run. After a normal program exit, a blocked task is reported as `info` if all other \
 users of the object it waits for have ended. Daemon tasks are exempt.",
         why_it_matters: "\
 The task holds its memory, locks and connections until the process exits, so leaks accumulate in a server. The usual \
@@ -63,16 +64,56 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         return Outcome::new(Vec::new(), missing_parts(facts));
     }
     let (ends, used) = (test_ends(trace), Used::of(trace, &waits));
+    let busy = busy_tests(facts, &used);
     let findings = waits.iter().filter(|stuck| !used.is_served(stuck)).filter_map(|stuck| {
         match trace.event(stuck.wait.begin).test().and_then(|test| ends.get(&test)).filter(|(_, passed)| *passed) {
             // What several tests use, as a pool of workers, outlives them.
             Some(_) if used.of_wait(stuck).is_some_and(|of| of.is_shared) => None,
-            Some((end, _)) => has_undelivered_value(trace, stuck).then(|| left_by_test(facts, stuck, *end)),
+            Some((end, _)) => has_undelivered_value(trace, stuck).then(|| {
+                let begin = trace.event(stuck.wait.begin);
+                let may_be_received = begin.test().is_some_and(|test| busy.contains(&test))
+                    || trace.source(begin.source()).expects_callbacks();
+                left_by_test(facts, stuck, *end, may_be_received)
+            }),
             None if facts.coverage().cut_off => None,
             None => bereft(facts, stuck, &used),
         }
     });
     Outcome::new(findings.collect(), missing_parts(facts))
+}
+
+/// The Go tests that have left a goroutine that can continue, or a pending callback. Either may yet receive from any channel.
+fn busy_tests(facts: &Facts<'_>, used: &Used) -> FxHashSet<TestId> {
+    let trace = facts.trace();
+    if !trace.sources().iter().any(|source| source.is_go()) {
+        return FxHashSet::default();
+    }
+    let can_continue = |task: &TaskId| {
+        trace.lifetime(*task).end.is_none()
+            && facts.wait_graph().of(*task).is_none_or(|stuck| {
+                matches!(stuck.root, Root::Running(_) | Root::Sleeping(_))
+                    || used.is_served(stuck)
+                    || used.of_wait(stuck).is_some_and(|of| of.is_external)
+            })
+    };
+    let lives = trace.tasks().ids().filter(can_continue).map(|task| trace.lifetime(task));
+    let mut busy: FxHashSet<_> = lives.filter_map(|life| trace.event(life.last.or(life.spawn)?).test()).collect();
+    let mut callbacks = FxHashMap::default();
+    for event in trace.events_of(&[Kind::TimerSet, Kind::TimerStop]) {
+        match event.body() {
+            Body::TimerSet(set) if flag(event, "callback") => {
+                let due = event.ts().saturating_add(set.after.unwrap_or(0));
+                callbacks.insert((event.source(), set.timer), (event.test(), due));
+            }
+            Body::TimerStop(stop) => _ = callbacks.remove(&(event.source(), stop.timer)),
+            _ => {}
+        }
+    }
+    let exits: FxHashMap<_, _> = trace.events_of(&[Kind::ProcessEnd]).map(|end| (end.source(), end.ts())).collect();
+    let pending =
+        callbacks.into_iter().filter(|((source, _), (_, due))| exits.get(source).is_none_or(|exit| due > exit));
+    busy.extend(pending.filter_map(|(_, (test, _))| test));
+    busy
 }
 
 /// Whether the task is blocked in a send. Idle workers and the tasks of peers are ordinary leftovers of a test.
@@ -103,9 +144,12 @@ struct Use {
     /// The test in whose name it was used first, and whether it was used in that of another as well.
     test: Option<TestId>,
     is_shared: bool,
+    /// Untracked code uses it too.
+    is_external: bool,
 }
 
-const KINDS: [Kind; 15] = [
+const KINDS: [Kind; 16] = [
+    Kind::ChanNew,
     Kind::ChanSend,
     Kind::ChanSent,
     Kind::ChanRecv,
@@ -129,6 +173,10 @@ impl Used {
         let mut used = Used { by: wanted.collect() };
         for event in trace.events_of(&KINDS) {
             let Some(of) = objects::object_of(event).and_then(|object| used.by.get_mut(&object)) else { continue };
+            if event.kind() == Some(Kind::ChanNew) {
+                of.is_external |= flag(event, "external");
+                continue;
+            }
             of.users.extend(event.task());
             of.is_shared |= event.test().is_some_and(|test| *of.test.get_or_insert(test) != test);
             for (served, helps) in of.served.iter_mut().zip(serves(event)) {
@@ -178,11 +226,14 @@ fn serves(event: Event<'_>) -> [bool; 2] {
 const FIX: &str = "unblock the task on every exit path (close the channel, notify or join it), or mark it as a daemon";
 
 /// A test has passed, and left the task behind.
-fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId) -> Finding {
+fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId, may_be_received: bool) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let test = trace.event(end).test().map_or_else(String::new, |test| format!(" `{}`", trace.tests().name(test)));
-    let title = format!("{} and is still blocked after test{test} passed", words.waiting(facts, &stuck.wait));
-    told(facts, stuck, (end, format!("test{test} passes")), title, Class::Happened)
+    let doubt =
+        may_be_received.then_some("a goroutine or callback of the test can still run, and may receive the value");
+    let waiting = words.waiting(facts, &stuck.wait);
+    let title = format!("{waiting} and is still blocked after test{test} passed{}", but(doubt));
+    told(facts, stuck, (end, format!("test{test} passes")), title, class(doubt))
 }
 
 /// The program has ended, and before it all who could have ended the wait, as far as the trace shows.
@@ -303,6 +354,27 @@ mod tests {
             gap leaked-task: the trace is truncated; later events are unknown
             "#,
         );
+    }
+
+    #[test]
+    fn a_goroutine_that_can_still_run_may_receive() {
+        let severities = |other: &str| {
+            let trace = crate::testing::trace_from_jsonl(&format!(
+                r#"
+                {{"peerscope":1,"unit":"ns","meta":{{"language":"go"}}}}
+                {{"ts":1,"test":"T","task":1,"kind":"test.begin","name":"T"}}
+                {{"ts":2,"test":"T","task":2,"kind":"chan.send","chan":"values"}}
+                {{"ts":3,"test":"T","task":3,{other}}}
+                {{"ts":4,"test":"T","task":1,"kind":"test.end","verdict":"pass"}}
+                {{"ts":5,"test":"T","task":1,"kind":"task.end","how":"ok"}}
+                {{"ts":6,"task":4,"kind":"process.end","how":"exit 0"}}
+                "#
+            ));
+            let findings = super::run(&super::Facts::new(&trace, &[]), &Default::default()).findings;
+            findings.iter().map(|finding| finding.class).collect::<Vec<_>>()
+        };
+        assert_eq!(severities(r#""kind":"sleep","for":99"#), [super::Class::Suspected]);
+        assert_eq!(severities(r#""kind":"chan.recv","chan":"other""#), [super::Class::Happened]);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use peerscope_format::vocabulary::Kind;
 
-use super::{Blocker, Cycle, Step, WaitGraph, blocked_thread, wanted};
+use super::{Blocker, Cycle, Step, WaitGraph, blocked_thread, flag, wanted};
 use crate::facts::{Facts, Hold, Mode, Wait, WaitOn};
 use crate::model::{EventId, TaskId};
 
@@ -79,6 +79,7 @@ fn sets_timer(facts: &Facts<'_>, call: &Wait) -> bool {
 
 pub(super) const SETS_TIMER: &str = "a call has set a timer, and the trace is truncated";
 pub(super) const RELEASED_BY_OTHERS: &str = "other tasks release such locks in this trace";
+pub(super) const HANDOFF: &str = "the program has code that unlocks this mutex without locking it";
 pub(super) const TIMES_OUT: &str = "such calls have timed out before, and the trace is truncated";
 
 /// Whether the task waits to read a lock that the hold has for reading as well, and it is not known that readers have to wait there
@@ -92,6 +93,9 @@ pub(crate) fn may_pass_writer(facts: &Facts<'_>, wait: &Wait, acquire: EventId) 
 
 /// Why a circle may dissolve after all; none = it cannot, so whoever is in it can never go on.
 pub(super) fn doubt(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle) -> Option<&'static str> {
+    if cycle.steps.iter().any(|step| is_handoff(facts, &step.wait)) {
+        return Some(HANDOFF);
+    }
     if let [step] = &cycle.steps[..]
         && let Some(own) = own_hold(facts, graph, &step.wait)
     {
@@ -117,6 +121,11 @@ pub(super) fn doubt(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle) -> Opti
         _ => sets_timer(facts, &step.wait).then_some(SETS_TIMER),
     };
     calls.filter_map(doubt).next()
+}
+
+/// Whether the emitter knows of code by which a task other than the holder may release the lock that `wait` is for.
+pub(crate) fn is_handoff(facts: &Facts<'_>, wait: &Wait) -> bool {
+    flag(facts.trace().event(wait.begin), "handoff")
 }
 
 /// Whether a lock like the one that was taken at `acquire` is released by others than its holders in this trace.

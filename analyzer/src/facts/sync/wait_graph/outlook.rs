@@ -1,12 +1,13 @@
 //! The one rule that decides whether a task can ever continue.
 
-use super::doubts::{self, READERS_MAY_PASS, RELEASED_BY_OTHERS, SETS_TIMER, TIMES_OUT};
+use super::doubts::{self, HANDOFF, READERS_MAY_PASS, RELEASED_BY_OTHERS, SETS_TIMER, TIMES_OUT};
 use super::processes::LONG_NS;
 use super::{Blocker, Cycle, Moment, Root, Stuck, WaitGraph};
 use crate::facts::{Facts, Wait, WaitOn};
 use crate::model::{Dense, SourceId, TaskId};
 
 const MAY_BE_WOKEN: &str = "an async task can also be woken by something else";
+const MAY_CALL_BACK: &str = "untracked code may still run a callback";
 const EVENTS_LOST: &str = "events are missing, which may hide a task that still runs";
 
 /// Whether a task can ever continue.
@@ -41,6 +42,8 @@ impl WaitGraph {
             !awake[source.index()] && (is_promised || is_counted || moment.is_alone(*source))
         };
         self.closed = (0..awake.len()).map(SourceId::from_index).filter(is_closed).collect();
+        let is_still = moment.processes.iter().zip(awake).map(|(process, awake)| !awake && !process.expects_callbacks);
+        self.is_still = is_still.collect();
         let cycles: Vec<_> = self.cycles.iter().map(|cycle| self.of_cycle(moment, cycle, awake)).collect();
         let mut is_in_knot = vec![false; self.stuck.len()];
         self.causes
@@ -62,13 +65,14 @@ impl WaitGraph {
                         return Outlook::Idle;
                     }
                     let hold = facts.holds().began_at(acquire);
-                    hold.is_some_and(|hold| doubts::may_be_released_by_others(facts, &hold))
-                        .then_some(RELEASED_BY_OTHERS)
+                    let is_released = hold.is_some_and(|hold| doubts::may_be_released_by_others(facts, &hold));
+                    doubts::is_handoff(facts, last).then_some(HANDOFF).or(is_released.then_some(RELEASED_BY_OTHERS))
                 }
                 _ if moment.is_leftover(wait) => return Outlook::Idle,
                 Root::Standstill | Root::Forsaken(_) if may_idle && ends_in_daemon => return Outlook::Idle,
                 Root::Forsaken(_) => None,
-                Root::Standstill => (facts.losses().are_in(source) && !moment.is_alone(source)).then_some(EVENTS_LOST),
+                Root::Standstill if facts.losses().are_in(source) && !moment.is_alone(source) => Some(EVENTS_LOST),
+                Root::Standstill => moment.process(last.task).expects_callbacks.then_some(MAY_CALL_BACK),
                 _ => return Outlook::Continues,
             };
             doubt.filter(|doubt| !moment.settles(doubt, last, awake)).map_or(Outlook::Hung, Outlook::Uncertain)
@@ -92,12 +96,15 @@ impl Moment<'_, '_> {
     /// Whether `wait` has outlasted `doubt`.
     fn settles(&self, doubt: &str, wait: &Wait, awake: &[bool]) -> bool {
         let process = self.process(wait.task);
+        let is_asleep = !awake[self.facts.trace().tasks().scope(wait.task).index()];
         let is_refuted = match doubt {
             // A reader that may pass does so at once.
             READERS_MAY_PASS => true,
             SETS_TIMER | TIMES_OUT => false,
             EVENTS_LOST => process.final_census().is_some(),
-            _ => !awake[self.facts.trace().tasks().scope(wait.task).index()],
+            // The code that might have helped has had the whole run to do so.
+            HANDOFF | MAY_CALL_BACK if process.was_aborted => true,
+            _ => is_asleep && (!process.expects_callbacks || process.was_aborted),
         };
         process.is_frozen() || self.is_long_ago(wait.begin) && (is_refuted || process.was_given_up)
     }

@@ -27,6 +27,10 @@ pub(super) struct Process {
     pub(super) continues: bool,
     /// A supervisor ended it because it did not finish.
     pub(super) was_given_up: bool,
+    /// It was ended from outside for any reason, which includes the `-timeout` of `go test`. That leaves no record.
+    pub(super) was_aborted: bool,
+    /// Untracked code may run a callback at any time.
+    pub(super) expects_callbacks: bool,
     pub(super) census: Option<Census>,
     parked: FxHashSet<TaskId>,
 }
@@ -48,9 +52,13 @@ impl Process {
         }
         for (place, (process, source)) in all.iter_mut().zip(trace.sources()).enumerate() {
             process.until = process.last;
+            process.expects_callbacks = source.expects_callbacks();
             if process.continues {
                 continue;
             }
+            process.was_aborted = !process.has_exited
+                && source.header.stopped().is_none_or(|stopped| stopped.why != StopReason::Observed)
+                && !facts.coverage().killed.contains(&SourceId::from_index(place));
             if let Some(stopped) = source.header.stopped() {
                 process.until = process.until.max(source.run_ns(stopped.at_ns));
                 process.was_given_up = !matches!(stopped.why, StopReason::Signal | StopReason::Observed);

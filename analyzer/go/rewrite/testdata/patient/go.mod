@@ -1,0 +1,7 @@
+module patient
+
+go 1.21
+
+require library v0.0.0
+
+replace library => ./library
