@@ -160,7 +160,7 @@ impl Launcher {
     fn supervise(&self, job: &Job, place: &Place, run: &Run<'_>, each_time: &mut dyn FnMut()) -> Option<End> {
         let (begin, mut build_time) = (Instant::now(), None);
         let time_limit = self.options.time_limit.unwrap_or(Duration::MAX);
-        let mut supervisor = Supervisor::new(Some(self.options.stall));
+        let mut supervisor = Supervisor::new(Some(self.options.stall)).announcing(self.options.first.is_none());
         wait(job, || {
             each_time();
             if self.is_interrupted() {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::File;
+use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -60,6 +61,8 @@ pub(crate) struct Supervisor {
     analyzed: Vec<(String, u64)>,
     /// When each trace's process was last seen alive, by the monotonic clock.
     alive: BTreeMap<PathBuf, u64>,
+    /// Whether the next hang that does not end the run is to be announced.
+    announces: bool,
 }
 
 impl Supervisor {
@@ -67,7 +70,12 @@ impl Supervisor {
     pub(crate) fn new(stall: Option<Duration>) -> Supervisor {
         let due = stall.unwrap_or_default();
         let (stalls, begin) = (Stalls::new(ns(due)), Instant::now());
-        Supervisor { stall, stalls, begin, due, analyzed: Vec::new(), alive: BTreeMap::new() }
+        Supervisor { stall, stalls, begin, due, analyzed: Vec::new(), alive: BTreeMap::new(), announces: false }
+    }
+
+    /// Makes [`Supervisor::enforce`] print one note on a terminal if it lets a run with a possible hang continue.
+    pub(crate) fn announcing(self, is_wanted: bool) -> Supervisor {
+        Supervisor { announces: is_wanted && io::stderr().is_terminal(), ..self }
     }
 
     /// Returns a report if the run has a hang that has not been reported yet.
@@ -80,8 +88,18 @@ impl Supervisor {
     /// Kills `job` if the run certainly hangs or has exceeded `time_limit`, and returns the reason.
     pub(crate) fn enforce(&mut self, place: &Place, job: &Job, time_limit: Duration) -> Option<End> {
         let report = self.analyze(place, StuckReport::has_fatal_hang);
-        let hang = report.zip(self.stall).filter(|(report, stall)| report.has_fatal_hang(ns(*stall)));
-        let hang = hang.map(|(_, stall)| (StopReason::Hang, End::Hung(stall)));
+        let hang = report.zip(self.stall).and_then(|(report, stall)| {
+            if report.has_fatal_hang(ns(stall)) {
+                return Some((StopReason::Hang, End::Hung(stall)));
+            }
+            if report.may_have_hung_for(ns(stall)) && std::mem::take(&mut self.announces) {
+                // It overwrites the status line. A closed stderr does not stop the tests.
+                let note =
+                    "a task may be hung, but the tests can still continue; press Ctrl-C to stop them and see why";
+                let _ = writeln!(io::stderr(), "\rpeerscope: {note}");
+            }
+            None
+        });
         let is_late = self.begin.elapsed() >= time_limit;
         let (why, end) = hang.or(is_late.then_some((StopReason::TimeLimit, End::TookTooLong(time_limit))))?;
         self.kill(place, job, why);

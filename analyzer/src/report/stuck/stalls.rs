@@ -59,9 +59,16 @@ impl StuckReport {
         self.waiting.iter().any(|note| note.is_fatal && note.unchanged_ns >= ns)
     }
 
+    /// Whether a task has been hung or possibly hung for `ns`.
+    #[doc(hidden)]
+    pub fn may_have_hung_for(&self, ns: u64) -> bool {
+        let mut lasting = self.waiting.iter().filter(|note| note.unchanged_ns >= ns);
+        lasting.any(|note| matches!(note.outlook, Outlook::Hung | Outlook::Uncertain(_)))
+    }
+
     /// Whether a task is hung or possibly hung.
     pub fn may_hang(&self) -> bool {
-        self.waiting.iter().any(|note| matches!(note.outlook, Outlook::Hung | Outlook::Uncertain(_)))
+        self.may_have_hung_for(0)
     }
 
     /// Whether every task that is hung in the `earlier` report is still hung at the same place.
