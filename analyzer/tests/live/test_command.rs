@@ -208,6 +208,20 @@ fn a_child_process_counts_only_if_it_is_a_daemon_or_its_test_failed() {
 }
 
 #[test]
+fn a_child_process_belongs_to_the_test_that_was_running_at_its_start() {
+    let stage = Stage::new();
+    write_trace(&stage, "parent.jsonl", &[("TestA", "pass", &[]), ("TestB", "fail", &[])]);
+    write_process(&stage, "child.jsonl", json!({"parent": 1}), &[("TestHelper", "fail", &[])]);
+    let child = fs::read_to_string(stage.path("child.jsonl")).unwrap();
+    for (start, is_reported) in [(1500, false), (3500, true)] {
+        fs::write(stage.path("child.jsonl"), child.replace("_start\":5", &format!("_start\":{start}"))).unwrap();
+        let script = "record parent.jsonl 1; record child.jsonl 2; exit 1";
+        let text = expect(&mut with_go(&stage, "test go test", script), 1, &["1 passed, 1 failed"]);
+        assert_eq!(text.contains("test `TestHelper` failed"), is_reported, "{text}");
+    }
+}
+
+#[test]
 fn equal_results_of_a_repeated_test_take_one_line() {
     let stage = Stage::new();
     let mut lines = vec![json!({"peerscope": 1, "unit": "ns"}).to_string()];

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::slice;
 
 use peerscope_analyzer::read;
 use peerscope_analyzer::report::Report;
-use peerscope_analyzer::report::verdicts::{self, Verdict};
+use peerscope_analyzer::report::verdicts::{self, TestResult, Verdict};
 use peerscope_analyzer::vocabulary::Kind;
 use peerscope_format::header::TraceHeader;
 use peerscope_format::value::Value;
@@ -54,13 +55,37 @@ impl Process {
         read::read(slice::from_ref(&self.file)).is_ok_and(|(trace, _)| trace.count_of(&[Kind::TestBegin]) > 0)
     }
 
-    /// Whether each test passed or was skipped, by its ID.
-    fn results(&self) -> BTreeMap<String, bool> {
-        let Ok((trace, _)) = read::read(slice::from_ref(&self.file)) else { return BTreeMap::new() };
-        let tests = verdicts::of_tests(&trace, &Report::default()).into_iter();
-        let passed = |recorded| matches!(recorded, Some((Verdict::Passed | Verdict::Skipped, _)));
-        tests.map(|test| (trace.tests().id(test.id).to_string(), passed(test.recorded))).collect()
+    fn tests(&self) -> Vec<TestSpan> {
+        let Ok((trace, _)) = read::read(slice::from_ref(&self.file)) else { return Vec::new() };
+        let start = self.header.monotonic_start().unwrap_or(0);
+        let begins = trace.events_of(&[Kind::TestBegin]);
+        let begins: BTreeMap<_, _> = begins.map(|it| (it.test(), start.saturating_add(it.own_ts()))).collect();
+        let span = |test: TestResult| {
+            let begin = begins.get(&Some(test.id)).copied().unwrap_or(0);
+            let (verdict, ns) = test.recorded.unwrap_or((Verdict::Unknown, u64::MAX));
+            let has_passed = matches!(verdict, Verdict::Passed | Verdict::Skipped);
+            TestSpan { id: trace.tests().id(test.id).to_string(), time: begin..=begin.saturating_add(ns), has_passed }
+        };
+        verdicts::of_tests(&trace, &Report::default()).into_iter().map(span).collect()
     }
+
+    /// Those of its parent's `tests` that can have started this process: the one that it names, else those that were
+    /// running at its start, else all.
+    fn starters<'t>(&self, tests: &'t [TestSpan]) -> Vec<&'t TestSpan> {
+        let name = self.meta("parent_test").and_then(|test| test.split('/').next());
+        let named = tests.iter().filter(|test| Some(&*test.id) == name).collect();
+        let start = self.header.monotonic_start();
+        let running = tests.iter().filter(|test| start.is_some_and(|ns| test.time.contains(&ns))).collect();
+        [named, running].into_iter().find(|it: &Vec<_>| !it.is_empty()).unwrap_or_else(|| tests.iter().collect())
+    }
+}
+
+struct TestSpan {
+    id: String,
+    /// By the machine's monotonic clock, in ns.
+    time: RangeInclusive<u64>,
+    /// Or was skipped.
+    has_passed: bool,
 }
 
 /// What a group of processes is to the run.
@@ -97,11 +122,11 @@ pub(super) fn groups(processes: &[Process], races: &[PathBuf]) -> Vec<Group> {
         let root = line[line.len() - 1];
         // The topmost ancestor with tests, and its child on the way here.
         let tester = line.windows(2).rev().find(|pair| {
-            !pair[0].is_daemon() && !results.entry(&pair[1].file).or_insert_with(|| pair[1].results()).is_empty()
+            !pair[0].is_daemon() && !results.entry(&pair[1].file).or_insert_with(|| pair[1].tests()).is_empty()
         });
-        match tester {
-            Some([child, tester]) if has_passed(&results[&tester.file], child.meta("parent_test")) => {
-                of_passed.entry((&tester.file, child.meta("parent_test"))).or_default().push(process.file.clone());
+        match tester.map(|pair| (&pair[1].file, pair[0].starters(&results[&pair[1].file]))) {
+            Some((tester, tests)) if tests.iter().all(|test| test.has_passed) => {
+                of_passed.entry((tester, tests[0].id.clone())).or_default().push(process.file.clone());
             }
             Some(_) if process.begins_tests() => {
                 children.push(Group { role: Role::ChildOfFailed, files: vec![process.file.clone()] });
@@ -126,12 +151,6 @@ pub(super) fn groups(processes: &[Process], races: &[PathBuf]) -> Vec<Group> {
     }
     groups.retain(|group| !group.files.is_empty());
     groups
-}
-
-/// Whether `test` or the test above it passed; if it is unknown, whether all tests did.
-fn has_passed(results: &BTreeMap<String, bool>, test: Option<&str>) -> bool {
-    let own = test.and_then(|test| results.get(test.split('/').next()?));
-    own.copied().unwrap_or_else(|| results.values().all(|passed| *passed))
 }
 
 /// Separates the files of recorders that could not start from the traces, and returns the causes that they left.
