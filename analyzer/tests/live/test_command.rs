@@ -138,6 +138,8 @@ fn tests_that_ran_are_compared_with_the_traces() {
     for (flags, script, status, part) in [
         ("./...", "a; ok examples; ok b ' [no tests to run]'", 0, ""),
         ("-run A|Example", "a; ok b", 2, "1 test (TestA): b.go uses cgo"),
+        ("./...", "a; : >${trace%/*}/killed.2.pscope", 0, ""),
+        ("./...", ": >$trace; ok a", 2, "no trace was written"),
         ("-skip Test", "a; ok b", 0, ""),
         ("./...", "ok b", 2, "2 tests (TestA, TestB): b.go uses cgo"),
         ("-args -test.run=B", "a; ok b", 2, "the tests of 1 package (m/b): b.go uses cgo"),

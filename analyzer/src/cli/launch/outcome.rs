@@ -79,9 +79,11 @@ impl Checker {
         let mut traces = place.traces();
         let files = [&traces[..], &races].concat();
         let failed = processes::take_failed(place.path(), &mut traces);
+        let builds = self.is_test || self.packages.is_some();
+        // A test can kill a process before it has written anything. If that process had tests, the comparison finds them.
+        traces.retain(|file| !builds || file.metadata().map_or(true, |it| it.len() > 0));
         let processes = traces.into_iter().map(Process::read).collect();
         let mut recorded = Recorded { processes, failed, ..Recorded::default() };
-        let builds = self.is_test || self.packages.is_some();
         let mut groups = processes::groups(&recorded.processes, &races);
         if !builds && groups.len() > 1 {
             groups = vec![Group { role: Role::Main, files: groups.into_iter().flat_map(|it| it.files).collect() }];

@@ -158,10 +158,7 @@ pub(super) fn take_failed(folder: &Path, traces: &mut Vec<PathBuf>) -> Vec<(Path
     let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     let notes = entries.filter(|path| path.to_string_lossy().ends_with(".pscope.error"));
     let cause = |note: &Path| fs::read_to_string(note).unwrap_or_default().trim().to_owned();
-    let mut failed: BTreeMap<_, _> = notes.map(|note| (note.with_extension(""), cause(&note))).collect();
-    for empty in traces.iter().filter(|file| file.metadata().is_ok_and(|it| it.len() == 0)) {
-        failed.entry(empty.clone()).or_default();
-    }
+    let failed: BTreeMap<_, _> = notes.map(|note| (note.with_extension(""), cause(&note))).collect();
     traces.retain(|file| !failed.contains_key(file));
     let or_unknown =
         |cause: String| if cause.is_empty() { "nothing was written; is the disk full?".into() } else { cause };

@@ -50,6 +50,8 @@ pub(super) struct Recorded {
 }
 
 const LOST: &str = "events were lost while recording; is the disk full, or the trace at its size limit?";
+const NOT_WRITTEN: &str =
+    "no trace was written; is the disk full, or does the command replace GOFLAGS or PEERSCOPE_TRACE?";
 const NO_TRACE: &str = "Rust tests must use the peerscope crate, and Go tests must be built by the command (for a script, \
     pass `--go always`)";
 
@@ -80,7 +82,7 @@ impl Recorded {
                 None if packages.is_none() || recorder_error.is_some() => fallback(),
                 None if !own.is_empty() => "the test function was not instrumented".into(),
                 None if package.is_none() => "the package is not in the instrumented module".into(),
-                None => "no trace was written; does the command replace GOFLAGS, -overlay or PEERSCOPE_TRACE?".into(),
+                None => NOT_WRITTEN.into(),
             };
             let recorded = own.iter().filter_map(|process| self.tests.get(&process.file)).flatten();
             let (complete, partial): (Vec<_>, Vec<_>) = recorded.partition(|(_, is_complete)| **is_complete);
