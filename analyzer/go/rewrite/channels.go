@@ -153,7 +153,7 @@ func (in *instrumenter) selectStatement(s *ast.SelectStmt) {
 		in.prepend(clause.Colon+1, fmt.Sprintf("_psSelect.Chose(%d);", cases))
 		cases++
 	}
-	in.Wrap(s, fmt.Sprintf("switch _psSelect := _ps.Select(%d); { default: ", cases), "}")
+	in.Wrap(s, fmt.Sprintf("switch _psSelect := _ps.Select(%s, %d); { default: ", in.Site(s.Pos()), cases), "}")
 	in.Insert(s.Body.Rbrace, fmt.Sprintf("; case <-_psSelect.Start(%t): select {}", blocking))
 }
 

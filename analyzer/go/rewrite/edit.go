@@ -23,6 +23,8 @@ type Package struct {
 	Info            *types.Info
 	Map             map[string]string // The -map options.
 	Quiet           bool              // Instrument only go statements, tests and exits.
+	Simulated       bool
+	testPositions   map[string]int
 	mapping         []string
 }
 

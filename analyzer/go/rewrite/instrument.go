@@ -87,6 +87,9 @@ func (in *instrumenter) visit(node ast.Node) bool {
 			in.Wrap(n, "_ps.TestsRan(", ")")
 		}
 	}
+	if in.pkg.Simulated {
+		in.simulate(node)
+	}
 	if !in.pkg.Quiet && !in.handled[node] {
 		in.channelOperation(node)
 	}
@@ -175,7 +178,7 @@ func (in *instrumenter) testFunction(t *ast.FuncType, body *ast.BlockStmt) {
 	default:
 		name = param.Names[0].Name
 	}
-	in.prepend(body.Lbrace+1, fmt.Sprintf("defer _ps.Test(%s, %s).Return();", in.Site(t.Pos()), name))
+	in.prepend(body.Lbrace+1, fmt.Sprintf("defer _ps.Test(%s, %d, %s).Return();", in.Site(t.Pos()), in.pkg.testPositions[in.function], name))
 }
 
 // goStatement turns `go f(x)` into `helper(f)(x)`. The generic helper returns a function with f's

@@ -22,7 +22,7 @@ func (rf *Raft) last() int { return 0 }
 func (rf *Raft) GetState() (int, bool) { return rf.currentTerm, rf.state == Leader }`
 
 func mappingOf(t *testing.T, source string, overrides map[string]string) *stateMapping {
-	l := &loader{project: &project{overrides: overrides}, fset: token.NewFileSet()}
+	l := &loader{project: &project{options: options{overrides: overrides}}, fset: token.NewFileSet()}
 	files := map[string][]byte{"raft.go": []byte("package raft\n" + source)}
 	p, err := l.newView(files, nil).check(unit{&listing{}, "raft", []string{"raft.go"}}, newInfo())
 	if err != nil {

@@ -13,8 +13,15 @@ import (
 	"strings"
 )
 
+// options are the user's choices.
+type options struct {
+	overrides map[string]string
+	simulated bool
+}
+
 func main() {
 	overrides := map[string]string{}
+	simulated := flag.Bool("simulate", false, "build with virtual time and a seeded schedule")
 	out := flag.String("out", "", "write the overlay to this `directory`")
 	runtimeSource := flag.String("runtime", "", "read the runtime from this `directory`")
 	base := flag.String("base", ".", "record source paths relative to this `directory`")
@@ -32,7 +39,7 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	env, mapping, err := prepare(".", *base, *out, *runtimeSource, overrides)
+	env, mapping, err := prepare(".", *base, *out, *runtimeSource, options{overrides, *simulated})
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -47,7 +54,7 @@ func main() {
 }
 
 // prepare brings the overlay in out up to date.
-func prepare(dir, base, out, runtimeSource string, overrides map[string]string) (env []string, mapping string, err error) {
+func prepare(dir, base, out, runtimeSource string, chosen options) (env []string, mapping string, err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return nil, "", err
 	}
@@ -55,7 +62,7 @@ func prepare(dir, base, out, runtimeSource string, overrides map[string]string) 
 	if err != nil {
 		return nil, "", err
 	}
-	p.overrides = overrides
+	p.options = chosen
 	if p.base, err = filepath.Abs(base); err != nil {
 		return nil, "", err
 	}
@@ -89,7 +96,7 @@ func prepare(dir, base, out, runtimeSource string, overrides map[string]string) 
 // fingerprint hashes everything that the overlay depends on.
 func (p *project) fingerprint() string {
 	sum := sha256.New()
-	fmt.Fprintln(sum, p.root, p.base, p.trees, p.vendored, p.env, p.overrides)
+	fmt.Fprintln(sum, p.root, p.base, p.trees, p.vendored, p.env, p.options)
 	self, _ := os.Executable()
 	if info, err := os.Stat(self); err == nil {
 		fmt.Fprintln(sum, self, info.Size(), info.ModTime().UnixNano())

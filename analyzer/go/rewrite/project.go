@@ -18,6 +18,7 @@ const runtimePath = "peerscope.local/rt"
 var (
 	moduleDirective = regexp.MustCompile(`(?m)^\s*module[\s("]+([^\s"]+)`)
 	buildLine       = regexp.MustCompile(`^//go:build (.*)`)
+	simulationTag   = regexp.MustCompile(`^(//go:build !?)simulation`)
 	functionStart   = regexp.MustCompile(`(?m)^func .*\{`)
 	relativeImport  = regexp.MustCompile(`(?m)^\s*(?:import\s+)?(?:[\w.]+\s+)?"((?:\.\./)+)[^"]*"\s*$`)
 )
@@ -29,13 +30,13 @@ type project struct {
 	trees     []string // The directories of the main modules, or the root in GOPATH mode.
 	isGopath  bool
 	vendored  bool
-	overrides map[string]string
-	env       struct{ GOMOD, GOWORK, GOFLAGS, GOPATH, GOVERSION, GOOS, GOARCH, CGO_ENABLED string }
+	options
+	env struct{ GOMOD, GOWORK, GOFLAGS, GOPATH, GOROOT, GOMODCACHE, GOVERSION, GOOS, GOARCH, CGO_ENABLED string }
 }
 
 func findProject(dir string) (*project, error) {
 	p := &project{dir: dir}
-	out, err := goCommand(dir, "env", "-json", "GOMOD", "GOWORK", "GOFLAGS", "GOPATH", "GOVERSION", "GOOS", "GOARCH", "CGO_ENABLED")
+	out, err := goCommand(dir, "env", "-json", "GOMOD", "GOWORK", "GOFLAGS", "GOPATH", "GOROOT", "GOMODCACHE", "GOVERSION", "GOOS", "GOARCH", "CGO_ENABLED")
 	if err == nil {
 		err = json.Unmarshal(out, &p.env)
 	}
@@ -103,6 +104,9 @@ func treeRoot(dir, gopath string) string {
 // gopath holds the runtime. All projects share it, because the directory is part of the key in Go's build cache.
 func (p *project) gopath() string {
 	self, _ := os.Executable()
+	if p.simulated {
+		return filepath.Join(filepath.Dir(self), "_simulated")
+	}
 	return filepath.Join(filepath.Dir(self), "_gopath")
 }
 
@@ -122,6 +126,9 @@ func (p *project) installRuntime(source string) error {
 			src, err := os.ReadFile(filepath.Join(source, name))
 			if err != nil {
 				return err
+			}
+			if p.simulated {
+				src = simulationTag.ReplaceAll(src, []byte("${1}go1.22"))
 			}
 			files[name] = functionStart.ReplaceAll(src, []byte("//go:norace\n//go:nocheckptr\n$0"))
 		}
@@ -191,6 +198,11 @@ func (p *project) writeOverlay(files map[string][]byte) error {
 			}
 		}
 	}
+	if p.simulated {
+		if err := p.patchGo(replace); err != nil {
+			return err
+		}
+	}
 	overlay, _ := json.Marshal(map[string]interface{}{"Replace": replace})
 	return writeIfChanged(p.overlayPath(), overlay)
 }
@@ -202,6 +214,9 @@ func (p *project) environment() []string {
 		flag = `"` + flag + `"`
 	}
 	env := []string{"GOFLAGS=" + strings.TrimSpace(p.env.GOFLAGS+" "+flag)}
+	if goroot := p.goroot(); goroot != p.env.GOROOT {
+		env = append(env, "GOROOT="+goroot, "GOTOOLCHAIN=local", "PATH="+filepath.Join(goroot, "bin")+":"+os.Getenv("PATH"))
+	}
 	if p.isGopath {
 		env = append(env, "GO111MODULE=off", "GOPATH="+strings.TrimPrefix(p.env.GOPATH+":"+p.gopath(), ":"))
 	}

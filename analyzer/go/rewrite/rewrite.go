@@ -70,6 +70,10 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 		r.leaveUntraced(p, u, fmt.Sprintf("package %s is not traced, because it does not type-check (%v); if it needs build tags, set them in GOFLAGS", p.Path, err))
 		return false
 	}
+	p.Simulated, p.testPositions = r.simulated, map[string]int{}
+	for i, name := range testNames(u.pkg) {
+		p.testPositions[name] = i
+	}
 	general := func() {
 		r.traced[p.Path] = !p.Quiet
 		instrument(p, func(other *types.Package) bool { return other != nil && r.traced[other.Path()] })

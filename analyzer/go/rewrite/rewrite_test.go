@@ -25,7 +25,7 @@ func newFixture(t testing.TB, dir string) *fixture {
 func (f *fixture) rewrite() {
 	f.t.Setenv("GO111MODULE", "")
 	var err error
-	if f.env, _, err = prepare(f.dir, f.dir, f.out, "../rt", nil); err != nil {
+	if f.env, _, err = prepare(f.dir, f.dir, f.out, "../rt", options{}); err != nil {
 		f.t.Fatal(err)
 	}
 }

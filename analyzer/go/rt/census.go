@@ -49,7 +49,14 @@ func init() {
 //go:linkname takeCensuses runtime.peerscopeCensus
 func takeCensuses() {
 	for interval := censusInterval; ; {
-		time.Sleep(interval)
+		if !isSimulated {
+			time.Sleep(interval)
+		} else if next := nextSimulatedEvent(); next != 0 {
+			// Tests begin at whole seconds, so each sees the same censuses whichever ran before it.
+			time.Sleep(time.Duration(next - next%int64(maxCensusInterval) - nanotime() + int64(maxCensusInterval)))
+		} else {
+			return // Go reports the deadlock.
+		}
 		if interval < maxCensusInterval {
 			interval += censusInterval / 2
 		}

@@ -62,6 +62,7 @@ func Escape[C any](site *Site, ch C) C {
 
 // Close replaces close.
 func Close[T any](site *Site, ch chan<- T) {
+	site.pause(beforeChannel)
 	g := Current()
 	rec.Lock()
 	if o := g.channel(site, dataWord(ch), cap(ch), true); ch != nil && !o.state.closed {
@@ -191,6 +192,7 @@ type Sender[T any] struct {
 func Send[T any](site *Site, ch chan<- T) Sender[T] { return Sender[T]{site, ch} }
 
 func (s Sender[T]) Value(value T) {
+	s.site.pause(beforeChannel)
 	g := Current()
 	if g.Scope.Lab != nil {
 		beforeSend(g, s.site, value)
@@ -225,6 +227,7 @@ func Recv[T any](site *Site, ch <-chan T) T {
 
 // RecvOK replaces `<-ch` where it yields two values.
 func RecvOK[T any](site *Site, ch <-chan T) (value T, ok bool) {
+	site.pause(beforeChannel)
 	op := Current().begin(receiveOp(site, ch))
 	defer op.end()
 	select {
@@ -252,7 +255,8 @@ type Selection struct {
 }
 
 // Select reuses the goroutine's last finished selection, so that a loop does not allocate.
-func Select(cases int) *Selection {
+func Select(site *Site, cases int) *Selection {
+	site.pause(beforeChannel)
 	g := Current()
 	s := g.spareSelection
 	if g.spareSelection = nil; s == nil || cap(s.cases) < cases {

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // labEnv prefixes the variables through which a tester informs peers that run as its child processes.
@@ -30,6 +31,7 @@ type labNet struct {
 	receivers                      table[*labPeer]   // by the address of a Raft or a service
 	lossy, reordering, partitioned bool
 	hasLongValues, failureReported bool
+	busyUntil                      time.Duration
 	layout                         logLayout // as reported by peers in other processes
 }
 

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // A request ends with a tag that gob ignores: the RPC's id, the sender plus one, its log layout, and tagMagic.
@@ -26,6 +27,7 @@ type RPC struct {
 	reply        reflect.Value
 	visit        Visit
 	snapshotTerm int
+	latency      time.Duration
 	seen         bool // a critical section has ended since the reply
 }
 
@@ -171,7 +173,34 @@ func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
 	}
 	t.calling, t.reply = call, nil
 	g.Emit(call.site, "rpc.send", fields...)
+	call.latency = net.latency()
 	return call
+}
+
+// In a simulation, a network carries one request in this time. It queues a burst, and delays a request by no more than
+// the course's unreliable network does. Clients that work flat out then wait for it, instead of slowing the clock.
+const requestTime, requestBurst, maxQueueTime = time.Millisecond, 200 * time.Millisecond, 25 * time.Millisecond
+
+func (net *labNet) latency() time.Duration {
+	at := time.Duration(now())
+	if net.busyUntil < at-requestBurst {
+		net.busyUntil = at - requestBurst
+	}
+	if net.busyUntil < at+maxQueueTime {
+		net.busyUntil += requestTime
+	}
+	return net.busyUntil - at
+}
+
+// travel lets a request that has been encoded spend its time in the network.
+func (call *RPC) travel() {
+	if isSimulated {
+		if call.latency < 0 {
+			call.latency = 0
+		}
+		time.Sleep(call.latency + 1)
+	}
+	call.site.pause(inRequest)
 }
 
 // TagRequest appends the tag of the current call to its encoded arguments.
@@ -184,6 +213,7 @@ func TagRequest(payload []byte) []byte {
 	if call.isRaft {
 		from = labPeerOf(g).server.id + 1
 	}
+	defer call.travel()
 	return appendTag(payload, call.id, byte(from), byte(layout))
 }
 
@@ -255,6 +285,8 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 		call.request("msg.recv")
 		return in
 	}
+	site := handlerSites.get(hashString(in[0].Type().String()) + hashString(method))
+	defer site.pause(atHandler)
 	g, net := lockNet()
 	defer labMu.Unlock()
 	call := &RPC{id: binary.LittleEndian.Uint64(tag), method: method, other: int(tag[8]) - 1, isRaft: tag[8] > 0, reply: in[2]}
@@ -264,7 +296,7 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 		t.snapshot, _ = intField(fields, "last_index")
 		call.snapshotTerm, _ = intField(fields, "last_term")
 	}
-	call.site = handlerSites.get(hashString(in[0].Type().String()) + hashString(method))
+	call.site = site
 	g.Emit(call.site, "rpc.recv", fields...)
 	return in
 }

@@ -145,6 +145,7 @@ func (l TracedLock) recordWait(g *G) {
 }
 
 func (l TracedLock) Lock() {
+	l.site.pause(beforeLock)
 	g := Current()
 	if !l.try() {
 		rec.Lock()
@@ -156,6 +157,7 @@ func (l TracedLock) Lock() {
 }
 
 func (l TracedLock) TryLock() bool {
+	l.site.pause(beforeLock)
 	ok := l.try()
 	if ok {
 		l.acquired(Current(), l.mode.tried)
@@ -198,6 +200,7 @@ func (l TracedLock) Unlock() {
 		g.crash(l.site, "sync: unlock of unlocked mutex")
 	}
 	l.plain().Unlock()
+	l.site.pause(afterUnlock)
 }
 
 // release ends g's hold or else another goroutine's, and reports whether there was one.

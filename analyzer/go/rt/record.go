@@ -63,7 +63,12 @@ func newRecorder(pattern string) *recorder {
 	r.open = true
 	r.meta("program", filepath.Base(os.Args[0]))
 	r.meta("language", "go")
-	r.meta("monotonic_start", r.file.started)
+	if isSimulated {
+		r.meta("simulated", true)
+		r.meta("seed", os.Getenv("PEERSCOPE_SEED"))
+	} else {
+		r.meta("monotonic_start", r.file.started)
+	}
 	if run := os.Getenv("PEERSCOPE_RUN"); run != "" {
 		r.meta("run", run)
 	}

@@ -43,6 +43,7 @@ type TracedCond struct {
 func (s *Site) Cond(c *sync.Cond) TracedCond { return TracedCond{s, c} }
 
 func (c TracedCond) Wait() {
+	c.site.pause(beforeSync)
 	g := Current()
 	lock, traced := c.site.Locker(c.cond.L).(TracedLock)
 	if !traced {
@@ -96,6 +97,7 @@ func (c TracedCond) Broadcast() {
 }
 
 func (c TracedCond) notify(all bool) {
+	c.site.pause(beforeSync)
 	g := Current()
 	rec.Lock()
 	defer rec.Unlock()
@@ -122,6 +124,7 @@ type TracedGroup struct {
 func (s *Site) WaitGroup(w *sync.WaitGroup) TracedGroup { return TracedGroup{s, w} }
 
 func (w TracedGroup) Add(n int) {
+	w.site.pause(beforeSync)
 	g := Current()
 	rec.Lock()
 	o := groupTable.declare(g, w.site, groupNew, unsafe.Pointer(w.group))
@@ -155,6 +158,7 @@ func (w TracedGroup) doneUnlessPanicking() {
 }
 
 func (w TracedGroup) Wait() {
+	w.site.pause(beforeSync)
 	g := Current()
 	rec.Lock()
 	o := groupTable.declare(g, w.site, groupNew, unsafe.Pointer(w.group))
@@ -176,6 +180,7 @@ func (s *Site) Once(o *sync.Once) TracedOnce { return TracedOnce{s, o} }
 
 // Do records the Once as a lock with the same id, which is held while the body runs.
 func (o TracedOnce) Do(body func()) {
+	o.site.pause(beforeSync)
 	g, lock, ran := Current(), TracedLock{o.site, unsafe.Pointer(o.once), mutexMode}, false
 	rec.Lock()
 	once := lock.object(g)

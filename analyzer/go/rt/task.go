@@ -33,6 +33,7 @@ type G struct {
 	site       *Site
 	test       *TestRun
 	joining    *G
+	loopWork   int // The weight of the loop iterations since its last step.
 	changedAt  int // Its position in changedTasks plus one, or 0.
 	*taskState
 }
@@ -170,6 +171,7 @@ func (g *G) detach() {
 
 // Go records a go statement. The new goroutine must call Run on the result.
 func Go(site *Site) *G {
+	step()
 	parent := Current()
 	rec.Lock()
 	child := newTask(site, parent)
@@ -201,6 +203,7 @@ func (g *G) run(body func()) {
 	rec.Unlock()
 	returned := false
 	defer g.finish(&returned)
+	g.site.pause(atStart)
 	body()
 	returned = true
 }

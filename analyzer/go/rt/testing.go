@@ -52,8 +52,8 @@ func init() {
 }
 
 // Test is called on entry to each func(*testing.T). It returns nil unless package testing has just
-// started a goroutine for that function.
-func Test(site *Site, t TB) *TestTask {
+// started a goroutine for that function. The position is that among the package's tests.
+func Test(site *Site, position int, t TB) *TestTask {
 	rec.Lock()
 	known := knownTask() != nil
 	rec.Unlock()
@@ -63,6 +63,10 @@ func Test(site *Site, t TB) *TestTask {
 	name := t.Name()
 	task := &TestTask{t: t}
 	t.Cleanup(task.cleanUp)
+
+	if isSimulated && !strings.Contains(name, "/") {
+		beginSimulatedTest(hashString(name)+uint64(runsOfTest.get(hashString(name))), position)
+	}
 
 	rec.Lock()
 	defer rec.Unlock()

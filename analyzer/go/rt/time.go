@@ -77,6 +77,7 @@ func ExpectCallbacks() {
 }
 
 func (s *Site) Sleep(d time.Duration) {
+	step()
 	g := Current()
 	rec.Lock()
 	g.recordWait(s, sleepBegin, positiveNanos(d))
@@ -114,6 +115,7 @@ func (s *Site) stopTimer(address unsafe.Pointer) {
 func (s *Site) After(d time.Duration) <-chan time.Time { return s.NewTimer(d).C }
 
 func (s *Site) NewTimer(d time.Duration) *time.Timer {
+	step()
 	t := time.NewTimer(d)
 	s.setTimer(dataWord(t.C), d, 0, false)
 	return t
@@ -127,6 +129,7 @@ func (s *Site) Tick(d time.Duration) <-chan time.Time {
 }
 
 func (s *Site) NewTicker(d time.Duration) *time.Ticker {
+	step()
 	t := time.NewTicker(d)
 	s.setTimer(dataWord(t.C), d, d, false)
 	return t
@@ -148,6 +151,7 @@ func (c *timerCallback) run() {
 }
 
 func (s *Site) AfterFunc(d time.Duration, body func()) *time.Timer {
+	step()
 	g := Current()
 	t := time.AfterFunc(d, (&timerCallback{s, g.Scope, g.test, body}).run)
 	s.setTimer(unsafe.Pointer(t), d, 0, true)
@@ -180,11 +184,13 @@ func (t TracedTimer) address() unsafe.Pointer {
 }
 
 func (t TracedTimer) Reset(d time.Duration) bool {
+	step()
 	t.site.setTimer(t.address(), d, 0, t.timer.C == nil)
 	return t.timer.Reset(d)
 }
 
 func (t TracedTimer) Stop() bool {
+	step()
 	t.site.stopTimer(t.address())
 	return t.timer.Stop()
 }

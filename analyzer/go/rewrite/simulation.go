@@ -1,0 +1,97 @@
+// What a simulated build adds: the edited standard library, and steps in the user's code.
+
+package main
+
+import (
+	"fmt"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"peerscope.local/simulate"
+)
+
+// goroot is the directory whose files the overlay replaces. Go refuses to replace files in the module cache, which
+// holds the toolchains that it has downloaded, so those are reached through a link.
+func (p *project) goroot() string {
+	if p.simulated && p.env.GOMODCACHE != "" && strings.HasPrefix(p.env.GOROOT, filepath.Clean(p.env.GOMODCACHE)+"/") {
+		return filepath.Join(p.gopath(), fmt.Sprintf("goroot-%x", hashText(p.env.GOROOT)))
+	}
+	return p.env.GOROOT
+}
+
+// patchGo adds the edited standard library to an overlay. Projects share the files, and so Go's cached build of them.
+func (p *project) patchGo(replace map[string]string) error {
+	goroot := p.goroot()
+	if goroot != p.env.GOROOT {
+		if err := os.Symlink(p.env.GOROOT, goroot); err != nil && !os.IsExist(err) {
+			return err
+		}
+	}
+	files, err := simulate.Files(goroot, minorVersion(p.env.GOVERSION), p.env.GOOS, p.env.GOARCH)
+	if err != nil {
+		return fmt.Errorf("cannot simulate: %w", err)
+	}
+	for path, content := range files {
+		replace[path] = filepath.Join(p.gopath(), fmt.Sprintf("std/%x", hashText(string(content))), filepath.Base(path))
+		if err := writeIfChanged(replace[path], content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (in *instrumenter) simulate(node ast.Node) {
+	switch n := node.(type) {
+	case *ast.ForStmt:
+		if !in.pkg.Quiet {
+			in.prepend(n.Body.Lbrace+1, fmt.Sprintf("_ps.Loop(%d);", loopWeight(n)))
+		}
+	case *ast.BranchStmt:
+		if n.Tok == token.GOTO && !in.pkg.Quiet && in.pkg.Info.Uses[n.Label].Pos() < n.Pos() {
+			in.Wrap(n, "{ _ps.Loop(256); ", "}")
+		}
+	case *ast.FuncDecl:
+		if n.Doc != nil && strings.Contains(in.Text(n.Doc), "//export ") && n.Body != nil {
+			in.Append(fmt.Sprintf("func init() { _ps.Refuse(%q) }", "C code can call "+n.Name.Name+" ("+in.Src0(n.Pos())+") from its own threads"))
+		}
+	case *ast.CallExpr:
+		if f, ok := in.callee(n).(*types.Func); ok {
+			in.simulateCall(n, f.FullName())
+		}
+	}
+}
+
+// loopWeight is larger for a loop that may wait for another goroutine than for one that counts.
+func loopWeight(loop *ast.ForStmt) int {
+	if comparison, ok := loop.Cond.(*ast.BinaryExpr); ok && loop.Post != nil && comparison.Op.Precedence() == token.LSS.Precedence() {
+		return 1
+	}
+	return 256
+}
+
+func (in *instrumenter) simulateCall(call *ast.CallExpr, name string) {
+	switch _, isStatement := in.stack[len(in.stack)-1].(*ast.ExprStmt); {
+	case listed("(time.Time).UnixNano (time.Time).Nanosecond", name) && !in.inDebug:
+		if method, ok := call.Fun.(*ast.SelectorExpr); ok && in.pkg.Info.TypeOf(method.X).String() == "time.Time" {
+			in.Wrap(method.X, "_ps.Moment(", ")")
+		}
+	case name == "math/rand.Seed" && isStatement && in.isUnpredictable(call.Args[0]):
+		// A seed from the clock or the system only asks for randomness. Keeping it would make all goroutines share
+		// one sequence, and so each test depend on those before it.
+		in.Wrap(call, "func() { if false { ", " } }()")
+	}
+}
+
+// isUnpredictable reports whether an expression reads the clock, or calls the labs' wrappers of crypto/rand.
+func (in *instrumenter) isUnpredictable(e ast.Expr) (found bool) {
+	ast.Inspect(e, func(node ast.Node) bool {
+		name := calledName(in.pkg, node)
+		found = found || listed("time.Now makeSeed nrand", name) && name != ""
+		return true
+	})
+	return found
+}

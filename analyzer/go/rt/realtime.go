@@ -1,0 +1,10 @@
+//go:build !simulation
+
+package rt
+
+const isSimulated = false
+
+func step()                          {}
+func beginSimulatedTest(uint64, int) {}
+func nextSimulatedEvent() int64      { return 0 }
+func Refuse(string)                  {}

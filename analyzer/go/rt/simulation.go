@@ -1,0 +1,15 @@
+//go:build simulation
+
+package rt
+
+import "runtime"
+
+// The rewriter selects this file together with the runtime of package simulate.
+const isSimulated = true
+
+func step()                                 { runtime.PeerscopeStep() }
+func beginSimulatedTest(key uint64, at int) { runtime.PeerscopeBeginTest(key, at) }
+func nextSimulatedEvent() int64             { return runtime.PeerscopeNext() }
+
+// Refuse ends a run that cannot be simulated.
+func Refuse(cause string) { runtime.PeerscopeRefuse(cause) }

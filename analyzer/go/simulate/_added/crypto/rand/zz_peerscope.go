@@ -1,0 +1,15 @@
+package rand
+
+import "runtime"
+
+// The file's name makes this run after the package's own initialization.
+func init() { Reader = seededReader{} }
+
+type seededReader struct{}
+
+func (seededReader) Read(b []byte) (int, error) {
+	for i := range b {
+		b[i] = byte(runtime.PeerscopeRandom())
+	}
+	return len(b), nil
+}

@@ -1,0 +1,97 @@
+// Seeds, random streams and the wall clock.
+//
+// Maps take their seeds and their iteration order from the state of the stream of steps, without advancing it. Code
+// that takes no step, such as a print statement or a library's first use, therefore changes no later choice.
+
+package runtime
+
+import _ "unsafe" // for go:linkname
+
+const simMapSalt = 0x6d6170
+
+// simEpoch is the latest test to begin, or the start of the process.
+var simEpoch struct {
+	isSet      bool
+	run, seed  uint64 // The seed of the run, and that of the test.
+	test       uint8
+	start      int64
+	wallOffset int64
+
+	callbackAt int64 // The time of the latest timer callback, and the number of callbacks at that time.
+	callbacks  uint64
+}
+
+//go:nosplit
+func simMix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+//go:nosplit
+func simDraw(stream *uint64) uint64 {
+	*stream += 0x9e3779b97f4a7c15
+	return simMix(*stream)
+}
+
+func (s *simG) seed(seed uint64) {
+	s.steps, s.values, s.choices, s.children = simDraw(&seed), simDraw(&seed), simDraw(&seed), simDraw(&seed)
+}
+
+func simInherit(gp, parent *g) {
+	e := &simEpoch
+	if !e.isSet {
+		for _, digit := range gogetenv("PEERSCOPE_SEED") {
+			e.run = e.run*10 + uint64(digit-'0')
+		}
+		e.isSet, e.seed, e.start = true, simMix(e.run), faketime
+	}
+	if parent.sim.isUser {
+		gp.sim.test = parent.sim.test
+		gp.sim.seed(simDraw(&parent.sim.children))
+		return
+	}
+	if e.callbacks++; e.callbackAt != faketime {
+		e.callbackAt, e.callbacks = faketime, 0
+	}
+	gp.sim.test = e.test
+	gp.sim.seed(simMix(e.seed+uint64(faketime-e.start)) + e.callbacks)
+}
+
+// PeerscopeBeginTest makes what the calling goroutine does from now on independent of earlier tests. The key
+// identifies the test, and its position in the source selects its day on the wall clock, which never goes back.
+func PeerscopeBeginTest(key uint64, position int) {
+	const second, day, origin = 1e9, 86400 * 1e9, 1767225600 * 1e9
+	e, gp := &simEpoch, getg()
+	gp.sim.due = faketime - faketime%second + second
+	Gosched()
+	e.seed, e.start = simMix(simMix(e.run)^key), faketime
+	e.wallOffset = max(e.wallOffset, origin+int64(position)*day+int64(e.seed%(day/24))-faketime)
+	e.test++
+	sim.tests[e.test].streak, sim.tests[e.test].last = 0, faketime
+	gp.sim.test = e.test
+	gp.sim.seed(e.seed)
+}
+
+func simNow() (sec int64, nsec int32, mono int64) {
+	wall := faketime + simEpoch.wallOffset
+	return wall / 1e9, int32(wall % 1e9), faketime
+}
+
+// PeerscopeRandom is the source of math/rand and crypto/rand.
+//
+//go:linkname PeerscopeRandom
+func PeerscopeRandom() uint64 { return simDraw(&getg().sim.values) }
+
+var simEntropyBytes [8]byte
+
+//go:linkname simEntropy
+func simEntropy() uint64 {
+	b := simEntropyBytes[:]
+	readRandom(b)
+	var n uint64
+	for _, digit := range b {
+		n = n<<8 | uint64(digit)
+	}
+	return n
+}

@@ -1,0 +1,193 @@
+// A discrete-event scheduler for user goroutines.
+//
+// One goroutine has the turn, until it blocks, ends or takes a step. A goroutine that can run is due after a random
+// delay, and the earliest one or the earliest timer moves the clock. Each goroutine draws from streams of its own, so
+// goroutines that do not interact do not change each other's times, and the order of Go's own queues does not matter.
+// The runtime's own goroutines run in between, and take no time.
+
+package runtime
+
+import "internal/abi"
+
+// simG is the simulation's part of a goroutine.
+type simG struct {
+	isUser      bool
+	needsTurn   bool  // It gave up its turn, as opposed to being preempted by the collector.
+	keepsTurn   int32 // Positive while it blocks only for the runtime.
+	test        uint8 // An index into sim.tests.
+	due         int64
+	left, right guintptr // Its children in sim.due.
+
+	steps, values, choices, children uint64 // Random streams.
+}
+
+// simTest measures for how long a test's goroutines have kept the machine busy.
+type simTest struct {
+	runnable     int32
+	streak, last int64 // The number of steps since none could run, and the time of the latest.
+}
+
+var sim struct {
+	due     guintptr // A skew heap of the goroutines that can run.
+	isBusy  bool     // A goroutine has the turn.
+	byTimer bool     // No goroutine has run since the clock moved to a timer.
+	turns   uint64   // Shows the monitor that the simulation advances.
+	tests   [256]simTest
+}
+
+const (
+	simStep      = 200    // The usual nanoseconds between two steps.
+	simTimerLate = 50_000 // A timer wakes its goroutine up to ten times this late.
+
+	// After simPatience steps without a pause, steps get slower, up to simSlowStep. A busy loop then passes
+	// time quickly, and is never further from a real run than a loaded machine is.
+	simPatience = 100_000
+	simSlowStep = 50_000
+)
+
+// simDelay draws the time until gp's next step. Rare long delays stand for page faults and other threads.
+func simDelay(gp *g) int64 {
+	r, scale := simDraw(&gp.sim.steps), int64(2*simStep)
+	switch {
+	case r%8192 == 0:
+		scale *= 5000
+	case r%256 == 0:
+		scale *= 500
+	case r%16 == 0:
+		scale *= 30
+	}
+	test := &sim.tests[gp.sim.test]
+	test.streak++
+	return 1 + int64(r>>16)%scale + min(max(test.streak-simPatience, 0)/10, simSlowStep)
+}
+
+// PeerscopeStep lets time pass, and any goroutine or timer that is due before the caller run.
+func PeerscopeStep() {
+	gp := getg()
+	if !gp.sim.isUser {
+		return
+	}
+	gp.sim.due = faketime + simDelay(gp)
+	mp := acquirem()
+	pp, first := mp.p.ptr(), sim.due.ptr()
+	timer := simNextTimer(pp)
+	isNext := (first == nil || gp.sim.due < first.sim.due) && (timer == 0 || gp.sim.due < timer) && runqempty(pp) && sched.runq.empty()
+	if isNext {
+		simAdvance(gp)
+	}
+	releasem(mp)
+	if !isNext {
+		Gosched()
+	}
+}
+
+func simAdvance(gp *g) {
+	faketime, gp.sim.due = gp.sim.due, 0
+	sim.tests[gp.sim.test].last = faketime
+	sim.turns++
+}
+
+func simCreated(gp, parent *g) {
+	gp.sim = simG{isUser: !isSystemGoroutine(gp, false)}
+	if gp.sim.isUser {
+		// A coroutine runs in the turn of its caller.
+		gp.sim.needsTurn = findfunc(gp.startpc).funcID != abi.FuncID_corostart
+		simInherit(gp, parent)
+	}
+}
+
+//go:nosplit
+func simStarted(gp *g) {
+	if gp.sim.isUser {
+		gp.sim.needsTurn, sim.isBusy, sim.byTimer = false, true, false
+	}
+}
+
+//go:nosplit
+func simEndTurn() {
+	if s := &getg().sim; s.isUser && s.keepsTurn == 0 {
+		s.needsTurn, sim.isBusy = true, false
+	}
+}
+
+func simKeptTurn() { getg().sim.keepsTurn-- }
+
+// simFindRunnable moves user goroutines from Go's queues to sim.due.
+func simFindRunnable() (gp *g, inheritTime, tryWakeP bool) {
+	for {
+		if gp, inheritTime, tryWakeP = findQueued(); !gp.sim.needsTurn {
+			return
+		}
+		test := &sim.tests[gp.sim.test]
+		if test.runnable == 0 && test.last < faketime {
+			test.streak = 0
+		}
+		test.runnable++
+		if gp.sim.due == 0 {
+			gp.sim.due = faketime + simDelay(gp)
+			if sim.byTimer {
+				gp.sim.due += simTimerLate + int64(simDraw(&gp.sim.steps)%(9*simTimerLate))
+			}
+		}
+		gp.sim.left, gp.sim.right = 0, 0
+		sim.due = simMerge(sim.due, gp.guintptr())
+	}
+}
+
+// simPick is called when Go's queues are empty. It returns the next goroutine, or moves the clock to the next timer.
+func simPick(pp *p) (gp *g, again bool) {
+	if sim.isBusy {
+		return nil, false
+	}
+	gp, timer := sim.due.ptr(), simNextTimer(pp)
+	if timer != 0 && timer < maxWhen && (gp == nil || timer <= gp.sim.due) {
+		faketime, sim.byTimer = max(faketime, timer), true
+		sim.turns++
+		return nil, true
+	}
+	if gp != nil {
+		sim.due = simMerge(gp.sim.left, gp.sim.right)
+		sim.tests[gp.sim.test].runnable--
+		gp.sim.needsTurn = false
+		simAdvance(gp)
+	}
+	return gp, false
+}
+
+func simMerge(a, b guintptr) (root guintptr) {
+	link := &root
+	for a != 0 && b != 0 {
+		if x, y := &a.ptr().sim, &b.ptr().sim; y.due < x.due || y.due == x.due && y.steps < x.steps {
+			a, b = b, a
+		}
+		top := &a.ptr().sim
+		*link, link = a, &top.left
+		a, top.right = top.right, top.left
+	}
+	*link = a | b
+	return root
+}
+
+// PeerscopeNext returns the time of the next step or timer, or 0 if nothing can happen any more.
+func PeerscopeNext() int64 {
+	mp := acquirem()
+	next := simNextTimer(mp.p.ptr())
+	if sim.isBusy || !runqempty(mp.p.ptr()) || !sched.runq.empty() || sim.due != 0 {
+		next = faketime
+	}
+	releasem(mp)
+	return next % maxWhen
+}
+
+// Programs see a machine with this many processors, whichever runs them.
+const simCPUs = 4
+
+var simProcs = simCPUs
+
+func simSetProcs(n int) int {
+	previous := simProcs
+	if n > 0 {
+		simProcs = n
+	}
+	return previous
+}

@@ -1,0 +1,5 @@
+package syscall
+
+import "runtime"
+
+func simRefuse(cause string) { runtime.PeerscopeRefuse(cause) }

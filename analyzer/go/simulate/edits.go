@@ -1,0 +1,74 @@
+// The places where the added code enters the standard library.
+
+package simulate
+
+const proc = "runtime/proc.go"
+
+// The runtime has a fake clock behind a build tag. The tag itself would replace the user's -tags.
+var clockEdits = []edit{
+	replace("runtime/time_fake.go", "//go:build faketime", "//go:build !faketime"),
+	replace("runtime/time_nofake.go", "//go:build !faketime", "//go:build faketime"),
+	replace("runtime/timeasm.go", "//go:build !faketime", "//go:build faketime"),
+	replace("runtime/timestub.go", "//go:build !faketime", "//go:build faketime"),
+	replace("runtime/time_linux_amd64.s", "//go:build !faketime", "//go:build faketime"),
+	replace("runtime/time_fake.go", "return faketime / 1e9, int32(faketime % 1e9), faketime", "return simNow()"),
+	// Output gets no playback headers, and only the scheduler moves the clock.
+	replace("runtime/time_fake.go", "if !(fd == 1 || fd == 2) {", "if true {"),
+	replace(proc, "when := timeSleepUntil(); when < maxWhen {", "when := timeSleepUntil(); when < maxWhen { unlock(&sched.lock); simRefuse(simOutside);"),
+}
+
+var schedulerEdits = []edit{
+	{file: "runtime/runtime2.go", anchor: `(?s)(\ntype g struct \{.*?\n)\}`, replacement: "${1}sim simG }"},
+	replace(proc, "if procresize(procs) != nil {", "procs = 1; $0"),
+	atStart("runtime/debug.go", "GOMAXPROCS", "if true { return simSetProcs(n) }"),
+	atStart("runtime/debug.go", "NumCPU", "if true { return simCPUs }"),
+	atStart("runtime/debug.go", "SetDefaultGOMAXPROCS", "if true { return }").from(25),
+	atStart(proc, "sysmon", "simMonitor()"),
+
+	replace(proc, "newg.startpc = fn.fn", "$0; simCreated(newg, callergp)"),
+	replace(proc, "func findRunnable() (", "func findRunnable() (*g, bool, bool) { return simFindRunnable() }; func findQueued() ("),
+	replace(proc, "gp, otherReady := beforeIdle(now, pollUntil)", "if gp, again := simPick(pp); gp != nil { return gp, false, false } else if again { goto top }; $0"),
+	atStart(proc, "handoffp", "if true { startm(pp, false, false); return }"),
+	atStart(proc, "execute", "simStarted(gp)"),
+	atStart(proc, "gopark", "simEndTurn()"),
+	atStart(proc, "goexit1", "simEndTurn()"),
+	atStart(proc, "Gosched", "simEndTurn()"),
+	atStart("runtime/lock_futex.go", "notetsleepg", "simEndTurn()"),
+	atStart("runtime/lock_sema.go", "notetsleepg", "simEndTurn()"),
+
+	// When and for how long a goroutine waits for the collector varies, so it keeps its turn.
+	atStart("runtime/mgc.go", "GC", keepTurn),
+	atStart("runtime/mgc.go", "gcStart", keepTurn),
+	atStart("runtime/mgcmark.go", "gcAssistAlloc", keepTurn),
+	atStart("runtime/sema.go", "semacquire", keepTurn),
+	atStart("runtime/mheap.go", "gcParkStrongFromWeak", keepTurn).from(24),
+}
+
+const keepTurn = "getg().sim.keepsTurn++; defer simKeptTurn()"
+
+var randomEdits = []edit{
+	replace("runtime/rand.go", "globalRand.state.Init(*seed)", "*seed = [32]byte{}; $0"),
+	replace("runtime/rand.go", "mp := getg().m\n\tc := &mp.chacha8", "if s := &getg().sim; s.isUser { return simMix(s.steps ^ simMapSalt) }; $0"),
+	replace("runtime/select.go", "cheaprandn(uint32(norder + 1))", "uint32(simDraw(&getg().sim.choices) % uint64(norder+1))"),
+	replace("math/rand/rand.go", " runtime.rand\n", " runtime.PeerscopeRandom\n"),
+	replace("math/rand/v2/rand.go", " runtime.rand\n", " runtime.PeerscopeRandom\n"),
+	replace("hash/maphash/maphash_runtime.go", " runtime.rand\n", " runtime.PeerscopeRandom\n"),
+	// Parallel runs of one seed must not compete for the names of temporary files.
+	replace("os/tempfile.go", " runtime.rand\n", " runtime.simEntropy\n"),
+}
+
+// outsideEdits refuse what the clock cannot wait for. Files and pipes need no waiting.
+func outsideEdits(goos, goarch string) []edit {
+	refuse := func(file, function, cause string) edit {
+		return atStart("syscall/"+file, function, `simRefuse("the program `+cause+`")`)
+	}
+	kill := "zsyscall_linux_" + goarch + ".go"
+	if goos == "darwin" {
+		kill = "syscall_darwin.go"
+	}
+	return []edit{
+		refuse("exec_unix.go", "forkExec", "starts a child process"),
+		refuse("syscall_unix.go", "Socket", "opens a network socket"),
+		refuse(kill, "Kill", "sends a signal"),
+	}
+}
