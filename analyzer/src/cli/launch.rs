@@ -10,5 +10,6 @@ pub(super) mod private;
 mod processes;
 pub(super) mod recording;
 mod scratch;
+pub(super) mod simulation;
 pub(super) mod supervisor;
 mod transcript;

@@ -14,9 +14,9 @@ use peerscope_analyzer::read;
 use peerscope_analyzer::report::escape::quoted;
 
 use self::children::{Ended, FETCHED, Family};
-use super::launch::go;
 use super::launch::place::{self, Place};
 use super::launch::supervisor::Supervisor;
+use super::launch::{go, simulation};
 use super::os::{self, Signals};
 use super::output::backup;
 use super::{Exit, Failure, args, input, live, selection};
@@ -57,6 +57,8 @@ pub(super) struct Args {
     #[arg(long)]
     native_stacks: bool,
     #[command(flatten)]
+    simulation: simulation::Args,
+    #[command(flatten)]
     go: go::Args,
 }
 
@@ -67,8 +69,12 @@ const NOT_FOUND: Exit = Exit::Status(127);
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let path = Path::new(&args.command[0]);
-    let instrument = |project: go::Project| project.instrument(&selection::read_settings(None)?);
+    let simulate = args.simulation.simulate;
+    let instrument = |project: go::Project| project.instrument(&selection::read_settings(None)?, simulate);
     let overlay = args.go.project(&args.command).map(instrument).transpose()?;
+    if simulate && overlay.is_none() {
+        return Err(simulation::needs_go());
+    }
     let place = Place::new(args.output.as_deref(), path).map_err(Failure::Input)?;
     let pattern = place.pattern().map_err(Failure::Input)?;
     move_old_trace(place.path())?;
@@ -78,6 +84,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     if let Some(overlay) = &overlay {
         overlay.apply(&mut program, &place);
     }
+    program.envs(args.simulation.choose_seed().map(|seed| (simulation::SEED, seed.to_string())));
     if args.native_stacks {
         program.env(stacks::DEBUGGER_VARIABLE, std::process::id().to_string());
     }

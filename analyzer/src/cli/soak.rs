@@ -51,6 +51,12 @@ pub(super) struct Args {
     /// Number the runs from N, for example to repeat one seed
     #[arg(long, value_name = "N", default_value = "1", value_parser = count)]
     first: usize,
+    /// Run Go code in virtual time, with the run's number as the seed of its schedule
+    #[arg(long)]
+    simulate: bool,
+    /// Simulate the seeds N, N+1, ...; the same as --first
+    #[arg(long, value_name = "N", requires = "simulate", conflicts_with = "first")]
+    seed: Option<usize>,
     /// Execute N runs in parallel [default: the number of CPUs]
     #[arg(short, value_name = "N", value_parser = count)]
     jobs: Option<usize>,
@@ -107,11 +113,12 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 fn execute(args: Args) -> Result<Summary, Failure> {
-    let Args { runs, first, resume, keep_passing, until_failure, stall, time_limit, keep, .. } = args;
+    let Args { runs, resume, keep_passing, until_failure, stall, time_limit, keep, simulate, .. } = args;
+    let first = args.seed.unwrap_or(args.first);
     let command = args.command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
-    let options = Options { stall, time_limit: Some(time_limit), first: Some(first) };
+    let options = Options { stall, time_limit: Some(time_limit), first: Some(first), simulate };
     let launcher = Launcher::new(args.command, &args.go, args.selection.settings()?, options)?;
     runs::all(&Plan { runs, first, resume, command, at_once, until_failure, folder, keep, keep_passing, launcher })
 }

@@ -16,7 +16,7 @@ use self::results::Results;
 use super::launch::captured::{OUTPUT, Tail};
 use super::launch::launcher::{Launcher, Options, Run};
 use super::launch::place::Place;
-use super::launch::{cache, go, private};
+use super::launch::{cache, go, private, simulation};
 use super::selection::Selection;
 use super::{Exit, Failure, args, output, progress};
 
@@ -66,6 +66,8 @@ pub(super) struct Args {
     #[arg(long)]
     print_mapping: bool,
     #[command(flatten)]
+    simulation: simulation::Args,
+    #[command(flatten)]
     go: go::Args,
     #[command(flatten)]
     selection: Selection,
@@ -78,8 +80,10 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
     }
     let program = PathBuf::from(&args.command[0]);
-    let options = Options { stall: args.stall, time_limit: args.time_limit, first: None };
+    let options =
+        Options { stall: args.stall, time_limit: args.time_limit, first: None, simulate: args.simulation.simulate };
     let launcher = Launcher::new(args.command, &args.go, settings, options)?;
+    let seed = args.simulation.choose_seed();
     let directory = args.output.as_deref().map_or_else(directory_in_cache, empty_directory)?;
     let place = Place::new(Some(&directory), &program).map_err(Failure::Input)?;
     let (begin, has_started) = (Instant::now(), AtomicBool::new(false));
@@ -88,7 +92,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         let last = Tail::read(&directory).0.lines().last().unwrap_or_default().replace('\t', " ");
         format!("{phase}, {} s  {}", begin.elapsed().as_secs(), clip(&Escaped(last).to_string(), 48))
     };
-    let run = Run { echo: args.verbose, has_started: Some(&has_started), ..Run::default() };
+    let run = Run { seed, echo: args.verbose, has_started: Some(&has_started), ..Run::default() };
     let execute = || launcher.execute(&place, &run);
     let end = if args.verbose { execute() } else { progress::told(status_line, execute) }?;
     // From here on, Ctrl-C ends a long check at once.

@@ -26,6 +26,8 @@ use super::processes::Process;
 use super::supervisor::End;
 use crate::cli::{Failure, input, progress};
 
+const PRINT_MAPPING: &str = "-print-mapping";
+
 #[derive(Clone, Copy, Default, clap::ValueEnum)]
 enum When {
     #[default]
@@ -110,9 +112,9 @@ impl Project {
             || files.any(|file| file.path().extension() == Some(OsStr::new("go")))
     }
 
-    /// Rewrites the project into an overlay in the cache.
-    pub(crate) fn instrument(&self, settings: &Settings) -> Result<Overlay, Failure> {
-        let (printed, directory) = self.rewrite(settings, false)?;
+    /// Rewrites the project into an overlay in the cache; with `simulate`, one that includes the deterministic runtime.
+    pub(crate) fn instrument(&self, settings: &Settings, simulate: bool) -> Result<Overlay, Failure> {
+        let (printed, directory) = self.rewrite(settings, simulate.then_some("-simulate"))?;
         let mut variables: BTreeMap<_, _> = printed.lines().filter_map(variable).collect();
         // Go does not run a test whose result is cached. The user's own `-count` comes later and wins.
         variables.entry("GOFLAGS".into()).or_default().insert_str(0, "-count=1 ");
@@ -121,13 +123,13 @@ impl Project {
 
     /// The lines that describe the Raft state mapping.
     pub(crate) fn mapping(&self, settings: &Settings) -> Result<Vec<String>, Failure> {
-        let (printed, _) = self.rewrite(settings, true)?;
+        let (printed, _) = self.rewrite(settings, Some(PRINT_MAPPING))?;
         Ok(printed.lines().filter(|line| variable(line).is_none()).map(str::to_owned).collect())
     }
 
     /// Runs the rewriter and returns its standard output, preceded by the mapping if that is requested, and the
     /// overlay's directory.
-    fn rewrite(&self, settings: &Settings, print_mapping: bool) -> Result<(String, PathBuf), Failure> {
+    fn rewrite(&self, settings: &Settings, mode: Option<&str>) -> Result<(String, PathBuf), Failure> {
         if cfg!(windows) {
             return Err(Failure::Input(
                 "Go instrumentation requires Linux or macOS; run peerscope and Go in WSL".into(),
@@ -138,16 +140,13 @@ impl Project {
         }
         let toolchain = progress::timed("building the rewriter", || Toolchain::prepare(&self.go, &self.directory))?;
         let base = self.source_root();
-        let key = toolchain::hash((&toolchain.rewriter, &self.directory, &base, &self.flags, settings.go_mapping()));
+        let print_mapping = mode == Some(PRINT_MAPPING);
+        let variant = (&self.flags, settings.go_mapping(), mode.filter(|_| !print_mapping));
+        let key = toolchain::hash((&toolchain.rewriter, &self.directory, &base, variant));
         let out = cache::directory(&format!("overlays/{key}"))?;
         let _lock = cache::lock(&out)?;
         let mut command = Command::new(&toolchain.rewriter);
-        command
-            .arg("-out")
-            .arg(&out)
-            .arg("-runtime")
-            .arg(&toolchain.runtime)
-            .args(print_mapping.then_some("-print-mapping"));
+        command.arg("-out").arg(&out).arg("-runtime").arg(&toolchain.runtime).args(mode);
         if base != self.directory {
             command.arg("-base").arg(base);
         }

@@ -18,9 +18,9 @@ use super::go::prebuilt::Prebuilt;
 use super::go::{self, Overlay};
 use super::outcome::{Checker, Outcome};
 use super::place::{self, Place};
-use super::private;
 use super::scratch::Scratch;
 use super::supervisor::{End, Supervisor};
+use super::{private, simulation};
 use crate::cli::os::{self, Job, Signals};
 use crate::cli::{Failure, progress};
 
@@ -31,6 +31,8 @@ pub(crate) struct Options {
     pub(crate) time_limit: Option<Duration>,
     /// The number of the first run of a series. `None` for a single run, whose command is taken to be a test.
     pub(crate) first: Option<usize>,
+    /// Build with the deterministic runtime. Each [`Run`] then needs a seed.
+    pub(crate) simulate: bool,
 }
 
 /// One execution of the command.
@@ -38,6 +40,8 @@ pub(crate) struct Options {
 pub(crate) struct Run<'a> {
     /// Replaces `{run}` in the arguments.
     pub(crate) number: Option<usize>,
+    /// Determines a simulated run.
+    pub(crate) seed: Option<u64>,
     /// Additional environment variables.
     pub(crate) variables: &'a [(&'a str, String)],
     /// Copy the output to stderr as it arrives.
@@ -69,8 +73,10 @@ impl Launcher {
         let project = go.project(&command);
         if let Some(project) = &project {
             settings.options.source_root = Some(project.source_root());
+        } else if options.simulate {
+            return Err(simulation::needs_go());
         }
-        let overlay = project.map(|project| project.instrument(&settings)).transpose()?;
+        let overlay = project.map(|project| project.instrument(&settings, options.simulate)).transpose()?;
         let checker = Checker {
             settings,
             packages: overlay.as_ref().map(|overlay| overlay.packages(&command)),
@@ -109,6 +115,10 @@ impl Launcher {
     /// Executes the command once with its traces and output in `place`, and checks them. Runs may overlap.
     pub(crate) fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
         self.checker.check(place, self.execute(place, run)?)
+    }
+
+    pub(crate) fn is_simulated(&self) -> bool {
+        self.options.simulate
     }
 
     pub(crate) fn checker(&self) -> &Checker {
@@ -212,6 +222,7 @@ impl Launcher {
         if let Some(overlay) = &self.overlay {
             overlay.apply(&mut command, place);
         }
+        command.envs(run.seed.map(|seed| (simulation::SEED, seed.to_string())));
         command.envs(run.variables.iter().map(|(name, value)| (name, value)));
         Ok(command)
     }

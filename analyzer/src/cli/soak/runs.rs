@@ -143,8 +143,9 @@ impl Soak<'_> {
             return Err(Failure::Input(format!("{} already exists; choose another -o", folder.display())));
         }
         let place = Place::new(Some(&folder), Path::new(&plan.command[0])).map_err(Failure::Input)?;
-        let run =
-            Run { number: Some(number), variables: &[("PEERSCOPE_SOAK_RUN", number.to_string())], ..Run::default() };
+        let seed = plan.launcher.is_simulated().then_some(number as u64);
+        let variables = &[("PEERSCOPE_SOAK_RUN", number.to_string())];
+        let run = Run { number: Some(number), seed, variables, ..Run::default() };
         let outcome = plan.launcher.run(&place, &run).inspect_err(|_| place.leave())?;
         if outcome.end == End::Interrupted {
             let has_traces = layout::has_unchecked(&folder, &[]);

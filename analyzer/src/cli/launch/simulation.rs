@@ -1,0 +1,42 @@
+//! Simulated runs: their options and seeds.
+
+use std::hash::{BuildHasher, RandomState};
+
+use crate::cli::{Failure, input};
+
+/// The environment variable from which a simulated process reads its seed.
+pub(crate) const SEED: &str = "PEERSCOPE_SEED";
+
+/// The options of a single run.
+#[derive(clap::Args)]
+#[group(skip)]
+pub(crate) struct Args {
+    /// Run Go code in virtual time, with a schedule that depends only on the seed
+    #[arg(long)]
+    pub(crate) simulate: bool,
+    /// Simulate with this seed, to replay a run [default: a new one]
+    #[arg(long, value_name = "N", requires = "simulate")]
+    seed: Option<u64>,
+}
+
+impl Args {
+    /// The seed, if the run is simulated. A new one is printed at once, so that it survives any end of the run.
+    pub(crate) fn choose_seed(&self) -> Option<u64> {
+        let new = || {
+            // Short enough to type.
+            let seed = RandomState::new().hash_one(()) % 1_000_000_000;
+            input::say(&[format!("simulating with --seed {seed}")]);
+            seed
+        };
+        self.simulate.then(|| self.seed.unwrap_or_else(new))
+    }
+}
+
+/// The error for `--simulate` with a command that builds no instrumented Go code.
+pub(crate) fn needs_go() -> Failure {
+    Failure::Input(
+        "--simulate works only on instrumented Go code: `go test`, `go run` or `make` in a Go project; \
+         add `--go always` if the command builds Go code in another way"
+            .into(),
+    )
+}
