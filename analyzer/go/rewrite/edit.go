@@ -133,9 +133,23 @@ func (f *File) render(language int) ([]byte, error) {
 	if len(f.edits)+len(f.appended) == 0 {
 		return nil, nil
 	}
-	var out bytes.Buffer
 	f.allowGenerics(language)
 	f.prepend(f.AST.Name.End(), fmt.Sprintf("; import _ps %q", runtimePath))
+	out, err := f.apply(0, len(f.Src))
+	if err != nil {
+		return nil, err
+	}
+	return fmt.Appendf(out, "\ntype _ = _ps.Site\n%s\n", strings.Join(f.appended, "\n")), nil
+}
+
+// Edited returns the source of a node with the edits so far. If they overlap, render reports it.
+func (f *File) Edited(node ast.Node) []byte {
+	out, _ := f.apply(f.tokens.Offset(node.Pos()), f.tokens.Offset(node.End()))
+	return out
+}
+
+// apply returns a range of the source with the edits inside it.
+func (f *File) apply(done, end int) ([]byte, error) {
 	sort.Slice(f.edits, func(i, j int) bool {
 		a, b := f.edits[i], f.edits[j]
 		for k := range a.order {
@@ -145,8 +159,12 @@ func (f *File) render(language int) ([]byte, error) {
 		}
 		return a.from < b.from
 	})
-	done := 0
+	var out bytes.Buffer
+	start := done
 	for _, e := range f.edits {
+		if e.from < start || e.to > end {
+			continue
+		}
 		if e.from < done {
 			return nil, fmt.Errorf("%s: overlapping edits", f.Src0(f.tokens.Pos(e.from)))
 		}
@@ -154,7 +172,6 @@ func (f *File) render(language int) ([]byte, error) {
 		out.WriteString(e.text)
 		done = e.to
 	}
-	out.Write(f.Src[done:])
-	fmt.Fprintf(&out, "\ntype _ = _ps.Site\n%s\n", strings.Join(f.appended, "\n"))
+	out.Write(f.Src[done:end])
 	return out.Bytes(), nil
 }

@@ -21,17 +21,20 @@ type rewriter struct {
 	traced              map[string]bool
 	untraced            map[*listing]string // The cause.
 	mapping             []string
+	daemons             []daemonProgram
 }
 
 func rewriteAll(l *loader) *rewriter {
 	r := &rewriter{loader: l, files: map[string][]byte{}, visited: map[*listing]bool{}, traced: map[string]bool{}, untraced: map[*listing]string{}}
 	r.original, r.rewritten = l.newView(nil, nil), l.newView(r.files, nil)
+	r.daemons = l.findDaemons()
 	for _, pkg := range l.packages {
 		r.visit(pkg)
 	}
 	for _, pkg := range l.packages {
 		r.rewriteUnit(unit{pkg, pkg.ImportPath + "_test", pkg.XTestGoFiles}, l.newView(nil, pkg), l.newView(r.files, pkg))
 	}
+	r.addDaemons()
 	return r
 }
 
@@ -78,6 +81,7 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 		r.traced[p.Path] = !p.Quiet
 		instrument(p, func(other *types.Package) bool { return other != nil && r.traced[other.Path()] })
 		addTestMain(p, u.pkg)
+		r.host(p, u)
 	}
 	without := func(what string) string {
 		return fmt.Sprintf("package %s runs without %s, because its rewritten form does not compile (%v); simplify that statement or report it as a Peerscope bug", p.Path, what, err)

@@ -228,7 +228,9 @@ func (s *labServer) start(g *G) {
 	s.up = true
 }
 
-func (s *labServer) stop(g *G) {
+func (s *labServer) stop(g *G) { s.stopAs(g, "killed") }
+
+func (s *labServer) stopAs(g *G, how string) {
 	if !s.up {
 		return
 	}
@@ -240,13 +242,16 @@ func (s *labServer) stop(g *G) {
 	} else {
 		os.Setenv(s.envName(), strconv.Itoa(s.inc))
 	}
-	emitIn(g, scope, nil, "peer.stop", "how", "killed")
+	emitIn(g, scope, nil, "peer.stop", "how", how)
 }
 
 // NetMakeNetwork starts a new set of peers. Each Net function runs first in the labrpc function of the same name.
 func NetMakeNetwork() {
 	g, old := lockNet()
 	defer labMu.Unlock()
+	if g.daemon != nil {
+		return // Its network only relays calls to the tester's.
+	}
 	net := &labNet{test: g.Scope.Test, number: old.number + 1}
 	labNets.put(hashString(net.test), net)
 	if daemonTest != "" {
@@ -454,6 +459,7 @@ func (s *labServer) boot(g *G, site *Site, ends reflect.Value, disk interface{})
 	s.start(g)
 	p := &labPeer{server: s, site: site, disk: disk, scope: NewScope(s.net.test, s.net.cluster(s.group), s.id, s.inc)}
 	p.scope.Lab, s.peer, labTaskOf(g).booted = p, p, p
+	g.daemon.adopt(p)
 	members, how := make([]int, ends.Len()), "fresh"
 	for i := range members {
 		members[i], p.ends = i, append(p.ends, ends.Index(i).Pointer())

@@ -25,7 +25,10 @@ func CallControl(method string, payload *[]byte) *ControlCall {
 	if method == "Forward" || requestTag(*payload) != nil {
 		return nil
 	}
-	call := &ControlCall{uint64(os.Getpid())*1e9 + 2*NextID(), method}
+	call := &ControlCall{2 * NextID(), method}
+	if !isSimulated {
+		call.id += uint64(os.Getpid()) * 1e9
+	}
 	*payload = appendTag(*payload, call.id, controlSender, 0)
 	call.request("msg.send")
 	return call
@@ -45,7 +48,9 @@ func (call *ControlCall) reply(kind string)   { call.emit(kind, call.id+1, "Test
 func (call *ControlCall) emit(kind string, id uint64, method string) {
 	g := Current()
 	scope := g.Scope
-	if scope.Peer != nil {
+	if g.daemon != nil {
+		scope = g.daemon.controlScope
+	} else if scope.Peer != nil {
 		scope = processScope
 	}
 	emitIn(g, scope, nil, kind, "msg", id, "method", method, "why", call.method)

@@ -326,7 +326,7 @@ func CallClerk(site *Site, op, key string, value ...string) *ClerkOp {
 	g, net := lockNet()
 	defer labMu.Unlock()
 	t := labTaskOf(g)
-	if t.inClerk || net.hasLongValues || daemonTest != "" {
+	if t.inClerk || net.hasLongValues || inDaemon(g) {
 		return nil
 	}
 	if net.number > 1 {

@@ -2,5 +2,10 @@
 
 package rt
 
+import "unsafe"
+
 func raceDisable() {}
 func raceEnable()  {}
+
+func raceAcquire(unsafe.Pointer) {}
+func raceRelease(unsafe.Pointer) {}

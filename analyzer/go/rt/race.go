@@ -2,7 +2,13 @@
 
 package rt
 
-import "runtime"
+import (
+	"runtime"
+	"unsafe"
+)
 
 func raceDisable() { runtime.RaceDisable() }
 func raceEnable()  { runtime.RaceEnable() }
+
+func raceAcquire(address unsafe.Pointer) { runtime.RaceAcquire(address) }
+func raceRelease(address unsafe.Pointer) { runtime.RaceReleaseMerge(address) }

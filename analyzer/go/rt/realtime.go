@@ -8,3 +8,5 @@ func step()                          {}
 func beginSimulatedTest(uint64, int) {}
 func nextSimulatedEvent() int64      { return 0 }
 func Refuse(string)                  {}
+
+func joinDaemon(*daemon) {}

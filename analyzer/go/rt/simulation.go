@@ -13,3 +13,10 @@ func nextSimulatedEvent() int64             { return runtime.PeerscopeNext() }
 
 // Refuse ends a run that cannot be simulated.
 func Refuse(cause string) { runtime.PeerscopeRefuse(cause) }
+
+// joinDaemon ties the running goroutine, and those that it starts, to the life of a daemon.
+func joinDaemon(d *daemon) {
+	if d != nil {
+		runtime.PeerscopeStopWhen(&d.killed)
+	}
+}

@@ -32,6 +32,7 @@ type G struct {
 	adopted    bool // Uninstrumented code started it, so its end is not seen.
 	site       *Site
 	test       *TestRun
+	daemon     *daemon
 	joining    *G
 	loopWork   int // The weight of the loop iterations since its last step.
 	changedAt  int // Its position in changedTasks plus one, or 0.
@@ -130,7 +131,7 @@ func newTask(site *Site, parent *G) *G {
 	taskCount++
 	g := &G{ID: taskCount, Scope: processScope, site: site}
 	if parent != nil {
-		g.Scope, g.test = parent.Scope, parent.test
+		g.Scope, g.test, g.daemon = parent.Scope, parent.test, parent.daemon
 	}
 	return g
 }
@@ -312,12 +313,17 @@ func panicSite() (site *Site) {
 // crash records a panic that ends the process, and returns its value.
 func (g *G) crash(site *Site, value interface{}) interface{} {
 	message := fmt.Sprint(value)
+	if g.daemon != nil {
+		defer g.daemon.crash(message)
+	}
 	rec.Lock()
 	defer rec.Unlock()
 	g.emit(site, "log", "msg", "panicked: {message}", "args", Fields{"message", message}, "level", "error", "topic", "panic")
 	g.abortTest(site, message)
 	g.emit(site, "task.end", "how", "panic: "+message)
-	endProcess("panic")
+	if g.daemon == nil {
+		endProcess("panic")
+	}
 	return value
 }
 
@@ -328,6 +334,9 @@ func endProcess(how string) {
 
 func recordExit(site *Site, code int, why string) {
 	g := Current()
+	if g.daemon != nil {
+		g.daemon.exit(code)
+	}
 	rec.Lock()
 	defer rec.Unlock()
 	g.abortTest(site, why)

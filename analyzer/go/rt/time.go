@@ -131,21 +131,27 @@ func (s *Site) Tick(d time.Duration) <-chan time.Time {
 func (s *Site) NewTicker(d time.Duration) *time.Ticker {
 	step()
 	t := time.NewTicker(d)
+	Current().daemon.keep(runningTicker{t})
 	s.setTimer(dataWord(t.C), d, d, false)
 	return t
 }
 
 type timerCallback struct {
-	site  *Site
-	scope *Scope
-	test  *TestRun
-	body  func()
+	site   *Site
+	scope  *Scope
+	test   *TestRun
+	daemon *daemon
+	body   func()
 }
 
 func (c *timerCallback) run() {
+	if c.daemon != nil && c.daemon.killed {
+		return
+	}
+	joinDaemon(c.daemon)
 	rec.Lock()
 	g := newTask(c.site, nil)
-	g.Scope, g.test = c.scope, c.test
+	g.Scope, g.test, g.daemon = c.scope, c.test, c.daemon
 	rec.Unlock()
 	g.Run(c.body)
 }
@@ -153,7 +159,7 @@ func (c *timerCallback) run() {
 func (s *Site) AfterFunc(d time.Duration, body func()) *time.Timer {
 	step()
 	g := Current()
-	t := time.AfterFunc(d, (&timerCallback{s, g.Scope, g.test, body}).run)
+	t := time.AfterFunc(d, (&timerCallback{s, g.Scope, g.test, g.daemon, body}).run)
 	s.setTimer(unsafe.Pointer(t), d, 0, true)
 	return t
 }

@@ -47,7 +47,7 @@ func simInherit(gp, parent *g) {
 		e.isSet, e.seed, e.start = true, simMix(e.run), faketime
 	}
 	if parent.sim.isUser {
-		gp.sim.test = parent.sim.test
+		gp.sim.test, gp.sim.killed = parent.sim.test, parent.sim.killed
 		gp.sim.seed(simDraw(&parent.sim.children))
 		return
 	}

@@ -15,6 +15,7 @@ type simG struct {
 	needsTurn   bool  // It gave up its turn, as opposed to being preempted by the collector.
 	keepsTurn   int32 // Positive while it blocks only for the runtime.
 	test        uint8 // An index into sim.tests.
+	killed      *bool // Whether its simulated process has ended; nil in the real one.
 	due         int64
 	left, right guintptr // Its children in sim.due.
 
@@ -148,11 +149,18 @@ func simPick(pp *p) (gp *g, again bool) {
 	if gp != nil {
 		sim.due = simMerge(gp.sim.left, gp.sim.right)
 		sim.tests[gp.sim.test].runnable--
+		if gp.sim.killed != nil && *gp.sim.killed {
+			casGToWaiting(gp, _Grunnable, waitReasonSelectNoCases)
+			return nil, true
+		}
 		gp.sim.needsTurn = false
 		simAdvance(gp)
 	}
 	return gp, false
 }
+
+// PeerscopeStopWhen denies the caller and its descendants any further turn once *killed is set.
+func PeerscopeStopWhen(killed *bool) { getg().sim.killed = killed }
 
 func simMerge(a, b guintptr) (root guintptr) {
 	link := &root
