@@ -84,7 +84,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     if let Some(overlay) = &overlay {
         overlay.apply(&mut program, &place);
     }
-    program.envs(args.simulation.choose_seed().map(|seed| (simulation::SEED, seed.to_string())));
+    program.envs(simulation::variables(args.simulation.choose_seed()));
     if args.native_stacks {
         program.env(stacks::DEBUGGER_VARIABLE, std::process::id().to_string());
     }

@@ -1,5 +1,6 @@
 //! The options that `check`, `test` and `soak` share: which detectors run, and which findings fail the check.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use peerscope_analyzer::detect::registry::{self, DETECTORS, Threshold};
@@ -35,6 +36,16 @@ pub(super) struct Selection {
 }
 
 impl Selection {
+    /// These options as words of a command line.
+    pub(super) fn words(&self) -> Vec<OsString> {
+        let lists = [("--only", &self.only), ("--skip", &self.skip), ("--deny", &self.deny)];
+        let lists = lists.into_iter().filter(|(_, names)| !names.is_empty());
+        let lists = lists.map(|(option, names)| [option.into(), names.concat().join(",").into()]);
+        let thresholds = self.threshold.iter().map(|(it, n)| ["--threshold".into(), format!("{}={n}", it.name).into()]);
+        let settings = self.settings.iter().map(|path| ["--settings".into(), path.into()]);
+        lists.chain(thresholds).chain(settings).flatten().chain(self.predict.then(|| "--predict".into())).collect()
+    }
+
     /// The project's settings, overridden by these options.
     ///
     /// # Errors

@@ -30,12 +30,13 @@ Ctrl-C stops all runs and prints the results so far; --resume continues.
 
 Examples:
   peerscope soak -n 500 -j 4 -- cargo test re_election
+  peerscope soak --simulate -n 1000 -- go test -run Figure8
   peerscope soak --until-failure -- ./simulation --seed {run}
 
 Exit status:
   0    no run failed
   1    a run failed
-  2    invalid arguments, the program cannot be built or started, or a test was not recorded
+  2    invalid arguments, the program cannot be built, started or simulated, or a test was not recorded
   130  interrupted before any run failed";
 
 /// Run a program many times, check each run, and group failures by root cause
@@ -57,6 +58,9 @@ pub(super) struct Args {
     /// Simulate the seeds N, N+1, ...; the same as --first
     #[arg(long, value_name = "N", requires = "simulate", conflicts_with = "first")]
     seed: Option<usize>,
+    /// Replay each simulated run that passes, and count it as failed if the events differ
+    #[arg(long, requires = "simulate")]
+    verify: bool,
     /// Execute N runs in parallel [default: the number of CPUs]
     #[arg(short, value_name = "N", value_parser = count)]
     jobs: Option<usize>,
@@ -113,14 +117,27 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 fn execute(args: Args) -> Result<Summary, Failure> {
-    let Args { runs, resume, keep_passing, until_failure, stall, time_limit, keep, simulate, .. } = args;
+    let Args { runs, resume, keep_passing, until_failure, stall, time_limit, keep, simulate, verify, .. } = args;
     let first = args.seed.unwrap_or(args.first);
     let command = args.command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
-    let options = Options { stall, time_limit: Some(time_limit), first: Some(first), simulate };
+    let options =
+        Options { stall, time_limit: Some(time_limit), first: Some(first), simulate, repeated: args.selection.words() };
     let launcher = Launcher::new(args.command, &args.go, args.selection.settings()?, options)?;
-    runs::all(&Plan { runs, first, resume, command, at_once, until_failure, folder, keep, keep_passing, launcher })
+    runs::all(&Plan {
+        runs,
+        first,
+        resume,
+        command,
+        at_once,
+        until_failure,
+        folder,
+        keep,
+        keep_passing,
+        verify,
+        launcher,
+    })
 }
 
 /// The trace files of each run.

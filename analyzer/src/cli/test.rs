@@ -2,6 +2,7 @@
 
 mod results;
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs;
 use std::io::Write;
@@ -15,7 +16,9 @@ use peerscope_analyzer::report::escape::{Escaped, clip};
 use self::results::Results;
 use super::launch::captured::{OUTPUT, Tail};
 use super::launch::launcher::{Launcher, Options, Run};
+use super::launch::outcome::Outcome;
 use super::launch::place::Place;
+use super::launch::simulation::replay::Replay;
 use super::launch::{cache, go, private, simulation};
 use super::selection::Selection;
 use super::{Exit, Failure, args, output, progress};
@@ -29,6 +32,7 @@ last 20 such runs. Ctrl-C stops the command and checks what it has recorded.
 
 Examples:
   peerscope test -- go test -race -run 3C
+  peerscope test --simulate --seed 7 -- go test -run 3C
   peerscope test -- make raft1
   peerscope test --go always -- ./run-tests.sh
   peerscope test -- cargo test
@@ -36,7 +40,7 @@ Examples:
 Exit status:
   0    the command passed, with no errors or denied findings
   1    the command failed or hung, or there are errors or denied findings
-  2    invalid arguments, the tests could not be built or started, or a test was not recorded
+  2    invalid arguments, the tests could not be built, started or simulated, or a test was not recorded
   130  interrupted before any error";
 
 /// Run Go or Rust tests with tracing enabled, and check each test
@@ -67,6 +71,9 @@ pub(super) struct Args {
     print_mapping: bool,
     #[command(flatten)]
     simulation: simulation::Args,
+    /// Replay a simulated run even if it passes, and fail if the events differ
+    #[arg(long, requires = "simulate")]
+    verify: bool,
     #[command(flatten)]
     go: go::Args,
     #[command(flatten)]
@@ -74,14 +81,20 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+    let repeated = args.selection.words();
     let settings = args.selection.settings()?;
     if args.print_mapping {
         let lines = go::Project::of(&args.command).mapping(&settings)?;
         return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
     }
     let program = PathBuf::from(&args.command[0]);
-    let options =
-        Options { stall: args.stall, time_limit: args.time_limit, first: None, simulate: args.simulation.simulate };
+    let options = Options {
+        stall: args.stall,
+        time_limit: args.time_limit,
+        first: None,
+        simulate: args.simulation.simulate,
+        repeated,
+    };
     let launcher = Launcher::new(args.command, &args.go, settings, options)?;
     let seed = args.simulation.choose_seed();
     let directory = args.output.as_deref().map_or_else(directory_in_cache, empty_directory)?;
@@ -94,17 +107,49 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     };
     let run = Run { seed, echo: args.verbose, has_started: Some(&has_started), ..Run::default() };
     let execute = || launcher.execute(&place, &run);
-    let end = if args.verbose { execute() } else { progress::told(status_line, execute) }?;
-    // From here on, Ctrl-C ends a long check at once.
-    let checker = launcher.finish();
-    let outcome = progress::timed("checking", || checker.check(&place, end))?;
-    let results = Results::new(outcome, Tail::read(&directory), &checker.settings.options)?;
+    let end = if args.verbose { execute() } else { progress::told(status_line, execute) };
+    let end = end.inspect_err(|_| _ = args.output.is_none().then(|| fs::remove_dir(&directory)))?;
+    let (outcome, replays, checker) = if launcher.is_simulated() {
+        let outcome = progress::timed("checking", || launcher.check(&place, end))?;
+        let replays = progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), args.verify))?;
+        (outcome, replays, launcher.finish())
+    } else {
+        // From here on, Ctrl-C ends a long check at once.
+        let checker = launcher.finish();
+        (progress::timed("checking", || checker.check(&place, end))?, Vec::new(), checker)
+    };
+    let results = Results::new(outcome, Tail::read(&directory), replays, &checker.settings.options)?;
     let keep = args.keep || args.output.is_some() || results.need_attention();
     if !keep {
         // A later run removes what is left.
         let _ = fs::remove_dir_all(&directory);
     }
     output::print(results.exit(), |out| results.write(out, keep.then_some(&directory), args.verbose))
+}
+
+/// How to repeat each failure of a simulated run; with `verify`, also a run that passed.
+fn replays(launcher: &Launcher, run: &Run<'_>, done: (&Place, &Outcome), verify: bool) -> Result<Vec<Replay>, Failure> {
+    const MAX_TESTS: usize = 5;
+    let (outcome, options) = (done.1, &launcher.checker().settings.options);
+    if outcome.build_failure.is_some() || outcome.reports.is_empty() || !(verify || outcome.has_failed(options)) {
+        return Ok(Vec::new());
+    }
+    let whole = Replay::new(launcher, run, outcome, &[]);
+    let mut names = BTreeSet::new();
+    let mut failed = outcome.failed_tests(options).filter(|test| names.insert(&test.name));
+    let mut replays = Vec::new();
+    for test in failed.by_ref().take(MAX_TESTS) {
+        replays.push(Replay::verified(launcher, run, done, Some(test), &[])?);
+        // That command repeats the other failures too.
+        if replays.last().is_some_and(|replay| replay.command == whole.command) && outcome.tests.len() > 1 {
+            return Ok(replays);
+        }
+    }
+    if replays.is_empty() {
+        replays.push(Replay::verified(launcher, run, done, None, &[])?);
+    }
+    replays.extend(failed.next().map(|_| whole));
+    Ok(replays)
 }
 
 /// Older traces in the directory would be checked as part of this run.

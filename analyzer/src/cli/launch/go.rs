@@ -1,6 +1,8 @@
 //! Go support for `test`, `run` and `soak`: recognizes Go commands and computes the environment that instruments them.
 
+pub(super) mod direct;
 mod flags;
+pub(super) mod narrow;
 pub(super) mod packages;
 pub(super) mod prebuilt;
 pub(crate) mod races;
@@ -13,6 +15,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use peerscope_analyzer::read;
+use peerscope_analyzer::report::duration;
 use peerscope_analyzer::settings::Settings;
 use peerscope_analyzer::vocabulary::Kind;
 use peerscope_format::header::{StopReason, Stopped};
@@ -23,6 +26,7 @@ use super::cache;
 use super::captured::Tail;
 use super::place::Place;
 use super::processes::Process;
+use super::simulation::refusal;
 use super::supervisor::End;
 use crate::cli::{Failure, input, progress};
 
@@ -45,6 +49,15 @@ pub(crate) struct Args {
 }
 
 impl Args {
+    /// These options as words of a command line.
+    pub(crate) fn words(&self) -> Vec<OsString> {
+        match self.go {
+            When::Auto => Vec::new(),
+            When::Always => vec!["--go".into(), "always".into()],
+            When::Never => vec!["--go".into(), "never".into()],
+        }
+    }
+
     /// The Go project that `command` builds, if it is to be instrumented.
     pub(crate) fn project(&self, command: &[OsString]) -> Option<Project> {
         let project = Project::of(command);
@@ -169,6 +182,9 @@ impl Project {
         if print_mapping && done.status.success() {
             return Ok((notes + &printed, out));
         }
+        if let Some(at) = notes.find(refusal::PREFIX).filter(|_| !done.status.success()) {
+            return Err(Failure::Input(notes[at..].lines().next().unwrap_or_default().into()));
+        }
         input::say(
             &notes.lines().map(|line| line.trim_start_matches("peerscope: ").replace('\t', "    ")).collect::<Vec<_>>(),
         );
@@ -181,14 +197,22 @@ impl Project {
 
 /// Marks the trace of a test that exceeded `go test -timeout`, which the runtime cannot observe. Returns whether one did.
 pub(super) fn record_timeout(place: &Place, end: End) -> bool {
-    let timed_out = || Tail::of_crash(place.path()).is_some_and(|crash| crash.0.starts_with("panic: test timed out"));
-    if end == End::Status(0) || !timed_out() {
+    let crash = (end != End::Status(0)).then(|| Tail::of_crash(place.path())).flatten();
+    let Some(limit) = crash.as_ref().and_then(|it| it.0.lines().next()?.strip_prefix("panic: test timed out")) else {
         return false;
-    }
+    };
+    // A virtual clock jumps to the limit, without a census on the way.
+    let parts = limit.trim_start_matches(" after ").split_inclusive(['h', 'm', 's']);
+    let limit_ns = match limit.ends_with("ms") {
+        true => 0,
+        false => parts.filter_map(duration::parse).fold(0, u64::saturating_add),
+    };
     let testers = place.files().into_iter().filter(|file| Process::read(file.clone()).parent().is_none());
     let unfinished = testers.filter_map(|file| {
         let (trace, _) = read::read(std::slice::from_ref(&file)).ok()?;
-        (trace.count_of(&[Kind::TestBegin]) > trace.count_of(&[Kind::TestEnd])).then_some((file, trace.times().max()?))
+        let is_simulated = trace.sources().iter().any(|source| source.header.meta("simulated").is_some());
+        let at_ns = trace.times().max()?.max(if is_simulated { limit_ns } else { 0 });
+        (trace.count_of(&[Kind::TestBegin]) > trace.count_of(&[Kind::TestEnd])).then_some((file, at_ns))
     });
     // If several processes were cut off, or the mark cannot be written, the command's output still explains the failure.
     if let [(path, at_ns)] = &unfinished.collect::<Vec<_>>()[..]
@@ -197,6 +221,11 @@ pub(super) fn record_timeout(place: &Place, end: End) -> bool {
         let _ = Stopped::new(*at_ns, StopReason::TimeLimit).write_to(&mut file);
     }
     true
+}
+
+/// Whether Go ended the program because no goroutine could run any more.
+pub(super) fn ended_asleep(place: &Place) -> bool {
+    Tail::of_crash(place.path()).is_some_and(|crash| crash.0.starts_with("fatal error: all goroutines are asleep"))
 }
 
 /// Parses `NAME=VALUE`.
@@ -218,6 +247,11 @@ impl Overlay {
         let inherited = self.variables.get("GOFLAGS").into_iter().flat_map(|flags| flags.split_whitespace());
         let arguments: Vec<_> = inherited.map(OsString::from).chain(command[1..].iter().cloned()).collect();
         Packages::read(&self.directory, is_test(command).then_some(&arguments))
+    }
+
+    /// Whether the test binary of `command` can be run without Go.
+    pub(super) fn allows_direct(&self, command: &[OsString]) -> bool {
+        direct::Direct::is_possible(&command[1..], self.variables.get("GOFLAGS").map_or("", |flags| flags))
     }
 
     /// Makes `command` build the instrumented code, and write its race reports to `place`.

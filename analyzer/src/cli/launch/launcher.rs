@@ -14,11 +14,14 @@ use peerscope_analyzer::settings::Settings;
 use peerscope_format::header::StopReason;
 
 use super::captured::{OUTPUT, Tail};
+use super::go::direct::Direct;
 use super::go::prebuilt::Prebuilt;
-use super::go::{self, Overlay};
+use super::go::{self, Overlay, narrow};
 use super::outcome::{Checker, Outcome};
 use super::place::{self, Place};
 use super::scratch::Scratch;
+use super::simulation::hangs::{self, Watcher};
+use super::simulation::refusal;
 use super::supervisor::{End, Supervisor};
 use super::{private, simulation};
 use crate::cli::os::{self, Job, Signals};
@@ -33,6 +36,8 @@ pub(crate) struct Options {
     pub(crate) first: Option<usize>,
     /// Build with the deterministic runtime. Each [`Run`] then needs a seed.
     pub(crate) simulate: bool,
+    /// The options that `peerscope test` needs to check a run in the same way.
+    pub(crate) repeated: Vec<OsString>,
 }
 
 /// One execution of the command.
@@ -42,6 +47,8 @@ pub(crate) struct Run<'a> {
     pub(crate) number: Option<usize>,
     /// Determines a simulated run.
     pub(crate) seed: Option<u64>,
+    /// Restricts the command to this top-level Go test, if its arguments allow that.
+    pub(crate) test: Option<&'a str>,
     /// Additional environment variables.
     pub(crate) variables: &'a [(&'a str, String)],
     /// Copy the output to stderr as it arrives.
@@ -55,6 +62,7 @@ pub(crate) struct Launcher {
     options: Options,
     overlay: Option<Overlay>,
     prebuilt: Option<Prebuilt>,
+    direct: Option<Direct>,
     checker: Checker,
     signals: Signals,
     /// Whether a signal has arrived. The lock lets only one thread fetch signals.
@@ -68,15 +76,20 @@ impl Launcher {
         command: Vec<OsString>,
         go: &go::Args,
         mut settings: Settings,
-        options: Options,
+        mut options: Options,
     ) -> Result<Launcher, Failure> {
+        options.repeated.extend(go.words());
         let project = go.project(&command);
         if let Some(project) = &project {
             settings.options.source_root = Some(project.source_root());
         } else if options.simulate {
             return Err(simulation::needs_go());
         }
-        let overlay = project.map(|project| project.instrument(&settings, options.simulate)).transpose()?;
+        let overlay = project.map(|project| project.instrument(&settings, options.simulate)).transpose();
+        let overlay = overlay.map_err(|failure| match failure {
+            Failure::Input(why) if why.starts_with(refusal::PREFIX) => refusal::failure(&why, &options, &command),
+            other => other,
+        })?;
         let checker = Checker {
             settings,
             packages: overlay.as_ref().map(|overlay| overlay.packages(&command)),
@@ -84,18 +97,23 @@ impl Launcher {
         };
         let signals = Signals::block(&[os::SIGINT, os::SIGTERM, os::SIGHUP, os::SIGQUIT]);
         let is_interrupted = Mutex::new(false);
-        let mut launcher = Launcher { command, options, overlay, prebuilt: None, checker, signals, is_interrupted };
+        let mut launcher =
+            Launcher { command, options, overlay, prebuilt: None, direct: None, checker, signals, is_interrupted };
         if launcher.options.time_limit.is_some() {
             launcher.prebuilt = launcher.prebuild();
+            launcher.direct = launcher.prebuilt.as_ref().and_then(Prebuilt::direct);
         }
         Ok(launcher)
     }
 
     /// Returns `None` if the command is not a plain `go test` or its build fails; it then reports its own errors.
     fn prebuild(&self) -> Option<Prebuilt> {
-        let (prebuilt, mut command) = Prebuilt::plan(self.overlay.as_ref()?, &self.words(self.options.first))?;
+        let overlay = self.overlay.as_ref()?;
+        let is_direct = self.options.simulate && overlay.allows_direct(&self.command);
+        let words = self.words(&Run { number: self.options.first, ..Run::default() });
+        let (prebuilt, mut command) = Prebuilt::plan(overlay, &words, is_direct)?;
         let scratch = Scratch::apply(&mut command);
-        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        command.stdin(Stdio::null()).stderr(Stdio::null());
         let job = Job::background(command, &self.signals).ok()?;
         let interrupt = || self.is_interrupted().then(|| job.kill());
         progress::timed("compiling", || wait(&job, interrupt));
@@ -114,7 +132,22 @@ impl Launcher {
 
     /// Executes the command once with its traces and output in `place`, and checks them. Runs may overlap.
     pub(crate) fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
-        self.checker.check(place, self.execute(place, run)?)
+        self.check(place, self.execute(place, run)?)
+    }
+
+    /// The second half of [`Launcher::run`]. A simulated run is first cut back to its first hang.
+    pub(crate) fn check(&self, place: &Place, end: End) -> Result<Outcome, Failure> {
+        let (outcome, stall) = (self.checker.check(place, end)?, self.options.stall);
+        let may_be_cut = self.options.simulate && end != End::Interrupted;
+        if !(may_be_cut && hangs::settle(&outcome, stall, end.is_failure() && go::ended_asleep(place))) {
+            return Ok(outcome);
+        }
+        // The output still names the tests that ran after the hang.
+        Ok(Outcome { unrecorded: outcome.unrecorded, ..self.checker.check(place, End::Hung(stall))? })
+    }
+
+    pub(crate) fn options(&self) -> &Options {
+        &self.options
     }
 
     pub(crate) fn is_simulated(&self) -> bool {
@@ -152,15 +185,30 @@ impl Launcher {
             let subject = if run.number.is_some() { program.to_string() } else { format!("cannot run `{program}`") };
             Failure::Input(format!("{subject}: {error}"))
         })?;
+        let (mut watcher, mut has_killed) = (self.options.simulate.then(|| Watcher::new(self.options.stall)), false);
         let mut copy_output = || {
             // A closed stderr does not stop the tests.
             let _ = echo.as_mut().map(|output| io::copy(output, &mut io::stderr()));
         };
-        let stopped = self.supervise(&job, place, run, &mut copy_output);
+        let stopped = self.supervise(&job, place, run, &mut || {
+            copy_output();
+            has_killed |= watcher.as_mut().is_some_and(|watcher| watcher.enforce(place, &job));
+        });
         let status = job.finish().map_err(unusable)?;
+        let status = match &self.direct {
+            Some(direct) if stopped.is_none() => direct.finish(status, place.path(), &output).map_err(unusable)?,
+            _ => status,
+        };
         copy_output();
+        if let Some(why) = self.options.simulate.then(|| refusal::find(place.path(), &self.checker)).flatten() {
+            scratch.clear();
+            // Nothing can be concluded from what it recorded.
+            let files = fs::read_dir(place.path()).into_iter().flatten().flatten();
+            files.for_each(|file| _ = fs::remove_file(file.path()));
+            return Err(refusal::failure(&why, &self.options, &self.words(run)));
+        }
         let end = stopped.unwrap_or(End::Status(status));
-        if go::record_timeout(place, end) || stopped.is_some() {
+        if go::record_timeout(place, end) || stopped.is_some() || has_killed {
             scratch.clear();
         }
         Ok(end)
@@ -170,7 +218,9 @@ impl Launcher {
     fn supervise(&self, job: &Job, place: &Place, run: &Run<'_>, each_time: &mut dyn FnMut()) -> Option<End> {
         let (begin, mut build_time) = (Instant::now(), None);
         let time_limit = self.options.time_limit.unwrap_or(Duration::MAX);
-        let mut supervisor = Supervisor::new(Some(self.options.stall)).announcing(self.options.first.is_none());
+        // The stall time of a simulated run is virtual.
+        let stall = (!self.options.simulate).then_some(self.options.stall);
+        let mut supervisor = Supervisor::new(stall).announcing(self.options.first.is_none());
         wait(job, || {
             each_time();
             if self.is_interrupted() {
@@ -203,26 +253,32 @@ impl Launcher {
         elapsed >= allowance || !place.files().is_empty() || Tail::read(place.path()).0.lines().any(starts_tests)
     }
 
-    fn words(&self, number: Option<usize>) -> Vec<OsString> {
-        let numbered = |word: &OsString| match (word.to_str(), number) {
+    /// The program and the arguments of `run`.
+    pub(super) fn words(&self, run: &Run<'_>) -> Vec<OsString> {
+        let numbered = |word: &OsString| match (word.to_str(), run.number) {
             (Some(text), Some(number)) => text.replace("{run}", &number.to_string()).into(),
             _ => word.clone(),
         };
-        self.command[..1].iter().cloned().chain(self.command[1..].iter().map(numbered)).collect()
+        let words: Vec<_> = self.command[..1].iter().cloned().chain(self.command[1..].iter().map(numbered)).collect();
+        run.test.and_then(|test| narrow::to_test(&words, test)).unwrap_or(words)
     }
 
     fn command(&self, place: &Place, run: &Run<'_>) -> Result<Command, Failure> {
-        let mut arguments = self.words(run.number);
-        let mut command = Command::new(arguments.remove(0));
-        if let Some(prebuilt) = &self.prebuilt {
-            prebuilt.apply(&mut arguments);
-        }
-        command.args(arguments);
+        let with_go = || {
+            let mut arguments = self.words(run);
+            let mut command = Command::new(arguments.remove(0));
+            if let Some(prebuilt) = &self.prebuilt {
+                prebuilt.apply(&mut arguments);
+            }
+            command.args(arguments);
+            command
+        };
+        let mut command = self.direct.as_ref().map_or_else(with_go, |direct| direct.command(run.test));
         command.env("PEERSCOPE_TRACE", place.pattern().map_err(Failure::Input)?).env("PEERSCOPE_RUN", place::mark());
         if let Some(overlay) = &self.overlay {
             overlay.apply(&mut command, place);
         }
-        command.envs(run.seed.map(|seed| (simulation::SEED, seed.to_string())));
+        command.envs(self.direct.as_ref().map(|direct| ("PATH", &direct.path))).envs(simulation::variables(run.seed));
         command.envs(run.variables.iter().map(|(name, value)| (name, value)));
         Ok(command)
     }

@@ -9,7 +9,7 @@ use peerscope_analyzer::model::{TestId, Trace};
 use peerscope_analyzer::read;
 use peerscope_analyzer::report::escape::quoted;
 use peerscope_analyzer::report::verdicts::{self, Verdict};
-use peerscope_analyzer::report::{self, Report};
+use peerscope_analyzer::report::{self, Options, Report};
 use peerscope_analyzer::settings::Settings;
 use peerscope_analyzer::vocabulary::Kind;
 
@@ -30,6 +30,8 @@ pub(crate) const CHILDREN: &str = "children";
 /// One execution of a test.
 pub(crate) struct Test {
     pub(crate) name: String,
+    /// Its ID in the trace, which differs between repetitions.
+    pub(crate) id: String,
     /// Its own result, whatever was found.
     pub(crate) verdict: Verdict,
     pub(crate) duration_ns: Option<u64>,
@@ -55,9 +57,31 @@ pub(crate) struct Outcome {
     pub(crate) notes: Vec<String>,
     /// The compiler's messages, if the build failed.
     pub(crate) build_failure: Option<Tail>,
+    /// The virtual time that its simulated processes covered.
+    pub(crate) simulated_ns: u64,
 }
 
 impl Outcome {
+    pub(crate) fn has_failed(&self, options: &Options) -> bool {
+        self.end.is_failure() || self.reports.iter().any(|report| report.fails(options))
+    }
+
+    /// The tests that failed, have a finding that counts, or were running when the command failed.
+    pub(crate) fn failed_tests<'o>(&'o self, options: &'o Options) -> impl Iterator<Item = &'o Test> {
+        self.tests.iter().filter(|test| match test.verdict {
+            Verdict::Failed => true,
+            Verdict::Unknown if self.end.is_failure() => true,
+            _ => self.report_of(test).fails(options),
+        })
+    }
+
+    /// A report with only the findings of `test`.
+    pub(crate) fn report_of(&self, test: &Test) -> Report {
+        let (report, findings) = &test.findings;
+        let findings = findings.iter().map(|index| self.reports[*report].findings[*index].clone()).collect();
+        Report { findings, ..Report::default() }
+    }
+
     /// Whether tests ran and none of them was recorded.
     pub(crate) fn is_untraced(&self) -> bool {
         !self.unrecorded.is_empty() && self.tests.is_empty()
@@ -101,6 +125,7 @@ impl Checker {
             silent: None,
             notes: Vec::new(),
             build_failure,
+            simulated_ns: 0,
         };
         let add = |group| self.add(group, place, &transcript, &mut recorded, &mut outcome);
         outcome.unreadable = groups.into_iter().try_for_each(add).err();
@@ -142,10 +167,20 @@ impl Checker {
                 None => transcript.rust_tests.get(&name).copied().unwrap_or(Verdict::Unknown),
             };
             let (duration_ns, findings) = (test.recorded.map(|(_, ns)| ns), (outcome.reports.len(), test.findings));
-            outcome.tests.push(Test { name, verdict, duration_ns, findings });
+            outcome.tests.push(Test {
+                name,
+                id: trace.tests().id(test.id).to_string(),
+                verdict,
+                duration_ns,
+                findings,
+            });
         }
         if !matches!(outcome.end, End::Status(_)) || trace.sources().iter().any(|it| it.stopped_ns().is_some()) {
             reword_truncation(&mut report);
+        }
+        if let Some(source) = trace.sources().iter().find(|source| source.header.meta("simulated").is_some()) {
+            let end = trace.events().next_back().map(|last| last.ts()).max(source.stopped_ns());
+            outcome.simulated_ns = outcome.simulated_ns.saturating_add(end.unwrap_or(0));
         }
         outcome.reports.push(report);
         Ok(())

@@ -1,4 +1,9 @@
-//! Simulated runs: their options and seeds.
+//! Simulated runs: their options and seeds, hangs, refusals and replay.
+
+mod compare;
+pub(crate) mod hangs;
+pub(crate) mod refusal;
+pub(crate) mod replay;
 
 use std::hash::{BuildHasher, RandomState};
 
@@ -6,6 +11,9 @@ use crate::cli::{Failure, input};
 
 /// The environment variable from which a simulated process reads its seed.
 pub(crate) const SEED: &str = "PEERSCOPE_SEED";
+
+/// The environment variable with a run's number in a soak. A simulated run's number is its seed, also in a replay.
+pub(crate) const SOAK_RUN: &str = "PEERSCOPE_SOAK_RUN";
 
 /// The options of a single run.
 #[derive(clap::Args)]
@@ -30,6 +38,11 @@ impl Args {
         };
         self.simulate.then(|| self.seed.unwrap_or_else(new))
     }
+}
+
+/// The variables that give a command its seed.
+pub(crate) fn variables(seed: Option<u64>) -> impl Iterator<Item = (&'static str, String)> {
+    seed.into_iter().flat_map(|seed| [SEED, SOAK_RUN].map(|name| (name, seed.to_string())))
 }
 
 /// The error for `--simulate` with a command that builds no instrumented Go code.

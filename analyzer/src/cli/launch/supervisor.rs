@@ -29,6 +29,10 @@ pub(crate) enum End {
 }
 
 impl End {
+    pub(crate) fn is_failure(self) -> bool {
+        !matches!(self, End::Status(0) | End::Interrupted)
+    }
+
     /// The value of `end` in JSON output. Scripts match on it, so it keeps its released wording.
     pub(crate) fn json(self) -> String {
         match self {
@@ -183,6 +187,6 @@ fn record(path: &Path, monotonic_ns: u64, why: StopReason) -> Result<(), ReadErr
     Stopped::new(at_ns.unwrap_or(0), why).write_to(&mut file)
 }
 
-fn ns(duration: Duration) -> u64 {
+pub(super) fn ns(duration: Duration) -> u64 {
     duration.as_nanos().try_into().unwrap_or(u64::MAX)
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::causes::Cause;
 use crate::cli::launch::private;
 use crate::cli::launch::recording::Unrecorded;
+use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::{Failure, os};
 
 /// Not `.jsonl`, which would be read as a trace.
@@ -42,6 +43,12 @@ pub(super) struct Record {
     /// Whether that is true of all its tests, and there are no findings.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) untraced: bool,
+    /// The virtual time that a simulated run covered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) simulated_ms: Option<u64>,
+    /// How to repeat a simulated run that failed or was verified.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) replay: Option<Replay>,
 }
 
 impl Record {

@@ -10,6 +10,7 @@ use std::{fs, io, thread};
 use peerscope_analyzer::report::Report;
 use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
 
+use super::causes::Cause;
 use super::journal::{self, Journal, Record};
 use super::summary::Summary;
 use super::{causes, layout};
@@ -17,6 +18,8 @@ use crate::cli::launch::launcher::{Launcher, Run};
 use crate::cli::launch::outcome::Outcome;
 use crate::cli::launch::place::Place;
 use crate::cli::launch::private;
+use crate::cli::launch::simulation::SOAK_RUN;
+use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
 use crate::cli::{Failure, input, progress};
 
@@ -35,6 +38,7 @@ pub(super) struct Plan {
     pub(super) folder: PathBuf,
     pub(super) keep: bool,
     pub(super) keep_passing: Option<usize>,
+    pub(super) verify: bool,
     pub(super) launcher: Launcher,
 }
 
@@ -144,7 +148,7 @@ impl Soak<'_> {
         }
         let place = Place::new(Some(&folder), Path::new(&plan.command[0])).map_err(Failure::Input)?;
         let seed = plan.launcher.is_simulated().then_some(number as u64);
-        let variables = &[("PEERSCOPE_SOAK_RUN", number.to_string())];
+        let variables = &[(SOAK_RUN, number.to_string())];
         let run = Run { number: Some(number), seed, variables, ..Run::default() };
         let outcome = plan.launcher.run(&place, &run).inspect_err(|_| place.leave())?;
         if outcome.end == End::Interrupted {
@@ -160,7 +164,10 @@ impl Soak<'_> {
             fs::remove_dir_all(&folder).map_err(unusable)?;
             return Err(Failure::Input("the build failed; fix the errors above".into()));
         }
-        let record = self.evaluate(number, outcome, &folder);
+        let mut record = self.evaluate(number, &outcome, &folder);
+        if seed.is_some() {
+            self.replay(&mut record, &run, (&place, &outcome))?;
+        }
         if record.cause.is_some() && plan.until_failure {
             self.enough.store(true, Relaxed);
         }
@@ -178,13 +185,32 @@ impl Soak<'_> {
         Ok(())
     }
 
-    fn evaluate(&self, run: usize, outcome: Outcome, folder: &Path) -> Record {
+    /// Adds the command that repeats a failure. The first failure of each cause is replayed to verify it.
+    fn replay(&self, record: &mut Record, run: &Run<'_>, done: (&Place, &Outcome)) -> Result<(), Failure> {
+        let (launcher, outcome) = (&self.plan.launcher, done.1);
+        if let Some(cause) = &record.cause {
+            let is_known = lock(&self.summary).records.values().any(|other| other.cause.as_ref() == Some(cause));
+            let test = outcome.failed_tests(&launcher.checker().settings.options).next();
+            record.replay = Some(match is_known && !self.plan.verify {
+                true => Replay::new(launcher, run, outcome, &[]),
+                false => Replay::verified(launcher, run, done, test, &[])?,
+            });
+        } else if self.plan.verify {
+            let replay = Replay::verified(launcher, run, done, None, &[])?;
+            record.cause = replay.difference.as_ref().map(|_| Cause::Ended("its replay differed".into()));
+            record.replay = Some(replay);
+        }
+        Ok(())
+    }
+
+    fn evaluate(&self, run: usize, outcome: &Outcome, folder: &Path) -> Record {
         let options = &self.plan.launcher.checker().settings.options;
         let recorded = !outcome.reports.is_empty() || outcome.unreadable.is_some();
         let untraced = outcome.is_untraced() && !outcome.reports.iter().any(|report| report.fails(options));
         let Outcome { end, reports, unreadable, files, unrecorded, silent, notes, .. } = outcome;
         let gaps = reports.iter().flat_map(|report| &report.gaps).filter(|gap| gap.detector == INSTRUMENTATION);
-        let gaps = gaps.map(|gap| gap.why.clone()).chain(silent.map(|tests| format!("{tests} without events")));
+        let gaps =
+            gaps.map(|gap| gap.why.clone()).chain(silent.as_ref().map(|tests| format!("{tests} without events")));
         let note =
             notes.first().map(|_| "a child process of a test that passed has errors; see `peerscope test`".into());
         lock(&self.gaps).extend(gaps.map(|gap| format!("not checked: {gap}")).chain(note));
@@ -192,25 +218,28 @@ impl Soak<'_> {
             // A record must stay valid when its run is moved to another directory or machine.
             Some(error) => Some(Err(error.to_string().replacen(&*folder.join("").to_string_lossy(), "", 1))),
             None => reports
-                .into_iter()
+                .iter()
+                .cloned()
                 .reduce(|mut all: Report, report| {
                     all.append(report);
                     all
                 })
                 .map(Ok),
         };
-        let (cause, title) = causes::of(end, report, options).unzip();
+        let (cause, title) = causes::of(*end, report, options).unzip();
         Record {
             run,
             end: end.json(),
             end_text: end.to_string(),
             recorded,
-            unchecked: layout::has_unchecked(folder, &files),
+            unchecked: layout::has_unchecked(folder, files),
             elapsed_ms: self.elapsed_ms(),
             cause,
             title: title.unwrap_or_default(),
-            unrecorded,
+            unrecorded: unrecorded.clone(),
             untraced,
+            simulated_ms: self.plan.launcher.is_simulated().then_some(outcome.simulated_ns / 1_000_000),
+            replay: None,
         }
     }
 }

@@ -13,6 +13,7 @@ use super::journal::{Record, Records};
 use super::layout;
 use crate::cli::launch::captured::OUTPUT;
 use crate::cli::launch::recording::Unrecorded;
+use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
 
 pub(super) struct Summary {
@@ -71,6 +72,16 @@ impl Summary {
         self.records.values().filter(|record| select(record)).map(|record| record.run).collect()
     }
 
+    /// `None` if the runs were in real time.
+    fn simulated_ms(&self) -> Option<u64> {
+        self.records.values().filter_map(|record| record.simulated_ms).reduce(u64::saturating_add)
+    }
+
+    /// The runs whose replay gave the same events.
+    fn verified(&self) -> Vec<usize> {
+        self.numbers(|record| record.replay.as_ref().is_some_and(|replay| replay.verified))
+    }
+
     /// The failed runs by cause, the largest group first.
     fn groups(&self) -> Vec<(&Cause, Vec<&Record>)> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
@@ -92,6 +103,12 @@ impl Summary {
             let digits = all.ilog10().saturating_sub(1) as usize;
             let [estimate, low, high] = [estimate, low, high].map(|share| format!("{:.digits$}%", share * 100.0));
             writeln!(out, "failure rate: {estimate} (95% confidence interval: {low} to {high})")?;
+        }
+        if let Some(ms) = self.simulated_ms() {
+            let verified = self.verified().len();
+            let verified =
+                if verified > 0 { format!("; {} replayed identically", runs(verified)) } else { String::new() };
+            writeln!(out, "simulated time: {}{verified}", report::duration::format(ms.saturating_mul(1_000_000)))?;
         }
         let unrecorded = self.unrecorded();
         for (tests, runs) in &unrecorded {
@@ -115,6 +132,7 @@ impl Summary {
             let is_redundant = matches!(cause, Cause::Ended(_)) || ends == End::Status(0).to_string();
             let ends = if is_redundant { String::new() } else { format!(" ({ends})") };
             writeln!(out, "  {}{}", names(&Vec::from_iter(group.iter().map(|record| record.run))), Escaped(ends))?;
+            replay_of(&group).map_or(Ok(()), |replay| replay.write(out, "  "))?;
             let first = layout::of_run(&self.folder, group[0].run);
             match cause {
                 Cause::Found { .. } => writeln!(out, "  next: peerscope check {}", quoted(&first))?,
@@ -143,6 +161,10 @@ impl Summary {
             kept_passing: Vec<usize>,
             unchecked: Vec<usize>,
             unrecorded: Vec<UnrecordedDto<'c>>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            simulated_ms: Option<u64>,
+            #[serde(skip_serializing_if = "Vec::is_empty")]
+            verified: Vec<usize>,
         }
         #[derive(Serialize)]
         struct UnrecordedDto<'c> {
@@ -156,19 +178,30 @@ impl Summary {
             src: Option<&'c str>,
             title: &'c str,
             runs: Vec<RunDto<'c>>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            replay: Option<&'c Replay>,
         }
         #[derive(Serialize)]
         struct RunDto<'c> {
             run: usize,
             end: &'c str,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            replay: Option<&'c str>,
         }
         let causes = self.groups().into_iter().map(|(cause, group)| {
             let (detector, src) = match cause {
                 Cause::Found { detector, src } => (Some(&**detector), src.as_deref()),
                 Cause::Ended(_) | Cause::Unreadable => (None, None),
             };
-            let runs = group.iter().map(|record| RunDto { run: record.run, end: &record.end }).collect();
-            CauseDto { detector, src, title: &group[0].title, runs }
+            let runs = group
+                .iter()
+                .map(|record| RunDto {
+                    run: record.run,
+                    end: &record.end,
+                    replay: record.replay.as_ref().map(|it| &*it.command),
+                })
+                .collect();
+            CauseDto { detector, src, title: &group[0].title, runs, replay: replay_of(&group) }
         });
         let dto = Dto {
             runs: self.records.len(),
@@ -181,9 +214,17 @@ impl Summary {
             kept_passing: self.kept_passing(),
             unchecked: self.numbers(|record| record.unchecked),
             unrecorded: self.unrecorded().into_iter().map(|(tests, runs)| UnrecordedDto { tests, runs }).collect(),
+            simulated_ms: self.simulated_ms(),
+            verified: self.verified(),
         };
         report::write_json(out, &dto)
     }
+}
+
+/// The replay of a group that was tried, or else its first.
+fn replay_of<'r>(group: &[&'r Record]) -> Option<&'r Replay> {
+    let replays = group.iter().filter_map(|record| record.replay.as_ref());
+    replays.min_by_key(|replay| (!replay.verified, replay.difference.is_none()))
 }
 
 /// A proportion with its 95% Wilson score interval, which is usable even when no run fails.

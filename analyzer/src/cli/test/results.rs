@@ -12,6 +12,7 @@ use peerscope_analyzer::report::{Options, Report, duration};
 
 use crate::cli::launch::captured::{OUTPUT, Tail};
 use crate::cli::launch::outcome::{Outcome, Test};
+use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
 use crate::cli::{Exit, Failure, os, output};
 
@@ -29,10 +30,16 @@ pub(super) struct Results {
     tail: Tail,
     lines: Vec<Line>,
     has_failure: bool,
+    replays: Vec<Replay>,
 }
 
 impl Results {
-    pub(super) fn new(mut outcome: Outcome, tail: Tail, options: &Options) -> Result<Results, Failure> {
+    pub(super) fn new(
+        mut outcome: Outcome,
+        tail: Tail,
+        replays: Vec<Replay>,
+        options: &Options,
+    ) -> Result<Results, Failure> {
         if let Some(error) = &outcome.unreadable {
             return Err(Failure::Input(error.to_string()));
         }
@@ -53,7 +60,7 @@ impl Results {
             let harmless = outcome.reports.iter_mut().filter(|report| report.worst() == Some(Severity::Info));
             harmless.for_each(|report| report.findings.clear());
         }
-        Ok(Results { outcome, tail, lines, has_failure })
+        Ok(Results { outcome, tail, lines, has_failure, replays })
     }
 
     /// Why the run has no verdict, if so.
@@ -68,11 +75,15 @@ impl Results {
         }
     }
 
+    fn is_irreproducible(&self) -> bool {
+        self.replays.iter().any(|replay| replay.difference.is_some())
+    }
+
     pub(super) fn exit(&self) -> Exit {
         match self.outcome.end {
             _ if self.obstacle().is_some() => Exit::Unusable,
             _ if self.has_failure => Exit::Found,
-            End::Status(0) => Exit::Clean,
+            End::Status(0) if !self.is_irreproducible() => Exit::Clean,
             End::Interrupted => Exit::Status(128 + os::SIGINT as u8),
             _ => Exit::Found,
         }
@@ -113,6 +124,7 @@ impl Results {
         writeln!(out)?;
         self.write_gaps(out, verbose)?;
         writeln!(out, "{}", self.summary())?;
+        self.replays.iter().try_for_each(|replay| replay.write(out, ""))?;
         kept.map_or(Ok(()), |directory| self.write_paths(out, directory))
     }
 
@@ -143,8 +155,13 @@ impl Results {
             counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.words().1)).collect();
         let unrecorded: usize = self.outcome.unrecorded.iter().map(|it| it.tests.len()).sum();
         counts.extend((unrecorded > 0).then(|| format!("{unrecorded} not recorded")));
+        let simulated = self.outcome.simulated_ns;
+        if let Some(last) = counts.last_mut().filter(|_| simulated > 0) {
+            *last += &format!(" in {} of simulated time", duration::format(simulated));
+        }
         let end = self.obstacle().map(str::to_owned).unwrap_or_else(|| match self.outcome.end {
             End::Status(0) if self.has_failure => "the command passed, but the check failed".into(),
+            End::Status(0) if self.is_irreproducible() => "the command passed, but its replay differed".into(),
             End::Status(0) => "no errors found".into(),
             End::Status(_) if self.outcome.reports.is_empty() => {
                 format!("the command failed ({}) and recorded nothing", self.outcome.end)
@@ -181,9 +198,7 @@ fn shows_blocked_task(report: &Report) -> bool {
 
 /// The verdict of a test, given its findings, and the reasons for it.
 fn result_of(test: &Test, outcome: &Outcome, options: &Options) -> (Verdict, Vec<String>) {
-    let (report, findings) = &test.findings;
-    let findings = findings.iter().map(|index| outcome.reports[*report].findings[*index].clone()).collect();
-    let own = Report { findings, ..Report::default() };
+    let own = outcome.report_of(test);
     let mut notes = Vec::new();
     let Some(finding) = own.first_failure(options) else {
         notes.extend((own.worst() == Some(Severity::Warning)).then(|| "with warnings".into()));

@@ -56,7 +56,13 @@ impl StuckReport {
     /// Whether a hang has lasted for `ns`, and is certain enough to end the run.
     #[doc(hidden)]
     pub fn has_fatal_hang(&self, ns: u64) -> bool {
-        self.waiting.iter().any(|note| note.is_fatal && note.unchanged_ns >= ns)
+        self.longest_fatal_hang().is_some_and(|lasted| lasted >= ns)
+    }
+
+    /// For how many ns the oldest such hang has lasted.
+    #[doc(hidden)]
+    pub fn longest_fatal_hang(&self) -> Option<u64> {
+        self.waiting.iter().filter(|note| note.is_fatal).map(|note| note.unchanged_ns).max()
     }
 
     /// Whether a task has been hung or possibly hung for `ns`.

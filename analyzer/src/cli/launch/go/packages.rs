@@ -44,6 +44,13 @@ impl Packages {
             .find(|package| package.path == name || name.strip_prefix('_').map(Path::new) == Some(&package.dir))
     }
 
+    /// The user's source file at a path of a stack trace, which starts with an import path under `-trimpath`.
+    pub(crate) fn source(&self, path: &Path) -> Option<PathBuf> {
+        let parent = path.parent()?;
+        let package = self.all.iter().find(|package| package.dir == parent || Path::new(&package.path) == parent)?;
+        Some(package.dir.join(path.file_name()?)).filter(|file| file.is_file())
+    }
+
     /// The tests of `package` that the command runs, if that is known.
     pub(crate) fn selected(&self, package: &Package) -> Option<Vec<String>> {
         let mut tests = package.tests.clone().unwrap_or_default();
@@ -93,7 +100,7 @@ impl Filter {
 
 /// Splits a pattern as Go does, at each `|` outside of brackets. Returns the part of each alternative before its first
 /// `/`, and whether it has one.
-fn alternatives(pattern: &str) -> Vec<(&str, bool)> {
+pub(super) fn alternatives(pattern: &str) -> Vec<(&str, bool)> {
     let (mut parts, mut start, mut slash) = (Vec::new(), 0, None);
     let (mut depth, mut in_class, mut characters) = (0, false, pattern.char_indices());
     while let Some((at, character)) = characters.next() {

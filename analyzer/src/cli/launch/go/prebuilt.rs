@@ -3,10 +3,12 @@
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::path::PathBuf;
-use std::process::{self, Command};
+use std::process::{self, Command, Stdio};
 
+use super::direct::{self, Direct};
 use super::{Overlay, flags, program_name};
-use crate::cli::launch::cache;
+use crate::cli::launch::captured::OUTPUT;
+use crate::cli::launch::{cache, private};
 use crate::cli::os;
 
 /// A directory of test binaries, which is removed on drop.
@@ -19,7 +21,8 @@ pub(crate) struct Prebuilt {
 
 impl Prebuilt {
     /// Returns the command that builds the tests of `command` without running them, if it is a plain `go test`.
-    pub(crate) fn plan(overlay: &Overlay, command: &[OsString]) -> Option<(Prebuilt, Command)> {
+    /// With `is_direct`, it also prepares [`Prebuilt::direct`].
+    pub(crate) fn plan(overlay: &Overlay, command: &[OsString], is_direct: bool) -> Option<(Prebuilt, Command)> {
         let (go, arguments) = command.split_first().filter(|_| program_name(command) == "go")?;
         let flags_at = flags::start_of_test_flags(arguments)?;
         if flags::parse(arguments).iter().any(|(name, _)| matches!(*name, "c" | "o" | "exec")) {
@@ -37,11 +40,17 @@ impl Prebuilt {
         let prebuilt = Prebuilt { _lock: cache::lock(&directory).ok()?, directory, flags_at };
         let mut arguments = arguments.to_vec();
         // Unlike `-c`, this accepts flags that the tests define.
-        arguments.insert(flags_at, "-exec=true".into());
+        arguments.insert(flags_at, if is_direct { direct::SAVE_CALL } else { "-exec=true" }.into());
         prebuilt.apply(&mut arguments);
         let mut build = Command::new(go);
-        build.args(arguments).envs(&overlay.variables);
+        build.args(arguments).envs(&overlay.variables).env(direct::CALLS, &prebuilt.directory);
+        build.stdout(private::create(&prebuilt.directory.join(OUTPUT)).map_or(Stdio::null(), Stdio::from));
         Some((prebuilt, build))
+    }
+
+    /// How to run the tests without Go, once they are built.
+    pub(crate) fn direct(&self) -> Option<Direct> {
+        Direct::read(&self.directory)
     }
 
     /// Makes `go` with these arguments use the binaries.

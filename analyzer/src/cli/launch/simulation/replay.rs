@@ -1,0 +1,167 @@
+//! The command that repeats a simulated run, and the check that it does.
+
+use std::ffi::OsString;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{env, fs};
+
+use peerscope_analyzer::report::escape::{Escaped, quoted};
+use serde::{Deserialize, Serialize};
+
+use super::{compare, hangs};
+use crate::cli::Failure;
+use crate::cli::launch::go::narrow;
+use crate::cli::launch::launcher::{Launcher, Run};
+use crate::cli::launch::outcome::{Outcome, Test};
+use crate::cli::launch::place::Place;
+use crate::cli::launch::supervisor::End;
+
+/// The default of `peerscope test --stall`.
+const DEFAULT_STALL: Duration = Duration::from_secs(2);
+
+const USUAL_CAUSES: &str = "this usually comes from input that the seed does not control: files that an earlier run wrote, \
+    process IDs, temporary names, pointer addresses, finalizers or cgo";
+
+/// How to repeat a run. Soak journals store it.
+#[derive(Clone, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Replay {
+    /// A `peerscope test` command, quoted for a shell.
+    pub(crate) command: String,
+    /// The command's working directory.
+    directory: String,
+    /// Whether the command was run, and gave the same events.
+    pub(crate) verified: bool,
+    /// Where its events differed.
+    pub(crate) difference: Option<String>,
+    /// The failed test, if it does not repeat without the other tests.
+    needs_suite: Option<String>,
+}
+
+impl Replay {
+    /// The command that repeats `run`, unverified. `options` are added to those of `peerscope test`, such as `--schedule FILE`.
+    pub(crate) fn new(launcher: &Launcher, run: &Run<'_>, outcome: &Outcome, options: &[OsString]) -> Replay {
+        let seed = run.seed.map(|seed| ["--simulate".into(), "--seed".into(), seed.to_string().into()]);
+        let mut own: Vec<OsString> = seed.into_iter().flatten().chain(options.iter().cloned()).collect();
+        let stall = launcher.options().stall;
+        let has_hang = matches!(outcome.end, End::Hung(_))
+            || outcome.reports.iter().any(|report| !hangs::blocked_since(report, 0).is_empty());
+        for (option, time) in [
+            ("--stall", (has_hang && stall != DEFAULT_STALL).then_some(stall)),
+            ("--time-limit", launcher.options().time_limit.filter(|_| matches!(outcome.end, End::TookTooLong(_)))),
+        ] {
+            own.extend(time.into_iter().flat_map(|time| [option.into(), format!("{time:?}").into()]));
+        }
+        own.extend(launcher.options().repeated.iter().cloned());
+        let directory = env::current_dir().unwrap_or_default().to_string_lossy().into_owned();
+        Replay { command: command("test", &own, &launcher.words(run)), directory, ..Replay::default() }
+    }
+
+    /// Repeats `run`, which was recorded in `place`, and compares the events. If `test` repeats alone, the command runs only
+    /// that test. `options` are as in [`Replay::new`].
+    pub(crate) fn verified(
+        launcher: &Launcher,
+        run: &Run<'_>,
+        (place, outcome): (&Place, &Outcome),
+        test: Option<&Test>,
+        options: &[OsString],
+    ) -> Result<Replay, Failure> {
+        let mut whole = Replay::new(launcher, run, outcome, options);
+        // Real time decided where such a run ended.
+        if matches!(outcome.end, End::Interrupted | End::TookTooLong(_)) {
+            return Ok(whole);
+        }
+        let id = test.map(|test| &*test.id);
+        let words = launcher.words(run);
+        if let Some(test) = test.filter(|test| run.test.is_none() && narrow::to_test(&words, &test.name).is_some()) {
+            let alone = Run { test: Some(&test.name), ..*run };
+            let narrowed = Replay::new(launcher, &alone, outcome, options);
+            let narrowed = narrowed.compared(launcher, &alone, (place, outcome), id)?;
+            if narrowed.difference.is_none() {
+                return Ok(narrowed);
+            }
+            whole.needs_suite = outcome.tests.iter().any(|other| other.name != test.name).then(|| test.name.clone());
+        }
+        whole.compared(launcher, run, (place, outcome), id)
+    }
+
+    fn compared(
+        self,
+        launcher: &Launcher,
+        run: &Run<'_>,
+        (place, outcome): (&Place, &Outcome),
+        test: Option<&str>,
+    ) -> Result<Replay, Failure> {
+        let directory = Temporary(place.path().join("replay"));
+        let again = Place::new(Some(&directory.0), Path::new("")).map_err(Failure::Input)?;
+        let repeated = launcher.run(&again, &Run { echo: false, has_started: None, ..*run })?;
+        if matches!(repeated.end, End::Interrupted | End::TookTooLong(_)) {
+            return Ok(self);
+        }
+        let options = &launcher.checker().settings.options;
+        let result = |outcome: &Outcome| if outcome.has_failed(options) { "failed" } else { "passed" };
+        let difference = compare::difference(&place.traces(), &again.traces(), test).or_else(|| {
+            let (first, second) = (result(outcome), result(&repeated));
+            (first != second).then(|| format!("the first run {first}, but the replay {second} with the same events"))
+        });
+        Ok(Replay { verified: difference.is_none(), difference, ..self })
+    }
+
+    /// Writes the command and the result of its verification, each line after `indent`.
+    pub(crate) fn write(&self, out: &mut dyn Write, indent: &str) -> io::Result<()> {
+        let is_here = env::current_dir().is_ok_and(|here| here == Path::new(&self.directory));
+        let cd = if is_here { String::new() } else { format!("cd {} && ", quoted(&self.directory)) };
+        writeln!(out, "{indent}replay: {cd}{}", Escaped(&self.command))?;
+        match (&self.difference, &self.needs_suite) {
+            (Some(difference), _) => {
+                writeln!(out, "{indent}        a replay differed: {}", Escaped(difference))?;
+                writeln!(out, "{indent}        {USUAL_CAUSES}")
+            }
+            _ if !self.verified => Ok(()),
+            (None, Some(test)) => {
+                writeln!(out, "{indent}        verified; {} runs differently without the other tests", Escaped(test))
+            }
+            (None, None) => writeln!(out, "{indent}        verified: a replay gave the same events"),
+        }
+    }
+}
+
+/// A directory that is removed on drop.
+struct Temporary(PathBuf);
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0);
+    }
+}
+
+/// A command line of `peerscope`, quoted for a shell.
+pub(super) fn command(subcommand: &str, options: &[OsString], command: &[OsString]) -> String {
+    let words = [&["peerscope".into(), subcommand.into()], options, &["--".into()], command].concat();
+    Vec::from_iter(words.iter().map(|word| shell_word(&word.to_string_lossy()))).join(" ")
+}
+
+/// Quotes a word for a POSIX shell. The result has no control characters, so it can be printed as it is.
+fn shell_word(word: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-+=:,./@%".contains(c);
+    if !word.is_empty() && !word.starts_with('=') && word.chars().all(is_plain) {
+        word.to_owned()
+    } else if Escaped(word).to_string() == word {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    } else {
+        let byte = |byte: u8| if is_plain(byte.into()) { char::from(byte).into() } else { format!("\\{byte:03o}") };
+        format!("$'{}'", word.bytes().map(byte).collect::<String>())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn words_are_quoted_for_a_shell() {
+        let words = ["-count=2", "", "^TestA$", "it's", "a b;c", "a\n\u{1b}'"].map(shell_word);
+        assert_eq!(words, ["-count=2", "''", "'^TestA$'", r"'it'\''s'", "'a b;c'", r"$'a\012\033\047'"]);
+    }
+}
