@@ -29,6 +29,8 @@ pub mod cluster;
 mod describe;
 pub mod detect;
 pub mod diff;
+#[doc(hidden)]
+pub mod explore;
 pub mod facts;
 pub mod html;
 pub mod linearizability;

@@ -113,6 +113,11 @@ func (f *File) line(pos token.Pos) int { return f.tokens.PositionFor(pos, false)
 // Src0 returns "file:line", with the file relative to the -base directory.
 func (f *File) Src0(pos token.Pos) string { return fmt.Sprintf("%s:%d", f.relative, f.line(pos)) }
 
+// neverDelay keeps --provoke out of a function.
+func (f *File) neverDelay(function ast.Node) {
+	f.Append(fmt.Sprintf("func init() { _ps.NeverDelay(%q, %d, %d) }", f.relative, f.line(function.Pos()), f.line(function.End())))
+}
+
 // Site returns an expression of type *_ps.Site.
 func (f *File) Site(pos token.Pos) string { return f.namedSite(pos, "") }
 

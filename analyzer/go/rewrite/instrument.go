@@ -124,6 +124,9 @@ func (in *instrumenter) declaration(d *ast.FuncDecl) {
 	}
 	in.testFunction(d.Type, d.Body)
 	format, args := debugParameters(in.pkg.Info.Defs[d.Name])
+	if format != "" || in.pkg.Quiet {
+		in.neverDelay(d)
+	}
 	if format == "" || in.pkg.Quiet {
 		return
 	}

@@ -38,6 +38,7 @@ func instrumentLab(p *Package) {
 		for _, fn := range labFuncs(p) {
 			if fn.isTester() || p.Quiet {
 				instrumentTester(p, fn)
+				fn.file.neverDelay(fn)
 				continue
 			}
 			if !isRaft || fn.Name.Name == "Make" {

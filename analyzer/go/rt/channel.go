@@ -267,6 +267,7 @@ func Select(site *Site, cases int) *Selection {
 }
 
 func SendCase[T any](s *Selection, site *Site, ch chan<- T) chan<- T {
+	site.provoke(beforeChannel)
 	s.cases, s.ready = push(s.cases, sendOp(site, ch)), s.ready || len(ch) < cap(ch)
 	return ch
 }
@@ -280,6 +281,7 @@ func CaseValue[T any](s *Selection, value T) T {
 }
 
 func RecvCase[T any](s *Selection, site *Site, ch <-chan T) <-chan T {
+	site.provoke(beforeChannel)
 	s.cases, s.ready = push(s.cases, receiveOp(site, ch)), s.ready || len(ch) > 0
 	return ch
 }

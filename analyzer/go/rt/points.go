@@ -23,6 +23,7 @@ func (s *Site) pause(at point) {
 		Current().loopWork = 0
 		step()
 	}
+	s.provoke(at)
 }
 
 // Loop is called in each iteration of a for loop in a simulation, so that a loop that never blocks takes time. A loop

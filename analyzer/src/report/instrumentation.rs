@@ -22,6 +22,17 @@ const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
 const WITHOUT_LOG: &[&str] =
     &["double-vote", "leader-without-majority", "stale-reply-acted-on", "term-regression", "two-leaders-in-term"];
 
+/// The detectors that would take an injected delay for the program's own slowness.
+const TIMING: &[&str] = &[
+    "raft/liveness",
+    "busy-wait",
+    "long-lock-hold",
+    "polling-sleep",
+    "starved-peer",
+    "task-outlives-kill",
+    "writer-starvation",
+];
+
 /// Runs `check` without the detectors whose input is known to be wrong, and adds the recorded gaps.
 pub(super) fn complete(
     trace: &Trace,
@@ -37,6 +48,11 @@ pub(super) fn complete(
         let kept = if wrong.iter().all(|part| part.starts_with(" for the log")) { WITHOUT_LOG } else { &[] };
         let skipped = DETECTORS.iter().filter(|detector| detector.matches("raft") && !kept.contains(&detector.name));
         options.skip.extend(skipped.map(|detector| detector.name.to_owned()));
+    }
+    if trace.events_saying(&[Kind::Fault], "point").next().is_some() {
+        options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
+        let why = "liveness and slowness, in a run with injected delays".into();
+        gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });
     }
     let mut report = check(&options)?;
     if trace.sources().iter().any(|source| source.is_go()) {

@@ -1,4 +1,4 @@
-// Leader election, with all planted bugs. A "finding:" comment marks the line
+// Leader election, with the lecture's bugs. A "finding:" comment marks the line
 // that a detector must report; .ci/go checks it.
 
 package raft

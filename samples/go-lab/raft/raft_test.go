@@ -54,3 +54,16 @@ func TestSnapshot(t *testing.T) {
 	cfg.submit(0, "e")
 	cfg.expect("abcde")
 }
+
+// LAB_BUG=truncate drops the entries after a request's own. That is harmless while requests arrive in order, as they
+// do here: only `--provoke` makes this test fail.
+func TestAgreement(t *testing.T) {
+	cfg := make_config(t, 3)
+	defer cfg.cleanup()
+	cfg.begin("one command after another")
+	cfg.elect(0)
+	for _, letters := range []string{"a", "ab", "abc"} {
+		cfg.submit(0, letters[len(letters)-1:])
+		cfg.expect(letters)
+	}
+}

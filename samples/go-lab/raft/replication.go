@@ -31,6 +31,9 @@ func (rf *Raft) AppendEntries(args *AppendEntriesArgs, reply *AppendEntriesReply
 		reply.RetryFrom = rf.commitIndex + 1
 		return
 	}
+	if bug == "truncate" {
+		rf.log = rf.log[:args.PrevLogIndex+1-rf.lastIncludedIndex] // finding: confirmed-entry-lost
+	}
 	for i, entry := range args.Entries {
 		if index := args.PrevLogIndex + 1 + i; !rf.contains(index, entry.Term) {
 			rf.log = append(rf.log[:index-rf.lastIncludedIndex], args.Entries[i:]...)

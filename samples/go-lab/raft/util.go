@@ -11,9 +11,9 @@ var bug = os.Getenv("LAB_BUG")
 
 func init() {
 	switch bug {
-	case "", "race", "relock", "lock-across-rpc", "stale-votes":
+	case "", "race", "relock", "lock-across-rpc", "stale-votes", "truncate":
 	default:
-		log.Fatalf("invalid LAB_BUG `%s`: expected race, relock, lock-across-rpc or stale-votes", bug)
+		log.Fatalf("invalid LAB_BUG `%s`: expected race, relock, lock-across-rpc, stale-votes or truncate", bug)
 	}
 }
 

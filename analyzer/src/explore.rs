@@ -1,0 +1,19 @@
+//! Chooses the runs of `--provoke`. Plain data in and out: it reads no file and starts no process.
+//!
+//! [`steering`] makes a [`plan`] from what earlier traces showed, a recorder executes it, [`fairness`] separates the
+//! program's failures from those of the delays, [`shrink`] reduces the plan, and [`schedule`] stores it.
+
+pub mod fairness;
+pub mod plan;
+pub mod schedule;
+pub mod shrink;
+pub mod steering;
+
+/// A trace of test `T`, from the fields of each event as JSON. Events are 10 ns apart.
+#[cfg(test)]
+fn trace_of(events: &[&str]) -> crate::model::Trace {
+    let lines = events.iter().zip(1..).map(|(fields, at)| format!("{{\"ts\":{},\"test\":\"T\",{fields}}}\n", at * 10));
+    let file = tempfile::Builder::new().suffix(".jsonl").tempfile().expect("a file");
+    std::fs::write(&file, format!("{{\"peerscope\":1}}\n{}", String::from_iter(lines))).expect("space");
+    crate::read::read(&[file.path().to_owned()]).expect("a trace").0
+}

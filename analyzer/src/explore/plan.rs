@@ -1,0 +1,148 @@
+//! Rules that delay tasks, in the form that a recorder executes, and the delays that a trace records.
+
+use std::fmt;
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::model::{Event, Trace};
+use crate::text::duration;
+
+/// The environment variable that names the file of a plan.
+pub const VARIABLE: &str = "PEERSCOPE_PLAN";
+
+/// A kind of place where a task can be delayed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Point {
+    /// Before acquiring a lock.
+    #[default]
+    Lock,
+    /// After releasing a lock.
+    Unlock,
+    /// Before a channel operation.
+    Channel,
+    /// Before an operation on a condition variable, wait group or one-time initialization.
+    Sync,
+    /// At the start of a task.
+    Start,
+    /// While a request is in the network.
+    Request,
+    /// At the entry of an RPC handler.
+    Handler,
+}
+
+impl Point {
+    /// Each point with its name, and the words for what it delays.
+    pub(super) const ALL: [(Point, &str, &str); 7] = [
+        (Point::Lock, "lock", "the lock acquisition"),
+        (Point::Unlock, "unlock", "the code after the unlock"),
+        (Point::Channel, "channel", "the channel operation"),
+        (Point::Sync, "sync", "the synchronization"),
+        (Point::Start, "start", "the task started"),
+        (Point::Request, "request", "the request sent"),
+        (Point::Handler, "handler", "the handler"),
+    ];
+
+    pub(super) fn name(self) -> &'static str {
+        Point::ALL[self as usize].1
+    }
+
+    pub(super) fn from_name(name: &str) -> Option<Point> {
+        Point::ALL.iter().find(|it| it.1 == name).map(|it| it.0)
+    }
+}
+
+/// Delays some arrivals at a point. A condition that is `None` selects all.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Rule {
+    /// "file:line".
+    pub at: Option<String>,
+    /// The kind of point there.
+    pub point: Point,
+    /// The test.
+    pub test: Option<String>,
+    /// The peer's cluster.
+    pub cluster: Option<String>,
+    /// The peer.
+    pub peer: Option<String>,
+    /// The peer's incarnation.
+    pub incarnation: Option<u64>,
+    /// The arrival, from 1. Each incarnation of a peer counts its own, in each test.
+    pub nth: Option<u64>,
+    /// The probability of each arrival.
+    pub per_million: Option<u64>,
+    /// The most delays in one test and process.
+    pub limit: Option<u64>,
+    /// The length of each delay.
+    pub duration_ns: u64,
+}
+
+/// "the handler at raft.go:528 is delayed by 700 ms (peer 1, arrival 3)"
+impl fmt::Display for Rule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (subject, at) = (Point::ALL[self.point as usize].2, self.at.as_deref().unwrap_or("any line"));
+        write!(f, "{subject} at {at} is delayed by {}", duration::format(self.duration_ns))?;
+        let conditions = [
+            self.peer.as_ref().map(|peer| format!("peer {peer}")),
+            self.nth.map(|nth| format!("arrival {nth}")),
+            self.per_million.map(|share| format!("{}% of arrivals", share as f64 / 1e4)),
+            self.limit.map(|limit| format!("limit {limit}")),
+        ];
+        let conditions: Vec<_> = conditions.into_iter().flatten().collect();
+        if conditions.is_empty() { Ok(()) } else { write!(f, " ({})", conditions.join(", ")) }
+    }
+}
+
+/// The file that a recorder executes: a header, then a line of tab-separated `key=value` fields for each rule.
+pub fn encode(seed: u64, rules: &[Rule]) -> String {
+    let mut text = format!("peerscope-plan 1 {seed}\n");
+    for rule in rules {
+        text += &format!("point={}\tfor={}", rule.point.name(), rule.duration_ns);
+        for (key, value) in [("at", &rule.at), ("test", &rule.test), ("cluster", &rule.cluster), ("peer", &rule.peer)] {
+            text.extend(value.as_ref().map(|value| format!("\t{key}={}", value.replace(['\t', '\n'], " "))));
+        }
+        let numbers = [("inc", rule.incarnation), ("nth", rule.nth), ("ppm", rule.per_million), ("limit", rule.limit)];
+        for (key, value) in numbers {
+            text.extend(value.map(|value| format!("\t{key}={value}")));
+        }
+        text.push('\n');
+    }
+    text
+}
+
+/// A delay that happened.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Delay {
+    /// The position of its rule in the plan.
+    pub rule: usize,
+    /// A rule for this delay alone.
+    pub exact: Rule,
+    /// When it began.
+    pub ts: u64,
+}
+
+pub(super) fn delay_events(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
+    trace.events_saying(&[Kind::Fault], "point")
+}
+
+pub(super) fn test_name(event: Event<'_>) -> Option<String> {
+    event.test().map(|test| event.trace().tests().name(test).into_owned())
+}
+
+/// The delays that `trace` records, in its order.
+pub fn delays(trace: &Trace) -> Vec<Delay> {
+    let delay = |event: Event<'_>| {
+        let exact = Rule {
+            at: Some(event.src()?.to_owned()),
+            point: Point::from_name(event.field("point")?)?,
+            test: test_name(event),
+            cluster: event.cluster().map(|cluster| trace.clusters().id(cluster).to_string()),
+            peer: event.peer().map(|peer| trace.peers().id(peer).to_string()),
+            incarnation: event.peer().map(|_| event.incarnation()),
+            nth: event.field("nth"),
+            duration_ns: event.field("for")?,
+            ..Rule::default()
+        };
+        Some(Delay { rule: usize::try_from(event.field::<u64>("rule")?).ok()?, exact, ts: event.ts() })
+    };
+    delay_events(trace).filter_map(delay).collect()
+}

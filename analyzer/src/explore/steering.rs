@@ -1,0 +1,296 @@
+//! Chooses the delays of the next run from the traces of earlier ones.
+//!
+//! Each run delays a few points of each test, so that the program still makes progress. A point is preferred if it ends
+//! a window between two critical sections, sends a request, belongs to a predicted finding, has seldom been tried, or
+//! led to new lines and lock orders before.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::BuildHasher;
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
+
+use super::plan::{Delay, Point, Rule};
+use crate::detect::finding::Class;
+use crate::model::{Event, Trace};
+use crate::report::Report;
+
+const MILLISECOND: u64 = 1_000_000;
+/// Longer timers are deadlines of the test, not the program's rhythm.
+const MAX_TIMER: u64 = 2_000 * MILLISECOND;
+
+/// How points are chosen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Strategy {
+    /// From earlier runs.
+    #[default]
+    Steered,
+    /// One arrival in 50 at every point, for up to a second: the baseline of the benchmark.
+    Uniform,
+}
+
+/// What is known about one point of one test.
+#[derive(Clone, Debug, Default)]
+struct Place {
+    /// The most arrivals in one run.
+    arrivals: u64,
+    /// How likely a delay here is to reveal a bug, from what the task does around it.
+    promise: f64,
+    tries: u32,
+    /// The tries in which it was delayed, and of those, the ones that showed something new.
+    hits: u32,
+    discoveries: u32,
+}
+
+impl Place {
+    fn weight(&self) -> f64 {
+        // A recorder refuses to delay a tester.
+        let is_refused = self.hits == 0 && self.tries >= 2;
+        let rarity = 1.0 + 4.0 / (self.arrivals as f64).sqrt();
+        let weight = self.promise * rarity * f64::from(2 + self.discoveries.min(6)) / f64::from(2 + self.tries).sqrt();
+        if is_refused { weight / 50.0 } else { weight }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Test {
+    places: BTreeMap<(String, Point), Place>,
+    /// By line, the longest duration of a timer or sleep.
+    timers: BTreeMap<String, u64>,
+    /// Hashes of the lines and lock orders seen.
+    seen: FxHashSet<u64>,
+}
+
+/// What one trace shows of one test.
+#[derive(Default)]
+struct Observed<'t> {
+    places: FxHashMap<(&'t str, Point), (u64, f64)>,
+    timers: FxHashMap<&'t str, u64>,
+    seen: FxHashSet<u64>,
+}
+
+impl<'t> Observed<'t> {
+    fn arrive(&mut self, src: &'t str, point: Point, promise: f64) {
+        let place = self.places.entry((src, point)).or_default();
+        *place = (place.0 + 1, place.1.max(promise));
+    }
+}
+
+/// What earlier runs have shown.
+#[derive(Debug, Default)]
+pub struct Steering {
+    strategy: Strategy,
+    tests: BTreeMap<Option<String>, Test>,
+    /// The lines of predicted findings.
+    predicted: BTreeSet<String>,
+}
+
+impl Steering {
+    /// Before any run.
+    pub fn new(strategy: Strategy) -> Steering {
+        Steering { strategy, ..Steering::default() }
+    }
+
+    /// Learns from a trace, in which `delays` happened.
+    pub fn learn(&mut self, trace: &Trace, report: &Report, delays: &[Delay]) {
+        if self.strategy == Strategy::Uniform {
+            return;
+        }
+        let predictions = report.findings.iter().filter(|finding| finding.class == Class::Predicted);
+        self.predicted.extend(predictions.flat_map(|it| &it.witnesses).filter_map(|witness| witness.src.clone()));
+        for (name, observed) in observe(trace) {
+            let delayed = delays.iter().map(|delay| &delay.exact).filter(|rule| rule.test == name);
+            let delayed: BTreeSet<_> = delayed.filter_map(|rule| Some((rule.at.clone()?, rule.point))).collect();
+            let test = self.tests.entry(name).or_default();
+            let known = test.seen.len();
+            test.seen.extend(observed.seen);
+            for ((src, point), (arrivals, promise)) in observed.places {
+                let place = test.places.entry((src.to_owned(), point)).or_default();
+                (place.arrivals, place.promise) = (place.arrivals.max(arrivals), place.promise.max(promise));
+            }
+            for (src, ns) in observed.timers {
+                let longest = test.timers.entry(src.to_owned()).or_default();
+                *longest = ns.max(*longest);
+            }
+            for key in delayed {
+                if let Some(place) = test.places.get_mut(&key) {
+                    place.hits += 1;
+                    place.discoveries += u32::from(test.seen.len() > known);
+                }
+            }
+        }
+    }
+
+    /// The rules of the next run. A steered search has none until it has seen a run.
+    pub fn plan(&mut self, seed: u64) -> Vec<Rule> {
+        let mut random = Random(seed);
+        let mut rules = Vec::new();
+        if self.strategy == Strategy::Uniform {
+            for (point, ..) in Point::ALL.iter().flat_map(|point| [*point; 4]) {
+                let duration_ns = (1 + random.below(1000)) * MILLISECOND;
+                rules.push(Rule { point, per_million: Some(5_000), duration_ns, ..Rule::default() });
+            }
+        }
+        for (name, test) in &mut self.tests {
+            let boost = |src: &String| if self.predicted.contains(src) { 8.0 } else { 1.0 };
+            let mut weights: Vec<_> = test.places.iter().map(|((src, _), it)| it.weight() * boost(src)).collect();
+            let timers = Vec::from_iter(test.timers.values().copied());
+            for _ in 0..=random.below(3) {
+                let Some(index) = random.weighted(&weights) else { break };
+                let Some(((src, point), place)) = test.places.iter_mut().nth(index) else { break };
+                weights[index] = 0.0;
+                place.tries += 1;
+                let expected = [2, 6, 20, 60][random.below(4) as usize];
+                // Delaying every arrival at a busy point shifts all tasks alike, and reorders nothing.
+                let most = if place.arrivals > 3 { 500_000 } else { 900_000 };
+                rules.push(Rule {
+                    at: Some(src.clone()),
+                    point: *point,
+                    test: name.clone(),
+                    per_million: Some((1_000_000 * expected / place.arrivals.max(1)).clamp(1, most)),
+                    limit: Some(2 * expected),
+                    duration_ns: random.duration(&timers),
+                    ..Rule::default()
+                });
+            }
+        }
+        rules
+    }
+}
+
+/// What a task has done since it last blocked.
+#[derive(Clone, Copy, Default)]
+struct Progress<'t> {
+    has_released: bool,
+    /// The line of its previous event, if that was a release.
+    release: Option<&'t str>,
+}
+
+fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
+    let mut tests = FxHashMap::<_, Observed<'_>>::default();
+    let mut tasks = FxHashMap::<_, Progress<'_>>::default();
+    let mut last_holder = FxHashMap::default();
+    let test_tasks: FxHashSet<_> = trace.events_of(&[Kind::TestBegin]).filter_map(Event::task).collect();
+    let with_peers: FxHashSet<_> = trace.peers().ids().map(|peer| trace.peers().scope(peer).test).collect();
+    for event in trace.events() {
+        let (Some(kind), Some(src), Some(task)) = (event.kind(), event.src(), event.task()) else { continue };
+        // Among peers, a task without one belongs to the tester or to a client.
+        let is_outsider = with_peers.contains(&event.test()) && (event.peer().is_none() || is_tester(src));
+        if matches!(kind, Kind::Fault | Kind::Log) || is_outsider && kind != Kind::RpcSend {
+            continue;
+        }
+        let test = tests.entry(event.test()).or_default();
+        if let Kind::Sleep | Kind::TimerSet = kind {
+            let ns = event.field(if kind == Kind::Sleep { "for" } else { "after" });
+            if let Some(ns) = ns.filter(|ns| (MILLISECOND..=MAX_TIMER).contains(ns)) {
+                let longest = test.timers.entry(src).or_default();
+                *longest = ns.max(*longest);
+            }
+        }
+        if test_tasks.contains(&task) {
+            continue;
+        }
+        test.seen.insert(FxBuildHasher.hash_one((src, kind as u32)));
+        let progress = tasks.entry(task).or_default();
+        if let Some(release) = progress.release.take() {
+            match kind {
+                // The next point is at the same place in the order of events, and closer to the stale use.
+                Kind::LockAcquire | Kind::LockWait => {}
+                Kind::RpcSend | Kind::ChanSend | Kind::ChanSent => test.arrive(release, Point::Unlock, 1.0),
+                _ => test.arrive(release, Point::Unlock, 0.2),
+            }
+        }
+        match kind {
+            Kind::LockAcquire => {
+                test.arrive(src, Point::Lock, if progress.has_released { 6.0 } else { 1.0 });
+                let previous = last_holder.insert((event.source(), event.field::<u64>("lock")), src);
+                test.seen.insert(FxBuildHasher.hash_one((previous, src)));
+            }
+            Kind::LockRelease => *progress = Progress { has_released: true, release: Some(src) },
+            Kind::ChanSent => test.arrive(src, Point::Channel, if progress.has_released { 3.0 } else { 1.0 }),
+            Kind::ChanClose => test.arrive(src, Point::Channel, 1.0),
+            Kind::ChanReceived => test.arrive(src, Point::Channel, 0.5),
+            Kind::CondNotify | Kind::GroupAdd | Kind::GroupDone => test.arrive(src, Point::Sync, 0.3),
+            Kind::TaskBegin => test.arrive(src, Point::Start, 1.0),
+            Kind::RpcSend => test.arrive(src, Point::Request, 6.0),
+            Kind::RpcRecv => test.arrive(src, Point::Handler, 2.0),
+            _ => {}
+        }
+        match kind {
+            Kind::Sleep | Kind::TimerFire | Kind::CondWait | Kind::ChanReceived | Kind::RpcSend => {
+                progress.has_released = false;
+            }
+            Kind::TaskEnd => _ = tasks.remove(&task),
+            _ => {}
+        }
+    }
+    tests.into_iter().map(|(test, seen)| (test.map(|test| trace.tests().name(test).into_owned()), seen)).collect()
+}
+
+/// Whether a line belongs to the labs' tester or network.
+fn is_tester(src: &str) -> bool {
+    ["_test.go:", "config.go:", "labrpc/", "tester1/"].iter().any(|part| src.contains(part))
+}
+
+/// SplitMix64.
+struct Random(u64);
+
+impl Random {
+    fn below(&mut self, bound: u64) -> u64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let x = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let x = (x ^ x >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+        (x ^ x >> 31) % bound
+    }
+
+    fn weighted(&mut self, weights: &[f64]) -> Option<usize> {
+        let mut rest = weights.iter().sum::<f64>() * self.below(1 << 32) as f64 / (1u64 << 32) as f64;
+        weights.iter().position(|weight| {
+            rest -= weight;
+            rest < 0.0
+        })
+    }
+
+    /// Mostly one to three periods of a timer, with two significant digits. Half of the time it is the longest timer,
+    /// which a delay must exceed to let a timeout happen.
+    fn duration(&mut self, timers: &[u64]) -> u64 {
+        let timer = match timers.iter().max() {
+            None => [1, 10, 100][self.below(3) as usize] * MILLISECOND,
+            Some(longest) if self.below(2) == 0 => *longest,
+            Some(_) => timers[self.below(timers.len() as u64) as usize],
+        };
+        let ms = (timer * (60 + self.below(240)) / 100 / MILLISECOND).max(1);
+        (ms - ms % 10u64.pow(ms.ilog10().saturating_sub(1))) * MILLISECOND
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn prefers_a_window_and_delays_on_the_scale_of_the_timers() {
+        let section = |task: u32, line: u32| {
+            [("acquire", line), ("release", line + 1)]
+                .map(|(what, line)| format!(r#""kind":"lock.{what}","task":{task},"lock":1,"src":"a.go:{line}""#))
+        };
+        let mut events = vec![r#""kind":"test.begin","task":1,"name":"T""#.to_owned()];
+        events.extend([section(1, 5), section(2, 10), section(2, 20)].into_iter().flatten());
+        events.extend((3..9).flat_map(|task| section(task, 10 * task)));
+        events.push(r#""kind":"sleep","task":1,"for":300000000,"src":"a.go:1""#.into());
+        let trace = crate::explore::trace_of(&Vec::from_iter(events.iter().map(String::as_str)));
+        assert_eq!(Steering::default().plan(1), []);
+
+        let mut counts = BTreeMap::<_, u32>::new();
+        for seed in 0..200 {
+            let mut steering = Steering::default();
+            steering.learn(&trace, &Report::default(), &[]);
+            for rule in steering.plan(seed) {
+                assert!((180 * MILLISECOND..900 * MILLISECOND).contains(&rule.duration_ns), "{rule}");
+                *counts.entry(rule.at.unwrap()).or_default() += 1;
+            }
+        }
+        assert!(counts["a.go:20"] > 2 * counts["a.go:30"], "{counts:?}");
+        assert!(!counts.contains_key("a.go:5"), "the test's own task is not delayed");
+    }
+}
