@@ -1,0 +1,268 @@
+//! One provoked run: executes a plan, decides whether a failure is the program's, and shrinks it.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{self, Write};
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use peerscope_analyzer::explore::plan::{self, Delay, Rule};
+use peerscope_analyzer::explore::steering::{Steering, Strategy};
+use peerscope_analyzer::explore::{fairness, shrink};
+use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
+use peerscope_analyzer::report::{FindingNote, Report};
+use serde::{Deserialize, Serialize};
+
+use super::causes::{self, Cause};
+use super::journal::unusable;
+use super::schedules::{self, SCHEDULE};
+use crate::cli::Failure;
+use crate::cli::launch::launcher::{Launcher, Run};
+use crate::cli::launch::outcome::Outcome;
+use crate::cli::launch::place::Place;
+use crate::cli::launch::private;
+use crate::cli::launch::supervisor::End;
+
+/// The budget for shrinking one failure.
+const SHRINK_RUNS: usize = 100;
+const SHRINK_TIME: Duration = Duration::from_secs(30);
+/// How often a plan is repeated in real time, within the same time again.
+const REPETITIONS: usize = 5;
+
+/// What the delays of a run did. It is part of the journal.
+#[derive(Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Provocation {
+    /// The number of delays, before shrinking.
+    pub(crate) injected: usize,
+    /// A failure that the delays caused, which does not count.
+    pub(crate) excused: Option<String>,
+    /// Of a failure: the number of delays in its schedule, and the first of them in words.
+    pub(crate) needed: usize,
+    pub(crate) delays: Vec<String>,
+    pub(crate) shrunk: bool,
+    /// In real time: in how many of how many runs the schedule caused the failure again.
+    pub(crate) reproduced: Option<(usize, usize)>,
+    /// Of a failure: the seed of the simulation, and the command.
+    seed: Option<u64>,
+    command: Vec<String>,
+}
+
+impl Provocation {
+    /// Writes what the failure in `folder` needs, and the command that repeats it.
+    pub(crate) fn write(&self, out: &mut dyn Write, indent: &str, folder: &Path) -> io::Result<()> {
+        if self.needed == 0 {
+            writeln!(out, "{indent}fails with no delay at all")?;
+        }
+        for (index, delay) in self.delays.iter().enumerate() {
+            writeln!(out, "{indent}{} {}", if index == 0 { "fails when" } else { "       and" }, Escaped(delay))?;
+        }
+        if self.needed > self.delays.len() {
+            writeln!(out, "{indent}       and {} more", self.needed - self.delays.len())?;
+        }
+        if let Some((failed, all)) = self.reproduced {
+            writeln!(out, "{indent}in real time, this failed again in {failed} of {all} runs")?;
+        }
+        let seed = self.seed.map(|seed| format!(" --simulate --seed {seed}")).unwrap_or_default();
+        let schedule = (self.needed > 0).then(|| format!(" --schedule {}", quoted(folder.join(SCHEDULE))));
+        // Unlike a path, an argument keeps a leading dash.
+        let word = |word: &String| if word.is_empty() { "''".into() } else { quoted(format!("x{word}")).replacen('x', "", 1) };
+        let command = Vec::from_iter(self.command.iter().map(word)).join(" ");
+        writeln!(out, "{indent}replay: peerscope test{seed}{} -- {command}", schedule.unwrap_or_default())
+    }
+}
+
+/// A run with its verdict.
+pub(crate) struct Trial {
+    pub(crate) outcome: Outcome,
+    /// Why it failed, if that counts.
+    pub(super) failure: Option<(Cause, String)>,
+    /// The test of that failure.
+    test: Option<String>,
+    excused: Option<String>,
+    rules: Vec<Rule>,
+    delays: Vec<Delay>,
+}
+
+impl Trial {
+    pub(crate) fn has_failed(&self) -> bool {
+        self.failure.is_some()
+    }
+
+    fn cause(&self) -> Option<&Cause> {
+        self.failure.as_ref().map(|(cause, _)| cause)
+    }
+
+    fn fired_rules(&self) -> Vec<Rule> {
+        let fired: BTreeSet<_> = self.delays.iter().map(|delay| delay.rule).collect();
+        fired.into_iter().filter_map(|index| self.rules.get(index).cloned()).collect()
+    }
+
+    fn exact_rules(&self) -> Vec<Rule> {
+        self.delays.iter().map(|delay| delay.exact.clone()).collect()
+    }
+}
+
+/// What the runs of one search share.
+pub(crate) struct Provoker {
+    command: Vec<String>,
+    steering: Mutex<Steering>,
+    /// Only the first failure of each cause is shrunk.
+    shrunk: Mutex<BTreeSet<Cause>>,
+}
+
+/// The executions of one run, which replace each other in its directory.
+struct Attempts<'a> {
+    provoker: &'a Provoker,
+    launcher: &'a Launcher,
+    folder: &'a Path,
+    run: &'a Run<'a>,
+    seed: u64,
+}
+
+impl Provoker {
+    pub(crate) fn new(command: Vec<String>, strategy: Strategy) -> Provoker {
+        Provoker { command, steering: Mutex::new(Steering::new(strategy)), shrunk: Mutex::default() }
+    }
+
+    /// Executes `run` with delays in the empty directory `folder`, and leaves the trial that it returns there.
+    pub(crate) fn run(
+        &self,
+        launcher: &Launcher,
+        folder: &Path,
+        run: &Run<'_>,
+        seed: u64,
+    ) -> Result<(Trial, Provocation), Failure> {
+        let attempts = Attempts { provoker: self, launcher, folder, run, seed };
+        let rules = self.steering.lock().unwrap_or_else(PoisonError::into_inner).plan(seed);
+        let mut trial = attempts.execute(rules, true)?;
+        let mut note = Provocation { injected: trial.delays.len(), ..Provocation::default() };
+        if trial.excused.is_some() && launcher.is_simulated() {
+            // The delays are no excuse if the same seed fails without them.
+            attempts.replace(&mut trial, &[], Trial::has_failed)?;
+        }
+        note.excused = trial.excused.clone();
+        let Some(cause) = trial.cause().filter(|_| trial.outcome.end != End::Interrupted).cloned() else {
+            return Ok((trial, note));
+        };
+        let is_new = || self.shrunk.lock().unwrap_or_else(PoisonError::into_inner).insert(cause.clone());
+        note.shrunk = !trial.delays.is_empty() && is_new();
+        if note.shrunk {
+            attempts.shrink(&mut trial, &cause)?;
+        }
+        let rules = if launcher.is_simulated() { trial.exact_rules() } else { trial.fired_rules() };
+        if !rules.is_empty() {
+            schedules::save(folder, seed, &rules, launcher)?;
+            if note.shrunk && !launcher.is_simulated() {
+                note.reproduced = attempts.repeat(&mut trial, &rules)?;
+            }
+        }
+        note.needed = rules.len();
+        note.delays = rules.iter().take(5).map(Rule::to_string).collect();
+        note.seed = run.seed;
+        let numbered = |word: &String| run.number.map_or(word.clone(), |it| word.replace("{run}", &it.to_string()));
+        note.command = self.command.iter().map(numbered).collect();
+        Ok((trial, note))
+    }
+}
+
+impl Attempts<'_> {
+    fn execute(&self, rules: Vec<Rule>, learn: bool) -> Result<Trial, Failure> {
+        let place = Place::new(Some(self.folder), Path::new(&self.provoker.command[0])).map_err(Failure::Input)?;
+        let variables = [self.run.variables, &[schedules::install(self.folder, self.seed, &rules)?]].concat();
+        let outcome = self.launcher.run(&place, &Run { variables: &variables, ..*self.run })?;
+        let options = &self.launcher.checker().settings.options;
+        let (mut counted, mut delays, mut excused) = (Report::default(), Vec::new(), None);
+        for report in &outcome.reports {
+            let mut report = report.clone();
+            if let Some(trace) = schedules::trace_of(&report) {
+                let own = plan::delays(&trace);
+                if learn {
+                    self.provoker.steering.lock().unwrap_or_else(PoisonError::into_inner).learn(&trace, &report, &own);
+                }
+                let fails = |it: &FindingNote| Report { findings: vec![it.clone()], ..Report::default() }.fails(options);
+                let is_excused = |it: &mut FindingNote| !own.is_empty() && fails(it) && fairness::is_excused(&trace, it);
+                let removed: Vec<_> = report.findings.extract_if(.., is_excused).collect();
+                excused = excused.or(removed.first().map(|finding| clip(&finding.title, 200).into_owned()));
+                delays.extend(own);
+            }
+            counted.append(report);
+        }
+        if matches!(outcome.end, End::TookTooLong(_)) && !delays.is_empty() {
+            excused.get_or_insert(outcome.end.to_string());
+        }
+        excused.take_if(|_| counted.fails(options) || matches!(outcome.end, End::Hung(_)));
+        let test = counted.first_failure(options).and_then(|finding| finding.test.clone());
+        let failure = causes::of(outcome.end, Some(Ok(counted)), options).filter(|_| excused.is_none());
+        Ok(Trial { outcome, failure, test, excused, rules, delays })
+    }
+
+    /// Executes `rules`. If the result is wanted, it replaces `best` and its files.
+    fn replace(&self, best: &mut Trial, rules: &[Rule], is_wanted: impl Fn(&Trial) -> bool) -> Result<bool, Failure> {
+        let (aside, unusable) = (self.folder.join("previous"), unusable(self.folder));
+        let entries = |folder: &Path| -> io::Result<Vec<_>> {
+            fs::read_dir(folder)?.filter(|entry| !entry.as_ref().is_ok_and(|it| it.path() == aside)).collect()
+        };
+        let transfer = |from: &Path, to: &Path| {
+            entries(from)?.iter().try_for_each(|entry| fs::rename(entry.path(), to.join(entry.file_name())))
+        };
+        private::create_dir_all(&aside).and_then(|()| transfer(self.folder, &aside)).map_err(unusable)?;
+        let trial = self.execute(rules.to_vec(), false);
+        let trial = trial.map(|it| Some(it).filter(|it| it.outcome.end != End::Interrupted && is_wanted(it)));
+        if !matches!(trial, Ok(Some(_))) {
+            for path in entries(self.folder).map_err(unusable)?.iter().map(fs::DirEntry::path) {
+                fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path)).map_err(unusable)?;
+            }
+            transfer(&aside, self.folder).map_err(unusable)?;
+        }
+        fs::remove_dir_all(&aside).map_err(unusable)?;
+        Ok(trial?.map(|trial| *best = trial).is_some())
+    }
+
+    /// Removes whole rules, then single delays. Only in a simulation does an arrival keep its number.
+    fn shrink(&self, best: &mut Trial, cause: &Cause) -> Result<(), Failure> {
+        let (begin, mut runs, mut error) = (Instant::now(), 0, None);
+        let mut fails = |best: &mut Trial, rules: &[Rule]| {
+            runs += 1;
+            if runs > SHRINK_RUNS || runs > 2 && begin.elapsed() > SHRINK_TIME || self.launcher.is_interrupted() {
+                return None;
+            }
+            self.replace(best, rules, |trial| trial.cause() == Some(cause)).map_err(|it| error = Some(it)).ok()
+        };
+        if fails(best, &[]) == Some(false) {
+            let (all, mut own) = (best.fired_rules(), best.fired_rules());
+            own.retain(|rule| rule.test == best.test);
+            if !own.is_empty() && own.len() < all.len() {
+                fails(best, &own);
+            }
+            shrink::minimize(best.fired_rules(), |rules| fails(best, rules));
+            if self.launcher.is_simulated() {
+                shrink::minimize(best.exact_rules(), |rules| fails(best, rules));
+            }
+        }
+        error.map_or(Ok(()), Err)
+    }
+
+    /// Counts how often `rules` cause the failure of `best` again.
+    fn repeat(&self, best: &mut Trial, rules: &[Rule]) -> Result<Option<(usize, usize)>, Failure> {
+        let (begin, cause) = (Instant::now(), best.cause().cloned());
+        let (failed, mut all) = (std::cell::Cell::new(0), 0);
+        while all < REPETITIONS && (all < 2 || begin.elapsed() < SHRINK_TIME) && !self.launcher.is_interrupted() {
+            self.replace(best, rules, |trial| {
+                failed.set(failed.get() + usize::from(trial.cause() == cause.as_ref()));
+                false
+            })?;
+            all += usize::from(!self.launcher.is_interrupted());
+        }
+        Ok((all > 0).then_some((failed.get(), all)))
+    }
+}
+
+/// The error for delays in a command that builds no instrumented Go code.
+pub(crate) fn needs_go(option: &str) -> Failure {
+    Failure::Input(format!(
+        "{option} works only on instrumented Go code: `go test`, `go run` or `make` in a Go project; \
+         add `--go always` if the command builds Go code in another way"
+    ))
+}

@@ -1,0 +1,70 @@
+//! Schedule files, and the plans that runs execute.
+
+use std::fs;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use peerscope_analyzer::explore::plan::{self, Delay, Rule};
+use peerscope_analyzer::explore::schedule::Schedule;
+use peerscope_analyzer::model::Trace;
+use peerscope_analyzer::read;
+use peerscope_analyzer::report::Report;
+
+use super::journal::unusable;
+use crate::cli::Failure;
+use crate::cli::launch::launcher::Launcher;
+use crate::cli::launch::private;
+
+/// The schedule in the directory of a provoked run that failed.
+pub(crate) const SCHEDULE: &str = "schedule.toml";
+const PLAN: &str = "delays.plan";
+const MAX_FILE: u64 = 16 << 20;
+
+fn read_text(path: &Path) -> Result<String, String> {
+    let metadata = fs::metadata(path).map_err(|error| error.to_string())?;
+    if !metadata.is_file() || metadata.len() > MAX_FILE {
+        return Err("expected a regular file of at most 16 MiB".into());
+    }
+    String::from_utf8(fs::read(path).map_err(|error| error.to_string())?).map_err(|_| "expected UTF-8 text".into())
+}
+
+fn write(path: &Path, text: &str) -> Result<(), Failure> {
+    let file = private::file_options().truncate(true).open(path);
+    file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(unusable(path))
+}
+
+fn sources(launcher: &Launcher) -> impl Fn(&str) -> Option<String> {
+    let root = launcher.checker().settings.options.source_root.clone().unwrap_or_default();
+    move |file| read_text(&root.join(file)).ok()
+}
+
+pub(crate) fn load(path: &Path) -> Result<Schedule, Failure> {
+    let text = read_text(path).map_err(|why| Failure::Input(format!("{}: {why}", path.display())))?;
+    Schedule::parse(&text).map_err(|it| Failure::Input(format!("{}:{}: {}", path.display(), it.line, it.why)))
+}
+
+/// The rules of the schedule from `path`, at their lines in the source that `launcher` has built.
+pub(crate) fn fit(path: &Path, schedule: &Schedule, launcher: &Launcher) -> Result<Vec<Rule>, Failure> {
+    schedule.rules(&sources(launcher)).map_err(|why| Failure::Input(format!("{}: {why}", path.display())))
+}
+
+pub(super) fn save(folder: &Path, seed: u64, rules: &[Rule], launcher: &Launcher) -> Result<(), Failure> {
+    write(&folder.join(SCHEDULE), &Schedule::new(seed, launcher.is_simulated(), rules, &sources(launcher)).to_text())
+}
+
+/// Writes a plan to the directory of a run, and returns the environment variable that names it.
+pub(crate) fn install(folder: &Path, seed: u64, rules: &[Rule]) -> Result<(&'static str, String), Failure> {
+    let path = std::path::absolute(folder.join(PLAN)).map_err(unusable(folder))?;
+    write(&path, &plan::encode(seed, rules))?;
+    Ok((plan::VARIABLE, path.to_string_lossy().into_owned()))
+}
+
+pub(super) fn trace_of(report: &Report) -> Option<Trace> {
+    let files: Vec<_> = report.traces.iter().map(|trace| PathBuf::from(&trace.path)).collect();
+    Some(read::read(&files).ok()?.0)
+}
+
+/// The delays that happened in a run.
+pub(crate) fn delays(reports: &[Report]) -> Vec<Delay> {
+    reports.iter().filter_map(trace_of).flat_map(|trace| plan::delays(&trace)).collect()
+}
