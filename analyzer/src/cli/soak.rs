@@ -3,7 +3,9 @@
 mod causes;
 mod journal;
 mod layout;
+pub(super) mod provoke;
 mod runs;
+pub(super) mod schedules;
 mod summary;
 
 use std::ffi::OsString;
@@ -11,7 +13,10 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use peerscope_analyzer::explore::steering::Strategy;
+
 use self::journal::Record;
+use self::provoke::Provoker;
 use self::runs::Plan;
 use self::summary::Summary;
 use super::args::{self, Format};
@@ -32,6 +37,7 @@ Examples:
   peerscope soak -n 500 -j 4 -- cargo test re_election
   peerscope soak --simulate -n 1000 -- go test -run Figure8
   peerscope soak --until-failure -- ./simulation --seed {run}
+  peerscope soak --simulate --provoke --for 60s -- go test -run 3B
 
 Exit status:
   0    no run failed
@@ -46,9 +52,12 @@ pub(super) struct Args {
     /// The program and its arguments; the `--` before them is optional
     #[arg(value_name = "CMD", required_unless_present = "summary", trailing_var_arg = true, value_hint = clap::ValueHint::CommandWithArguments)]
     command: Vec<OsString>,
-    /// Run the program N times
-    #[arg(short = 'n', value_name = "N", default_value = "100", value_parser = count)]
-    runs: usize,
+    /// Run the program N times [default: 100, or no limit with --for]
+    #[arg(short = 'n', value_name = "N", value_parser = count)]
+    runs: Option<usize>,
+    /// Start no more runs after this long, not counting the build
+    #[arg(long = "for", value_name = "TIME", value_parser = args::duration)]
+    budget: Option<Duration>,
     /// Number the runs from N, for example to repeat one seed
     #[arg(long, value_name = "N", default_value = "1", value_parser = count)]
     first: usize,
@@ -61,6 +70,12 @@ pub(super) struct Args {
     /// Replay each simulated run that passes, and count it as failed if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
+    /// Search for failures by delaying goroutines and requests, and shrink each to the fewest delays
+    #[arg(long, conflicts_with = "verify")]
+    provoke: bool,
+    /// Choose the delays uniformly at random, for the benchmark
+    #[arg(long, hide = true, requires = "provoke")]
+    uniform: bool,
     /// Execute N runs in parallel [default: the number of CPUs]
     #[arg(short, value_name = "N", value_parser = count)]
     jobs: Option<usize>,
@@ -117,9 +132,15 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 fn execute(args: Args) -> Result<Summary, Failure> {
-    let Args { runs, resume, keep_passing, until_failure, stall, time_limit, keep, simulate, verify, .. } = args;
+    let Args { budget, resume, keep_passing, until_failure, stall, time_limit, keep, simulate, verify, .. } = args;
     let first = args.seed.unwrap_or(args.first);
+    let runs = args.runs.or(budget.is_none().then_some(100));
     let command = args.command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
+    if args.provoke && args.go.project(&args.command).is_none() {
+        return Err(provoke::needs_go("--provoke"));
+    }
+    let strategy = if args.uniform { Strategy::Uniform } else { Strategy::Steered };
+    let provoker = args.provoke.then(|| Provoker::new(strategy));
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
     let options =
@@ -127,6 +148,8 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     let launcher = Launcher::new(args.command, &args.go, args.selection.settings()?, options)?;
     runs::all(&Plan {
         runs,
+        budget,
+        provoker,
         first,
         resume,
         command,

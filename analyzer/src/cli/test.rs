@@ -1,5 +1,6 @@
 //! `peerscope test`: runs a test command with tracing enabled, and checks each test.
 
+mod provoked;
 mod results;
 
 use std::collections::BTreeSet;
@@ -13,6 +14,7 @@ use std::time::{Duration, Instant};
 use peerscope_analyzer::read;
 use peerscope_analyzer::report::escape::{Escaped, clip};
 
+use self::provoked::Applied;
 use self::results::Results;
 use super::launch::captured::{OUTPUT, Tail};
 use super::launch::launcher::{Launcher, Options, Run};
@@ -21,6 +23,7 @@ use super::launch::place::Place;
 use super::launch::simulation::replay::Replay;
 use super::launch::{cache, go, private, simulation};
 use super::selection::Selection;
+use super::soak::{provoke, schedules};
 use super::{Exit, Failure, args, output, progress};
 
 const HELP: &str = "\
@@ -35,6 +38,7 @@ Examples:
   peerscope test --simulate --seed 7 -- go test -run 3C
   peerscope test -- make raft1
   peerscope test --go always -- ./run-tests.sh
+  peerscope test --simulate --provoke -- go test -run 3B
   peerscope test -- cargo test
 
 Exit status:
@@ -74,13 +78,19 @@ pub(super) struct Args {
     /// Replay a simulated run even if it passes, and fail if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
+    /// Search for a failure by delaying goroutines and requests, for up to 30 runs or 30 seconds
+    #[arg(long, conflicts_with_all = ["verify", "schedule"])]
+    provoke: bool,
+    /// Inject the delays in this file from --provoke; its seed and mode are the defaults
+    #[arg(long, value_name = "FILE")]
+    schedule: Option<PathBuf>,
     #[command(flatten)]
     go: go::Args,
     #[command(flatten)]
     selection: Selection,
 }
 
-pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let repeated = args.selection.words();
     let settings = args.selection.settings()?;
     if args.print_mapping {
@@ -88,16 +98,31 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
     }
     let program = PathBuf::from(&args.command[0]);
+    if (args.provoke || args.schedule.is_some()) && args.go.project(&args.command).is_none() {
+        return Err(provoke::needs_go(if args.provoke { "--provoke" } else { "--schedule" }));
+    }
+    let schedule = args.schedule.as_deref().map(|path| schedules::load(path).map(|it| (path, it))).transpose()?;
+    if let Some((_, schedule)) = &schedule {
+        args.simulation.simulate |= schedule.is_simulated;
+        args.simulation.seed.get_or_insert(schedule.seed);
+    }
     let options = Options {
         stall: args.stall,
-        time_limit: args.time_limit,
+        time_limit: args.time_limit.or(args.provoke.then_some(provoked::TIME_LIMIT)),
         first: None,
         simulate: args.simulation.simulate,
         repeated,
     };
     let launcher = Launcher::new(args.command, &args.go, settings, options)?;
     let seed = args.simulation.choose_seed();
+    let rules =
+        schedule.as_ref().map_or(Ok(Vec::new()), |(path, schedule)| schedules::fit(path, schedule, &launcher))?;
     let directory = args.output.as_deref().map_or_else(directory_in_cache, empty_directory)?;
+    if args.provoke {
+        return provoked::search(&launcher, &directory, seed, (args.keep || args.output.is_some(), args.verbose));
+    }
+    let plan = schedule.as_ref().map(|(_, it)| schedules::install(&directory, it.seed, &rules)).transpose()?;
+    let added = Vec::from_iter(schedule.iter().flat_map(|(path, _)| ["--schedule".into(), path.as_os_str().into()]));
     let place = Place::new(Some(&directory), &program).map_err(Failure::Input)?;
     let (begin, has_started) = (Instant::now(), AtomicBool::new(false));
     let status_line = || {
@@ -105,48 +130,61 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         let last = Tail::read(&directory).0.lines().last().unwrap_or_default().replace('\t', " ");
         format!("{phase}, {} s  {}", begin.elapsed().as_secs(), clip(&Escaped(last).to_string(), 48))
     };
-    let run = Run { seed, echo: args.verbose, has_started: Some(&has_started), ..Run::default() };
+    let run =
+        Run { seed, variables: plan.as_slice(), echo: args.verbose, has_started: Some(&has_started), ..Run::default() };
     let execute = || launcher.execute(&place, &run);
     let end = if args.verbose { execute() } else { progress::told(status_line, execute) };
     let end = end.inspect_err(|_| _ = args.output.is_none().then(|| fs::remove_dir(&directory)))?;
     let (outcome, replays, checker) = if launcher.is_simulated() {
         let outcome = progress::timed("checking", || launcher.check(&place, end))?;
-        let replays = progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), args.verify))?;
+        let replays =
+            progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), &added, args.verify))?;
         (outcome, replays, launcher.finish())
     } else {
         // From here on, Ctrl-C ends a long check at once.
         let checker = launcher.finish();
         (progress::timed("checking", || checker.check(&place, end))?, Vec::new(), checker)
     };
+    let applied = Applied::new(&rules, &outcome.reports);
     let results = Results::new(outcome, Tail::read(&directory), replays, &checker.settings.options)?;
     let keep = args.keep || args.output.is_some() || results.need_attention();
     if !keep {
         // A later run removes what is left.
         let _ = fs::remove_dir_all(&directory);
     }
-    output::print(results.exit(), |out| results.write(out, keep.then_some(&directory), args.verbose))
+    output::print(applied.exit(results.exit()), |out| {
+        applied.write_fired(out)?;
+        results.write(out, keep.then_some(&directory), args.verbose)?;
+        applied.write_missed(out)
+    })
 }
 
 /// How to repeat each failure of a simulated run; with `verify`, also a run that passed.
-fn replays(launcher: &Launcher, run: &Run<'_>, done: (&Place, &Outcome), verify: bool) -> Result<Vec<Replay>, Failure> {
+fn replays(
+    launcher: &Launcher,
+    run: &Run<'_>,
+    done: (&Place, &Outcome),
+    added: &[OsString],
+    verify: bool,
+) -> Result<Vec<Replay>, Failure> {
     const MAX_TESTS: usize = 5;
     let (outcome, options) = (done.1, &launcher.checker().settings.options);
     if outcome.build_failure.is_some() || outcome.reports.is_empty() || !(verify || outcome.has_failed(options)) {
         return Ok(Vec::new());
     }
-    let whole = Replay::new(launcher, run, outcome, &[]);
+    let whole = Replay::new(launcher, run, outcome, added);
     let mut names = BTreeSet::new();
     let mut failed = outcome.failed_tests(options).filter(|test| names.insert(&test.name));
     let mut replays = Vec::new();
     for test in failed.by_ref().take(MAX_TESTS) {
-        replays.push(Replay::verified(launcher, run, done, Some(test), &[])?);
+        replays.push(Replay::verified(launcher, run, done, Some(test), added)?);
         // That command repeats the other failures too.
         if replays.last().is_some_and(|replay| replay.command == whole.command) && outcome.tests.len() > 1 {
             return Ok(replays);
         }
     }
     if replays.is_empty() {
-        replays.push(Replay::verified(launcher, run, done, None, &[])?);
+        replays.push(Replay::verified(launcher, run, done, None, added)?);
     }
     replays.extend(failed.next().map(|_| whole));
     Ok(replays)

@@ -97,7 +97,8 @@ impl Schedule {
         for (rule, anchor) in delays {
             let anchor = anchor.as_ref();
             let repeated = anchor.filter(|anchor| anchor.occurrences > 1);
-            let (text, number) = (|it: Option<&String>| it.map(|it| quote(it)), |it: Option<u64>| Some(it?.to_string()));
+            let (text, number) =
+                (|it: Option<&String>| it.map(|it| quote(it)), |it: Option<u64>| Some(it?.to_string()));
             let ns = rule.duration_ns;
             let duration = if ns % 1_000_000 == 0 { format!("{}ms", ns / 1_000_000) } else { format!("{ns}ns") };
             out += "\n[[delay]]\n";
@@ -129,8 +130,9 @@ impl Schedule {
     /// # Errors
     /// If it is damaged, or of a newer version.
     pub fn parse(text: &str) -> Result<Schedule, Invalid> {
-        parse(text).map_err(|(offset, why)| {
-            Invalid { line: 1 + text.bytes().take(offset).filter(|byte| *byte == b'\n').count(), why }
+        parse(text).map_err(|(offset, why)| Invalid {
+            line: 1 + text.bytes().take(offset).filter(|byte| *byte == b'\n').count(),
+            why,
         })
     }
 }
@@ -190,7 +192,8 @@ fn parse(text: &str) -> Result<Schedule, Problem> {
     let seed = keys.number("seed", 0..=u64::MAX)?;
     let is_simulated = keys.take("simulated", "true or false", DeValue::as_bool)?;
     let tables = keys.take("delay", "[[delay]] tables", |value| {
-        let table = |it: &Spanned<_>| Some(Keys { table: DeValue::as_table(it.get_ref())?.clone(), offset: it.span().start });
+        let table =
+            |it: &Spanned<_>| Some(Keys { table: DeValue::as_table(it.get_ref())?.clone(), offset: it.span().start });
         value.as_array()?.iter().map(table).collect::<Option<Vec<_>>>()
     })?;
     keys.finish()?;
@@ -207,7 +210,8 @@ fn parse_delay(mut keys: Keys<'_>) -> Result<(Rule, Option<Anchor>), Problem> {
     let duration_ns = keys.take("duration", "a duration of up to an hour, such as \"700ms\"", |value| {
         duration::parse(value.as_str()?).filter(|ns| (1..=MAX_DELAY_NS).contains(ns))
     })?;
-    let at = keys.take("at", "\"FILE:LINE\"", |value| value.as_str().filter(|at| split(at).is_some()).map(str::to_owned))?;
+    let at =
+        keys.take("at", "\"FILE:LINE\"", |value| value.as_str().filter(|at| split(at).is_some()).map(str::to_owned))?;
     let (function, text) = (keys.text("function")?, keys.text("text")?);
     let occurrences = keys.number("occurrences", 1..=1_000_000)?.unwrap_or(1);
     let occurrence = keys.number("occurrence", 1..=occurrences)?.unwrap_or(1);
@@ -223,8 +227,10 @@ fn parse_delay(mut keys: Keys<'_>) -> Result<(Rule, Option<Anchor>), Problem> {
         ..Rule::default()
     };
     keys.finish()?;
-    let rule = Rule { point: keys.require("point", point)?, duration_ns: keys.require("duration", duration_ns)?, ..rule };
-    let anchor = text.map(|text| Ok(Anchor { function: keys.require("function", function)?, text, occurrence, occurrences }));
+    let rule =
+        Rule { point: keys.require("point", point)?, duration_ns: keys.require("duration", duration_ns)?, ..rule };
+    let anchor =
+        text.map(|text| Ok(Anchor { function: keys.require("function", function)?, text, occurrence, occurrences }));
     Ok((rule, anchor.transpose()?))
 }
 
@@ -273,7 +279,8 @@ mod tests {
 
     /// Written by the first release with schedules. It must stay readable.
     const VERSION_1: &str = include_str!("schedule-1.toml");
-    const SOURCE: &str = "func other() {\n\trf.mu.Lock()\n}\nfunc (rf *Raft) vote() {\n\trf.mu.Lock()\n\trf.mu.Lock()\n}\n";
+    const SOURCE: &str =
+        "func other() {\n\trf.mu.Lock()\n}\nfunc (rf *Raft) vote() {\n\trf.mu.Lock()\n\trf.mu.Lock()\n}\n";
 
     fn lines_in(source: &str) -> Result<Vec<String>, String> {
         let rules = Schedule::parse(VERSION_1).unwrap().rules(&|_| Some(source.into()))?;
@@ -293,7 +300,13 @@ mod tests {
                 duration_ns: 700_000_000,
                 ..Rule::default()
             },
-            Rule { point: Point::Request, per_million: Some(5000), limit: Some(4), duration_ns: 1500, ..Rule::default() },
+            Rule {
+                point: Point::Request,
+                per_million: Some(5000),
+                limit: Some(4),
+                duration_ns: 1500,
+                ..Rule::default()
+            },
         ];
         assert_eq!(Schedule::parse(VERSION_1), Ok(Schedule::new(7, true, &rules, &|_| Some(SOURCE.into()))));
         assert_eq!(

@@ -11,7 +11,8 @@ pub fn minimize<T: Clone + PartialEq>(mut items: Vec<T>, mut fails: impl FnMut(&
         let bounds = |part: usize| (part * items.len() / parts, (part + 1) * items.len() / parts);
         // The last delays before a failure are the likeliest to cause it.
         let alone = (0..parts).rev().map(bounds).map(|(from, to)| (items[from..to].to_vec(), 2));
-        let rest = (0..parts).map(bounds).map(|(from, to)| ([&items[..from], &items[to..]].concat(), (parts - 1).max(2)));
+        let rest =
+            (0..parts).map(bounds).map(|(from, to)| ([&items[..from], &items[to..]].concat(), (parts - 1).max(2)));
         for (candidate, next) in alone.chain(rest).collect::<Vec<_>>() {
             if passed.contains(&candidate) {
                 continue;

@@ -24,7 +24,7 @@ pub(crate) struct Args {
     pub(crate) simulate: bool,
     /// Simulate with this seed, to replay a run [default: a new one]
     #[arg(long, value_name = "N", requires = "simulate")]
-    seed: Option<u64>,
+    pub(crate) seed: Option<u64>,
 }
 
 impl Args {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::cli::launch::supervisor::End;
 
 /// Why a run failed; equal for all runs that fail in the same way.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Cause {
     /// The root cause of the findings.

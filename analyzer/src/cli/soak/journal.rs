@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::causes::Cause;
+use super::provoke::Provocation;
 use crate::cli::launch::private;
 use crate::cli::launch::recording::Unrecorded;
 use crate::cli::launch::simulation::replay::Replay;
@@ -43,6 +44,9 @@ pub(super) struct Record {
     /// Whether that is true of all its tests, and there are no findings.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) untraced: bool,
+    /// `None` without `--provoke`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) provoked: Option<Provocation>,
     /// The virtual time that a simulated run covered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) simulated_ms: Option<u64>,
@@ -52,6 +56,11 @@ pub(super) struct Record {
 }
 
 impl Record {
+    /// The failure that injected delays caused. Such a run has neither failed nor passed.
+    pub(super) fn excused(&self) -> Option<&str> {
+        self.provoked.as_ref()?.excused.as_deref()
+    }
+
     pub(super) fn has_failing_trace(&self) -> bool {
         self.recorded && !matches!(self.cause, None | Some(Cause::Unreadable))
     }

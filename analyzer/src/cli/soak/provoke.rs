@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use peerscope_analyzer::explore::plan::{self, Delay, Rule};
 use peerscope_analyzer::explore::steering::{Steering, Strategy};
 use peerscope_analyzer::explore::{fairness, shrink};
-use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
+use peerscope_analyzer::report::escape::{Escaped, clip};
 use peerscope_analyzer::report::{FindingNote, Report};
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +22,7 @@ use crate::cli::launch::launcher::{Launcher, Run};
 use crate::cli::launch::outcome::Outcome;
 use crate::cli::launch::place::Place;
 use crate::cli::launch::private;
+use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
 
 /// The budget for shrinking one failure.
@@ -44,14 +45,11 @@ pub(crate) struct Provocation {
     pub(crate) shrunk: bool,
     /// In real time: in how many of how many runs the schedule caused the failure again.
     pub(crate) reproduced: Option<(usize, usize)>,
-    /// Of a failure: the seed of the simulation, and the command.
-    seed: Option<u64>,
-    command: Vec<String>,
 }
 
 impl Provocation {
-    /// Writes what the failure in `folder` needs, and the command that repeats it.
-    pub(crate) fn write(&self, out: &mut dyn Write, indent: &str, folder: &Path) -> io::Result<()> {
+    /// Writes the delays that a failure needs.
+    pub(crate) fn write(&self, out: &mut dyn Write, indent: &str) -> io::Result<()> {
         if self.needed == 0 {
             writeln!(out, "{indent}fails with no delay at all")?;
         }
@@ -64,20 +62,26 @@ impl Provocation {
         if let Some((failed, all)) = self.reproduced {
             writeln!(out, "{indent}in real time, this failed again in {failed} of {all} runs")?;
         }
-        let seed = self.seed.map(|seed| format!(" --simulate --seed {seed}")).unwrap_or_default();
-        let schedule = (self.needed > 0).then(|| format!(" --schedule {}", quoted(folder.join(SCHEDULE))));
-        // Unlike a path, an argument keeps a leading dash.
-        let word = |word: &String| if word.is_empty() { "''".into() } else { quoted(format!("x{word}")).replacen('x', "", 1) };
-        let command = Vec::from_iter(self.command.iter().map(word)).join(" ");
-        writeln!(out, "{indent}replay: peerscope test{seed}{} -- {command}", schedule.unwrap_or_default())
+        Ok(())
     }
 }
 
-/// A run with its verdict.
-pub(crate) struct Trial {
-    pub(crate) outcome: Outcome,
+/// The result of a provoked run.
+#[derive(Default)]
+pub(crate) struct Verdict {
     /// Why it failed, if that counts.
     pub(super) failure: Option<(Cause, String)>,
+    /// How to repeat that failure; `None` without one.
+    pub(crate) replay: Option<Replay>,
+    pub(crate) provocation: Provocation,
+}
+
+/// One execution of a plan.
+struct Trial {
+    place: Place,
+    outcome: Outcome,
+    /// Why it failed, if that counts.
+    failure: Option<(Cause, String)>,
     /// The test of that failure.
     test: Option<String>,
     excused: Option<String>,
@@ -86,7 +90,7 @@ pub(crate) struct Trial {
 }
 
 impl Trial {
-    pub(crate) fn has_failed(&self) -> bool {
+    fn has_failed(&self) -> bool {
         self.failure.is_some()
     }
 
@@ -106,7 +110,6 @@ impl Trial {
 
 /// What the runs of one search share.
 pub(crate) struct Provoker {
-    command: Vec<String>,
     steering: Mutex<Steering>,
     /// Only the first failure of each cause is shrunk.
     shrunk: Mutex<BTreeSet<Cause>>,
@@ -119,22 +122,24 @@ struct Attempts<'a> {
     folder: &'a Path,
     run: &'a Run<'a>,
     seed: u64,
+    /// The only test to run, once the failure is known not to need the others.
+    only: Option<String>,
 }
 
 impl Provoker {
-    pub(crate) fn new(command: Vec<String>, strategy: Strategy) -> Provoker {
-        Provoker { command, steering: Mutex::new(Steering::new(strategy)), shrunk: Mutex::default() }
+    pub(crate) fn new(strategy: Strategy) -> Provoker {
+        Provoker { steering: Mutex::new(Steering::new(strategy)), shrunk: Mutex::default() }
     }
 
-    /// Executes `run` with delays in the empty directory `folder`, and leaves the trial that it returns there.
+    /// Executes `run` with delays in the empty directory `folder`, and leaves the execution that it returns there.
     pub(crate) fn run(
         &self,
         launcher: &Launcher,
         folder: &Path,
         run: &Run<'_>,
         seed: u64,
-    ) -> Result<(Trial, Provocation), Failure> {
-        let attempts = Attempts { provoker: self, launcher, folder, run, seed };
+    ) -> Result<(Outcome, Verdict), Failure> {
+        let mut attempts = Attempts { provoker: self, launcher, folder, run, seed, only: None };
         let rules = self.steering.lock().unwrap_or_else(PoisonError::into_inner).plan(seed);
         let mut trial = attempts.execute(rules, true)?;
         let mut note = Provocation { injected: trial.delays.len(), ..Provocation::default() };
@@ -144,15 +149,17 @@ impl Provoker {
         }
         note.excused = trial.excused.clone();
         let Some(cause) = trial.cause().filter(|_| trial.outcome.end != End::Interrupted).cloned() else {
-            return Ok((trial, note));
+            return Ok((trial.outcome, Verdict { provocation: note, ..Verdict::default() }));
         };
-        let is_new = || self.shrunk.lock().unwrap_or_else(PoisonError::into_inner).insert(cause.clone());
-        note.shrunk = !trial.delays.is_empty() && is_new();
+        note.shrunk = self.shrunk.lock().unwrap_or_else(PoisonError::into_inner).insert(cause.clone());
         if note.shrunk {
+            attempts.narrow(&mut trial, &cause)?;
             attempts.shrink(&mut trial, &cause)?;
         }
         let rules = if launcher.is_simulated() { trial.exact_rules() } else { trial.fired_rules() };
+        let mut options = Vec::new();
         if !rules.is_empty() {
+            options = vec!["--schedule".into(), folder.join(SCHEDULE).into()];
             schedules::save(folder, seed, &rules, launcher)?;
             if note.shrunk && !launcher.is_simulated() {
                 note.reproduced = attempts.repeat(&mut trial, &rules)?;
@@ -160,18 +167,26 @@ impl Provoker {
         }
         note.needed = rules.len();
         note.delays = rules.iter().take(5).map(Rule::to_string).collect();
-        note.seed = run.seed;
-        let numbered = |word: &String| run.number.map_or(word.clone(), |it| word.replace("{run}", &it.to_string()));
-        note.command = self.command.iter().map(numbered).collect();
-        Ok((trial, note))
+        let replay = match note.shrunk && launcher.is_simulated() {
+            true => attempts.with_plan(&rules, |run| {
+                Replay::verified(launcher, run, (&trial.place, &trial.outcome), None, &options)
+            })?,
+            false => Replay::new(launcher, &Run { test: attempts.only.as_deref(), ..*run }, &trial.outcome, &options),
+        };
+        Ok((trial.outcome, Verdict { failure: trial.failure, replay: Some(replay), provocation: note }))
     }
 }
 
 impl Attempts<'_> {
+    fn with_plan<R>(&self, rules: &[Rule], work: impl FnOnce(&Run<'_>) -> Result<R, Failure>) -> Result<R, Failure> {
+        let variables = [self.run.variables, &[schedules::install(self.folder, self.seed, rules)?]].concat();
+        work(&Run { variables: &variables, test: self.only.as_deref(), ..*self.run })
+    }
+
     fn execute(&self, rules: Vec<Rule>, learn: bool) -> Result<Trial, Failure> {
-        let place = Place::new(Some(self.folder), Path::new(&self.provoker.command[0])).map_err(Failure::Input)?;
-        let variables = [self.run.variables, &[schedules::install(self.folder, self.seed, &rules)?]].concat();
-        let outcome = self.launcher.run(&place, &Run { variables: &variables, ..*self.run })?;
+        let place = Place::new(Some(self.folder), Path::new("")).map_err(Failure::Input)?;
+        let outcome = self.with_plan(&rules, |run| self.launcher.run(&place, run))?;
+        let is_hung = matches!(outcome.end, End::Hung(_));
         let options = &self.launcher.checker().settings.options;
         let (mut counted, mut delays, mut excused) = (Report::default(), Vec::new(), None);
         for report in &outcome.reports {
@@ -181,8 +196,12 @@ impl Attempts<'_> {
                 if learn {
                     self.provoker.steering.lock().unwrap_or_else(PoisonError::into_inner).learn(&trace, &report, &own);
                 }
-                let fails = |it: &FindingNote| Report { findings: vec![it.clone()], ..Report::default() }.fails(options);
-                let is_excused = |it: &mut FindingNote| !own.is_empty() && fails(it) && fairness::is_excused(&trace, it);
+                let fails =
+                    |it: &FindingNote| Report { findings: vec![it.clone()], ..Report::default() }.fails(options);
+                let is_excused = |it: &mut FindingNote| {
+                    let is_certain = is_hung && it.detector != "test-failed";
+                    !own.is_empty() && !is_certain && fails(it) && fairness::is_excused(&trace, it)
+                };
                 let removed: Vec<_> = report.findings.extract_if(.., is_excused).collect();
                 excused = excused.or(removed.first().map(|finding| clip(&finding.title, 200).into_owned()));
                 delays.extend(own);
@@ -192,10 +211,10 @@ impl Attempts<'_> {
         if matches!(outcome.end, End::TookTooLong(_)) && !delays.is_empty() {
             excused.get_or_insert(outcome.end.to_string());
         }
-        excused.take_if(|_| counted.fails(options) || matches!(outcome.end, End::Hung(_)));
+        excused.take_if(|_| counted.fails(options) || is_hung);
         let test = counted.first_failure(options).and_then(|finding| finding.test.clone());
         let failure = causes::of(outcome.end, Some(Ok(counted)), options).filter(|_| excused.is_none());
-        Ok(Trial { outcome, failure, test, excused, rules, delays })
+        Ok(Trial { place, outcome, failure, test, excused, rules, delays })
     }
 
     /// Executes `rules`. If the result is wanted, it replaces `best` and its files.
@@ -220,6 +239,21 @@ impl Attempts<'_> {
         Ok(trial?.map(|trial| *best = trial).is_some())
     }
 
+    /// Leaves out the other tests and their rules, if the failure remains.
+    fn narrow(&mut self, best: &mut Trial, cause: &Cause) -> Result<(), Failure> {
+        let tests = &best.outcome.tests;
+        let Some(failed) = tests.iter().find(|test| Some(&test.id) == best.test.as_ref()) else { return Ok(()) };
+        if tests.iter().any(|other| other.name != failed.name) {
+            self.only = Some(failed.name.clone());
+            let mut own = best.fired_rules();
+            own.retain(|rule| rule.test.is_none() || rule.test == best.test);
+            if !self.replace(best, &own, |trial| trial.cause() == Some(cause))? {
+                self.only = None;
+            }
+        }
+        Ok(())
+    }
+
     /// Removes whole rules, then single delays. Only in a simulation does an arrival keep its number.
     fn shrink(&self, best: &mut Trial, cause: &Cause) -> Result<(), Failure> {
         let (begin, mut runs, mut error) = (Instant::now(), 0, None);
@@ -230,12 +264,7 @@ impl Attempts<'_> {
             }
             self.replace(best, rules, |trial| trial.cause() == Some(cause)).map_err(|it| error = Some(it)).ok()
         };
-        if fails(best, &[]) == Some(false) {
-            let (all, mut own) = (best.fired_rules(), best.fired_rules());
-            own.retain(|rule| rule.test == best.test);
-            if !own.is_empty() && own.len() < all.len() {
-                fails(best, &own);
-            }
+        if !best.delays.is_empty() && fails(best, &[]) == Some(false) {
             shrink::minimize(best.fired_rules(), |rules| fails(best, rules));
             if self.launcher.is_simulated() {
                 shrink::minimize(best.exact_rules(), |rules| fails(best, rules));

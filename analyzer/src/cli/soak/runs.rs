@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
 use peerscope_analyzer::report::Report;
@@ -12,6 +12,7 @@ use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
 
 use super::causes::Cause;
 use super::journal::{self, Journal, Record};
+use super::provoke::{Provoker, Verdict};
 use super::summary::Summary;
 use super::{causes, layout};
 use crate::cli::launch::launcher::{Launcher, Run};
@@ -28,7 +29,10 @@ const KEEP_PASSING: usize = 5;
 
 /// What to run, and how.
 pub(super) struct Plan {
-    pub(super) runs: usize,
+    /// No run starts after either limit.
+    pub(super) runs: Option<usize>,
+    pub(super) budget: Option<Duration>,
+    pub(super) provoker: Option<Provoker>,
     pub(super) first: usize,
     pub(super) resume: bool,
     /// The command as typed, which identifies the soak.
@@ -82,7 +86,9 @@ pub(super) fn all(plan: &Plan) -> Result<Summary, Failure> {
     };
     let say = || {
         let summary = lock(&soak.summary);
-        format!("{} of {} runs, {}", summary.records.len(), plan.runs, summary.verdict())
+        let of = plan.runs.map(|runs| format!(" of {runs}")).unwrap_or_default();
+        let time = plan.budget.map(|all| format!(" in {} of {} s", soak.begin.elapsed().as_secs(), all.as_secs()));
+        format!("{}{of} runs{}, {}", summary.records.len(), time.unwrap_or_default(), summary.verdict())
     };
     let result = progress::told(say, || soak.run());
     input::say(&Vec::from_iter(&*lock(&soak.gaps)));
@@ -111,7 +117,7 @@ impl Soak<'_> {
 
     fn run(&self) -> Result<(), Failure> {
         thread::scope(|scope| {
-            let count = self.plan.at_once.min(self.plan.runs);
+            let count = self.plan.at_once.min(self.plan.runs.unwrap_or(usize::MAX));
             let workers: Vec<_> = (0..count).map(|_| scope.spawn(|| self.work())).collect();
             // A panic is handed on.
             let ended =
@@ -124,7 +130,9 @@ impl Soak<'_> {
     fn work(&self) -> Result<(), Failure> {
         while !self.enough.load(Relaxed) && !self.plan.launcher.is_interrupted() {
             let index = self.begun.fetch_add(1, Relaxed);
-            let Some(number) = self.plan.first.checked_add(index).filter(|_| index < self.plan.runs) else { break };
+            let is_due = self.plan.runs.is_none_or(|runs| index < runs)
+                && self.plan.budget.is_none_or(|budget| index == 0 || self.begin.elapsed() < budget);
+            let Some(number) = self.plan.first.checked_add(index).filter(|_| is_due) else { break };
             if lock(&self.summary).records.contains_key(&number) {
                 continue;
             }
@@ -150,7 +158,13 @@ impl Soak<'_> {
         let seed = plan.launcher.is_simulated().then_some(number as u64);
         let variables = &[(SOAK_RUN, number.to_string())];
         let run = Run { number: Some(number), seed, variables, ..Run::default() };
-        let outcome = plan.launcher.run(&place, &run).inspect_err(|_| place.leave())?;
+        let executed = match &plan.provoker {
+            None => plan.launcher.run(&place, &run).map(|outcome| (outcome, None)),
+            Some(provoker) => provoker
+                .run(&plan.launcher, &folder, &run, number as u64)
+                .map(|(outcome, verdict)| (outcome, Some(verdict))),
+        };
+        let (outcome, provoked) = executed.inspect_err(|_| place.leave())?;
         if outcome.end == End::Interrupted {
             let has_traces = layout::has_unchecked(&folder, &[]);
             let done = if has_traces { layout::set_aside(&plan.folder, number) } else { fs::remove_dir_all(&folder) };
@@ -165,7 +179,10 @@ impl Soak<'_> {
             return Err(Failure::Input("the build failed; fix the errors above".into()));
         }
         let mut record = self.evaluate(number, &outcome, &folder);
-        if seed.is_some() {
+        if let Some(Verdict { failure, replay, provocation }) = provoked.filter(|_| outcome.unreadable.is_none()) {
+            let (cause, title) = failure.unzip();
+            record = Record { cause, title: title.unwrap_or_default(), replay, provoked: Some(provocation), ..record };
+        } else if seed.is_some() {
             self.replay(&mut record, &run, (&place, &outcome))?;
         }
         if record.cause.is_some() && plan.until_failure {
@@ -173,7 +190,8 @@ impl Soak<'_> {
         }
         if record.cause.is_none() && !plan.keep {
             let limit = plan.keep_passing.unwrap_or(KEEP_PASSING);
-            if record.recorded && self.passing.fetch_add(1, Relaxed) < limit || record.unchecked {
+            let has_passed = record.recorded && record.excused().is_none();
+            if has_passed && self.passing.fetch_add(1, Relaxed) < limit || record.unchecked {
                 layout::keep_passed(&plan.folder, number).map_err(unusable)?;
             } else {
                 fs::remove_dir_all(&folder).map_err(unusable)?;
@@ -240,6 +258,7 @@ impl Soak<'_> {
             untraced,
             simulated_ms: self.plan.launcher.is_simulated().then_some(outcome.simulated_ns / 1_000_000),
             replay: None,
+            provoked: None,
         }
     }
 }

@@ -11,6 +11,7 @@ use serde::Serialize;
 use super::causes::Cause;
 use super::journal::{Record, Records};
 use super::layout;
+use super::schedules::SCHEDULE;
 use crate::cli::launch::captured::OUTPUT;
 use crate::cli::launch::recording::Unrecorded;
 use crate::cli::launch::simulation::replay::Replay;
@@ -60,12 +61,14 @@ impl Summary {
 
     /// Runs without a verdict are left out.
     fn rate(&self) -> Option<Rate> {
-        Rate::new(self.failed(), self.numbers(|record| record.cause.is_some() || record.unrecorded.is_empty()).len())
+        let has_verdict = |it: &Record| it.cause.is_some() || it.unrecorded.is_empty() && it.excused().is_none();
+        Rate::new(self.failed(), self.numbers(has_verdict).len())
     }
 
     /// The passing runs whose traces are kept.
     pub(super) fn kept_passing(&self) -> Vec<usize> {
-        self.numbers(|it| it.cause.is_none() && it.recorded && layout::find(&self.folder, it.run).is_some())
+        let has_passed = |it: &Record| it.cause.is_none() && it.recorded && it.excused().is_none();
+        self.numbers(|it| has_passed(it) && layout::find(&self.folder, it.run).is_some())
     }
 
     pub(super) fn numbers(&self, select: impl Fn(&Record) -> bool) -> Vec<usize> {
@@ -122,10 +125,14 @@ impl Summary {
             let what = "trace files in subdirectories or without a header";
             writeln!(out, "not checked: {what}, from {}; kept in {folder}", names(&unchecked))?;
         }
+        self.write_delays(out)?;
         for (cause, group) in self.groups() {
             writeln!(out, "\n{}: {}", runs(group.len()), Escaped(cause))?;
-            if !group[0].title.is_empty() {
-                writeln!(out, "  {}", Escaped(clip(&group[0].title, 600)))?;
+            let example = simplest(&group);
+            let first = layout::of_run(&self.folder, example.run);
+            example.provoked.iter().try_for_each(|provoked| provoked.write(out, "  "))?;
+            if !example.title.is_empty() {
+                writeln!(out, "  {}", Escaped(clip(&example.title, 600)))?;
             }
             let ends: BTreeSet<_> = group.iter().map(|record| &*record.end_text).collect();
             let ends = Vec::from_iter(ends).join(", ");
@@ -133,7 +140,6 @@ impl Summary {
             let ends = if is_redundant { String::new() } else { format!(" ({ends})") };
             writeln!(out, "  {}{}", names(&Vec::from_iter(group.iter().map(|record| record.run))), Escaped(ends))?;
             replay_of(&group).map_or(Ok(()), |replay| replay.write(out, "  "))?;
-            let first = layout::of_run(&self.folder, group[0].run);
             match cause {
                 Cause::Found { .. } => writeln!(out, "  next: peerscope check {}", quoted(&first))?,
                 _ => writeln!(out, "  next: {}", Escaped(first.join(OUTPUT).display()))?,
@@ -144,6 +150,26 @@ impl Summary {
         }
         if self.is_interrupted && all > 0 {
             writeln!(out, "\nto continue, repeat the command with --resume -o {folder}")?;
+        }
+        Ok(())
+    }
+
+    /// The number of delays, if the runs were provoked.
+    fn injected(&self) -> Option<usize> {
+        self.records
+            .values()
+            .filter_map(|record| Some(record.provoked.as_ref()?.injected))
+            .reduce(usize::saturating_add)
+    }
+
+    fn write_delays(&self, out: &mut dyn Write) -> io::Result<()> {
+        if let Some(injected) = self.injected() {
+            writeln!(out, "delays injected: {injected}")?;
+        }
+        if let Some(example) = self.records.values().find_map(Record::excused) {
+            let excused = runs(self.numbers(|record| record.excused().is_some()).len());
+            writeln!(out, "not counted: {excused} in which the delays broke a timing assumption, such as")?;
+            writeln!(out, "  {}", Escaped(clip(example, 200)))?;
         }
         Ok(())
     }
@@ -165,6 +191,21 @@ impl Summary {
             simulated_ms: Option<u64>,
             #[serde(skip_serializing_if = "Vec::is_empty")]
             verified: Vec<usize>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            provoked: Option<ProvokedDto>,
+        }
+        #[derive(Serialize)]
+        struct ProvokedDto {
+            delays: usize,
+            excused: Vec<usize>,
+        }
+        #[derive(Serialize)]
+        struct SimplestDto<'c> {
+            run: usize,
+            delay_count: usize,
+            delays: &'c [String],
+            schedule: Option<String>,
+            reproduced: Option<(usize, usize)>,
         }
         #[derive(Serialize)]
         struct UnrecordedDto<'c> {
@@ -178,6 +219,8 @@ impl Summary {
             src: Option<&'c str>,
             title: &'c str,
             runs: Vec<RunDto<'c>>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            simplest: Option<SimplestDto<'c>>,
             #[serde(skip_serializing_if = "Option::is_none")]
             replay: Option<&'c Replay>,
         }
@@ -201,7 +244,16 @@ impl Summary {
                     replay: record.replay.as_ref().map(|it| &*it.command),
                 })
                 .collect();
-            CauseDto { detector, src, title: &group[0].title, runs, replay: replay_of(&group) }
+            let Record { run, title, provoked, .. } = simplest(&group);
+            let schedule = layout::of_run(&self.folder, *run).join(SCHEDULE).display().to_string();
+            let simplest = provoked.as_ref().map(|it| SimplestDto {
+                run: *run,
+                delay_count: it.needed,
+                delays: &it.delays,
+                schedule: (it.needed > 0).then_some(schedule),
+                reproduced: it.reproduced,
+            });
+            CauseDto { detector, src, title, runs, simplest, replay: replay_of(&group) }
         });
         let dto = Dto {
             runs: self.records.len(),
@@ -214,6 +266,9 @@ impl Summary {
             kept_passing: self.kept_passing(),
             unchecked: self.numbers(|record| record.unchecked),
             unrecorded: self.unrecorded().into_iter().map(|(tests, runs)| UnrecordedDto { tests, runs }).collect(),
+            provoked: self
+                .injected()
+                .map(|delays| ProvokedDto { delays, excused: self.numbers(|it| it.excused().is_some()) }),
             simulated_ms: self.simulated_ms(),
             verified: self.verified(),
         };
@@ -223,8 +278,17 @@ impl Summary {
 
 /// The replay of a group that was tried, or else its first.
 fn replay_of<'r>(group: &[&'r Record]) -> Option<&'r Replay> {
+    if group[0].provoked.is_some() {
+        return simplest(group).replay.as_ref();
+    }
     let replays = group.iter().filter_map(|record| record.replay.as_ref());
     replays.min_by_key(|replay| (!replay.verified, replay.difference.is_none()))
+}
+
+/// The run that represents a group: the first of those that need the fewest delays, and one that was shrunk if equal.
+fn simplest<'r>(group: &[&'r Record]) -> &'r Record {
+    let effort = |record: &&Record| record.provoked.as_ref().map(|it| (it.needed, !it.shrunk));
+    group.iter().copied().min_by_key(effort).unwrap_or(group[0])
 }
 
 /// A proportion with its 95% Wilson score interval, which is usable even when no run fails.

@@ -22,53 +22,61 @@ use crate::cli::{Exit, Failure, output, progress};
 /// The search ends after this many runs, or this long after its first, which has no delays and includes the build.
 const RUNS: u64 = 30;
 const TIME: Duration = Duration::from_secs(30);
+/// The default limit of each run. With a limit, the launcher also builds the tests only once.
+pub(super) const TIME_LIMIT: Duration = Duration::from_secs(600);
 
 /// Searches until a run fails, and prints that run, or else the first. Each run has a subdirectory of `directory`.
 pub(super) fn search(
     launcher: &Launcher,
-    command: Vec<String>,
     directory: &Path,
     seed: Option<u64>,
     (keep, verbose): (bool, bool),
 ) -> Result<Exit, Failure> {
-    let (provoker, runs) = (Provoker::new(command, Strategy::Steered), AtomicU64::new(0));
+    let (provoker, runs) = (Provoker::new(Strategy::Steered), AtomicU64::new(0));
     let one = || {
         let index = runs.fetch_add(1, Relaxed);
         let (folder, seed) = (directory.join((index + 1).to_string()), seed.map(|seed| seed.wrapping_add(index)));
         let run = Run { seed, echo: verbose, ..Run::default() };
-        provoker.run(launcher, &folder, &run, seed.unwrap_or(index)).map(|(trial, note)| (trial, note, folder))
+        provoker
+            .run(launcher, &folder, &run, seed.unwrap_or(index))
+            .map(|(outcome, verdict)| (outcome, verdict, folder))
     };
     let (mut injected, mut excused) = (0, 0);
     let mut all = || {
         let (first, begin) = (one()?, Instant::now());
-        let is_usable = !first.0.has_failed() && first.0.outcome.unrecorded.is_empty();
+        let is_usable = first.1.replay.is_none() && first.0.unrecorded.is_empty() && first.0.unreadable.is_none();
         while is_usable && runs.load(Relaxed) < RUNS && begin.elapsed() < TIME && !launcher.is_interrupted() {
-            let (trial, note, folder) = one()?;
-            (injected, excused) = (injected + note.injected, excused + usize::from(note.excused.is_some()));
-            if trial.has_failed() || trial.outcome.end == End::Interrupted {
-                return Ok((trial, note, folder));
+            let (outcome, verdict, folder) = one()?;
+            injected += verdict.provocation.injected;
+            excused += usize::from(verdict.provocation.excused.is_some());
+            if verdict.replay.is_some() || outcome.end == End::Interrupted {
+                return Ok((outcome, verdict, folder));
             }
             let _ = fs::remove_dir_all(folder);
         }
         Ok::<_, Failure>(first)
     };
     let status = || format!("provoking, run {} of at most {RUNS}", runs.load(Relaxed));
-    let (trial, note, folder) = if verbose { all() } else { progress::told(status, all) }?;
-    let has_failed = trial.has_failed();
-    let results = Results::new(trial.outcome, Tail::read(&folder), &launcher.checker().settings.options)?;
+    let (outcome, verdict, folder) = if verbose { all() } else { progress::told(status, all) }?;
+    let has_failed = verdict.replay.is_some();
+    let replays = Vec::from_iter(verdict.replay.filter(|_| outcome.build_failure.is_none()));
+    let results = Results::new(outcome, Tail::read(&folder), replays, &launcher.checker().settings.options)?;
     let keep = keep || results.need_attention();
     if !keep {
         let _ = fs::remove_dir_all(directory);
     }
     output::print(results.exit(), |out| {
         if has_failed && results.exit() == Exit::Found {
-            note.write(out, "", &folder)?;
+            verdict.provocation.write(out, "")?;
             writeln!(out)?;
         }
         results.write(out, keep.then_some(&folder), verbose)?;
         if results.exit() == Exit::Clean {
             let runs = runs.load(Relaxed);
-            writeln!(out, "provoked: no failure in {runs} runs with {injected} delays; `peerscope soak` searches longer")?;
+            writeln!(
+                out,
+                "provoked: no failure in {runs} runs with {injected} delays; `peerscope soak` searches longer"
+            )?;
             if excused > 0 {
                 writeln!(out, "not counted: {excused} of these runs, in which the delays broke a timing assumption")?;
             }

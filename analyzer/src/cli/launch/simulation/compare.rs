@@ -125,7 +125,7 @@ fn key<'t>(event: Event<'t>, at_ns: u64, numbers: &mut HashMap<(&'t str, String)
     let mut key = format!("{at_ns} {} {:?} {task:?} {peer:?} {:?}", event.kind_name(), event.src(), event.term());
     // Messages can hold anything, such as the name of a temporary file. A global object's `seq` spans all tests.
     let fields = event.record().fields().filter(|_| event.kind() != Some(Kind::Log));
-    for (name, _, value) in fields.filter(|(name, ..)| !matches!(*name, "seq" | "why")) {
+    for (name, _, value) in fields.filter(|(name, ..)| !matches!(*name, "seq" | "why" | "rule")) {
         let _ = match IDS.contains(&name) {
             true => write!(key, " {name}={}", number(name, value.to_string())),
             false => write!(key, " {name}={value}"),
