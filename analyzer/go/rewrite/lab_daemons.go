@@ -194,10 +194,20 @@ func hostFunction(p *Package, f *File, e *ast.SelectorExpr, function *types.Func
 // shortenEnvelopes keeps gob out of the messages that only the tester's transport sees.
 func shortenEnvelopes(p *Package) {
 	encode, decode := findFunc(p, "", "Marshall"), findFunc(p, "", "Unmarshall")
-	if encode != nil && decode != nil && len(encode.params("")) == 1 && encode.sig.Results().Len() == 1 &&
-		len(decode.params("")) == 2 && decode.sig.Results().Len() == 0 {
-		encode.prepend("if _psData := _ps.PackEnvelope(%s); _psData != nil { return _psData }", encode.params("")[0])
-		decode.prepend("if _ps.UnpackEnvelope(%s) { return }", strings.Join(decode.params(""), ", "))
+	if encode == nil || decode == nil || len(encode.params("")) != 1 || encode.sig.Results().Len() != 1 ||
+		len(decode.params("")) != 2 || decode.sig.Results().Len() != 0 {
+		return
+	}
+	encode.prepend("if _psData := _ps.PackEnvelope(%s); _psData != nil { return _psData }", encode.params("")[0])
+	decode.prepend("if _ps.UnpackEnvelope(%s) { return }", strings.Join(decode.params(""), ", "))
+	// The course's dispatch encodes replies itself.
+	if dispatch := findFunc(p, "Service", "dispatch"); dispatch != nil {
+		eachNode(dispatch.Body, func(node ast.Node, in ast.Stmt) {
+			if calledName(p, node) == "LabEncoder.EncodeValue" && hasMember(p, dispatch.sig.Results().At(0).Type(), "reply") {
+				dispatch.file.Insert(in.Pos(), fmt.Sprintf("if _psData := _ps.PackEnvelope(%s.Interface()); _psData != nil { return replyMsg{ok: true, reply: _psData} };",
+					dispatch.file.Text(node.(*ast.CallExpr).Args[0])))
+			}
+		})
 	}
 }
 

@@ -19,7 +19,7 @@ func isEnvelope(v reflect.Value) bool {
 		return false
 	}
 	name := v.Type().Name()
-	return name == "msg" || name == "RPCArgs" || name == "ForwardArgs"
+	return name == "msg" || name == "RPCArgs" || name == "ForwardArgs" || name == "ForwardReply"
 }
 
 // PackEnvelope returns nil for any other value.
