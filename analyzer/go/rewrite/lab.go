@@ -23,6 +23,9 @@ func instrumentLab(p *Package) {
 	if p.Types == nil {
 		return
 	}
+	if p.Simulated {
+		chargeModelSteps(p)
+	}
 	switch {
 	case p.Name == "sockrpc" && usesLabRPC(p.Types, 1):
 		p.Quiet = true
@@ -50,6 +53,22 @@ func instrumentLab(p *Package) {
 		if isRaft {
 			instrumentRaft(p)
 		}
+	}
+}
+
+// chargeModelSteps makes Porcupine's search take simulated time. It can be exponential, and only a timer ends it.
+func chargeModelSteps(p *Package) {
+	for _, f := range p.Files {
+		ast.Inspect(f.AST, func(node ast.Node) bool {
+			if field, ok := node.(*ast.KeyValueExpr); ok {
+				key, _ := field.Key.(*ast.Ident)
+				step, isLiteral := field.Value.(*ast.FuncLit)
+				if v := p.Info.Uses[key]; isLiteral && v != nil && v.Name() == "Step" && v.Pkg().Name() == "porcupine" {
+					f.Insert(step.Body.Lbrace+1, "_ps.ModelStep();")
+				}
+			}
+			return true
+		})
 	}
 }
 

@@ -68,6 +68,7 @@ type labTask struct {
 	held               int      // the number of locks held at the latest assignment
 	appended, snapshot int      // the index of the entry or snapshot that the current call is about
 	applying, inClerk  bool
+	modelSteps         int
 	replyWasPassed     bool // reply came through a channel
 }
 
@@ -343,6 +344,14 @@ func (net *labNet) connected(group string) (ids []int) {
 		}
 	}
 	return ids
+}
+
+// ModelStep charges a step of Porcupine's search about the two microseconds that it takes in real time.
+func ModelStep() {
+	t := labTaskOf(Current())
+	if t.modelSteps++; t.modelSteps%500 == 0 {
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // TesterPhase records the description of a test's next part.
