@@ -58,18 +58,22 @@ def soak(
     keep_passing: int = 5,
     until_failure: bool = False,
     resume: bool = False,
+    simulate: bool = False,
+    provoke: bool = False,
     options: Sequence[str] = (),
 ) -> _Json:
     """Run `command` many times, and return the summary of `peerscope soak --format json`.
 
     `scheduler` is an address or a client. Without it, `workers` local processes are started (default: one per CPU).
     `cwd` is the working directory on the workers. `options` are passed to each run, such as `["--stall", "5s"]`.
-    The other arguments are those of `peerscope soak`.
+    The other arguments are those of `peerscope soak`. With `simulate`, a run's number is its seed, and each cause in
+    the summary has the `replay` command that repeats it.
     """
     if isinstance(command, str) or not command:
         raise Error("invalid command: expected a list with a program and its arguments")
     if runs < 1 or first < 1:
         raise Error("invalid number of runs or first run: expected a positive integer")
+    options = [*options, *["--simulate"] * simulate, *["--provoke"] * provoke]
     folder, words = Path(output), [str(word) for word in command]
     with _journal(folder, words, resume) as (journal, records), _connect(scheduler, workers) as client:
         start = time.monotonic() - max((it["elapsed_ms"] for it in records.values()), default=0) / 1000
@@ -315,12 +319,12 @@ def _parser() -> argparse.ArgumentParser:
         for option in [*forwarded, "only", "skip", "deny", "threshold", "settings"]:
             spell = f"--{option}={{}}".format
             group.add_argument(f"--{option}", dest="options", action="append", type=spell, metavar="VALUE", default=[])
-        for flag in ["--predict"] if action is soaking else ["--predict", "--strict"]:
+        for flag in ["--predict", "--verify"] if action is soaking else ["--predict", "--strict"]:
             group.add_argument(flag, dest="options", action="append_const", const=flag)
         if action is soaking:
-            for flag in ["--first", "--keep-passing"]:
-                group.add_argument(flag, metavar="N", type=int, default=argparse.SUPPRESS)
-            for flag in ["--keep", "--until-failure", "--resume"]:
+            for flags in [("--first", "--seed"), ("--keep-passing",)]:
+                group.add_argument(*flags, metavar="N", type=int, default=argparse.SUPPRESS)
+            for flag in ["--keep", "--until-failure", "--resume", "--simulate", "--provoke"]:
                 group.add_argument(flag, action="store_true")
     return parser
 

@@ -9,6 +9,7 @@ mod interrupted;
 mod programs;
 mod run;
 mod scenarios;
+mod simulation;
 mod soak;
 mod terminal;
 mod test_command;

@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::common::{Running, Stage, code, eventually, lives, marked, process_of};
 
 /// `peerscope` with the fake Go, whose `go test` runs `script`.
-fn with_go(stage: &Stage, args: &str, script: &str) -> Command {
+pub(crate) fn with_go(stage: &Stage, args: &str, script: &str) -> Command {
     let mut command = stage.peerscope(&args.split(' ').collect::<Vec<_>>());
     let path = format!("{}/tests/live/fake-go:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH").unwrap());
     command.env("PATH", path).env("PEERSCOPE_CACHE", stage.path("cache")).env_remove("PEERSCOPE_GO_SOURCES");
@@ -18,7 +18,7 @@ fn with_go(stage: &Stage, args: &str, script: &str) -> Command {
 }
 
 #[track_caller]
-fn expect(command: &mut Command, status: i32, parts: &[&str]) -> String {
+pub(crate) fn expect(command: &mut Command, status: i32, parts: &[&str]) -> String {
     let done = command.output().unwrap();
     let text = String::from_utf8([done.stderr, done.stdout].concat()).unwrap();
     assert_eq!(code(done.status), status, "{text}");
@@ -52,7 +52,7 @@ fn write_process(stage: &Stage, file: &str, meta: serde_json::Value, tests: &[(&
     fs::write(stage.path(file), lines.join("\n")).unwrap();
 }
 
-fn calls(stage: &Stage, prefix: &str) -> Vec<String> {
+pub(crate) fn calls(stage: &Stage, prefix: &str) -> Vec<String> {
     let log = fs::read_to_string(stage.path("calls")).unwrap_or_default();
     log.lines().filter(|line| line.starts_with(prefix)).map(str::to_owned).collect()
 }

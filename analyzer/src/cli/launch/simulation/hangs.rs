@@ -70,14 +70,16 @@ impl Watcher {
 
     fn kill_if_hung(&mut self, file: &Path, job: &Job) -> Option<()> {
         let history = History::read(file)?;
-        let at = history.checkpoints(self.stall_ns, history.last_ns).last()?.at;
-        if self.passed.insert(file.to_owned(), at) == Some(at) {
-            return None;
-        }
-        history.hang_at(at, self.stall_ns)?;
+        let passed = self.passed.entry(file.to_owned()).or_default();
+        let from = (*passed).max(*history.starts.last()?);
+        let mut times = history.checkpoints(self.stall_ns, history.last_ns).into_iter().map(|it| it.at);
+        let at = times.find(|at| {
+            *passed = (*passed).max(*at);
+            *at > from && history.hang_at(*at, self.stall_ns).is_some()
+        })?;
         let id = history.image.header.pid?.try_into().ok().filter(|_| read::is_being_written(file))?;
         job.send(id, os::SIGKILL);
-        Stopped::new(at, StopReason::Hang).write_to(&mut File::options().read(true).write(true).open(file).ok()?).ok()
+        history.save(file, at)
     }
 }
 
@@ -123,11 +125,7 @@ fn cut(file: &Path, stall_ns: u64, waits: &[u64], ended_asleep: bool) -> Option<
     let mut suspects = history.checkpoints(stall_ns, end).into_iter().filter(is_suspect);
     let (at, lasted) = suspects.find_map(|it| Some((it.at, history.hang_at(it.at, stall_ns)?)))?;
     let exact = at.saturating_sub(lasted - stall_ns);
-    let at = if history.hang_at(exact, stall_ns).is_some() { exact } else { at };
-    let partial = file.with_extension("partial");
-    let mut out = BufWriter::new(private::create(&partial).ok()?);
-    let written = history.until(at, StopReason::Hang).write_to(&mut out).and_then(|()| out.flush());
-    written.and_then(|()| fs::rename(&partial, file)).inspect_err(|_| _ = fs::remove_file(&partial)).ok()
+    history.save(file, if history.hang_at(exact, stall_ns).is_some() { exact } else { at })
 }
 
 /// Times are in ns since the start of the trace.
@@ -160,12 +158,12 @@ impl History {
         Some(History { image, starts, last_ns, is_complete: false })
     }
 
-    /// The checkpoints before `end`, in order.
+    /// The checkpoints up to `end`, in order.
     fn checkpoints(&self, stall_ns: u64, end: u64) -> Vec<Checkpoint> {
         let ends = self.starts[1..].iter().copied().chain([end]);
         let of_test = |(&start, end): (&u64, u64)| {
             let distances = std::iter::successors(Some(stall_ns.max(1)), |it| it.checked_mul(2));
-            let times = distances.map(move |it| start.saturating_add(it)).take_while(move |at| *at < end);
+            let times = distances.map(move |it| start.saturating_add(it)).take_while(move |at| *at <= end);
             times.map(move |at| Checkpoint { start, at })
         };
         self.starts.iter().zip(ends).flat_map(of_test).collect()
@@ -176,6 +174,14 @@ impl History {
         let (trace, problems) = read::from_images([(String::new(), self.until(at, StopReason::Observed))]);
         let report = StuckReport::live(&trace, &problems, &[Some(at)], Evidence::Events);
         report.longest_fatal_hang().filter(|lasted| *lasted >= stall_ns)
+    }
+
+    /// Replaces `file` with the trace of a run that was stopped at this time because it hung.
+    fn save(&self, file: &Path, at: u64) -> Option<()> {
+        let partial = file.with_extension("partial");
+        let mut out = BufWriter::new(private::create(&partial).ok()?);
+        let written = self.until(at, StopReason::Hang).write_to(&mut out).and_then(|()| out.flush());
+        written.and_then(|()| fs::rename(&partial, file)).inspect_err(|_| _ = fs::remove_file(&partial)).ok()
     }
 
     /// The trace that a stop at this time would have left.

@@ -1,0 +1,147 @@
+//! `--simulate`: seeds, replay, refusals and hangs. A shell script stands in for Go.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use serde_json::{Value, json};
+
+use crate::common::Stage;
+use crate::test_command::{calls, expect, with_go};
+
+const SECOND: u64 = 1_000_000_000;
+
+fn write(stage: &Stage, file: &str, events: &[Value]) {
+    let meta = json!({"language": "go", "simulated": true, "program": "lab.test"});
+    let lines = [json!({"peerscope": 1, "unit": "ns", "meta": meta})].into_iter().chain(events.iter().cloned());
+    fs::write(stage.path(file), Vec::from_iter(lines.map(|line| line.to_string())).join("\n")).unwrap();
+}
+
+/// A test that starts at a second, which is also the ID of its task and its lock. It takes the lock after `delay` ns.
+fn test(name: &str, second: u64, delay: u64, verdict: &str) -> Vec<Value> {
+    let events = [
+        (0, json!({"kind": "test.begin", "name": name})),
+        (0, json!({"kind": "log", "msg": format!("0xc000{second}0000")})),
+        (delay, json!({"kind": "lock.acquire", "lock": second, "seq": 1, "src": "lab.go:7"})),
+        (delay, json!({"kind": "lock.release", "lock": second, "seq": 1})),
+        (900, json!({"kind": "test.end", "name": name, "verdict": verdict})),
+    ];
+    let place = |(ns, mut event): (u64, Value)| {
+        (event["ts"], event["test"], event["task"]) = (json!(second * SECOND + ns), json!(name), json!(second));
+        event
+    };
+    events.map(place).into()
+}
+
+fn suite(stage: &Stage, file: &str, delay: u64) {
+    write(stage, file, &[test("TestA", 1, 5, "pass"), test("TestB", 2, delay, "fail")].concat());
+}
+
+#[test]
+fn the_seed_is_given_or_chosen_and_is_the_number_of_a_soak_run() {
+    let stage = Stage::new();
+    write(&stage, "a.jsonl", &test("TestA", 1, 5, "pass"));
+    let script = r#"echo "seed $PEERSCOPE_SEED" >>"$CALLS"; record a.jsonl 1"#;
+    let text = expect(&mut with_go(&stage, "test --simulate go test", script), 0, &["1 passed in 1 s of simulated"]);
+    assert!(text.contains(&format!("simulating with --{}\n", calls(&stage, "seed")[0])), "{text}");
+    expect(&mut with_go(&stage, "test --simulate --seed 0 go test", script), 0, &[]);
+    expect(&mut with_go(&stage, "soak --simulate --seed 8 -n 2 -j 1 go test", script), 0, &["simulated time: 2 s"]);
+    assert_eq!(calls(&stage, "seed")[1..], ["seed 0", "seed 8", "seed 9"]);
+    assert!(calls(&stage, "-out").iter().all(|call| call.contains("-simulate")));
+    expect(&mut with_go(&stage, "test --simulate cargo test", ""), 2, &["only on instrumented Go code"]);
+}
+
+#[test]
+fn a_failure_gets_the_narrowest_command_that_repeats_it() {
+    let stage = Stage::new();
+    suite(&stage, "suite.jsonl", 5);
+    let script = "case $* in *TestB*) record alone.jsonl 1 ;; *) record suite.jsonl 1 ;; esac; exit 1";
+    let run = || with_go(&stage, "test --simulate --seed 3 --deny warning go test -count=2 -run Test", script);
+    let command = "replay: peerscope test --simulate --seed 3 --deny warning -- go test -count=2 -run";
+    write(&stage, "alone.jsonl", &test("TestB", 1, 5, "fail"));
+    expect(&mut run(), 1, &[&format!("{command} '^TestB$'\n"), "verified: a replay gave the same events"]);
+    write(&stage, "alone.jsonl", &test("TestB", 1, 6, "fail"));
+    expect(&mut run(), 1, &[&format!("{command} Test\n"), "TestB runs differently without the other tests"]);
+    assert_eq!(stage.files("cache/test-runs/2"), ["lab.1.pscope", "output.txt"]);
+}
+
+#[test]
+fn a_replay_that_differs_shows_where_and_fails_a_verified_run() {
+    let stage = Stage::new();
+    let script = "if rm first 2>/dev/null; then record a.jsonl 1; else record b.jsonl 1; fi";
+    write(&stage, "a.jsonl", &test("TestA", 1, 5, "pass"));
+    write(&stage, "b.jsonl", &test("TestA", 1, 6, "pass"));
+    for command in ["test --simulate --verify go test", "soak -n 1 --simulate --verify go test"] {
+        fs::write(stage.path("first"), "").unwrap();
+        expect(&mut with_go(&stage, command, script), 1, &["its replay differed", "at lab.go:7 (#2", "process IDs"]);
+        expect(&mut with_go(&stage, command, script), 0, &[]);
+    }
+}
+
+#[test]
+fn a_soak_verifies_each_cause_once_and_keeps_the_command() {
+    let stage = Stage::new();
+    suite(&stage, "a.jsonl", 5);
+    let mut soak = with_go(&stage, "soak --simulate -n 3 -j 1 -o runs go test -n={run}", "record a.jsonl 1; exit 1");
+    let command = "peerscope test --simulate --seed 1 -- go test -run '^TestB$' -n=1";
+    expect(&mut soak, 1, &[&format!("replay: {command}\n")]);
+    assert_eq!(calls(&stage, "test").iter().filter(|call| call.contains("TestB")).count(), 1);
+    let mut elsewhere = stage.peerscope(&["soak", "--summary", "."]);
+    expect(elsewhere.current_dir(stage.path("runs")), 1, &["replay: cd /", &format!(" && {command}\n")]);
+    let json = expect(&mut stage.peerscope(&["soak", "--summary", "runs", "--format", "json"]), 1, &[]);
+    let cause = &serde_json::from_str::<Value>(&json).unwrap()["causes"][0];
+    assert_eq!((&cause["replay"]["command"], &cause["replay"]["verified"]), (&json!(command), &json!(true)));
+    assert_eq!(cause["runs"][2]["replay"], "peerscope test --simulate --seed 3 -- go test -n=3");
+}
+
+#[test]
+fn a_soak_of_one_package_runs_its_binary_without_go() {
+    let stage = Stage::new();
+    write(&stage, "a.jsonl", &test("TestA", 1, 5, "fail"));
+    let binary = r#"#!/bin/sh
+        echo "binary $*" >>"$CALLS"; "$CLI" convert a.jsonl "${PEERSCOPE_TRACE%/*}/lab.1.pscope"; exit 2"#;
+    fs::write(stage.path("lab.test"), binary).unwrap();
+    fs::set_permissions(stage.path("lab.test"), fs::Permissions::from_mode(0o700)).unwrap();
+    let build = r#"cp lab.test "$3"; eval "${4#-exec=} /gone/lab.test -test.run=A -test.v"; printf 'ok  \tlab\t0s\n'"#;
+    let mut soak = with_go(&stage, "soak --simulate -n 1 go test -v -run A", "");
+    expect(soak.env("BUILD", build), 1, &["run 1 (exit status 1)", "verified"]);
+    assert_eq!(calls(&stage, "binary"), ["binary -test.run=A -test.v", "binary -test.run ^TestA$ -test.v"]);
+    assert_eq!(calls(&stage, "test").len(), 1);
+}
+
+#[test]
+fn a_refusal_names_the_users_line_and_reports_no_findings() {
+    let stage = Stage::new();
+    suite(&stage, "a.jsonl", 5);
+    fs::write(stage.path("lab.go"), "").unwrap();
+    let manifest = json!({"packages": [{"path": "lab", "dir": stage.path("").canonicalize().unwrap()}]});
+    let script =
+        r"record a.jsonl 1; printf 'peerscope: cannot simulate: a socket\n\t/go/net.go:1\n\tlab/lab.go:9\n'; exit 1";
+    for name in ["test", "soak -j 1"] {
+        let mut command = with_go(&stage, &format!("{name} --simulate go test"), script);
+        let expected = format!("a socket, at lab.go:9; run it in real time: peerscope {} -- go test", &name[..4]);
+        let text = expect(command.env("MANIFEST", manifest.to_string()), 2, &[&expected]);
+        assert!(!text.contains("TestB"), "{text}");
+    }
+    assert_eq!(calls(&stage, "test").len(), 3, "a test, a build and one run");
+    let mut command = with_go(&stage, "test --simulate go test", "");
+    expect(command.env("REFUSAL", "cannot simulate: old Go"), 2, &["old Go; run it in real time: peerscope test --"]);
+}
+
+#[test]
+fn a_hang_is_cut_at_the_same_virtual_time_however_long_the_process_ran() {
+    let stage = Stage::new();
+    let relock = [
+        json!({"ts": SECOND, "test": "TestA", "task": 1, "kind": "test.begin", "name": "TestA"}),
+        json!({"ts": 4 * SECOND, "test": "TestA", "task": 1, "kind": "lock.acquire", "lock": "mu", "seq": 1}),
+        json!({"ts": 4 * SECOND, "test": "TestA", "task": 1, "kind": "lock.wait", "lock": "mu"}),
+    ];
+    for (seconds, parts) in [
+        (5, ["in 5 s of simulated time", "the command failed"]),
+        (10, ["in 6 s of simulated time", "hung for 2s"]),
+        (600, ["in 6 s of simulated time", "5 events"]),
+    ] {
+        let ticks = (5..=seconds).map(|it| json!({"ts": it * SECOND, "test": "TestA", "task": 2, "kind": "log"}));
+        write(&stage, "a.jsonl", &Vec::from_iter(relock.iter().cloned().chain(ticks)));
+        expect(&mut with_go(&stage, "test --simulate go test", "record a.jsonl 1; exit 1"), 1, &parts);
+    }
+}
