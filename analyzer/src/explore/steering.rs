@@ -11,7 +11,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
 use super::plan::{Delay, Point, Rule};
-use crate::detect::finding::Class;
+use crate::detect::finding::{Class, TEST_FAILED};
 use crate::model::{Event, Trace};
 use crate::report::Report;
 
@@ -59,6 +59,8 @@ struct Test {
     timers: BTreeMap<String, u64>,
     /// Hashes of the lines and lock orders seen.
     seen: FxHashSet<u64>,
+    /// How often the number of delays is halved. It rises when they make the test fail, which hides its later parts.
+    restraint: u32,
 }
 
 /// What one trace shows of one test.
@@ -101,7 +103,9 @@ impl Steering {
         for (name, observed) in observe(trace) {
             let delayed = delays.iter().map(|delay| &delay.exact).filter(|rule| rule.test == name);
             let delayed: BTreeSet<_> = delayed.filter_map(|rule| Some((rule.at.clone()?, rule.point))).collect();
+            let has_failed = report.findings.iter().any(|it| it.detector == TEST_FAILED && it.test == name);
             let test = self.tests.entry(name).or_default();
+            test.restraint = if has_failed { (test.restraint + 3).min(5) } else { test.restraint.saturating_sub(1) };
             let known = test.seen.len();
             test.seen.extend(observed.seen);
             for ((src, point), (arrivals, promise)) in observed.places {
@@ -140,7 +144,7 @@ impl Steering {
                 let Some(((src, point), place)) = test.places.iter_mut().nth(index) else { break };
                 weights[index] = 0.0;
                 place.tries += 1;
-                let expected = [2, 6, 20, 60][random.below(4) as usize];
+                let expected = ([2, 6, 20, 60][random.below(4) as usize] >> test.restraint).max(1);
                 // Delaying every arrival at a busy point shifts all tasks alike, and reorders nothing.
                 let most = if place.arrivals > 3 { 500_000 } else { 900_000 };
                 rules.push(Rule {

@@ -144,8 +144,7 @@ impl Provoker {
         let mut trial = attempts.execute(rules, true)?;
         let mut note = Provocation { injected: trial.delays.len(), ..Provocation::default() };
         if trial.excused.is_some() && launcher.is_simulated() {
-            // The delays are no excuse if the same seed fails without them.
-            attempts.replace(&mut trial, &[], Trial::has_failed)?;
+            attempts.control(&mut trial)?;
         }
         note.excused = trial.excused.clone();
         let Some(cause) = trial.cause().filter(|_| trial.outcome.end != End::Interrupted).cloned() else {
@@ -237,6 +236,22 @@ impl Attempts<'_> {
         }
         fs::remove_dir_all(&aside).map_err(unusable)?;
         Ok(trial?.map(|trial| *best = trial).is_some())
+    }
+
+    /// Repeats the tests whose failure was excused without delays. They are no excuse if the same seed still fails.
+    fn control(&mut self, best: &mut Trial) -> Result<(), Failure> {
+        let failed = best.outcome.failed_tests(&self.launcher.checker().settings.options);
+        let mut names: BTreeSet<_> = failed.map(|test| Some(test.name.clone())).collect();
+        if names.is_empty() || names.len() > 3 || best.outcome.tests.len() == 1 {
+            names = BTreeSet::from([None]);
+        }
+        for name in names {
+            self.only = name;
+            if self.replace(best, &[], Trial::has_failed)? {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Leaves out the other tests and their rules, if the failure remains.
