@@ -213,6 +213,9 @@ func (p *project) environment() []string {
 	if strings.ContainsAny(flag, " \t") {
 		flag = `"` + flag + `"`
 	}
+	if p.simulated && minorVersion(p.env.GOVERSION) < 26 {
+		flag += " -vet=off" // Older versions of vet cannot open the files that an overlay adds.
+	}
 	env := []string{"GOFLAGS=" + strings.TrimSpace(p.env.GOFLAGS+" "+flag)}
 	if goroot := p.goroot(); goroot != p.env.GOROOT {
 		env = append(env, "GOROOT="+goroot, "GOTOOLCHAIN=local", "PATH="+filepath.Join(goroot, "bin")+":"+os.Getenv("PATH"))
