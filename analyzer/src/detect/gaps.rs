@@ -5,16 +5,20 @@ pub(crate) mod ambiguous;
 pub(crate) mod filtered;
 pub(crate) mod unscoped;
 
+use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::finding::Gap;
 use crate::describe::Words;
 use crate::facts::Facts;
-use crate::model::{EventId, PeerId, RpcId};
+use crate::model::{EventId, PeerId, RpcId, Source};
 
 /// What of the words for a cut-off trace all detectors share.
 pub(crate) const CUT_OFF: &str = "the trace is truncated; later events are unknown";
+
+/// Replaces [`CUT_OFF`] if a supervisor has recorded that it ended the run.
+pub(crate) const STOPPED: &str = "the run was stopped; later events are unknown";
 
 /// The end of the gap for peers with `lost` events.
 pub(crate) const LOST: &str = "were lost while recording";
@@ -47,9 +51,12 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
         gaps.push(Gap::of(peers, why));
     }
     if coverage.ends_early {
+        let was_stopped = |source: &Source| source.header.stopped().is_some_and(|it| it.why != StopReason::Observed);
         let are_logs = facts.trace().sources().iter().all(|source| source.header.meta("imported").is_some());
         gaps.push(Gap::everywhere(if are_logs {
             "anything after the log's last line, which shows no exit"
+        } else if facts.trace().sources().iter().any(was_stopped) {
+            STOPPED
         } else {
             CUT_OFF
         }));

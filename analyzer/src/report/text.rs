@@ -11,7 +11,7 @@ use super::escape::{clip, quoted};
 use super::style::{Ink, Pen, Style};
 use super::{Detail, Format, Group, Report};
 use crate::detect::finding::{Severity, TEST_FAILED};
-use crate::detect::gaps::CUT_OFF;
+use crate::detect::gaps::{CUT_OFF, STOPPED};
 use crate::detect::registry;
 use crate::text::count;
 
@@ -97,6 +97,9 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
         }
         None if report.gaps.iter().any(|gap| gap.why == CUT_OFF) => {
             "no findings up to where the trace is truncated".to_owned()
+        }
+        None if report.gaps.iter().any(|gap| gap.why == STOPPED) => {
+            "no findings up to where the run was stopped".to_owned()
         }
         None => format!("no findings; {} clean", count(report.clean.len(), "detector")),
     };

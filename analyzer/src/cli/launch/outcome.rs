@@ -210,8 +210,13 @@ fn build_failure(transcript: &Transcript, place: &Place, traces: &[PathBuf]) -> 
     // `go build` prints no summary, only the package and its errors.
     let has_failed =
         transcript.has_build_failure || has_messages && traces.is_empty() && transcript.packages.is_empty();
-    has_failed
-        .then(|| if has_messages { Tail(transcript.compiler_messages.join("\n")) } else { Tail::read(place.path()) })
+    let messages = || Vec::from_iter(transcript.compiler_messages.iter().map(|line| without_overlay(line))).join("\n");
+    has_failed.then(|| if has_messages { Tail(messages()) } else { Tail::read(place.path()) })
+}
+
+/// `go vet` names the instrumented copy of a file, which has the same path below the overlay's `_src`.
+fn without_overlay(message: &str) -> &str {
+    message.split_once("/_src/").filter(|(cache, _)| cache.contains("/overlays/")).map_or(message, |(_, rest)| rest)
 }
 
 /// The tests that may have lost events. A file with one writer loses only its end, so tests that ended there are complete.
@@ -248,9 +253,10 @@ fn set_aside(files: &[PathBuf], report: &Report, run: &Path) -> Option<String> {
 /// The traces of a run that was stopped are complete up to that point, and the summary reports the stop.
 fn reword_truncation(report: &mut Report) {
     const TRUNCATED: &str = "the trace is truncated";
-    report.gaps.retain(|gap| !gap.why.starts_with(TRUNCATED));
+    const STOPPED: &str = "the run was stopped";
+    report.gaps.retain(|gap| !gap.why.starts_with(TRUNCATED) && !gap.why.starts_with(STOPPED));
     let titles = report.findings.iter_mut().map(|finding| &mut finding.title);
     for text in report.gaps.iter_mut().map(|gap| &mut gap.why).chain(titles) {
-        *text = text.replace(TRUNCATED, "the run was stopped");
+        *text = text.replace(TRUNCATED, STOPPED);
     }
 }

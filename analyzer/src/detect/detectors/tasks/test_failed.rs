@@ -162,7 +162,7 @@ mod tests {
             error test-failed: the run failed: it was stopped at its time limit
               log the test fails
             gap test-failed: {}"#,
-            crate::detect::gaps::CUT_OFF
+            crate::detect::gaps::STOPPED
         ));
     }
 
