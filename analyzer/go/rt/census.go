@@ -51,11 +51,10 @@ func takeCensuses() {
 	for interval := censusInterval; ; {
 		if !isSimulated {
 			time.Sleep(interval)
-		} else if next := nextSimulatedEvent(); next != 0 {
-			// Tests begin at whole seconds, so each sees the same censuses whichever ran before it.
-			time.Sleep(time.Duration(next - next%int64(maxCensusInterval) - nanotime() + int64(maxCensusInterval)))
-		} else {
-			return // Go reports the deadlock.
+		} else if next := nextSimulatedEvent(); next == 0 {
+			return // The runtime reports the deadlock.
+		} else if !sleepUntilSimulatedCensus(next) {
+			continue
 		}
 		if interval < maxCensusInterval {
 			interval += censusInterval / 2
@@ -76,6 +75,18 @@ func takeCensuses() {
 		writeCensus(now(), uint64(untracked+pendingCallbacks()))
 		rec.Unlock()
 	}
+}
+
+// simulatedTestStart is the time at which the latest test of a simulation began.
+var simulatedTestStart int64
+
+// sleepUntilSimulatedCensus waits for the first census after a time. Censuses count from the start of a test, which
+// then sees the same ones whichever test ran before it. The result is false if another test has begun meanwhile.
+func sleepUntilSimulatedCensus(after int64) bool {
+	const interval = int64(maxCensusInterval)
+	start := simulatedTestStart
+	time.Sleep(time.Duration(after - (after-start)%interval + interval - nanotime()))
+	return start == simulatedTestStart
 }
 
 func writeCensus(ts, untracked uint64) {

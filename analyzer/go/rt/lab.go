@@ -31,6 +31,7 @@ type labNet struct {
 	receivers                      table[*labPeer]   // by the address of a Raft or a service
 	lossy, reordering, partitioned bool
 	hasLongValues, failureReported bool
+	clientCalls                    int // in progress
 	busyUntil                      time.Duration
 	layout                         logLayout // as reported by peers in other processes
 }

@@ -173,21 +173,29 @@ func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
 	}
 	t.calling, t.reply = call, nil
 	g.Emit(call.site, "rpc.send", fields...)
+	if p == nil {
+		net.clientCalls++
+	}
 	call.latency = net.latency()
 	return call
 }
 
-// In a simulation, a network carries one request in this time. It queues a burst, and delays a request by no more than
-// the course's unreliable network does. Clients that work flat out then wait for it, instead of slowing the clock.
-const requestTime, requestBurst, maxQueueTime = time.Millisecond, 200 * time.Millisecond, 25 * time.Millisecond
-
+// latency makes a simulated network carry a limited number of requests per second, after a burst. Clients that work
+// flat out then wait for it, instead of slowing the clock.
 func (net *labNet) latency() time.Duration {
+	const requestBurst = 400 * time.Millisecond
+	// Two hops fit into the 33 ms that the labs' speed tests allow their single client.
+	requestTime, maxQueueTime := 2*time.Millisecond, 12*time.Millisecond
+	if net.clientCalls > 1 {
+		// The course's unreliable network delays a request by as much.
+		requestTime, maxQueueTime = 4*time.Millisecond, 27*time.Millisecond
+	}
 	at := time.Duration(now())
-	if net.busyUntil < at-requestBurst {
+	if net.busyUntil == 0 || net.busyUntil < at-requestBurst {
 		net.busyUntil = at - requestBurst
 	}
-	if net.busyUntil < at+maxQueueTime {
-		net.busyUntil += requestTime
+	if net.busyUntil += requestTime; net.busyUntil > at+maxQueueTime {
+		net.busyUntil = at + maxQueueTime
 	}
 	return net.busyUntil - at
 }
@@ -240,8 +248,11 @@ func NetForward(_ string, payload []byte) {
 
 // Return records the fate of a call.
 func (call *RPC) Return(ok *bool) {
-	g, _ := lockNet()
+	g, net := lockNet()
 	defer labMu.Unlock()
+	if labPeerOf(g) == nil {
+		net.clientCalls--
+	}
 	outcome, reply := interface{}("dropped"), reflect.Value{}
 	if *ok {
 		outcome, reply = "ok", call.reply
@@ -354,7 +365,8 @@ func (net *labNet) accepts(site *Site, value string) bool {
 
 // Return records the result of an operation. Either pointer may be nil.
 func (op *ClerkOp) Return(value *string, status interface{}) {
-	if op == nil {
+	// An operation that panics has no result, and may yet take effect.
+	if op == nil || panicSite() != nil {
 		return
 	}
 	g, net := lockNet()

@@ -65,6 +65,7 @@ func Test(site *Site, position int, t TB) *TestTask {
 	t.Cleanup(task.cleanUp)
 
 	if isSimulated && !strings.Contains(name, "/") {
+		simulatedTestStart = nanotime()
 		beginSimulatedTest(hashString(name)+uint64(runsOfTest.get(hashString(name))), position)
 	}
 

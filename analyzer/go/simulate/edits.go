@@ -36,6 +36,8 @@ var schedulerEdits = []edit{
 	atStart("runtime/lock_futex.go", "notetsleepg", "simEndTurn()"),
 	atStart("runtime/lock_sema.go", "notetsleepg", "simEndTurn()"),
 
+	// Most simulated programs have a small heap and allocate quickly.
+	replace("runtime/mgcpacer.go", "defaultHeapMinimum = ", "${0}12<<20 + "),
 	// When and for how long a goroutine waits for the collector varies, so it keeps its turn.
 	atStart("runtime/mgc.go", "GC", keepTurn),
 	atStart("runtime/mgc.go", "gcStart", keepTurn),
@@ -70,5 +72,7 @@ func outsideEdits(goos, goarch string) []edit {
 		refuse("exec_unix.go", "forkExec", "starts a child process"),
 		refuse("syscall_unix.go", "Socket", "opens a network socket"),
 		refuse(kill, "Kill", "sends a signal"),
+		atStart("runtime/cpuprof.go", "SetCPUProfileRate", `PeerscopeRefuse("the program records a CPU profile")`),
+		atStart("runtime/trace.go", "StartTrace", `PeerscopeRefuse("the program records an execution trace")`),
 	}
 }

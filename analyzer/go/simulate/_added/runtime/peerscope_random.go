@@ -61,10 +61,8 @@ func simInherit(gp, parent *g) {
 // PeerscopeBeginTest makes what the calling goroutine does from now on independent of earlier tests. The key
 // identifies the test, and its position in the source selects its day on the wall clock, which never goes back.
 func PeerscopeBeginTest(key uint64, position int) {
-	const second, day, origin = 1e9, 86400 * 1e9, 1767225600 * 1e9
+	const day, origin = 86400 * 1e9, 1767225600 * 1e9
 	e, gp := &simEpoch, getg()
-	gp.sim.due = faketime - faketime%second + second
-	Gosched()
 	e.seed, e.start = simMix(simMix(e.run)^key), faketime
 	e.wallOffset = max(e.wallOffset, origin+int64(position)*day+int64(e.seed%(day/24))-faketime)
 	e.test++

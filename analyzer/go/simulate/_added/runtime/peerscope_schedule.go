@@ -146,16 +146,21 @@ func simPick(pp *p) (gp *g, again bool) {
 		sim.turns++
 		return nil, true
 	}
-	if gp != nil {
-		sim.due = simMerge(gp.sim.left, gp.sim.right)
-		sim.tests[gp.sim.test].runnable--
-		if gp.sim.killed != nil && *gp.sim.killed {
-			casGToWaiting(gp, _Grunnable, waitReasonSelectNoCases)
-			return nil, true
+	if gp == nil {
+		if netpollAnyWaiters() || sig.inuse {
+			simRefuse(simOutside)
 		}
-		gp.sim.needsTurn = false
-		simAdvance(gp)
+		// Go's own check is off in a program that is linked with C, as with -race.
+		fatal("all goroutines are asleep - deadlock!")
 	}
+	sim.due = simMerge(gp.sim.left, gp.sim.right)
+	sim.tests[gp.sim.test].runnable--
+	if gp.sim.killed != nil && *gp.sim.killed {
+		casGToWaiting(gp, _Grunnable, waitReasonSelectNoCases)
+		return nil, true
+	}
+	gp.sim.needsTurn = false
+	simAdvance(gp)
 	return gp, false
 }
 

@@ -1,0 +1,95 @@
+//go:build go1.22
+
+package main
+
+import (
+	"context"
+	"go/build"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"peerscope.local/simulate"
+)
+
+// simulatedBinary builds the tests of testdata/simulated, and returns a function that runs them.
+func simulatedBinary(t *testing.T, flags ...string) func(env string, args ...string) (string, []traceEvent) {
+	f := &fixture{t: t, dir: "testdata/simulated"}
+	var err error
+	if f.env, _, err = prepare(f.dir, f.dir, t.TempDir(), "../rt", options{simulated: true}); err != nil {
+		t.Fatal(err)
+	}
+	binary := filepath.Join(t.TempDir(), "simulated.test")
+	if out := f.output(f.env, concat([]string{"test", "-c", "-vet=off", "-o", binary}, flags)...); out != "" {
+		t.Fatal(out)
+	}
+	return func(env string, args ...string) (string, []traceEvent) {
+		trace := filepath.Join(t.TempDir(), "trace.pscope")
+		limit, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+		defer cancel()
+		command := exec.CommandContext(limit, binary, args...)
+		command.Env = concat(command.Environ(), strings.Fields(env), []string{"PEERSCOPE_TRACE=" + trace})
+		out, _ := command.CombinedOutput()
+		return string(out), readEvents(t, trace)
+	}
+}
+
+func checkReplay(t *testing.T, run func(string, ...string) (string, []traceEvent)) {
+	digest := func(out string) string { return regexp.MustCompile(`second: \w+\nPASS`).FindString(out) }
+	out, events := run("PEERSCOPE_SEED=1", "-test.run=Choices")
+	if digest(out) == "" {
+		t.Fatal(out)
+	}
+	if _, again := run("PEERSCOPE_SEED=1 GOGC=10", "-test.run=Choices"); !reflect.DeepEqual(events, again) {
+		t.Error("the events depend on the collector")
+	}
+	if printing, _ := run("PEERSCOPE_SEED=1 PRINT=1", "-test.run=Choices"); digest(printing) != digest(out) {
+		t.Error("printing changed the schedule")
+	}
+	if alone, _ := run("PEERSCOPE_SEED=1", "-test.run=Choices$"); digest(alone) != digest(out) {
+		t.Error("an earlier test changed the schedule")
+	}
+	if other, _ := run("PEERSCOPE_SEED=2", "-test.run=Choices"); digest(other) == digest(out) || digest(other) == "" {
+		t.Error("another seed gave the same schedule, or none:", other)
+	}
+}
+
+func TestSimulation(t *testing.T) {
+	run := simulatedBinary(t)
+	checkReplay(t, run)
+	for tests, want := range map[string]string{
+		"Works|works": `^PASS\n$`,
+		"Socket":      `cannot simulate: the program opens a network socket\n(.*\n)*.*simulated_test.go:\d+`,
+		"Child":       `cannot simulate: the program starts a child process\n`,
+		"Deadlock":    `all goroutines are asleep`,
+	} {
+		if out, _ := run("PEERSCOPE_SEED=1", "-test.run="+tests); !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("%s: expected %s, got:\n%s", tests, want, out)
+		}
+	}
+}
+
+func TestSimulationWithRaceDetector(t *testing.T) { checkReplay(t, simulatedBinary(t, "-race")) }
+
+func TestSimulationWithToolchainInModuleCache(t *testing.T) {
+	t.Setenv("GOMODCACHE", filepath.Dir(build.Default.GOROOT))
+	if out, _ := simulatedBinary(t)("PEERSCOPE_SEED=1", "-test.run=Year"); out != "PASS\n" {
+		t.Error(out)
+	}
+}
+
+func TestUnknownRuntimeIsRefused(t *testing.T) {
+	if _, err := simulate.Files(build.Default.GOROOT, 99, "linux", "amd64"); err == nil || !strings.Contains(err.Error(), "Go 1.99") {
+		t.Error(err)
+	}
+	goroot := t.TempDir()
+	os.MkdirAll(filepath.Join(goroot, "src/runtime"), 0o700)
+	if _, err := simulate.Files(goroot, 24, "linux", "amd64"); err == nil || !strings.Contains(err.Error(), "time_fake.go") {
+		t.Error(err)
+	}
+}
