@@ -23,6 +23,7 @@ fn test(name: &str, second: u64, delay: u64, verdict: &str) -> Vec<Value> {
         (0, json!({"kind": "log", "msg": format!("0xc000{second}0000")})),
         (delay, json!({"kind": "lock.acquire", "lock": second, "seq": 1, "src": "lab.go:7"})),
         (delay, json!({"kind": "lock.release", "lock": second, "seq": 1})),
+        (800, json!({"kind": "msg.send", "msg": second})),
         (900, json!({"kind": "test.end", "name": name, "verdict": verdict})),
     ];
     let place = |(ns, mut event): (u64, Value)| {

@@ -16,8 +16,8 @@ use regex::Regex;
 use crate::cli::launch::processes::{Process, process_of};
 
 /// The fields with the number of a task or object, which depends on the tests that ran before.
-const IDS: [&str; 12] =
-    ["child", "lock", "chan", "cond", "group", "once", "timer", "rpc", "select", "op", "client", "var"];
+const IDS: [&str; 13] =
+    ["child", "lock", "chan", "cond", "group", "once", "timer", "rpc", "msg", "select", "op", "client", "var"];
 
 /// Describes the first difference between the traces of two runs, in the test with this ID or else anywhere.
 pub(super) fn difference(first: &[PathBuf], second: &[PathBuf], test: Option<&str>) -> Option<String> {

@@ -72,7 +72,8 @@ impl Watcher {
         let history = History::read(file)?;
         let passed = self.passed.entry(file.to_owned()).or_default();
         let from = (*passed).max(*history.starts.last()?);
-        let mut times = history.checkpoints(self.stall_ns, history.last_ns).into_iter().map(|it| it.at);
+        let mut times =
+            history.checkpoints(self.stall_ns, history.last_ns.saturating_sub(1)).into_iter().map(|it| it.at);
         let at = times.find(|at| {
             *passed = (*passed).max(*at);
             *at > from && history.hang_at(*at, self.stall_ns).is_some()
