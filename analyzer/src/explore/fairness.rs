@@ -81,6 +81,9 @@ pub fn is_excused(trace: &Trace, finding: &FindingNote) -> bool {
     if message.contains(LAB_APPLY_ORDER) {
         return delays.iter().any(|delay| outlives_peer(*delay));
     }
+    if mentions(message, &["leak", "goroutines"]) && delays.iter().any(|delay| end_of(*delay) >= end.ts()) {
+        return true;
+    }
     let is_lab = delays.iter().any(|delay| trace.source(delay.source()).is_go())
         && trace.peers().ids().any(|peer| trace.peers().scope(peer).test == end.test());
     if is_lab && mentions(message, LAB_SAFETY) {
@@ -156,6 +159,8 @@ mod tests {
         assert!(!excuses(&[DELAY, SLEEP[0], SLEEP[1], JOIN], "a write was made after the lease expired"));
         assert!(excuses(&[DELAY, JOIN, SLEEP[0], SLEEP[1]], "not done"));
         assert!(excuses(&[DELAY, JOIN], "the request took 3s"));
+        assert!(!excuses(&[DELAY, JOIN], "1 task leaked"));
+        assert!(excuses(&[JOIN, &DELAY.replace(":5,", ":500,")], "1 task leaked"));
         assert!(excuses(&[DELAY, r#""kind":"chan.received","task":1,"chan":4"#], "no reply"));
     }
 

@@ -64,7 +64,7 @@ fn is_relevant(lanes: &Lanes<'_>, event: Event<'_>) -> bool {
     }
 }
 
-/// The steps, and the neighbors of each witness.
+/// The steps, the neighbors of each witness, and the latest injected delays.
 fn select(run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>]) -> BTreeSet<EventId> {
     let trace = run.facts.trace();
     let mut events: BTreeSet<_> = steps.iter().map(|step| step.event.id()).collect();
@@ -73,6 +73,12 @@ fn select(run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>]) -> BTreeSet<
         let keep = |id: &EventId| is_relevant(lanes, trace.event(*id));
         events.extend((0..event.id().0).rev().take(MAX_SCAN).map(EventId).filter(keep).take(2 * after));
         events.extend((event.id().0 + 1..trace.len() as u32).take(MAX_SCAN).map(EventId).filter(keep).take(after));
+    }
+    // An injected delay is part of the cause, however long before the witnesses it began.
+    if let Some(last) = lanes.witnesses.last() {
+        let delays = trace.events_saying(&[Kind::Fault], "point").take_while(|delay| delay.id() < last.id());
+        let delays: Vec<_> = delays.filter(|delay| delay.test() == last.test()).map(Event::id).collect();
+        events.extend(delays.into_iter().rev().take(5));
     }
     events
 }

@@ -7,6 +7,7 @@ mod common;
 mod follow;
 mod interrupted;
 mod programs;
+mod provoke;
 mod run;
 mod scenarios;
 mod simulation;

@@ -1,0 +1,77 @@
+//! `--provoke`, `--schedule` and `--for`. A shell script stands in for Go.
+
+use std::fs;
+
+use serde_json::json;
+
+use crate::common::Stage;
+use crate::test_command::{expect, with_go};
+
+/// Records `delayed.jsonl` if the plan has a rule, and `plain.jsonl` otherwise.
+const SCRIPT: &str = r#"if grep -q point "$PEERSCOPE_PLAN"; then name=delayed; else name=plain; fi
+record $name.jsonl 1; ! grep -q fail $name.jsonl"#;
+
+/// Writes a test in which a task takes a lock, and which fails with `why` unless that is empty.
+fn write(stage: &Stage, name: &str, why: &str) {
+    let delay = json!({"kind": "fault", "task": 2, "src": "lab.go:2", "what": "delay", "point": "lock",
+        "for": 7_000_000, "rule": 0, "nth": 1});
+    let mut events = vec![json!({"kind": "test.begin", "task": 1, "name": "TestA"})];
+    events.extend((name == "delayed").then_some(delay));
+    events.extend(
+        ["lock.acquire", "lock.release"].map(|it| json!({"kind": it, "task": 2, "lock": 1, "src": "lab.go:2"})),
+    );
+    let verdict = if why.is_empty() { "pass" } else { "fail" };
+    events.push(json!({"kind": "test.end", "task": 1, "name": "TestA", "verdict": verdict, "why": why}));
+    let mut text = json!({"peerscope": 1, "meta": {"language": "go", "simulated": true}}).to_string();
+    for (ts, mut event) in events.into_iter().enumerate() {
+        (event["ts"], event["test"]) = (json!(ts), json!("TestA"));
+        text += &format!("\n{event}");
+    }
+    fs::write(stage.path(&format!("{name}.jsonl")), text).unwrap();
+}
+
+fn stage(why: &str) -> Stage {
+    let stage = Stage::new();
+    fs::write(stage.path("lab.go"), "func write() {\n\tmu.Lock()\n}\n").unwrap();
+    write(&stage, "plain", "");
+    write(&stage, "delayed", why);
+    stage
+}
+
+#[test]
+fn a_provoked_failure_leads_with_its_delay_and_has_a_schedule() {
+    let stage = stage("wrong value");
+    let parts = [
+        "fails when the lock acquisition at lab.go:2 is delayed by 7 ms (arrival 1)",
+        "replay: peerscope test --simulate --seed 2 --schedule runs/2/schedule.toml -- go test",
+    ];
+    expect(&mut with_go(&stage, "soak --simulate --provoke -j 1 -n 2 -o runs go test", SCRIPT), 1, &parts);
+    expect(&mut stage.peerscope(&["soak", "--summary", "runs"]), 1, &parts);
+    expect(&mut with_go(&stage, "test --provoke go test", SCRIPT), 1, &["failed again in 5 of 5 runs"]);
+
+    let replay = |script| with_go(&stage, "test --schedule runs/2/schedule.toml go test", script);
+    expect(&mut replay(SCRIPT), 1, &["injected: the lock acquisition at lab.go:2", "--seed 2 --schedule"]);
+    expect(&mut replay("record plain.jsonl 1"), 2, &["delay 1 of the schedule never fired"]);
+    fs::write(stage.path("lab.go"), "func write() {\n}\n").unwrap();
+    expect(&mut replay(SCRIPT), 2, &["schedule.toml: delay 1 does not fit the source"]);
+    fs::write(stage.path("runs/2/schedule.toml"), "version = 2").unwrap();
+    expect(&mut replay(SCRIPT), 2, &["schedule.toml:1: schedule version 2 is newer"]);
+}
+
+#[test]
+fn a_timeout_counts_only_if_it_needs_no_delay() {
+    let stage = stage("timed out");
+    let soak = |script| with_go(&stage, "soak --simulate --provoke -j 1 -n 3 go test", script);
+    expect(&mut soak(SCRIPT), 0, &["none failed", "not counted: 2 runs", "timed out"]);
+    write(&stage, "slow", "timed out");
+    let script =
+        SCRIPT.replace("else name=plain", r#"elif [ "$PEERSCOPE_SEED" = 3 ]; then name=slow; else name=plain"#);
+    expect(&mut soak(&script), 1, &["1 failed", "not counted: 1 run", "fails with no delay at all"]);
+}
+
+#[test]
+fn a_time_budget_ends_a_soak_and_other_languages_are_refused() {
+    let stage = Stage::new();
+    expect(&mut with_go(&stage, "soak --for 1ms -j 1 sleep 0.01", ""), 0, &["1 run in"]);
+    expect(&mut with_go(&stage, "soak --provoke true", ""), 2, &["--provoke works only on instrumented Go code"]);
+}
