@@ -9,6 +9,7 @@ pub(crate) mod detector;
 pub mod detectors;
 pub mod finding;
 pub(crate) mod gaps;
+mod go_wording;
 pub mod linker;
 pub mod registry;
 pub(crate) mod suppress;
@@ -64,6 +65,7 @@ pub fn run_unless(
         outcome.gaps.extend(filtered::gaps(facts, detector.judges_by));
         ambiguous::apply(facts, detector, &mut outcome);
         unscoped::apply(facts, detector, &mut outcome);
+        go_wording::apply(facts.trace(), &mut outcome);
         if outcome.findings.is_empty() && outcome.gaps.is_empty() {
             match (detector.idle)(facts) {
                 _ if outcome.told_elsewhere => verdict.told_elsewhere.push(detector.name),

@@ -28,10 +28,12 @@ mod cli;
 pub mod cluster;
 mod describe;
 pub mod detect;
+mod diagnose;
 pub mod diff;
 #[doc(hidden)]
 pub mod explore;
 pub mod facts;
+mod finding;
 pub mod html;
 pub mod linearizability;
 pub mod model;

@@ -302,12 +302,57 @@ func panicSite() (site *Site) {
 			return nil
 		case frame.Function == "runtime.gopanic":
 			site = &unknownSite
-		case site != nil && strings.HasPrefix(frame.File, sourceRoot) && !strings.HasPrefix(frame.File, sourceRoot+"vendor/") &&
-			!strings.HasPrefix(frame.Function, "peerscope.local/"):
+		case site != nil && isUserFrame(frame):
 			return frameSite(frame)
 		}
 	}
 	return site
+}
+
+func isUserFrame(frame runtime.Frame) bool {
+	return strings.HasPrefix(frame.File, sourceRoot) && !strings.HasPrefix(frame.File, sourceRoot+"vendor/") &&
+		!strings.HasPrefix(frame.Function, "peerscope.local/")
+}
+
+type crashCaller struct {
+	site     *Site
+	function string
+}
+
+// crashCallers returns the user's frames above the one that panicked or exited, innermost first.
+func crashCallers() (callers []crashCaller) {
+	const most = 8
+	innermost := true
+	for _, frame := range callStack() {
+		switch {
+		case frame.Function == "runtime.gopanic":
+			callers, innermost = nil, true
+		case !isUserFrame(frame):
+		case innermost:
+			innermost = false
+		case len(callers) < most:
+			callers = append(callers, crashCaller{frameSite(frame), frame.Function[strings.LastIndex(frame.Function, "/")+1:]})
+		}
+	}
+	return callers
+}
+
+// recordCrash ends g and its test. The status is that of an exit, or nil for a panic.
+func (g *G) recordCrash(site *Site, message string, status interface{}) {
+	callers := crashCallers()
+	rec.Lock()
+	defer rec.Unlock()
+	fields := []interface{}{"msg", "panicked: {message}", "args", Fields{"message", message}, "level", "error", "topic", "panic"}
+	if status != nil {
+		fields[1] = "exited: {message}"
+		fields = append(fields, "status", status)
+	}
+	g.emit(site, "log", fields...)
+	for _, caller := range callers {
+		g.emit(caller.site, "log", "msg", "called from "+caller.function, "level", "error", "topic", "stack")
+	}
+	g.abortTest(site, message)
+	g.emit(site, "task.end", "how", "panic: "+message)
 }
 
 // crash records a panic that ends the process, and returns its value.
@@ -316,12 +361,10 @@ func (g *G) crash(site *Site, value interface{}) interface{} {
 	if g.daemon != nil {
 		defer g.daemon.crash(message)
 	}
-	rec.Lock()
-	defer rec.Unlock()
-	g.emit(site, "log", "msg", "panicked: {message}", "args", Fields{"message", message}, "level", "error", "topic", "panic")
-	g.abortTest(site, message)
-	g.emit(site, "task.end", "how", "panic: "+message)
+	g.recordCrash(site, message, nil)
 	if g.daemon == nil {
+		rec.Lock()
+		defer rec.Unlock()
 		endProcess("panic")
 	}
 	return value
@@ -334,6 +377,9 @@ func endProcess(how string) {
 
 func recordExit(site *Site, code int, why string) {
 	g := Current()
+	if code > 0 && g.Scope.Peer != nil {
+		g.recordCrash(site, why, code)
+	}
 	if g.daemon != nil {
 		g.daemon.exit(code)
 	}

@@ -7,7 +7,7 @@ use super::{LIST_BYTES, Run, log, proof, state};
 use crate::detect::finding::{Class, Severity, TEST_FAILED};
 use crate::detect::registry;
 use crate::report::text::finding::{context, location};
-use crate::report::text::has_proven_error;
+use crate::report::text::{UNRELATED, has_proven_error};
 use crate::report::{FindingNote, Group, Invocation, Report};
 
 /// How many of a finding's causes are named.
@@ -21,7 +21,9 @@ pub(super) fn index(out: &mut Markup, report: &Report, groups: &[Group]) {
     let mut entries = Vec::new();
     for bug in groups.chunk_by(|_, next| next.depth > 0) {
         let relation = if has_proven_error(report, bug) { "led to" } else { "may have led to" };
-        entries.extend(bug.iter().map(|group| (&report.findings[group.shown], (group.depth > 0).then_some(relation))));
+        let label =
+            |group: &Group| if group.depth > 0 { Some(relation) } else { group.is_unrelated.then_some("unrelated") };
+        entries.extend(bug.iter().map(|group| (&report.findings[group.shown], label(group))));
     }
     out.nest("nav.card", |out| {
         out.bounded(&entries, LIST_BYTES, "link", |out, (finding, relation)| {
@@ -77,6 +79,9 @@ pub(super) fn write(
             out.text(context(report, finding));
             if let Some(witness) = finding.responsible().filter(|_| report.traces.len() > 1) {
                 out.text(format_args!(", in {}", report.traces[witness.trace].path));
+            }
+            if group.is_unrelated {
+                out.text(format_args!(", {UNRELATED}"));
             }
             let causes = || group.causes.iter().map(|cause| &report.findings[*cause]);
             let is_proven = causes().any(|cause| cause.severity == Severity::Error)

@@ -11,7 +11,7 @@ use crate::detect::finding::{Severity, TEST_FAILED};
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Group {
-    /// The occurrence that represents the group: the most severe one, and if possible one that had consequences.
+    /// The occurrence that represents the group: one that led to a failed test, else the most severe one, and if possible one that had consequences.
     pub shown: usize,
     /// All occurrences, in the order of the report.
     pub occurrences: Vec<usize>,
@@ -23,6 +23,8 @@ pub struct Group {
     pub causes: Vec<usize>,
     /// The number of causes above it; 0 for a root cause.
     pub depth: usize,
+    /// Whether its test failed, and neither it nor its root cause is on the path to that failure.
+    pub is_unrelated: bool,
 }
 
 impl FindingNote {
@@ -83,12 +85,26 @@ fn without_numbers(title: &str) -> String {
     title.chars().filter(|character| !character.is_ascii_digit()).collect()
 }
 
+/// For each finding, whether it is a failed test or led to one.
+fn on_path(findings: &[FindingNote]) -> Vec<bool> {
+    let mut wanted: HashSet<&str> = HashSet::new();
+    let mut on_path = vec![false; findings.len()];
+    for (index, finding) in findings.iter().enumerate().rev() {
+        on_path[index] = wanted.remove(&*finding.id) || finding.detector == TEST_FAILED;
+        if on_path[index] {
+            wanted.extend(finding.caused_by.iter().map(String::as_str));
+        }
+    }
+    on_path
+}
+
 /// Builds the groups, which `group_of` numbers in the order of their first occurrences.
 fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
     let indexes: HashMap<&str, usize> = findings.iter().enumerate().map(|(index, it)| (&*it.id, index)).collect();
     let causes = |index: usize| findings[index].caused_by.iter().filter_map(|id| indexes.get(&**id).copied());
     let effects = (0..findings.len()).filter(|index| findings[*index].detector != TEST_FAILED);
     let harmful: HashSet<usize> = effects.flat_map(causes).collect();
+    let on_path = on_path(findings);
     let mut members = vec![Vec::new(); group_of.iter().max().map_or(0, |last| last + 1)];
     group_of.iter().enumerate().for_each(|(index, group)| members[*group].push(index));
 
@@ -99,7 +115,13 @@ fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
         // An occurrence without a cause makes the group a bug in its own right. Otherwise prefer one whose cause is shown.
         let rank = |index: &usize| {
             let continues = causes(*index).any(|cause| shown_for(cause) == Some(cause));
-            (findings[*index].severity, causes(*index).next().is_some(), !continues, !harmful.contains(index))
+            (
+                !on_path[*index],
+                findings[*index].severity,
+                causes(*index).next().is_some(),
+                !continues,
+                !harmful.contains(index),
+            )
         };
         let own = || {
             occurrences.iter().copied().filter(|index| findings[*index].detector == findings[occurrences[0]].detector)
@@ -113,18 +135,20 @@ fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
             peers.dedup();
         }
         let count = own().map(|index| findings[index].count).sum();
-        groups.push(Group { shown, occurrences, count, peers, causes, depth: 0 });
+        groups.push(Group { shown, occurrences, count, peers, causes, depth: 0, is_unrelated: false });
     }
     groups
 }
 
-/// Puts each group below its first cause. Roots are ordered by their worst consequence; one that failed a test leads.
+/// Puts each group below its first cause. Failed tests and their causes lead; other roots are ordered by their worst consequence.
 fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[usize]) -> Vec<Group> {
+    let on_path = on_path(findings);
+    let failed: HashSet<_> = findings.iter().filter(|it| it.detector == TEST_FAILED).map(|it| &it.test).collect();
     let rank = |group: &Group| {
         let finding = &findings[group.shown];
-        (finding.severity, finding.detector != TEST_FAILED || group.causes.is_empty())
+        (!on_path[group.shown], finding.detector != TEST_FAILED, finding.severity)
     };
-    let mut worst: Vec<(Severity, bool)> = groups.iter().map(rank).collect();
+    let mut worst: Vec<(bool, bool, Severity)> = groups.iter().map(rank).collect();
     let mut children = vec![Vec::new(); groups.len()];
     let mut stack = Vec::new();
     for (number, group) in groups.iter().enumerate().rev() {
@@ -139,9 +163,13 @@ fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[us
     stack.sort_by_key(|(root, _)| std::cmp::Reverse((worst[*root], *root)));
     let mut groups: Vec<Option<Group>> = groups.into_iter().map(Some).collect();
     let mut ordered = Vec::with_capacity(groups.len());
+    let mut is_unrelated = false;
     while let Some((number, depth)) = stack.pop() {
+        if let Some(root) = groups[number].as_ref().filter(|_| depth == 0) {
+            is_unrelated = worst[number].0 && root.occurrences.iter().all(|it| failed.contains(&findings[*it].test));
+        }
         stack.extend(children[number].iter().map(|child| (*child, depth + 1)));
-        ordered.extend(groups[number].take().map(|group| Group { depth, ..group }));
+        ordered.extend(groups[number].take().map(|group| Group { depth, is_unrelated, ..group }));
     }
     ordered
 }

@@ -69,6 +69,8 @@ struct FindingDto<'r> {
     witnesses: Vec<WitnessDto<'r>>,
     src: Option<&'r str>,
     caused_by: Vec<&'r str>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    unrelated: bool,
     fix: &'r str,
     #[serde(skip_serializing_if = "<[u32]>::is_empty")]
     schedule: &'r [u32],
@@ -124,6 +126,7 @@ fn grouped<'r>(report: &'r Report, group: &'r Group) -> FindingDto<'r> {
     FindingDto {
         count: group.count,
         peers: &group.peers,
+        unrelated: group.is_unrelated,
         caused_by: group.causes.iter().map(|cause| &*report.findings[*cause].id).collect(),
         occurrences: occurrences.map(|index| FindingDto::from(&report.findings[*index])).collect(),
         ..FindingDto::from(&report.findings[group.shown])
@@ -160,6 +163,7 @@ impl<'r> From<&'r FindingNote> for FindingDto<'r> {
             witnesses: note.witnesses.iter().map(WitnessDto::from).collect(),
             src: note.src(),
             caused_by: note.caused_by.iter().map(String::as_str).collect(),
+            unrelated: false,
             fix: &note.fix,
             schedule: &note.schedule,
             occurrences: Vec::new(),

@@ -13,6 +13,7 @@ use super::{Detail, Format, Group, Report};
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::gaps::{CUT_OFF, STOPPED};
 use crate::detect::registry;
+use crate::finding::CAUSE_UNKNOWN;
 use crate::text::count;
 
 /// Where lines of running text are broken.
@@ -23,6 +24,9 @@ const MAX_TITLE: usize = 600;
 const MAX_ROOTS: usize = 20;
 /// The same for the consequences of one root cause.
 const MAX_CONSEQUENCES: usize = 4;
+
+/// What every format says of a [`Group`] that is unrelated.
+pub(crate) const UNRELATED: &str = "not on the path to the failure";
 
 /// The row of [`super::FORMATS`].
 pub(super) const FORMAT: Format = Format { name: "text", write: Report::write_text };
@@ -91,9 +95,11 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
     let mut line = match groups.first().map(|group| &report.findings[group.shown]) {
         Some(first) => {
             let at = first.src().map_or_else(String::new, |src| format!(" at {}", clip(src, 120)));
-            let is_only_bug = groups[1..].iter().all(|group| group.depth > 0);
-            let label = if is_only_bug && has_proven_error(report, groups) { "root cause" } else { "first" };
-            format!("{}; {label}: {}{at}", parts.join(", "), first.detector)
+            let is_only_bug = groups[1..].iter().all(|group| group.depth > 0 || group.is_unrelated);
+            let bug = &groups[..=groups[1..].iter().take_while(|group| group.depth > 0).count()];
+            let unknown = if first.fix.starts_with(CAUSE_UNKNOWN) { " (cause unknown)" } else { "" };
+            let label = if is_only_bug && has_proven_error(report, bug) { "root cause" } else { "first" };
+            format!("{}; {label}: {}{at}{unknown}", parts.join(", "), first.detector)
         }
         None if report.gaps.iter().any(|gap| gap.why == CUT_OFF) => {
             "no findings up to where the trace is truncated".to_owned()
@@ -140,11 +146,22 @@ fn files(pen: &mut Pen<'_>, report: &Report, groups: &[Group], verbose: bool) ->
 /// Each root cause with its consequences. Unless `in_full`, a bug of severity info is only counted if there are worse ones.
 fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool) -> io::Result<()> {
     let has_worse = report.worst() != Some(Severity::Info);
-    let mut hidden = 0;
+    let (mut hidden, mut is_listing_unrelated) = (0, false);
     for (number, bug) in groups.chunk_by(|_, next| next.depth > 0).enumerate() {
         let is_info = bug.iter().all(|group| report.findings[group.shown].severity == Severity::Info);
         if !in_full && (number >= MAX_ROOTS || is_info && has_worse) {
             hidden += bug.len();
+            continue;
+        }
+        if bug[0].is_unrelated && !is_listing_unrelated {
+            pen.end()?;
+            let hint = if in_full { "" } else { " (see `check --verbose`)" };
+            pen.line(Ink::Faint, format_args!("{UNRELATED}{hint}:"))?;
+        }
+        is_listing_unrelated = bug[0].is_unrelated;
+        if is_listing_unrelated && !in_full {
+            finding::title(pen, report, &bug[0], 0)?;
+            hidden += bug.len() - 1;
             continue;
         }
         pen.end()?;

@@ -59,7 +59,8 @@ fn result(report: &Report, group: &Group, severity: Severity, paths: &mut Paths)
     let causes: Vec<_> = group.causes.iter().map(|cause| &*report.findings[*cause].id).collect();
     let mut text = line(&finding.title);
     let test = finding.test.as_deref().unwrap_or_default();
-    for (label, value) in [("Test", test), ("Caused by", &causes.join(", ")), ("Fix", &finding.fix)] {
+    let note = if group.is_unrelated { crate::report::text::UNRELATED } else { "" };
+    for (label, value) in [("Test", test), ("Note", note), ("Caused by", &causes.join(", ")), ("Fix", &finding.fix)] {
         text.extend((!value.is_empty()).then(|| format!("\n{label}: {}", line(value))));
     }
     // GitHub requires a location, so the trace file stands in for an unknown source line.

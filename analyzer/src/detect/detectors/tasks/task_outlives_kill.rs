@@ -117,7 +117,8 @@ fn judge(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Fin
     );
     let fix = "check in every iteration whether the peer was killed, and return if so";
     // A tester disconnects the peers that it kills, so there the task only wastes time.
-    let is_tested = trace.event(first).test().is_some() && gaps::written(facts, &[Kind::Role]);
+    let has_tester = gaps::written(facts, &[Kind::Role]) || trace.source(trace.event(first).source()).is_go();
+    let is_tested = trace.event(first).test().is_some() && has_tester;
     let nature = if is_tested { Nature::Habit } else { Nature::Violation };
     let mut finding = Finding::new(Class::Happened, nature, first, title, fix);
     let killed = trace.event(first).peer().map_or_else(|| "its peer".into(), |peer| words.peer(peer));

@@ -13,7 +13,7 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::panics::{Panic, survivors};
 use crate::facts::{Facts, Hold, Root};
-use crate::model::{EventId, LockId, TaskId};
+use crate::model::{Event, EventId, LockId, TaskId};
 use crate::text::enumerate;
 
 /// The declaration.
@@ -61,7 +61,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut findings = if panics.is_empty() { Vec::new() } else { judge(facts, panics) };
     // A panic of the test's own task is reported as the test's failure.
     let failed: FxHashSet<EventId> = facts.failures().iter().map(|failure| failure.event).collect();
-    findings.retain(|finding| !failed.contains(&finding.deed));
+    let trace = facts.trace();
+    let tests: FxHashSet<_> = trace.events_of(&[Kind::TestBegin]).filter_map(Event::task).collect();
+    // In Go, the panic of any goroutine fails the test.
+    let is_own = |panic: Event<'_>| {
+        !trace.source(panic.source()).is_go() || panic.task().is_some_and(|task| tests.contains(&task))
+    };
+    findings.retain(|finding| !(failed.contains(&finding.deed) && is_own(trace.event(finding.deed))));
     Outcome { told_elsewhere: findings.len() < panics.len(), ..Outcome::new(findings, missing_parts(facts)) }
 }
 
@@ -155,19 +161,26 @@ fn tell(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Object
     let (deed, who) = (panic.deed(), words.author(panic.deed()));
     let message = brief(panic.message);
     let mut parts: Vec<String> = Vec::new();
+    // Go records `log.Fatal` and `os.Exit` in a peer as a panic with an exit status.
+    let is_exit = trace.event(deed).field::<u64>("status").is_some();
+    let (panicked, panics) = if is_exit { ("exited", "exits") } else { ("panicked", "panics") };
+    let is_go = trace.source(trace.event(deed).source()).is_go();
     for (hold, _) in &left.poisoned {
         parts.push(format!("leaves {} poisoned", words.lock(facts, hold.lock, trace.event(deed).peer())));
     }
-    parts.extend(left.unanswered.iter().map(|(_, request)| format!("never replies to {request}")));
+    parts.extend(left.unanswered.iter().filter(|_| !is_go).map(|(_, request)| format!("never replies to {request}")));
     let survivor = left.survivor.filter(|_| !left.harms);
     let class = if survivor.is_some() || panic.is_last_word { Class::Suspected } else { Class::Happened };
     let it = if parts.is_empty() { String::new() } else { format!("; it {}", enumerate(&parts)) };
     let seen =
         survivor.map_or_else(String::new, |joined| format!("; {} joined it and continued", words.author(joined)));
     let last = if panic.is_last_word { " at the end of the trace" } else { "" };
-    let title = format!("{who} panicked{last}{message}{it}{seen}");
+    let title = format!("{who} {panicked}{last}{message}{it}{seen}");
     let place = trace.event(deed).src().map_or_else(String::new, |src| format!(" at {src}"));
-    let fix = format!("fix the panic{place}; for invalid external input, return an error instead");
+    let fix = match is_go {
+        true => format!("check the values used{place}, and the callers that passed them"),
+        false => format!("fix the panic{place}; for invalid external input, return an error instead"),
+    };
     let mut finding = Finding::new(class, Nature::Violation, deed, title, fix);
     for (hold, found) in &left.poisoned {
         finding.witness(hold.acquire, words.taking(facts, hold.acquire));
@@ -186,7 +199,7 @@ fn tell(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Object
             },
         );
     }
-    finding.witness(deed, format!("{who} panics{message}"));
+    finding.witness(deed, format!("{who} {panics}{message}"));
     if let Some(joined) = survivor {
         finding.witness(joined, format!("{} joins it and continues", words.author(joined)));
     }

@@ -1,7 +1,8 @@
-//! A test failed. The witnesses show the state of its peers at that moment; the linker adds the cause.
+//! A test failed. The witnesses show the state of its peers at that moment; diagnosis adds the cause or the path.
 
 use std::cmp::Reverse;
 
+use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::vocabulary::Kind;
 use peerscope_import::go::GOROUTINE_TOPIC;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -21,8 +22,8 @@ pub const DETECTOR: Detector = Detector {
     summary: "a test failed, or the run was stopped at its time limit",
     explain: Explain {
         what_it_is: "\
-The trace records that a test failed. If another error precedes the failure in the same test, the failure is listed as its \
-consequence. Otherwise the finding shows each peer's role, term, log end, commitIndex, lastApplied and connection at the moment of \
+The trace records that a test failed. If a finding lies on the path to the failure, the failure is listed as its \
+consequence. Otherwise the cause is unknown, and the finding shows that path, each peer's role, term, log end, commitIndex, lastApplied and connection at the moment of \
 the failure, and the last progress that the cluster made.",
         why_it_matters: "\
 A message such as \"failed to reach agreement\" appears seconds after the bug. The state of the cluster shows which step did not \
@@ -89,10 +90,28 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
         finding.peers.push(peer);
         finding.witness(changed, format!("{name}: {}", describe(facts, state, is_torn_down)));
     }
-    finding.witness(failure.event, "the test fails");
+    match last_step_of_test(trace, failure.event) {
+        Some(last) => {
+            finding.deed = last;
+            finding.witness(last, "the test gets no further than this");
+        }
+        None => finding.witness(failure.event, "the test fails"),
+    }
     finding.witnesses.sort_by_key(|witness| witness.event);
     finding.suffers.push((Object::Panic(failure.event), failure.event));
     finding
+}
+
+/// The last event of the test's own task, if the run was stopped at `failure`, which may be any task's event.
+fn last_step_of_test(trace: &Trace, failure: EventId) -> Option<EventId> {
+    let failure = trace.event(failure);
+    if failure.kind() == Some(Kind::TestEnd) || failure.topic() == Some(PANIC_TOPIC) {
+        return None;
+    }
+    let running = trace.events_of(&[Kind::TestBegin]).filter_map(|begin| Some((begin, trace.lifetime(begin.task()?))));
+    let running =
+        running.filter(|(begin, task)| task.end.is_none() && failure.test().is_none_or(|it| begin.test() == Some(it)));
+    running.last()?.1.last
 }
 
 /// `leader, term 2, log end 7, commit 5, applied 5, connected`, without what the trace never records.

@@ -1,0 +1,37 @@
+//! Rewords advice for Go programs, which are instrumented automatically and have no macros, guards or adapters.
+
+use super::finding::Outcome;
+use crate::model::{Source, Trace};
+
+/// Phrases of a fix, and their replacements.
+const FIXES: &[(&str, &str)] = &[
+    ("; use a guard in Rust, or defer in Go", "; use defer"),
+    (", and pass the guard or the data to its callees", "; a sync.Mutex is not reentrant"),
+    (". If something outside the trace ends this wait, mark the object as external or the task as a daemon", ""),
+    ("; otherwise mark it as a daemon", ""),
+];
+
+const MAPPING: &str = "run `peerscope test --print-mapping`, and name the missing fields under [go] in peerscope.toml";
+
+pub(super) fn apply(trace: &Trace, outcome: &mut Outcome) {
+    if !trace.sources().iter().any(Source::is_go) {
+        return;
+    }
+    for finding in &mut outcome.findings {
+        for (phrase, replacement) in FIXES {
+            if finding.fix.contains(phrase) {
+                finding.fix = finding.fix.replace(phrase, replacement);
+            }
+        }
+    }
+    for gap in &mut outcome.gaps {
+        if gap.why.contains("`reply.used`") {
+            gap.why = "some peers change no recorded Raft state in the goroutine that receives a reply".into();
+            gap.advice = "";
+        } else if gap.advice.contains("adapter") {
+            gap.advice = "name the fields of the RPC arguments and replies as in Figure 2";
+        } else if gap.advice.contains('!') {
+            gap.advice = MAPPING;
+        }
+    }
+}

@@ -1,0 +1,272 @@
+//! Root cause analysis: starts at each failure and works back.
+//!
+//! [`symptom`] classifies the failure, [`stall`] and [`hang`] find what it waited for, and [`path`] decides which findings lie on
+//! its path. [`links`] connects findings to each other. If no finding is on the path, [`steps`] shows the path itself.
+//!
+//! Findings with the same peers, source lines and causes become one with a count.
+
+mod explain;
+mod extent;
+mod failure;
+mod hang;
+mod links;
+mod noise;
+mod path;
+mod stall;
+mod steps;
+mod symptom;
+
+use std::borrow::Cow;
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use self::extent::Extents;
+use crate::facts::Facts;
+use crate::finding::{Finding, TEST_FAILED};
+use crate::model::{ClusterId, EventId, PeerId, TestId, Trace};
+
+const TASK_PANICKED: &str = "task-panicked";
+
+/// Returns the family of a detector, such as `raft/election`.
+type Family = fn(&str) -> &'static str;
+
+/// A finding of a detector, before numbering.
+#[derive(Clone, Debug)]
+pub struct Raised {
+    /// The detector's name.
+    pub detector: &'static str,
+    /// What it said.
+    pub finding: Finding,
+}
+
+/// Findings of one story.
+#[derive(Clone, Debug)]
+pub struct Linked {
+    /// `detector/1`: the detector's name and the place among its findings, by deed.
+    pub id: String,
+    /// The detector's name.
+    pub detector: &'static str,
+    /// The first of them that led to a failed test; otherwise the first.
+    pub finding: Finding,
+    /// How many there are.
+    pub count: usize,
+    /// The places of its causes in the list, all smaller than its own.
+    pub caused_by: Vec<usize>,
+}
+
+/// Links and groups `raised`.
+pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -> Vec<Linked> {
+    noise::remove(facts, &mut raised, family);
+    hang::blame_workers(facts, &mut raised);
+    for Raised { finding, .. } in &mut raised {
+        finding.peers.sort_unstable();
+        finding.peers.dedup();
+    }
+    // Findings are large: sort by a cached key first, which moves each only once.
+    raised.sort_by_cached_key(|raised| raised.finding.deed);
+    for tied in raised.chunk_by_mut(|one, other| one.finding.deed == other.finding.deed) {
+        tied.sort_by(|one, other| key(one).cmp(&key(other)));
+    }
+    let extents = Extents::new(facts, raised.len());
+    let mut causes = links::causes(facts, &extents, &raised);
+    explain::failed_tests(facts, &extents, &mut raised, &mut causes, family);
+    let on_path = links::ancestors(&causes, (0..raised.len()).filter(|place| raised[*place].detector == TEST_FAILED));
+    let order = order(&causes, 0..causes.len());
+    failures_first(group(facts.trace(), raised, &causes, &order, &on_path))
+}
+
+/// Moves each failed test, after its causes, ahead of the other findings.
+fn failures_first(linked: Vec<Linked>) -> Vec<Linked> {
+    let failures: Vec<usize> = (0..linked.len()).filter(|place| linked[*place].detector == TEST_FAILED).collect();
+    if failures.is_empty() {
+        return linked;
+    }
+    let causes: Vec<_> = linked.iter().map(|it| it.caused_by.clone()).collect();
+    let mut new_places = vec![0; linked.len()];
+    for (new, old) in order(&causes, failures.into_iter().chain(0..linked.len())).into_iter().enumerate() {
+        new_places[old] = new;
+    }
+    let mut linked: Vec<_> = new_places.iter().copied().zip(linked).collect();
+    linked.sort_by_cached_key(|(place, _)| *place);
+    linked.iter_mut().flat_map(|(_, it)| &mut it.caused_by).for_each(|cause| *cause = new_places[*cause]);
+    linked.into_iter().map(|(_, it)| it).collect()
+}
+
+fn key(raised: &Raised) -> (EventId, &'static str, &str) {
+    (raised.finding.deed, raised.detector, &raised.finding.title)
+}
+
+/// An order in which causes stand first; otherwise that of `starts`.
+fn order(causes: &[Vec<usize>], starts: impl Iterator<Item = usize>) -> Vec<usize> {
+    let mut order = Vec::with_capacity(causes.len());
+    let mut done = vec![false; causes.len()];
+    for start in starts {
+        // A place, and how many of its causes have been looked at.
+        let mut open = vec![(start, 0)];
+        while let Some((place, looked_at)) = open.last_mut() {
+            let place = *place;
+            if done[place] {
+                open.pop();
+                continue;
+            }
+            match causes[place].get(*looked_at) {
+                Some(&cause) => {
+                    *looked_at += 1;
+                    open.push((cause, 0));
+                }
+                None => {
+                    open.pop();
+                    done[place] = true;
+                    order.push(place);
+                }
+            }
+        }
+    }
+    order
+}
+
+/// What findings of one group have in common.
+#[derive(PartialEq, Eq, Hash)]
+struct Group<'t> {
+    detector: &'static str,
+    test: Option<TestId>,
+    cluster: Option<ClusterId>,
+    peers: Vec<PeerId>,
+    story: Vec<Cow<'t, str>>,
+    caused_by: Vec<usize>,
+}
+
+fn group(
+    trace: &Trace,
+    raised: Vec<Raised>,
+    causes: &[Vec<usize>],
+    order: &[usize],
+    on_path: &FxHashSet<usize>,
+) -> Vec<Linked> {
+    let mut raised: Vec<Option<Raised>> = raised.into_iter().map(Some).collect();
+    let mut group_of = vec![0; raised.len()];
+    let mut groups: FxHashMap<Group<'_>, usize> = FxHashMap::default();
+    groups.reserve(order.len());
+    let mut numbers: FxHashMap<&'static str, usize> = FxHashMap::default();
+    let mut linked: Vec<Linked> = Vec::new();
+    let mut shown_on_path = FxHashSet::default();
+    for &place in order {
+        let Some(Raised { detector, finding }) = raised[place].take() else { continue };
+        let mut caused_by: Vec<usize> = causes[place].iter().map(|&cause| group_of[cause]).collect();
+        caused_by.sort_unstable();
+        caused_by.dedup();
+        let deed = trace.event(finding.deed);
+        let group = Group {
+            detector,
+            test: deed.test(),
+            cluster: deed.cluster(),
+            peers: finding.peers.clone(),
+            story: story(trace, &finding),
+            caused_by: caused_by.clone(),
+        };
+        let fresh = linked.len();
+        let at = *groups.entry(group).or_insert(fresh);
+        group_of[place] = at;
+        if at < fresh {
+            linked[at].count += finding.count;
+            if on_path.contains(&place) && shown_on_path.insert(at) {
+                linked[at].finding = finding;
+            }
+            continue;
+        }
+        shown_on_path.extend(on_path.contains(&place).then_some(at));
+        let number = numbers.entry(detector).and_modify(|number| *number += 1).or_insert(1);
+        let (id, count) = (format!("{detector}/{number}"), finding.count);
+        linked.push(Linked { id, detector, finding, count, caused_by });
+    }
+    linked
+}
+
+/// What makes two findings of a detector the same: the source lines of their witnesses. Where a line is unknown, the
+/// title, which has the real names, keeps different stories apart.
+fn story<'t>(trace: &'t Trace, finding: &Finding) -> Vec<Cow<'t, str>> {
+    let mut lines = vec![finding.class.name().into()];
+    let mut known = true;
+    for witness in &finding.witnesses {
+        match trace.event(witness.event).src() {
+            Some(src) => lines.push(src.into()),
+            None => known = false,
+        }
+    }
+    if !known || finding.witnesses.is_empty() {
+        lines.push(finding.title.clone().into());
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::finding::{Class, Nature, Object};
+    use crate::model::{RpcId, TaskId};
+    use crate::testing::trace_from_jsonl;
+
+    const TRACE: &str = r#"
+        {"ts":1,"task":1,"kind":"log","msg":"a","src":"a.rs:1"}
+        {"ts":2,"task":1,"kind":"log","msg":"b","src":"a.rs:2"}
+        {"ts":3,"task":1,"kind":"log","msg":"c","src":"a.rs:1"}
+    "#;
+
+    fn raised(detector: &'static str, deed: u32, acts: &[u32], suffers: &[u32]) -> Raised {
+        let mut finding = Finding::new(Class::Happened, Nature::Violation, EventId(deed), detector, "fix");
+        finding.witness(EventId(deed), "seen");
+        finding.acts = acts.iter().map(|rpc| Object::Rpc(RpcId(*rpc))).collect();
+        finding.suffers = suffers.iter().map(|task| (Object::Rpc(RpcId(*task)), EventId(deed))).collect();
+        Raised { detector, finding }
+    }
+
+    fn linked(raised: Vec<Raised>) -> Vec<(String, usize, Vec<String>)> {
+        let trace = trace_from_jsonl(TRACE);
+        let linked = link(&Facts::new(&trace, &[]), raised, |_| "");
+        let name = |place: &usize| linked[*place].id.clone();
+        linked.iter().map(|one| (one.id.clone(), one.count, one.caused_by.iter().map(name).collect())).collect()
+    }
+
+    fn row(id: &str, count: usize, causes: &[&str]) -> (String, usize, Vec<String>) {
+        (id.into(), count, causes.iter().map(|&cause| cause.into()).collect())
+    }
+
+    #[test]
+    fn a_cause_acts_before_what_suffers_from_it() {
+        let found =
+            linked(vec![raised("late", 1, &[], &[7]), raised("early", 0, &[7], &[]), raised("after", 2, &[7], &[])]);
+        assert_eq!(found, [row("early/1", 1, &[]), row("late/1", 1, &["early/1"]), row("after/1", 1, &[])]);
+    }
+
+    #[test]
+    fn who_is_stuck_harms_those_who_came_before_as_well() {
+        let (mut before, mut stuck) = (raised("before", 0, &[], &[]), raised("stuck", 2, &[], &[]));
+        before.finding.suffers = vec![(Object::Task(TaskId(1)), EventId(0))];
+        stuck.finding.acts = vec![Object::Task(TaskId(1))];
+        assert_eq!(linked(vec![before, stuck]), [row("stuck/1", 1, &[]), row("before/1", 1, &["stuck/1"])]);
+    }
+
+    #[test]
+    fn a_recurring_bug_has_a_bounded_number_of_causes() {
+        let trace = trace_from_jsonl(TRACE);
+        let mut all: Vec<_> = (0..100).map(|_| raised("recurs", 0, &[7], &[])).collect();
+        all.extend([raised("once", 1, &[7], &[]), raised("effect", 2, &[], &[7])]);
+        let expected: Vec<_> = (0..links::MAX_CAUSES).chain([100]).collect();
+        let facts = Facts::new(&trace, &[]);
+        assert_eq!(links::causes(&facts, &Extents::new(&facts, all.len()), &all)[101], expected);
+    }
+
+    #[test]
+    fn findings_of_one_deed_never_cause_each_other_in_a_circle() {
+        let found = linked(vec![raised("b", 0, &[1], &[2]), raised("a", 0, &[2], &[1])]);
+        assert_eq!(found, [row("a/1", 1, &[]), row("b/1", 1, &["a/1"])]);
+    }
+
+    #[test]
+    fn one_story_with_other_causes_is_another_finding() {
+        let found = linked(vec![raised("x", 0, &[], &[]), raised("x", 2, &[], &[])]);
+        assert_eq!(found, [row("x/1", 2, &[])], "the same line twice");
+        let found = linked(vec![raised("x", 0, &[], &[]), raised("y", 1, &[5], &[]), raised("x", 2, &[], &[5])]);
+        assert_eq!(found, [row("x/1", 1, &[]), row("y/1", 1, &[]), row("x/2", 1, &["y/1"])]);
+    }
+}

@@ -1,0 +1,161 @@
+//! Connects each failed test to the findings on its path.
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use super::extent::Extents;
+use super::failure::Failure;
+use super::links::{MAX_CAUSES, ancestors};
+use super::path::{self, Fit, Suspect};
+use super::symptom::{self, Symptom};
+use super::{Family, Raised, TASK_PANICKED, steps};
+use crate::facts::trace::panics;
+use crate::facts::{Facts, PeerStates, STATE_KINDS};
+use crate::finding::{Class, Object, Severity, TEST_FAILED};
+use crate::model::{EventId, PeerId, TestId};
+
+/// How many failures of one run get the analyses that take linear time each.
+const MAX_FOLLOWED: usize = 64;
+/// How many of a test's latest findings are considered for each failure after those.
+const MAX_SUSPECTS: usize = 64;
+/// A reply before the write does no harm unless its peer restarts.
+const NEEDS_RESTART: &str = "answer-before-persist";
+
+/// Adds the causes of the failed tests to `causes`, or else their paths to their findings.
+pub(super) fn failed_tests(
+    facts: &Facts<'_>,
+    extents: &Extents<'_, '_>,
+    raised: &mut [Raised],
+    causes: &mut [Vec<usize>],
+    family: Family,
+) {
+    let trace = facts.trace();
+    let failed = raised.iter().enumerate().filter(|(_, it)| it.detector == TEST_FAILED);
+    let failed: FxHashMap<EventId, usize> =
+        failed.filter_map(|(place, it)| Some((it.finding.suffers.first()?.1, place))).collect();
+    if failed.is_empty() {
+        return;
+    }
+    // Peers may name no test where only one runs.
+    let key = |test: Option<TestId>| test.filter(|_| trace.tests().len() > 1);
+    let mut peers: FxHashMap<Option<TestId>, Vec<PeerId>> = FxHashMap::default();
+    trace.peers().ids().for_each(|peer| peers.entry(key(trace.peers().scope(peer).test)).or_default().push(peer));
+    let is_harmless = harmless(facts);
+    let mut suspects: FxHashMap<Option<TestId>, Vec<usize>> = FxHashMap::default();
+    for (place, it) in raised.iter().enumerate().filter(|(_, it)| it.detector != TEST_FAILED && !is_harmless(it)) {
+        suspects.entry(key(trace.event(it.finding.deed).test())).or_default().push(place);
+    }
+    let tasks: FxHashMap<_, _> =
+        trace.events_of(&[Kind::TestBegin]).map(|begin| (begin.test(), begin.task())).collect();
+    let (mut states, mut changes) = (PeerStates::new(trace), trace.events_of(STATE_KINDS).peekable());
+    for (number, recorded) in facts.failures().iter().enumerate() {
+        let Some(&place) = failed.get(&recorded.event) else { continue };
+        let test = trace.event(raised[place].finding.deed).test();
+        let suspects = suspects.get(&key(test)).map_or(&[][..], Vec::as_slice);
+        let suspects = &suspects[if number < MAX_FOLLOWED { 0 } else { suspects.len().saturating_sub(MAX_SUSPECTS) }..];
+        // The first panic of another task is the failure; the test only notices it.
+        let crash = suspects.iter().copied().find(|it| {
+            let Raised { detector, finding } = &raised[*it];
+            *detector == TASK_PANICKED && finding.severity() == Severity::Error && finding.deed <= recorded.event
+        });
+        let event = trace.event(crash.map_or(recorded.event, |crash| raised[crash].finding.deed));
+        while let Some(change) = changes.next_if(|change| change.id() < event.id()) {
+            states.update(change);
+        }
+        let message = if crash.is_some() { panics::message(event) } else { recorded.message };
+        let mut failure =
+            Failure::new(facts, event, message, peers.get(&key(test)).map_or(&[], Vec::as_slice), &states);
+        // In Rust an assertion is a panic too, and in Go the tester reports some checks with log.Fatal.
+        let is_go_panic = trace.source(event.source()).is_go()
+            && event.kind() == Some(Kind::Log)
+            && event.topic() == Some("panic")
+            && event.field::<u64>("status").is_none();
+        if is_go_panic || crash.is_some() && (failure.is_lab || symptom::classify(message) == Symptom::Other) {
+            failure.symptom = Symptom::Crash;
+        }
+        if number < MAX_FOLLOWED {
+            failure.follow_waits(tasks.get(&test).copied().flatten());
+        }
+        let target = crash.unwrap_or(place);
+        if let Some(crash) = crash.filter(|crash| !causes[place].contains(crash)) {
+            causes[place].push(crash);
+        }
+        link(&failure, extents, raised, causes, family, suspects, target);
+        if failure.symptom == Symptom::Crash {
+            steps::show_crash(&failure, &mut raised[target].finding);
+        } else if causes[place].is_empty() && number < MAX_FOLLOWED {
+            steps::show_path(&failure, extents, &mut raised[place].finding);
+        }
+    }
+}
+
+/// Makes the suspects that fit best the causes of `target`, the finding of the failure.
+fn link(
+    failure: &Failure<'_, '_>,
+    extents: &Extents<'_, '_>,
+    raised: &mut [Raised],
+    causes: &mut [Vec<usize>],
+    family: Family,
+    suspects: &[usize],
+    target: usize,
+) {
+    let trace = failure.facts.trace();
+    let (mut fits, mut restating) = (Vec::new(), Vec::new());
+    for &place in suspects.iter().filter(|place| **place != target) {
+        let Raised { detector, finding } = &raised[place];
+        // Peers keep running while the test unwinds, so the last witness may come after the failure.
+        if finding.witnesses.first().map_or(finding.deed, |first| first.event) > failure.event.id() {
+            continue;
+        }
+        let (event, extent) = (trace.event(finding.deed), extents.of(place, finding));
+        let suspect = Suspect { finding, family: family(detector), event, extent };
+        if let Some(fit) = path::fit(failure, extents, &suspect) {
+            fits.push((fit, place));
+            restating.extend(suspect.restates_wrong_value().then_some(place));
+        }
+    }
+    let Some(best) = fits.iter().map(|(fit, _)| *fit).min() else { return };
+    let mut chosen: Vec<usize> = Vec::new();
+    for (_, place) in fits.iter().filter(|(fit, _)| *fit == best) {
+        let is_new = chosen.iter().all(|other| raised[*other].detector != raised[*place].detector);
+        chosen.extend((is_new && !ancestors(causes, [*place]).contains(&target)).then_some(*place));
+    }
+    // A step that spoiled a result that the test checked is a better cause than any other of the same kind.
+    let spoilers: Vec<usize> = restating.iter().take(MAX_CAUSES).flat_map(|place| causes[*place].clone()).collect();
+    if best == Fit::Step && !spoilers.is_empty() {
+        chosen.clear();
+    }
+    if let Some(&history) = restating.first().filter(|place| !chosen.contains(place)) {
+        if causes[history].is_empty() && !ancestors(causes, chosen.iter().copied()).contains(&history) {
+            causes[history].clone_from(&chosen);
+        }
+        chosen.push(history);
+    }
+    for &place in &chosen {
+        // The failure confirms a suspected hang.
+        let finding = &mut raised[place].finding;
+        if finding.class == Class::Suspected && finding.acts.iter().any(|object| matches!(object, Object::Task(_))) {
+            finding.class = Class::Happened;
+        }
+    }
+    chosen.retain(|place| !causes[target].contains(place));
+    causes[target].extend(chosen);
+}
+
+fn harmless(facts: &Facts<'_>) -> impl Fn(&Raised) -> bool {
+    let trace = facts.trace();
+    let last_starts: FxHashMap<_, _> =
+        trace.events_of(&[Kind::PeerStart]).map(|start| (start.peer(), start.id())).collect();
+    // Not every emitter records `peer.start`.
+    let mut last_incarnations = FxHashMap::default();
+    for scope in trace.base_scopes() {
+        let last = last_incarnations.entry(scope.peer).or_insert(0);
+        *last = scope.incarnation.max(*last);
+    }
+    move |Raised { detector, finding }| {
+        let reply = trace.event(finding.deed);
+        let restarts = last_starts.get(&reply.peer()) > Some(&reply.id())
+            || last_incarnations.get(&reply.peer()) > Some(&reply.incarnation());
+        *detector == NEEDS_RESTART && !restarts
+    }
+}

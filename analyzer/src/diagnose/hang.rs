@@ -1,0 +1,112 @@
+//! Follows waits to the task that the others wait for.
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::Raised;
+use crate::describe::Words;
+use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
+use crate::finding::Object;
+use crate::model::{Event, TaskId, TestId};
+use crate::text::enumerate;
+
+/// A wait of this length, in ns, is no ordinary contention.
+pub(super) const LONG_NS: u64 = 1_000_000_000;
+
+/// The time from `then` to `now`, in ns; simulated if both events have it.
+pub(super) fn elapsed(then: Event<'_>, now: Event<'_>) -> u64 {
+    let (then, now) = then.sim().zip(now.sim()).unwrap_or((then.ts(), now.ts()));
+    now.saturating_sub(then)
+}
+
+/// The waits that obstruct a test or its live peers when it fails.
+#[derive(Default)]
+pub(super) struct Obstructions {
+    /// Every task on such a chain of waits.
+    pub(super) tasks: FxHashSet<TaskId>,
+    /// The tasks at their ends that have long been unable to send, or have long waited while holding a contended lock.
+    pub(super) roots: FxHashSet<TaskId>,
+    /// The chain that best shows the hang.
+    pub(super) chain: Vec<Wait>,
+}
+
+impl Obstructions {
+    pub(super) fn at(facts: &Facts<'_>, failure: Event<'_>, test_task: Option<TaskId>) -> Self {
+        /// Bounds the work where thousands of tasks queue up.
+        const MAX_CHAINS: usize = 256;
+        let (trace, graph) = (facts.trace(), WaitGraph::at(facts, failure.id()));
+        let is_long = |wait: &Wait| elapsed(trace.event(wait.begin), failure) >= LONG_NS;
+        let is_send = |wait: &Wait| matches!(wait.on, WaitOn::Channel { sends: true, .. });
+        let is_obstructed = |stuck: &&Stuck| {
+            let begin = trace.event(stuck.wait.begin);
+            let is_live = begin.peer().is_some() && !facts.stops().killed(begin, failure.id());
+            let is_ours = begin.test().is_none() || begin.test() == failure.test();
+            is_live && is_ours && stuck.via.is_some() && is_long(&stuck.wait)
+        };
+        let starts = graph.stuck().iter().filter(is_obstructed).map(|stuck| stuck.wait.task);
+        let mut found = Obstructions::default();
+        for start in test_task.into_iter().chain(starts).take(MAX_CHAINS) {
+            let chain: Vec<Wait> = graph.chain(start).iter().map(|stuck| stuck.wait).collect();
+            let Some(last) = chain.last() else { continue };
+            let holds_lock = matches!(chain[..], [.., Wait { on: WaitOn::Lock(_), .. }, _]);
+            let is_root = is_long(last) && (holds_lock || is_send(last));
+            found.tasks.extend(chain.iter().map(|wait| wait.task));
+            if is_root && found.roots.is_empty() || Some(start) == test_task {
+                found.chain.clone_from(&chain);
+            }
+            found.roots.extend(is_root.then_some(last.task));
+        }
+        found
+    }
+}
+
+/// Where a test waits for a result while the tasks that it started are blocked too, makes those tasks the cause.
+pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
+    const MAX_NAMED: usize = 4;
+    let trace = facts.trace();
+    let blocked = raised.iter().flat_map(|it| &it.finding.acts);
+    let blocked: FxHashSet<_> = blocked.filter(|object| matches!(object, Object::Task(_))).copied().collect();
+    let tests = trace.events_of(&[Kind::TestBegin]).filter_map(|begin| Some((begin.task()?, begin.test()?)));
+    let tests: FxHashMap<TaskId, TestId> = tests.filter(|(task, _)| blocked.contains(&Object::Task(*task))).collect();
+    if tests.is_empty() {
+        return;
+    }
+    let graph = facts.wait_graph();
+    let awaited = |task: &TaskId| {
+        graph.of(*task).map(|stuck| stuck.wait.on).filter(|on| matches!(on, WaitOn::Channel { sends: false, .. }))
+    };
+    let awaited: FxHashMap<TestId, WaitOn> =
+        tests.iter().filter_map(|(task, test)| Some((*test, awaited(task)?))).collect();
+    let mut workers: FxHashMap<TestId, Vec<Wait>> = FxHashMap::default();
+    for Stuck { wait, root, via, .. } in graph.stuck() {
+        let begin = trace.event(wait.begin);
+        let is_worker = *root == Root::Standstill
+            && via.is_none()
+            && begin.peer().is_none()
+            && !tests.contains_key(&wait.task)
+            && blocked.contains(&Object::Task(wait.task))
+            && facts.outlook(graph, wait.task) == Outlook::Hung;
+        if let Some(test) = begin.test().filter(|test| is_worker && awaited.get(test).is_some_and(|on| *on != wait.on))
+        {
+            workers.entry(test).or_default().push(*wait);
+        }
+    }
+    for Raised { finding, .. } in raised {
+        let of_test = |object: &Object| match object {
+            Object::Task(task) => Some((*object, workers.get(tests.get(task)?)?)),
+            _ => None,
+        };
+        let Some((test, workers)) = finding.acts.iter().find_map(of_test) else { continue };
+        if finding.acts.contains(&Object::Task(workers[0].task)) {
+            let mut waits: Vec<_> = workers.iter().take(MAX_NAMED).map(|it| Words(trace).waiting(facts, it)).collect();
+            waits
+                .extend((workers.len() > MAX_NAMED).then(|| format!("{} more are blocked", workers.len() - MAX_NAMED)));
+            finding.title = format!("{}, and no recorded task can end the wait", enumerate(&waits));
+            finding.deed = workers[0].begin;
+            finding.suffers.retain(|(object, _)| *object != test);
+        } else if finding.acts.len() == 1 && finding.suffers.is_empty() {
+            finding.acts.clear();
+            finding.suffers.push((Object::Task(workers[0].task), finding.deed));
+        }
+    }
+}

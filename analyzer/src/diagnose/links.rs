@@ -1,0 +1,118 @@
+//! Links between findings: A causes B if A acts on an object that B suffers from, and what A changed lies on B's path.
+//!
+//! Where the harm lasts (a stuck task), the shared object is enough. Otherwise A must come first in happens-before. A cluster's
+//! history and a peer's progress span the whole run, so there both findings must also concern the same entries or term.
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::Raised;
+use super::extent::Extents;
+use crate::facts::Facts;
+use crate::finding::Object;
+use crate::model::EventId;
+
+/// How many findings of one detector count as causes through one object. A bug that recurs would otherwise link every pair of
+/// occurrences.
+pub(super) const MAX_CAUSES: usize = 16;
+
+/// For each finding, the places of its causes, without cycles. `raised` is sorted by event.
+pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Raised]) -> Vec<Vec<usize>> {
+    let mut actors: FxHashMap<Object, Vec<(&str, Vec<usize>)>> = FxHashMap::default();
+    for (place, Raised { detector, finding }) in raised.iter().enumerate() {
+        for object in &finding.acts {
+            let by_detector = actors.entry(*object).or_default();
+            match by_detector.iter_mut().find(|(name, _)| name == detector) {
+                Some((_, places)) => places.push(place),
+                None => by_detector.push((detector, vec![place])),
+            }
+        }
+    }
+    let mut causes = vec![Vec::new(); raised.len()];
+    let mut backward = Vec::new();
+    for (place, effect) in raised.iter().enumerate() {
+        for &(object, at) in &effect.finding.suffers {
+            let is_broad = matches!(object, Object::History(_) | Object::Progress(_));
+            for (_, places) in actors.get(&object).into_iter().flatten() {
+                // Of a recurring bug, the latest occurrences are the most likely to concern the same entries.
+                let end = if is_broad { places.partition_point(|it| raised[*it].finding.deed <= at) } else { 0 };
+                for &actor in places[end.saturating_sub(MAX_CAUSES)..].iter().take(MAX_CAUSES) {
+                    let is_cause = actor != place
+                        && (!is_broad || share_entries(facts, extents, raised, object, actor, place))
+                        && comes_first(facts, object, raised[actor].finding.deed, at);
+                    match is_cause {
+                        true if actor < place => causes[place].push(actor),
+                        true => backward.push((actor, place)),
+                        false => {}
+                    }
+                }
+            }
+        }
+        causes[place].sort_unstable();
+        causes[place].dedup();
+    }
+    // Only an edge from a later event to an earlier one can close a cycle.
+    backward.sort_unstable();
+    backward.dedup();
+    for edges in backward.chunk_by(|one, other| one.0 == other.0) {
+        let actor = edges[0].0;
+        let ancestors = ancestors(&causes, [actor]);
+        edges.iter().filter(|(_, place)| !ancestors.contains(place)).for_each(|(_, place)| causes[*place].push(actor));
+    }
+    causes
+}
+
+fn share_entries(
+    facts: &Facts<'_>,
+    extents: &Extents<'_, '_>,
+    raised: &[Raised],
+    object: Object,
+    actor: usize,
+    effect: usize,
+) -> bool {
+    let (finding, other) = (&raised[actor].finding, &raised[effect].finding);
+    let (changed, path) = (extents.of(actor, finding), extents.of(effect, other));
+    let event = facts.trace().event(finding.deed);
+    let term = finding.term.or(event.term());
+    let shares_term = term.is_none_or(|term| path.terms.is_empty() || path.terms.contains(&term.0));
+    let is_election = matches!(event.kind(), Some(Kind::Vote | Kind::Role));
+    match (changed.indexes, path.indexes) {
+        (Some((first, last)), Some(_)) if matches!(object, Object::Progress(_)) => {
+            path.overlaps((first.saturating_sub(1), last.saturating_add(1)))
+        }
+        _ if matches!(object, Object::Progress(_)) => {
+            event.incarnation() == facts.trace().event(other.deed).incarnation()
+        }
+        // A stall acts on nothing, and any wrong step of the same term may have blocked the entries after it.
+        (Some(indexes), Some(_)) if !is_election => {
+            path.overlaps(indexes) || shares_term && other.acts.is_empty() && is_stall(facts, other.deed)
+        }
+        _ => shares_term,
+    }
+}
+
+fn is_stall(facts: &Facts<'_>, event: EventId) -> bool {
+    facts.trace().event(event).kind() != Some(Kind::Apply)
+}
+
+/// Whether a finding at `event` can have harmed the use of `object` at `at`.
+fn comes_first(facts: &Facts<'_>, object: Object, event: EventId, at: EventId) -> bool {
+    match object {
+        _ if object.lasts() => true,
+        // A reply may be used in tasks between which the trace shows no order.
+        Object::Rpc(_) => !facts.order().before(at, event),
+        _ => event == at || facts.precedes(event, at),
+    }
+}
+
+/// These findings with their direct and indirect causes.
+pub(super) fn ancestors(causes: &[Vec<usize>], of: impl IntoIterator<Item = usize>) -> FxHashSet<usize> {
+    let mut seen = FxHashSet::default();
+    let mut open = Vec::from_iter(of);
+    while let Some(place) = open.pop() {
+        if seen.insert(place) {
+            open.extend(&causes[place]);
+        }
+    }
+    seen
+}

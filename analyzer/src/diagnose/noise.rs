@@ -1,0 +1,58 @@
+//! Removes findings that a Go programmer cannot act on.
+
+use rustc_hash::FxHashSet;
+
+use super::{Family, Raised, TASK_PANICKED};
+use crate::facts::Facts;
+use crate::finding::{Object, Severity, TEST_FAILED};
+use crate::model::{EventId, Source, Trace};
+
+/// Whether `event` is in a file that the 6.824 / 6.5840 course provides.
+pub(super) fn is_course_code(trace: &Trace, event: EventId) -> bool {
+    const FOLDERS: [&str; 6] = ["labrpc", "labgob", "tester1", "kvtest1", "sockrpc", "demux"];
+    const FILES: [&str; 4] = ["config.go", "persister.go", "test_test.go", "test.go"];
+    let event = trace.event(event);
+    let Some(src) = event.src().filter(|_| trace.source(event.source()).is_go() && !trace.peers().is_empty()) else {
+        return false;
+    };
+    let mut parts = src.rsplit_once(':').map_or(src, |(path, _)| path).rsplit(['/', '\\']);
+    parts.next().is_some_and(|file| FILES.contains(&file)) || parts.any(|folder| FOLDERS.contains(&folder))
+}
+
+/// Drops findings about the course's code, about a killed peer's clean-up, and about what a crashed process left behind.
+pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family) {
+    let trace = facts.trace();
+    if raised.is_empty() || !trace.sources().iter().any(Source::is_go) {
+        return;
+    }
+    let crashed: FxHashSet<_> = facts.panics().iter().map(|panic| panic.task).collect();
+    let is_abandoned = |(object, _): &(Object, EventId)| match *object {
+        Object::Task(task) => crashed.contains(&task),
+        Object::Hold(acquire) => {
+            trace.event(acquire).task().is_some_and(|task| crashed.contains(&task))
+                && facts.holds().began_at(acquire).is_some_and(|hold| hold.is_open())
+        }
+        _ => false,
+    };
+    let is_course = |event| is_course_code(trace, event);
+    raised.retain(|Raised { detector, finding }| {
+        let event = trace.event(finding.deed);
+        if *detector == TEST_FAILED || !trace.source(event.source()).is_go() {
+            return true;
+        }
+        if *detector == TASK_PANICKED {
+            // The tester reports some failed checks with log.Fatal.
+            return !(event.field::<u64>("status").is_some() && is_course(finding.deed));
+        }
+        if family(detector).starts_with("raft") {
+            return !facts.stops().before(event).is_some_and(|stop| stop.by_force);
+        }
+        let mut placed = finding.witnesses.iter().map(|it| it.event).filter(|it| trace.event(*it).src().is_some());
+        let holds_course_lock =
+            finding.acts.iter().any(|it| matches!(it, Object::Hold(acquire) if is_course(*acquire)));
+        let is_about_course = holds_course_lock || is_course(finding.deed) && placed.all(is_course);
+        // An error there is a hang or a race that the user's code takes part in.
+        let is_noise = is_about_course && finding.severity() != Severity::Error;
+        !is_noise && !finding.suffers.iter().any(is_abandoned)
+    });
+}

@@ -1,0 +1,283 @@
+//! Decides whether what a finding changed lies on the path to a failure.
+//!
+//! The tests use a finding's events, objects and detector family, so a new detector needs no entry here.
+
+use peerscope_format::vocabulary::Kind;
+
+use super::extent::{Extent, Extents};
+use super::failure::Failure;
+use super::hang::{LONG_NS, elapsed};
+use super::stall::{Stall, Step};
+use super::symptom::Symptom;
+use crate::finding::{Class, Finding, Object, Severity};
+use crate::model::Event;
+
+/// How directly a finding explains a failure, best first. Only the best findings become its causes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Fit {
+    /// It left the task, lock or entry that failed unusable.
+    Decisive,
+    /// It is a wrong step on the path.
+    Step,
+    /// It shows that a step on the path did not happen or went wrong, but not why.
+    Effect,
+    /// It is a hazard that was observed on the path.
+    Hazard,
+}
+
+/// A finding that may explain a failure.
+pub(super) struct Suspect<'a> {
+    pub(super) finding: &'a Finding,
+    pub(super) family: &'static str,
+    pub(super) event: Event<'a>,
+    pub(super) extent: &'a Extent,
+}
+
+impl Suspect<'_> {
+    fn is_error(&self) -> bool {
+        self.finding.severity() == Severity::Error
+    }
+
+    fn is_raft(&self) -> bool {
+        self.family.starts_with("raft")
+    }
+
+    fn is_service(&self) -> bool {
+        self.family.contains("service")
+    }
+
+    fn acts_on(&self, test: impl Fn(Object) -> bool) -> bool {
+        self.finding.acts.iter().copied().any(test)
+    }
+
+    fn suffers_from(&self, test: impl Fn(Object) -> bool) -> bool {
+        self.finding.suffers.iter().any(|(object, _)| test(*object))
+    }
+
+    fn blocks(&self) -> bool {
+        self.acts_on(|object| matches!(object, Object::Task(_) | Object::Hold(_)))
+    }
+
+    /// Whether it only states that the clients' history is wrong.
+    pub(super) fn restates_wrong_value(&self) -> bool {
+        self.suffers_from(is_answer) && !self.acts_on(is_answer)
+    }
+}
+
+fn is_answer(object: Object) -> bool {
+    matches!(object, Object::Answer(_))
+}
+
+fn is_log(object: Object) -> bool {
+    matches!(object, Object::History(_) | Object::Progress(_))
+}
+
+fn term_of(object: Object) -> Option<u64> {
+    match object {
+        Object::Election(_, term) | Object::Term(_, term) | Object::Ballot(_, term) => Some(term.0),
+        _ => None,
+    }
+}
+
+/// How well `suspect` explains `failure`; `None` if it is not on the path.
+pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
+    let facts = failure.facts;
+    if suspect.blocks() && facts.stops().before(suspect.event).is_some_and(|stop| stop.by_force) {
+        // The tester has disconnected a killed peer, so its tasks matter only to a test that checks for them.
+        return ["kill", "leak"].iter().any(|word| failure.message.contains(word)).then_some(Fit::Hazard);
+    }
+    if let Some(fit) = blocked(failure, suspect) {
+        return Some(fit);
+    }
+    if suspect.finding.class != Class::Happened {
+        return None;
+    }
+    let error = |fit: Option<Fit>| fit.filter(|_| suspect.is_error());
+    match failure.symptom {
+        Symptom::Crash => error(crash(failure, suspect)),
+        Symptom::Race => error((suspect.family == "races").then_some(Fit::Decisive)),
+        Symptom::WrongValue => error(wrong_value(extents, suspect)),
+        Symptom::Divergence => error(divergence(failure, suspect)),
+        Symptom::ApplyOrder => error(apply_order(failure, suspect)),
+        Symptom::WrongLeader => error(wrong_leader(failure, suspect)),
+        Symptom::Size => (suspect.is_service() && !suspect.acts_on(is_answer)).then_some(Fit::Step),
+        Symptom::RpcCount => error((suspect.family == "raft/liveness").then_some(Fit::Effect)),
+        Symptom::NoLeader | Symptom::NoAgreement | Symptom::Hang if !failure.peers.is_empty() => {
+            no_progress(failure, suspect)
+        }
+        _ => unclassified(failure, suspect),
+    }
+}
+
+/// A task or lock that the test or a live peer was waiting for.
+fn blocked(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
+    if !matches!(failure.symptom, Symptom::NoLeader | Symptom::NoAgreement | Symptom::Hang) || !suspect.blocks() {
+        return None;
+    }
+    let (facts, waits) = (failure.facts, &failure.obstructions);
+    let owner = |object| match object {
+        Object::Task(task) => Some(task),
+        Object::Hold(acquire) => facts
+            .holds()
+            .began_at(acquire)
+            .filter(|hold| hold.covers(failure.event.id()))
+            .and_then(|_| facts.trace().event(acquire).task()),
+        _ => None,
+    };
+    let is_root = suspect.acts_on(|object| owner(object).is_some_and(|task| waits.roots.contains(&task)));
+    if !suspect.is_error() {
+        return is_root.then_some(Fit::Step);
+    }
+    let is_awaited = suspect.acts_on(|object| owner(object).is_some_and(|task| waits.tasks.contains(&task)));
+    let is_deadlock = matches!(suspect.family, "locks" | "distributed");
+    let is_live = !failure.is_lab || !facts.stops().killed(suspect.event, failure.event.id());
+    (is_awaited || is_live && (is_deadlock || !failure.is_lab)).then_some(Fit::Decisive)
+}
+
+/// The state that a panic tripped over: the same peer's log or indexes, or the operation that it was executing.
+fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
+    let (panic, event) = (failure.event, suspect.event);
+    let is_recent = elapsed(event, panic) <= LONG_NS / 10;
+    if suspect.is_service() {
+        return (is_recent && event.cluster() == panic.cluster()).then_some(Fit::Step);
+    }
+    let peer = panic.peer().filter(|peer| event.peer() == Some(*peer) && event.incarnation() == panic.incarnation())?;
+    let is_bounds = ["out of range", "out of bounds"].iter().any(|words| failure.message.contains(words));
+    let end = failure.states.get(peer).log_end.unwrap_or(0);
+    let is_beyond_log = suspect.acts_on(|object| object == Object::Progress(peer))
+        && failure.states.get(peer).commit > Some(end)
+        && suspect.extent.overlaps((end.saturating_add(1), u64::MAX));
+    let is_same_step = is_recent && event.task() == panic.task() && suspect.acts_on(is_log);
+    (is_bounds && (is_beyond_log || is_same_step)).then_some(Fit::Step)
+}
+
+/// Raft affects a client's result only through the entries that it applies.
+fn wrong_value(extents: &Extents<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
+    let event = suspect.event;
+    if suspect.restates_wrong_value() {
+        return Some(Fit::Hazard);
+    }
+    if suspect.is_service() || suspect.acts_on(is_answer) {
+        return Some(Fit::Step);
+    }
+    if event.kind() != Some(Kind::Apply) {
+        return None;
+    }
+    // A service detects an entry that is delivered again, but not one that is skipped or differs.
+    let skips = extents
+        .previous(event.id())
+        .zip(event.field::<u64>("index"))
+        .is_some_and(|(from, to)| to.saturating_sub(from) > 1);
+    let differs = suspect.suffers_from(|object| matches!(object, Object::History(_)));
+    if differs { Some(Fit::Decisive) } else { skips.then_some(Fit::Effect) }
+}
+
+fn divergence(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
+    let concerns_entry = match failure.index() {
+        Some(index) => suspect.extent.overlaps((index, index)),
+        None => {
+            let newest = failure.peers.iter().filter_map(|peer| failure.states.get(*peer).applied).max()?;
+            suspect.extent.overlaps((newest, newest))
+        }
+    };
+    (concerns_entry && (suspect.acts_on(is_log) || suspect.suffers_from(is_log))).then_some(Fit::Step)
+}
+
+/// The tester fails at the first such apply, so the finding concerns the peer's last one.
+fn apply_order(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
+    let peer = failure.peer().or(suspect.event.peer())?;
+    let (state, progress) = (failure.states.get(peer), |object| object == Object::Progress(peer));
+    let is_last =
+        state.applied.is_some_and(|last| suspect.extent.overlaps((last.saturating_sub(1), last.saturating_add(1))));
+    let is_current = !state.supersedes(suspect.event) && (is_last || elapsed(suspect.event, failure.event) <= LONG_NS);
+    ((is_current || suspect.finding.count > 1) && (suspect.acts_on(progress) || suspect.suffers_from(progress)))
+        .then_some(Fit::Step)
+}
+
+fn wrong_leader(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
+    let terms = failure.terms();
+    let in_term = |object| term_of(object).is_some_and(|term| terms.contains(&term));
+    if suspect.acts_on(|object| in_term(object) && !matches!(object, Object::Ballot(..))) {
+        return Some(Fit::Step);
+    }
+    // A leader that failed to step down is still in its own term.
+    let is_stale_leader = suspect.family == "raft/liveness"
+        && suspect.event.peer().is_some_and(|peer| super::stall::is_leader(failure.states.get(peer)))
+        && suspect.event.term().is_some_and(|term| terms.contains(&term.0));
+    (suspect.acts_on(in_term) || is_stale_leader).then_some(Fit::Effect)
+}
+
+fn no_progress(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
+    let facts = failure.facts;
+    if suspect.is_service() {
+        return (failure.symptom == Symptom::Hang && suspect.is_error() && failure.stalls.is_empty())
+            .then_some(Fit::Effect);
+    }
+    if !suspect.is_raft() {
+        // A lock that a peer held for longer than a heartbeat interval, while the test waited.
+        let delays = |object| {
+            let Object::Hold(acquire) = object else { return false };
+            let Some(hold) = facts.holds().began_at(acquire) else { return false };
+            let (begin, end) =
+                (facts.trace().event(acquire), hold.release.map_or(failure.event, |it| facts.trace().event(it)));
+            let is_stalled = |stall: &Stall| {
+                begin.peer().is_some_and(|peer| stall.peers.contains(&peer) || stall.leader == Some(peer))
+            };
+            failure.is_in_period(end) && elapsed(begin, end) >= LONG_NS / 5 && failure.stalls.iter().any(is_stalled)
+        };
+        let is_starved = suspect.family == "distributed" && suspect.suffers_from(delays);
+        return if failure.is_lab {
+            (suspect.acts_on(delays) || is_starved).then_some(Fit::Hazard)
+        } else {
+            unclassified(failure, suspect).map(|fit| fit.max(Fit::Effect))
+        };
+    }
+    let cluster = facts.cluster_of(suspect.event.peer()?);
+    let stall = failure.stalls.iter().find(|stall| stall.peers.iter().all(|peer| cluster.contains(peer)));
+    // A finding that sums up many cases has the events of its first.
+    let is_ongoing = failure.is_in_period(suspect.event) || suspect.finding.count > 2;
+    let is_liveness = suspect.family == "raft/liveness" && suspect.is_error();
+    let Some(stall) = stall else {
+        // Leaders that keep changing lose entries without leaving one stalled.
+        return (is_liveness && is_ongoing && failure.symptom != Symptom::Hang).then_some(Fit::Effect);
+    };
+    let is_involved = |peer: &_| stall.peers.contains(peer) || stall.leader == Some(*peer);
+    if !suspect.is_error() || !suspect.event.peer().iter().chain(&suspect.finding.peers).any(is_involved) {
+        return None;
+    }
+    let concerns_entry = suspect.extent.overlaps((stall.index, stall.index));
+    let is_current = suspect.event.term().is_some_and(|term| term.0 >= stall.term);
+    let is_wrong_step = suspect.acts_on(|object| match object {
+        Object::Progress(peer) => {
+            stall.peers.contains(&peer) && (concerns_entry || is_current && stall.step == Step::Apply)
+        }
+        Object::History(_) => concerns_entry || is_current && matches!(stall.step, Step::Replication | Step::Commit),
+        Object::Election(_, term) | Object::Term(_, term) => {
+            term.0 >= stall.term || stall.step == Step::Election && is_ongoing && suspect.finding.count > 2
+        }
+        _ => false,
+    });
+    if is_wrong_step {
+        return Some(Fit::Step);
+    }
+    let matches_step = (stall.step == Step::Election) == suspect.extent.indexes.is_none();
+    match is_liveness && (is_ongoing || is_current || concerns_entry) {
+        true if matches_step => Some(Fit::Effect),
+        true => Some(Fit::Hazard),
+        false => None,
+    }
+}
+
+/// The message gives no path. In a test without consensus every task can affect the assertion; in a cluster, only recent steps.
+fn unclassified(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
+    if failure.is_lab {
+        // The race detector fails a test without a message.
+        return (suspect.family == "races" && suspect.is_error()).then_some(Fit::Decisive);
+    }
+    match suspect.finding.severity() {
+        Severity::Error if suspect.blocks() => Some(Fit::Decisive),
+        Severity::Error => (!suspect.is_raft() || failure.is_in_period(suspect.event)).then_some(Fit::Step),
+        // A Raft warning means that the run was not harmed.
+        _ => (!suspect.is_raft()).then_some(Fit::Hazard),
+    }
+}

@@ -1,0 +1,220 @@
+//! Shows the path to a failure that no finding explains, and the context of a panic.
+
+use peerscope_format::shape::Slot;
+use peerscope_format::vocabulary::Kind;
+
+use super::extent::Extents;
+use super::failure::Failure;
+use super::noise::is_course_code;
+use super::stall::{Stall, Step};
+use super::symptom::Symptom;
+use crate::describe::Words;
+use crate::facts::Facts;
+use crate::finding::{CAUSE_UNKNOWN, Finding, Witness};
+use crate::model::{Event, EventId, PeerId};
+
+/// How many events before a failure are searched for its path.
+const MAX_SEARCHED: u32 = 200_000;
+/// The topic of the log events that follow a panic, one for each caller.
+const STACK_TOPIC: &str = "stack";
+
+/// The newest `count` events of the failed test that pass `test`, newest first.
+fn latest<'t>(failure: &Failure<'_, 't>, count: usize, test: impl Fn(Event<'t>) -> bool) -> Vec<Event<'t>> {
+    let (trace, end) = (failure.facts.trace(), failure.event.id().0);
+    let earlier = (end.saturating_sub(MAX_SEARCHED)..end).rev().map(|id| trace.event(EventId(id)));
+    let is_ours = |event: &Event<'_>| event.test().is_none() || event.test() == failure.event.test();
+    earlier.filter(is_ours).filter(|event| test(*event)).take(count).collect()
+}
+
+fn is(event: Event<'_>, kinds: &[Kind]) -> bool {
+    event.kind().is_some_and(|kind| kinds.contains(&kind))
+}
+
+/// `peer 1 receives AppendEntries: from=0 msg_term=2 prev_index=4`.
+fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
+    const MAX_VALUE: usize = 60;
+    let method = event.field::<&str>("method").unwrap_or("a request");
+    let action = match event.kind() {
+        Some(Kind::RpcSend | Kind::MsgSend) => format!("sends {method}"),
+        Some(Kind::RpcRecv | Kind::MsgRecv) => format!("receives {method}"),
+        Some(Kind::RpcReply) => format!("replies to {method}"),
+        Some(Kind::RpcReturn) => format!("gets the result of {method}"),
+        Some(Kind::OpCall) => "starts an operation".into(),
+        Some(Kind::OpReturn) => "completes an operation".into(),
+        Some(Kind::LogAppend) => "appends to its log".into(),
+        Some(Kind::Commit) => "commits".into(),
+        Some(Kind::Apply) => "applies an entry".into(),
+        Some(Kind::Progress) => "updates nextIndex or matchIndex".into(),
+        Some(Kind::Persist) => "persists its state".into(),
+        Some(Kind::PeerStart) => "starts".into(),
+        Some(Kind::Vote) => "votes".into(),
+        _ => format!("records `{}`", event.kind_name()),
+    };
+    let mut text = format!("{} {action}", Words(facts.trace()).actor(event.id()));
+    text.extend(event.term().map(|term| format!(" in term {term}")));
+    let fields = event.record().fields();
+    let fields = fields
+        .filter(|(name, slot, _)| !matches!(slot, Slot::Common(_)) && !matches!(*name, "rpc" | "method" | "model"));
+    for (number, (name, _, value)) in fields.enumerate() {
+        let mut value = value.to_string();
+        if let Some((cut, _)) = value.char_indices().nth(MAX_VALUE) {
+            value.replace_range(cut.., "...");
+        }
+        text.push_str(&format!("{} {name}={value}", if number == 0 { ":" } else { "" }));
+    }
+    Witness::new(event.id(), text)
+}
+
+/// Adds the witnesses at events that the finding does not show yet.
+fn add(finding: &mut Finding, witnesses: impl IntoIterator<Item = Witness>) {
+    for witness in witnesses {
+        if finding.witnesses.iter().all(|known| known.event != witness.event) {
+            finding.witnesses.push(witness);
+        }
+    }
+    finding.witnesses.sort_by_key(|witness| witness.event);
+}
+
+/// Adds the path to a `test-failed` finding without a cause.
+pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, finding: &mut Finding) {
+    let (facts, words) = (failure.facts, Words(failure.facts.trace()));
+    let of_peer = |event: Event<'_>| failure.peer().is_none_or(|peer| event.peer() == Some(peer));
+    let waits = &failure.obstructions;
+    let (events, advice) = match (failure.symptom, failure.stalls.first()) {
+        _ if !waits.roots.is_empty() => (Vec::new(), "start at the task that the others wait for".to_owned()),
+        (_, Some(stall)) => stalled(failure, extents, stall),
+        (Symptom::Divergence, _) if failure.index().is_some() => {
+            let index = failure.index().unwrap_or(0);
+            let touches = |event| extents.indexes(event).is_some_and(|(first, last)| (first..=last).contains(&index));
+            let events =
+                latest(failure, 9, |event| is(event, &[Kind::LogAppend, Kind::Commit, Kind::Apply]) && touches(event));
+            (events, format!("follow entry {index} from its append to its apply on each peer"))
+        }
+        (Symptom::ApplyOrder | Symptom::Divergence, _) => {
+            let kinds = [Kind::PeerStart, Kind::Snapshot, Kind::Commit, Kind::Apply];
+            let events = latest(failure, 6, |event| is(event, &kinds) && of_peer(event));
+            (events, "check how the last commits, snapshots and restarts set lastApplied".into())
+        }
+        (Symptom::WrongLeader, _) => {
+            let terms = failure.terms();
+            let in_term = |event: Event<'_>| event.term().is_some_and(|term| terms.contains(&term.0));
+            let events = latest(failure, 8, |event| is(event, &[Kind::Role, Kind::Vote]) && in_term(event));
+            (events, "check which votes each leader counted, and why it did not step down".into())
+        }
+        (Symptom::Size, _) => {
+            let events = [Kind::Snapshot, Kind::Persist].map(|kind| latest(failure, 2, |event| is(event, &[kind])));
+            (events.concat(), "check when snapshots are taken, what they contain, and that the log is trimmed".into())
+        }
+        (Symptom::RpcCount, _) => {
+            let events = latest(failure, 6, |event| is(event, &[Kind::RpcSend]));
+            (events, "check what triggers these requests, and which entries they carry".into())
+        }
+        (Symptom::WrongValue, _) => {
+            (operations(failure), "follow the last operations from the client to their apply".into())
+        }
+        _ => (Vec::new(), std::mem::take(&mut finding.fix)),
+    };
+    add(finding, events.into_iter().map(|event| witness(facts, event)));
+    add(finding, waits.chain.iter().take(6).map(|wait| Witness::new(wait.begin, words.waiting(facts, wait))));
+    finding.fix = format!("{CAUSE_UNKNOWN}; {advice}");
+}
+
+/// The last client operation, with the earlier ones on its key.
+fn operations<'t>(failure: &Failure<'_, 't>) -> Vec<Event<'t>> {
+    let key =
+        |event: Event<'_>| event.record().fields().find(|(name, ..)| *name == "key").map(|(.., key)| key.to_string());
+    let mut events = latest(failure, 1, |event| is(event, &[Kind::OpReturn]) && event.task() == failure.event.task());
+    match latest(failure, 1, |event| is(event, &[Kind::OpCall]) && event.task() == failure.event.task()).first() {
+        Some(last) => events.extend(latest(failure, 4, |event| is(event, &[Kind::OpCall]) && key(event) == key(*last))),
+        None => events
+            .extend(latest(failure, 4, |event| is(event, &[Kind::RpcSend, Kind::RpcReturn]) && event.peer().is_none())),
+    }
+    events
+}
+
+/// The last attempt at the stalled step.
+fn stalled<'t>(failure: &Failure<'_, 't>, extents: &Extents<'_, '_>, stall: &Stall) -> (Vec<Event<'t>>, String) {
+    let (trace, index) = (failure.facts.trace(), stall.index);
+    let who = Words(trace).peers(&stall.peers);
+    let is_slow = |event: Event<'_>| event.peer().is_some_and(|peer| stall.peers.contains(&peer));
+    let by_leader = |event: Event<'_>| event.peer() == stall.leader;
+    let caller = |event: Event<'_>| -> Option<PeerId> { trace.peer_of(event, event.field("from")?) };
+    let is_request = |event: Event<'_>| match stall.step {
+        Step::Election => is_slow(event) && caller(event).is_some(),
+        _ => caller(event) == stall.leader && (is_slow(event) || stall.leader.is_some_and(|it| stall.peers == [it])),
+    };
+    let mut events = latest(failure, 1, |event| {
+        is(event, &[Kind::LogAppend]) && by_leader(event) && extents.indexes(event).is_some_and(|it| it.0 <= index)
+    });
+    if stall.step == Step::Apply {
+        events.extend(
+            [Kind::Commit, Kind::Apply]
+                .into_iter()
+                .flat_map(|kind| latest(failure, 1, |it| is(it, &[kind]) && is_slow(it))),
+        );
+    } else {
+        for request in latest(failure, 1, |event| is(event, &[Kind::RpcRecv, Kind::MsgRecv]) && is_request(event)) {
+            let id = request.field::<u64>("rpc");
+            let steps = [Kind::RpcSend, Kind::RpcReply, Kind::RpcReturn];
+            let is_step = |event: Event<'_>| is(event, &steps) && id.is_some() && event.field::<u64>("rpc") == id;
+            events.extend(latest(failure, 3, is_step).into_iter().chain([request]));
+        }
+        events.extend(latest(failure, 1, |event| is(event, &[Kind::Progress]) && by_leader(event)));
+    }
+    let advice = match stall.step {
+        Step::Election => {
+            format!("the election stalled, with no leader among {who}: check the election timer and RequestVote")
+        }
+        Step::Replication => {
+            format!("entry {index} did not reach {who}: check what the leader sends and how the follower replies")
+        }
+        Step::Commit => format!("entry {index} is stored but not committed on {who}: check how commitIndex advances"),
+        Step::Apply => format!("entry {index} is committed but not applied on {who}: check what wakes the apply loop"),
+    };
+    (events, advice)
+}
+
+/// Adds a panic's callers, the input that its task was handling and, for an index out of range, its peer's log bounds.
+pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
+    const MAX_INPUT_DISTANCE: usize = 256;
+    let (facts, trace, panic) = (failure.facts, failure.facts.trace(), failure.event);
+    let Some(events) = panic.task().map(|task| trace.task_events(task)) else { return };
+    let frames =
+        events.after(panic.id()).iter().map(|id| trace.event(id)).take_while(|it| it.topic() == Some(STACK_TOPIC));
+    let caller = |frame: Event<'_>| Witness::new(frame.id(), frame.field::<&str>("msg").unwrap_or_default());
+    add(finding, frames.filter(|frame| !is_course_code(trace, frame.id())).map(caller));
+    let Some(peer) = panic.peer() else { return };
+    let earlier = events.before(panic.id()).iter().rev().take(MAX_INPUT_DISTANCE).map(|id| trace.event(id));
+    let mut messages =
+        earlier.filter(|event| is(*event, &[Kind::RpcRecv, Kind::MsgRecv, Kind::RpcSend, Kind::RpcReturn]));
+    let last = messages.next();
+    let request = last.filter(|last| is(*last, &[Kind::RpcReturn])).and_then(|_| messages.next());
+    for input in last.into_iter().chain(request) {
+        finding.witnesses.retain(|known| known.event != input.id());
+        add(finding, [witness(facts, input)]);
+    }
+    let state = failure.states.get(peer);
+    if !["out of range", "out of bounds"].iter().any(|words| failure.message.contains(words)) {
+        return;
+    }
+    let snapshot = state.snapshot.map(|(index, _)| index);
+    let values = [
+        ("snapshot index", snapshot),
+        ("last log index", state.log_end),
+        ("commitIndex", state.commit),
+        ("last applied", state.applied),
+    ];
+    let values: Vec<_> = values.iter().filter_map(|(name, value)| Some(format!("{name} {}", (*value)?))).collect();
+    if let Some(own) = finding.witnesses.iter_mut().find(|it| it.event == panic.id()).filter(|_| !values.is_empty()) {
+        own.text.push_str(&format!(" ({})", values.join(", ")));
+    }
+    if let Some((index, event)) = state.snapshot {
+        add(
+            finding,
+            [Witness::new(event, format!("{} discards its log up to index {index}", Words(trace).peer(peer)))],
+        );
+        finding.fix = format!(
+            "if this indexes the log, first check that the index is after the snapshot ({index}) and not after the last entry; a snapshot can be taken whenever the lock is released"
+        );
+    }
+}
