@@ -254,6 +254,8 @@ pub struct WitnessNote {
     pub src: Option<String>,
     /// That line, if it could and might be read.
     pub excerpt: Option<String>,
+    /// The lines in the setters and wrappers that `src` called, outermost first, each with its excerpt.
+    pub(crate) via: Vec<(String, Option<String>)>,
     /// A number for the peer's colour.
     pub(crate) colour: usize,
     /// Whether the finding came true at this event.

@@ -202,6 +202,12 @@ impl<'t> Event<'t> {
         self.record().common(Common::Topic).or_else(|| self.kind().map(Kind::topic))
     }
 
+    /// The lines in the setters and wrappers that [`Self::src`] called, outermost first.
+    pub(crate) fn via(self) -> Vec<&'t str> {
+        let Some(peerscope_format::value::ValueRef::List(lines)) = self.field("via") else { return Vec::new() };
+        lines.iter().filter_map(FromValue::from_value).take(8).collect()
+    }
+
     /// Simulated time in ns, under a simulator.
     pub fn sim(self) -> Option<u64> {
         self.record().common(Common::Sim).or_else(|| self.trace.columns.simulated(self.id))

@@ -120,6 +120,7 @@ fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness, responsible
         text: witness.text,
         src: event.src().map(str::to_owned),
         excerpt: event.src().and_then(|src| excerpts.line(src)),
+        via: event.via().into_iter().map(|src| (src.to_owned(), excerpts.line(src))).collect(),
         colour: event.peer().map_or(0, Dense::index),
         // A finding that sums up several cases may show another case from the same line.
         is_responsible: witness.event == responsible

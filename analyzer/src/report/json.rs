@@ -90,6 +90,8 @@ struct WitnessDto<'r> {
     kind: &'r str,
     text: &'r str,
     src: Option<&'r str>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    via: Vec<&'r str>,
 }
 
 #[derive(Serialize)]
@@ -183,6 +185,7 @@ impl<'r> From<&'r WitnessNote> for WitnessDto<'r> {
             kind: &note.kind,
             text: &note.text,
             src: note.src.as_deref(),
+            via: note.via.iter().map(|(src, _)| src.as_str()).collect(),
         }
     }
 }

@@ -3,6 +3,7 @@
 use peerscope_format::value::{FromValue, Id, Term, ValueRef};
 use peerscope_format::vocabulary::{Kind, RpcReply};
 
+use super::exchanges::is_prevote;
 use crate::facts::trace::lives::Lives;
 use crate::model::{Event, EventId, PeerId, Trace};
 
@@ -30,6 +31,8 @@ pub struct Ballots {
     by_candidate: Vec<u32>,
     /// Peers some of whose votes do not say the term, or for whom: it may have been any.
     unreadable: Vec<PeerId>,
+    /// The writes that cleared a vote, by voter and in the trace's order.
+    cleared: Vec<(PeerId, EventId)>,
 }
 
 /// The vote in a `vote` or `persist` event.
@@ -59,10 +62,39 @@ impl Voted {
     }
 }
 
+/// How many of a task's later events can affect the term of its vote.
+const LOOKAHEAD: usize = 64;
+
+/// The term that a handler adopts between writing its vote and granting it, whatever it saves or unlocks in between.
+fn granted_term(vote: Event<'_>) -> Option<Term> {
+    let (trace, mut adopted) = (vote.trace(), None);
+    let rest = std::iter::successors(trace.next_in_line(vote.id()), |at| trace.next_in_line(*at));
+    for event in rest.take(LOOKAHEAD).map(|at| trace.event(at)).filter(|event| event.peer() == vote.peer()) {
+        match event.kind() {
+            Some(Kind::TermChange) => adopted = event.term(),
+            Some(Kind::Vote | Kind::RpcRecv | Kind::MsgRecv | Kind::RpcSend | Kind::MsgSend) => break,
+            Some(Kind::RpcReply) => {
+                return adopted.filter(|_| grantee(event).is_some_and(|to| Voted::of(vote) == Voted::For(to)));
+            }
+            _ => {}
+        }
+    }
+    None
+}
+
+/// The candidate that `event` sends a granted vote to.
+fn grantee(event: Event<'_>) -> Option<PeerId> {
+    let reply =
+        event.typed::<RpcReply<'_>>().filter(|reply| reply.granted == Some(true) && !is_prevote(reply.method))?;
+    event.trace().peer_of(event, reply.to?)
+}
+
 /// The term that a `vote` event belongs to. `voted_for = me; term += 1` stamps the vote with the old term, so a term that the
 /// task adopts before it unlocks, saves or sends the vote takes precedence.
 pub(crate) fn vote_term(vote: Event<'_>) -> Option<Term> {
-    const LOOKAHEAD: usize = 64;
+    if let Some(term) = granted_term(vote) {
+        return Some(term);
+    }
     let (trace, mut term) = (vote.trace(), vote.term());
     let rest = std::iter::successors(trace.next_in_line(vote.id()), |at| trace.next_in_line(*at));
     for event in rest.take(LOOKAHEAD).map(|at| trace.event(at)).take_while(|_| !vote.restored()) {
@@ -85,7 +117,7 @@ pub(crate) fn vote_term(vote: Event<'_>) -> Option<Term> {
 impl Ballots {
     pub(crate) fn new(trace: &Trace) -> Self {
         let mut lives = Lives::new(trace);
-        let (mut all, mut unreadable) = (Vec::new(), Vec::new());
+        let (mut all, mut unreadable, mut cleared) = (Vec::new(), Vec::new(), Vec::new());
         for event in trace.events_of(&[Kind::Vote, Kind::PeerStart]) {
             let Some(voter) = event.peer().filter(|_| !lives.is_over(event)) else { continue };
             if event.kind() != Some(Kind::Vote) {
@@ -95,7 +127,7 @@ impl Ballots {
                 (Some(term), Voted::For(candidate)) => {
                     all.push(Ballot { voter, term, candidate, event: event.id(), restored: event.restored() });
                 }
-                (_, Voted::Nobody) => {}
+                (_, Voted::Nobody) => cleared.extend((!event.restored()).then_some((voter, event.id()))),
                 _ => unreadable.push(voter),
             }
         }
@@ -108,7 +140,14 @@ impl Ballots {
         all.sort_by_key(|ballot| (ballot.voter, ballot.term));
         let mut by_candidate: Vec<u32> = (0..all.len() as u32).collect();
         by_candidate.sort_by_key(|place| (all[*place as usize].candidate, all[*place as usize].term));
-        Ballots { all, by_candidate, unreadable }
+        cleared.sort_unstable();
+        Ballots { all, by_candidate, unreadable, cleared }
+    }
+
+    /// The last write between two votes of one peer that cleared its vote.
+    pub(crate) fn cleared_between(&self, first: &Ballot, second: &Ballot) -> Option<EventId> {
+        let before = &self.cleared[..self.cleared.partition_point(|at| *at < (second.voter, second.event))];
+        before.last().filter(|at| **at > (first.voter, first.event)).map(|(_, event)| *event)
     }
 
     /// Peers some of whose votes do not say the term, or for whom.

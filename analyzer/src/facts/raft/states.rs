@@ -18,6 +18,7 @@ pub(crate) const STATE_KINDS: &[Kind] = &[
     Kind::Commit,
     Kind::Apply,
     Kind::Snapshot,
+    Kind::Lost,
 ];
 
 /// How the test has set up a peer's network.
@@ -35,6 +36,8 @@ pub(crate) struct PeerState<'t> {
     pub(crate) changed: Option<EventId>,
     pub(crate) incarnation: u64,
     pub(crate) is_stopped: bool,
+    /// The state mapping was rejected, so a missing value is unknown, not initial.
+    pub(crate) is_unverified: bool,
     pub(crate) link: Option<Link>,
     pub(crate) role: Option<&'t str>,
     pub(crate) term: Option<u64>,
@@ -67,6 +70,9 @@ impl<'t> PeerState<'t> {
         let body = event.body();
         if let Body::Fault(fault) = body {
             return self.fault(fault.what);
+        }
+        if event.kind() == Some(Kind::Lost) {
+            return self.forget_unverified(event);
         }
         if self.supersedes(event) {
             return;
@@ -121,6 +127,18 @@ impl<'t> PeerState<'t> {
         }
     }
 
+    /// Drops what a rejected state mapping has recorded. The event keeps its term if only the log was rejected.
+    fn forget_unverified(&mut self, lost: Event<'_>) {
+        if lost.field("why") != Some("unverified state mapping") {
+            return;
+        }
+        (self.log_end, self.commit, self.applied, self.snapshot, self.highest_commit) = (None, None, None, None, None);
+        if lost.term().is_none() {
+            (self.role, self.term, self.vote, self.elected) = (None, None, None, None);
+        }
+        self.is_unverified = true;
+    }
+
     fn fault(&mut self, what: Option<&str>) {
         match what {
             Some("connect" | "heal") => self.link = Some(Link::Connected),
@@ -164,5 +182,29 @@ impl<'t> PeerStates<'t> {
             peers.extend(all.ids().filter(|peer| all.scope(*peer).test == event.test()));
         }
         peers
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::trace_from_jsonl;
+
+    #[test]
+    fn state_from_a_rejected_mapping_is_unknown() {
+        for (lost, role, log_end) in [
+            (r#""term":1,"why":"unverified state mapping""#, Some("leader"), None),
+            (r#""why":"unverified state mapping""#, None, None),
+            (r#""term":1,"why":"overflow""#, Some("leader"), Some(0)),
+        ] {
+            let trace = trace_from_jsonl(&format!(
+                r#"{{"ts":1,"peer":0,"term":1,"kind":"role","role":"leader"}}
+                {{"ts":2,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[]}}
+                {{"ts":3,"peer":0,"kind":"lost",{lost}}}"#
+            ));
+            let mut state = PeerState::default();
+            trace.events_of(STATE_KINDS).for_each(|event| state.update(event));
+            assert_eq!((state.role, state.log_end), (role, log_end), "{lost}");
+        }
     }
 }

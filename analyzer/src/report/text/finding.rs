@@ -95,7 +95,7 @@ fn witnesses(
     let lines: Vec<Vec<String>> = witnesses.iter().map(|witness| wrap(&clip(&witness.text, MAX_TITLE), room)).collect();
     let width = lines.iter().flatten().map(|line| line.chars().count()).max().unwrap_or(0);
     let omitted = limit / 2..witnesses.len().saturating_sub(limit / 2);
-    let mut quoted: Vec<&str> = Vec::new();
+    let mut quoted = Vec::new();
     for (number, (witness, lines)) in witnesses.iter().zip(&lines).enumerate() {
         if omitted.contains(&number) {
             if number == omitted.start {
@@ -118,13 +118,34 @@ fn witnesses(
             pen.plain(format_args!("{:margin$}", ""))?;
             pen.line(ink, line)?;
         }
-        if let (Some(src), Some(line)) = (&witness.src, &witness.excerpt)
-            && !quoted.contains(&src.as_str())
-        {
-            quoted.push(src);
-            let room = WITNESS_WIDTH.saturating_sub(margin + 2).max(MIN_TEXT);
-            pen.line(Ink::Faint, format_args!("{:margin$}| {}", "", clip(line, room)))?;
+        excerpts(pen, witness, margin, &mut quoted)?;
+    }
+    Ok(())
+}
+
+/// Quotes the line of a witness and those that it called, unless they were `quoted` before.
+fn excerpts<'w>(
+    pen: &mut Pen<'_>,
+    witness: &'w WitnessNote,
+    margin: usize,
+    quoted: &mut Vec<(&'w str, &'w str)>,
+) -> io::Result<()> {
+    let Some(src) = &witness.src else { return Ok(()) };
+    let room = WITNESS_WIDTH.saturating_sub(margin + 2).max(MIN_TEXT);
+    let mut caller = "";
+    for (src, excerpt) in [(src, &witness.excerpt)].into_iter().chain(witness.via.iter().map(|(src, line)| (src, line)))
+    {
+        if !quoted.contains(&(caller, src)) {
+            quoted.push((caller, src));
+            if !caller.is_empty() {
+                let (src, caller) = (clip(src, 120), clip(caller, 120));
+                pen.line(Ink::Faint, format_args!("{:margin$}at {src}, called from {caller}", ""))?;
+            }
+            if let Some(line) = excerpt {
+                pen.line(Ink::Faint, format_args!("{:margin$}| {}", "", clip(line, room)))?;
+            }
         }
+        caller = src;
     }
     Ok(())
 }
@@ -133,4 +154,29 @@ fn witnesses(
 fn source(witness: &WitnessNote) -> String {
     let src = witness.src.as_deref().map_or_else(String::new, |src| format!("{}  ", clip(src, 120)));
     format!("{src}#{}", witness.event)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::report::{self, Options, Style};
+    use crate::testing::trace_from_jsonl;
+
+    #[test]
+    fn a_witness_shows_the_setters_that_its_line_called() {
+        let trace = trace_from_jsonl(
+            r#"
+            {"ts":1,"peer":2,"term":3,"kind":"vote","for":0,"src":"a.go:1","via":["b.go:2","c.go:3"]}
+            {"ts":2,"peer":2,"term":3,"kind":"vote","for":1,"src":"a.go:1","via":["b.go:2","c.go:3"]}
+            {"ts":3,"kind":"trace.end"}
+            "#,
+        );
+        let (report, mut text, mut json) = (report::check(&trace, &[], &Options::default()), Vec::new(), Vec::new());
+        report.write_text(&mut text, Style::Plain).expect("text");
+        report.write_json(&mut json).expect("JSON");
+        let (text, json) = (String::from_utf8_lossy(&text), String::from_utf8_lossy(&json));
+        for line in ["double-vote at a.go:1", "at b.go:2, called from a.go:1", "at c.go:3, called from b.go:2"] {
+            assert_eq!(text.matches(line).count(), 1, "{text}");
+        }
+        assert!(json.contains(r#""src":"a.go:1","via":["b.go:2","c.go:3"]"#), "{json}");
+    }
 }

@@ -125,7 +125,7 @@ fn describe(facts: &Facts<'_>, state: &PeerState<'_>, is_torn_down: bool) -> Str
     ] {
         match value {
             Some(value) => parts.push(format!("{name} {value}")),
-            None if facts.coverage().writes(kind) => parts.push(format!("{name} none")),
+            None if facts.coverage().writes(kind) && !state.is_unverified => parts.push(format!("{name} none")),
             None => {}
         }
     }

@@ -154,17 +154,24 @@ fn tell(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
         if ballot.candidate == ballot.voter { "itself".into() } else { words.peer(ballot.candidate) }
     };
     let title = format!("{voter} votes for {} and for {} in term {term}{after}", candidate(first), candidate(second));
-    let fix = if restarted {
+    let cleared = facts.ballots().cleared_between(first, second).filter(|at| trace.event(*at).term() == Some(term));
+    let fix = if restarted && cleared.is_none() {
         format!(
             "{voter} must persist votedFor before replying, and restore it before handling requests (Figure 2, State)"
         )
+    } else if cleared.is_some() {
+        "clear votedFor only when currentTerm increases, not whenever the peer becomes a follower (Figure 2, State)"
+            .into()
     } else {
         "grant a vote only if votedFor is null or candidateId (Figure 2, RequestVote, step 2); clear \
             votedFor only when currentTerm increases"
             .into()
     };
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, second.event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, cleared.unwrap_or(second.event), title, fix);
     finding.witness(first.event, describe::raft::tell(trace, first.event));
+    if let Some(cleared) = cleared {
+        finding.witness(cleared, format!("{voter} clears its vote, but stays in term {term}"));
+    }
     finding.witness(second.event, describe::raft::tell(trace, second.event));
     finding.peers = vec![first.voter];
     finding.term = Some(term);
@@ -191,6 +198,37 @@ mod tests {
             error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3
               raft.rs:83 peer 2 votes for peer 0 in term 3
               raft.rs:83 peer 2 votes for peer 1 in term 3
+            "#,
+        );
+    }
+
+    #[test]
+    fn the_write_that_cleared_the_first_vote_is_shown() {
+        check_ended(
+            r#"
+            {"ts":10,"peer":2,"term":3,"kind":"vote","for":0,"src":"raft.go:83"}
+            {"ts":20,"peer":2,"term":3,"kind":"vote","for":null,"src":"raft.go:12"}
+            {"ts":30,"peer":2,"term":3,"kind":"vote","for":1,"src":"raft.go:83"}
+
+            error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3
+              raft.go:83 peer 2 votes for peer 0 in term 3
+              raft.go:12 peer 2 clears its vote, but stays in term 3
+              raft.go:83 peer 2 votes for peer 1 in term 3
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_vote_belongs_to_the_term_in_which_it_is_granted() {
+        check_ended(
+            r#"
+            {"ts":1,"peer":2,"task":1,"term":3,"kind":"vote","for":0}
+            {"ts":2,"peer":2,"task":2,"term":3,"kind":"vote","for":1}
+            {"ts":3,"peer":2,"task":2,"term":3,"kind":"persist","durable_term":3,"vote":1}
+            {"ts":4,"peer":2,"task":2,"term":4,"kind":"term"}
+            {"ts":5,"peer":2,"task":2,"term":4,"kind":"rpc.reply","rpc":1,"to":1,"granted":true}
+
+            clean double-vote
             "#,
         );
     }
