@@ -37,21 +37,22 @@ func instrumentLab(p *Package) {
 		instrumentNetwork(p)
 	case usesLabRPC(p.Types, 2):
 		p.Quiet = p.Name == "tester"
-		isRaft := findFunc(p, "Raft", "GetState") != nil && findFunc(p, "", "Make") != nil
+		constructor := raftConstructor(p)
+		isRaft := constructor != nil
 		for _, fn := range labFuncs(p) {
 			if fn.isTester() || p.Quiet {
 				instrumentTester(p, fn)
 				fn.file.neverDelay(fn)
 				continue
 			}
-			if !isRaft || fn.Name.Name == "Make" {
+			if !isRaft || fn.FuncDecl == constructor.FuncDecl {
 				instrumentBoot(fn)
 			}
 			instrumentClerk(fn)
 			markCalls(p, fn)
 		}
 		if isRaft {
-			instrumentRaft(p)
+			instrumentRaft(p, constructor)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 var mappingKeys = []string{
 	"term", "role", "leader", "candidate", "vote", "log", "entry_term", "entry_command", "entry_index",
-	"snapshot_index", "commit", "next_index", "match_index",
+	"snapshot_index", "commit", "next_index", "match_index", "log_end",
 }
 
 // binding is a Go expression over `rf` and `peer`, or over `entry` for the fields of a log entry.
@@ -33,6 +33,7 @@ type objectSet map[types.Object]bool
 type stateMapping struct {
 	p        *Package
 	bodies   map[types.Object]*labFunc
+	pointers map[types.Object]ast.Expr // local variables that hold the address of a field
 	keys     map[string]*binding
 	problems []string
 }
@@ -137,6 +138,31 @@ func (m *stateMapping) reach(fn *labFunc, seen map[*labFunc]bool, visit func(ast
 			m.reach(m.bodies[m.p.Info.Uses[id]], seen, visit)
 		}
 	})
+}
+
+func (m *stateMapping) eachSolutionNode(visit func(ast.Node)) {
+	for _, fn := range labFuncs(m.p) {
+		if !fn.isTester() {
+			eachNode(fn.Body, func(node ast.Node, _ ast.Stmt) { visit(node) })
+		}
+	}
+}
+
+// notePointer recognizes `p := &rf.field`, with or without a conversion.
+func (m *stateMapping) notePointer(node ast.Node) {
+	assign, ok := node.(*ast.AssignStmt)
+	if !ok || assign.Tok != token.DEFINE || len(assign.Lhs) != len(assign.Rhs) {
+		return
+	}
+	for i, value := range assign.Rhs {
+		if cast, ok := value.(*ast.CallExpr); ok && m.p.Info.Types[cast.Fun].IsType() {
+			value = cast.Args[0]
+		}
+		address, ok := value.(*ast.UnaryExpr)
+		if variable := m.p.Info.Defs[assign.Lhs[i].(*ast.Ident)]; ok && address.Op == token.AND && variable != nil {
+			m.pointers[variable] = address.X
+		}
+	}
 }
 
 func (m *stateMapping) usedBy(fn *labFunc) objectSet {
@@ -282,12 +308,57 @@ func (m *stateMapping) inferLog(fields []*binding) {
 		}
 		entry := fieldsOf(m.p.Types, &binding{expr: "entry", typ: elementOf(log.typ)})
 		m.bind("entry_term", entry, isCounter, `\.term$`, `\.(command|log|entry)term$`, `term|epoch`)
+		if _, configured := m.p.Map["entry_term"]; m.keys["entry_term"] == nil && !configured {
+			m.keys["entry_term"] = onlyNumber(entry)
+		}
 		m.bind("entry_command", entry, types.IsInterface, `command|cmd`, ".")
 		m.bind("entry_index", entry, isCounter, `\.(log|entry)?(index|idx)$`, `commandindex`, `index|idx`)
 	}
 	m.bind("snapshot_index", fields, isCounter, `rf\.last(includ|snap)\w*(index|idx)$`, `(includ|snap|compact).*(index|idx)$`,
 		`(base|offset)(index|idx)?$`, `(first|start|head)(log)?(index|idx)$|index0$|logstart$|lastincluded?$|\.x$`)
 	m.bind("commit", fields, isCounter, `\.commit+(ed)?(index|idx|id)?$`, `commit\w*(index|idx)$|lastcommit`)
+}
+
+// onlyNumber returns the one integer of an entry that is not its index, which can only be its term.
+func onlyNumber(entry []*binding) (found *binding) {
+	for _, b := range entry {
+		if isCounter(b.typ) && bestMatch([]*binding{b}, isCounter, `index|idx|id$`) == nil {
+			if found != nil {
+				return nil
+			}
+			found = b
+		}
+	}
+	return found
+}
+
+// inferLogEnd finds the field that ends the log, in a solution that overwrites entries and never truncates its slice.
+func (m *stateMapping) inferLogEnd(fields []*binding) {
+	log, overwrites, truncates := m.keys["log"], false, false
+	if log == nil || isMap(log.typ) {
+		return
+	}
+	m.eachSolutionNode(func(node ast.Node) {
+		assign, ok := node.(*ast.AssignStmt)
+		if !ok || !m.overlaps(assign.Lhs[0], log, false) {
+			return
+		}
+		_, isSlot := assign.Lhs[0].(*ast.IndexExpr)
+		overwrites = overwrites || isSlot
+		ast.Inspect(assign.Rhs[0], func(node ast.Node) bool {
+			slice, ok := node.(*ast.SliceExpr)
+			truncates = truncates || ok && slice.High != nil
+			return true
+		})
+	})
+	var candidates []*binding
+	if overwrites && !truncates {
+		candidates = m.usedBy(findFunc(m.p, "Raft", "Start")).filter(fields)
+	}
+	m.bind("log_end", candidates, func(t types.Type) bool { return hasBasic(t, types.IsInteger) }, `\.(last|next)(log|entry)?(index|idx)$`)
+	if end := m.keys["log_end"]; end != nil && m.p.Map["log_end"] == "" && strings.HasPrefix(strings.ToLower(end.leaf().Name()), "next") {
+		m.keys["log_end"] = &binding{end.expr + " - 1", types.Typ[types.Int], end.path}
+	}
 }
 
 // inferProgress accepts one integer per peer, either directly or in a slice of structs.
@@ -310,10 +381,11 @@ func (m *stateMapping) inferProgress(fields []*binding) {
 }
 
 func inferMapping(p *Package) *stateMapping {
-	m := &stateMapping{p: p, bodies: map[types.Object]*labFunc{}, keys: map[string]*binding{}}
+	m := &stateMapping{p: p, bodies: map[types.Object]*labFunc{}, pointers: map[types.Object]ast.Expr{}, keys: map[string]*binding{}}
 	for _, fn := range labFuncs(p) {
 		m.bodies[p.Info.Defs[fn.Name]] = fn
 	}
+	m.eachSolutionNode(m.notePointer)
 	for key := range p.Map {
 		if known := strings.Join(mappingKeys, ", "); !strings.Contains(" "+known+",", " "+key+",") {
 			m.reject(key, "expected one of the keys "+known)
@@ -323,6 +395,7 @@ func inferMapping(p *Package) *stateMapping {
 	fields := fieldsOf(p.Types, &binding{expr: "rf", typ: p.Types.Scope().Lookup("Raft").Type()})
 	m.inferElection(fields)
 	m.inferLog(fields)
+	m.inferLogEnd(fields)
 	m.inferProgress(fields)
 	for _, need := range [][2]string{
 		{"term", "rf.FIELD"}, {"role", "rf.FIELD"}, {"leader", "CONSTANT"}, {"vote", "rf.FIELD"}, {"log", "rf.SLICE"},

@@ -15,11 +15,33 @@ import (
 var stateParts = [][2]string{
 	{"term", "_ps.PartTerm"}, {"role", "_ps.PartRole"}, {"vote", "_ps.PartVote"}, {"log", "_ps.PartLog"},
 	{"snapshot_index", "_ps.PartOffset"}, {"commit", "_ps.PartCommit"}, {"next_index", "_ps.PartNext"},
-	{"match_index", "_ps.PartMatch"},
+	{"match_index", "_ps.PartMatch"}, {"log_end", "_ps.PartEnd"},
 }
 
-func instrumentRaft(p *Package) {
-	m, constructor := inferMapping(p), findFunc(p, "", "Make")
+// raftConstructor returns Make, or else the function with its parameters that returns a Raft; an exported one if possible.
+// It returns nil if the package does not implement Raft.
+func raftConstructor(p *Package) (found *labFunc) {
+	if findFunc(p, "Raft", "GetState") == nil {
+		return nil
+	}
+	if found = findFunc(p, "", "Make"); found != nil {
+		return found
+	}
+	for _, fn := range labFuncs(p) {
+		results := fn.sig.Results()
+		if fn.Recv == nil && !fn.isTester() && fn.params("[]*ClientEnd") != nil && fn.params("Persister") != nil &&
+			results.Len() > 0 && bareName(results.At(0).Type()) == "Raft" && (found == nil || fn.Name.IsExported()) {
+			found = fn
+		}
+	}
+	if found == nil {
+		p.Gap(p.Types.Scope().Lookup("Raft").Pos(), "Raft's state is not recorded: no function creates a Raft from its peers and a Persister, as Make does")
+	}
+	return found
+}
+
+func instrumentRaft(p *Package, constructor *labFunc) {
+	m := inferMapping(p)
 	for _, key := range mappingKeys {
 		if b := m.keys[key]; b != nil {
 			p.Mapping(fmt.Sprintf("%s = %q", key, b.expr))
@@ -31,7 +53,7 @@ func instrumentRaft(p *Package) {
 		m.keys["role"] = nil
 	}
 	if m.keys["entry_term"] == nil {
-		m.keys["log"] = nil
+		m.keys["log"], m.keys["log_end"] = nil, nil
 	}
 	m.instrumentMake(constructor)
 	for _, fn := range labFuncs(p) {
@@ -40,6 +62,7 @@ func instrumentRaft(p *Package) {
 			m.instrumentBody(fn)
 		}
 	}
+	m.declareRelays()
 	constructor.file.Append(m.accessors())
 	for _, problem := range m.problems {
 		p.Gap(p.Types.Scope().Lookup("Raft").Pos(), problem)
@@ -87,7 +110,7 @@ func (m *stateMapping) instrumentMake(fn *labFunc) {
 		})
 	}
 	if variable == "" {
-		m.problems = append(m.problems, "Raft's state is not recorded; assign the new Raft to a variable in Make")
+		m.problems = append(m.problems, "Raft's state is not recorded; assign the new Raft to a variable in "+fn.Name.Name)
 		return
 	}
 	fn.file.Insert(last.End(), fmt.Sprintf(";_ps.BindRaft(%s, &_psState{rf: %[1]s}, %s)", variable, channel))
@@ -115,7 +138,13 @@ func instrumentAPI(fn *labFunc) {
 func (m *stateMapping) targets(node ast.Node) []ast.Expr {
 	switch n := node.(type) {
 	case *ast.AssignStmt:
-		return n.Lhs
+		var found []ast.Expr
+		for _, target := range n.Lhs {
+			if _, isVariable := target.(*ast.Ident); !isVariable {
+				found = append(found, target)
+			}
+		}
+		return found
 	case *ast.IncDecStmt:
 		return []ast.Expr{n.X}
 	case *ast.CallExpr:
@@ -136,6 +165,8 @@ func (m *stateMapping) targets(node ast.Node) []ast.Expr {
 			}
 			if address, ok := arg.(*ast.UnaryExpr); ok && address.Op == token.AND && !m.p.Info.Types[n.Fun].IsType() {
 				found = append(found, address.X)
+			} else if _, isVariable := arg.(*ast.Ident); isVariable && strings.HasPrefix(name, "atomic.") {
+				found = append(found, arg)
 			}
 		}
 		return found
@@ -146,6 +177,9 @@ func (m *stateMapping) targets(node ast.Node) []ast.Expr {
 // overlaps reports whether target is b, a part of it, or (if whole) a struct that contains it.
 func (m *stateMapping) overlaps(target ast.Expr, b *binding, whole bool) bool {
 	switch e := target.(type) {
+	case *ast.Ident:
+		field := m.pointers[m.p.Info.Uses[e]]
+		return field != nil && m.overlaps(field, b, whole)
 	case *ast.ParenExpr:
 		return m.overlaps(e.X, b, whole)
 	case *ast.IndexExpr:
@@ -226,8 +260,30 @@ func (m *stateMapping) countsVote(node ast.Node) bool {
 	if _, increments := node.(*ast.IncDecStmt); !increments && (assign == nil || assign.Tok != token.ADD_ASSIGN) {
 		return false
 	}
-	field, ok := m.targets(node)[0].(*ast.SelectorExpr)
+	targets := m.targets(node)
+	if len(targets) == 0 {
+		return false
+	}
+	field, ok := targets[0].(*ast.SelectorExpr)
 	return ok && bareName(m.p.Info.TypeOf(field.X)) == "Raft" && strings.Contains(strings.ToLower(field.Sel.Name), "vote")
+}
+
+// countsStrictly recognizes `if matchIndex[i] > index { count++ }`.
+func (m *stateMapping) countsStrictly() (found bool) {
+	m.eachSolutionNode(func(node ast.Node) {
+		branch, ok := node.(*ast.IfStmt)
+		if !ok || m.keys["match_index"] == nil || len(branch.Body.List) == 0 {
+			return
+		}
+		_, counts := branch.Body.List[0].(*ast.IncDecStmt)
+		ast.Inspect(branch.Cond, func(node ast.Node) bool {
+			if e, ok := node.(*ast.BinaryExpr); ok && counts && (e.Op == token.GTR || e.Op == token.LSS) {
+				found = found || m.overlaps(map[token.Token]ast.Expr{token.GTR: e.X, token.LSS: e.Y}[e.Op], m.keys["match_index"], false)
+			}
+			return true
+		})
+	})
+	return found
 }
 
 // encoded returns the mask of the state that the solution's encoding functions read.
@@ -366,7 +422,7 @@ func (m *stateMapping) accessors() string {
 type _psEntry struct{ term, index int; command interface{} }
 type _psState struct{ rf *Raft; log []_psEntry }
 
-func (*_psState) Form() _ps.RaftForm { return _ps.RaftForm{Mapped: %s, Encoded: %s, Indexed: %t, Conditional: %t} }
+func (*_psState) Form() _ps.RaftForm { return _ps.RaftForm{Mapped: %s, Encoded: %s, Indexed: %t, Conditional: %t, StrictMatch: %t} }
 
 //go:norace
 func (_s *_psState) Read(_part _ps.Parts, _i int) int { rf := _s.rf; _ = rf; switch _part { %s }; return -1 }
@@ -377,5 +433,5 @@ func (_s *_psState) Entry(_i int) (int, int, interface{}) { rf := _s.rf; _ = rf;
 //go:norace
 func (_s *_psState) CopyLog() { rf := _s.rf; _ = rf; %s }
 `, m.parts(func(*binding) bool { return true }), m.encoded(), m.keys["entry_index"] != nil,
-		conditional != nil && len(conditional.Body.List) > 1, cases, entry, copyLog)
+		conditional != nil && len(conditional.Body.List) > 1, m.countsStrictly(), cases, entry, copyLog)
 }

@@ -34,7 +34,7 @@ func mappingOf(t *testing.T, source string, overrides map[string]string) *stateM
 func TestMappingIsInferred(t *testing.T) {
 	for source, want := range map[string]string{
 		plainRaft: "rf.currentTerm rf.state Leader Candidate rf.votedFor rf.log entry.Term entry.Command - " +
-			"rf.lastIncludedIndex rf.commitIndex rf.nextIndex rf.matchIndex",
+			"rf.lastIncludedIndex rf.commitIndex rf.nextIndex rf.matchIndex -",
 
 		`type E struct { CommandIndex, LogIndex, Term int; Cmd any }
 		type Log struct { Entries []*E; Base int }
@@ -43,15 +43,15 @@ func TestMappingIsInferred(t *testing.T) {
 		func (rf *Raft) leads() bool { return "L" == rf.status }
 		func (rf *Raft) run() { rf.status = "C" }
 		func (rf *Raft) GetState() (int, bool) { return int(rf.current_term_), rf.leads() }`: `rf.Hard.current_term_ ` +
-			`rf.status "L" "C" rf.Hard.vote_for_ rf.l.Entries entry.Term entry.Cmd entry.LogIndex rf.l.Base rf.committed rf.next rf.match`,
+			`rf.status "L" "C" rf.Hard.vote_for_ rf.l.Entries entry.Term entry.Cmd entry.LogIndex rf.l.Base rf.committed rf.next rf.match -`,
 
 		strings.NewReplacer("[]Entry", "*[]Entry", "nextIndex, matchIndex []int", "to []*struct{ next, acked int }").Replace(plainRaft): "" +
 			"rf.currentTerm rf.state Leader Candidate rf.votedFor (*rf.log) entry.Term entry.Command - " +
-			"rf.lastIncludedIndex rf.commitIndex rf.to[peer].next rf.to[peer].acked",
+			"rf.lastIncludedIndex rf.commitIndex rf.to[peer].next rf.to[peer].acked -",
 
 		`type Raft struct { term int; isLeader bool; log map[int]struct{ Term int; Command any } }
 		func (rf *Raft) win() { rf.isLeader = true }
-		func (rf *Raft) GetState() (int, bool) { return rf.term, rf.isLeader }`: "rf.term rf.isLeader true - - - - - - - - - -",
+		func (rf *Raft) GetState() (int, bool) { return rf.term, rf.isLeader }`: "rf.term rf.isLeader true - - - - - - - - - - -",
 	} {
 		m, found := mappingOf(t, source, nil), []string{}
 		for i, key := range mappingKeys {
@@ -103,14 +103,21 @@ func buildLab(t *testing.T, f *fixture) (string, func(args string) []traceEvent)
 
 // runEditedLab runs TestSteps after the given replacements in raft.go.
 func runEditedLab(t *testing.T, replacements ...string) []traceEvent {
+	events, _ := runLab(t, replacements...)
+	return events
+}
+
+// runLab is runEditedLab, and also returns a function that finds a line of the edited file.
+func runLab(t *testing.T, replacements ...string) ([]traceEvent, func(text string) string) {
 	dir := filepath.Join(t.TempDir(), "lab")
 	if err := exec.Command("cp", "-r", "testdata/lab", dir).Run(); err != nil {
 		t.Fatal(err)
 	}
 	source, _ := os.ReadFile(dir + "/raft/raft.go")
 	os.WriteFile(dir+"/raft/raft.go", []byte(strings.NewReplacer(replacements...).Replace(string(source))), 0o644)
-	_, run := buildLab(t, newFixture(t, dir))
-	return run("Steps")
+	f := newFixture(t, dir)
+	_, run := buildLab(t, f)
+	return run("Steps"), func(text string) string { return f.lineOf("raft/raft.go", text) }
 }
 
 func TestStateBehindNilPointer(t *testing.T) {
@@ -151,6 +158,127 @@ func TestLogInAMap(t *testing.T) {
 	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
 	expectEvents(t, events, 5, traceEvent{"kind": "apply", "entry_term": "1"})
 	expectEvents(t, events, 1, traceEvent{"kind": "log.append", "first": "4", "restored": "true"})
+}
+
+func TestEventsOfHelpersBelongToTheirCaller(t *testing.T) {
+	const helpers = `
+func (rf *Raft) setRole(role string) { if rf.role != role { rf.role = role } }
+func (rf *Raft) becomeLeader() { rf.setRole("leader") }
+func (rf *Raft) send(to int, args *Ballot) bool { return rf.peers[to].Call("Raft.RequestVote", args, &Ballot{}) }
+func (rf *Raft) sendAndClose(args *Ballot, done chan int) { rf.peers[1].Call("Raft.Reject", args, &Ballot{}); close(done) }
+func (rf *Raft) advance() { if rf.commitIndex < 9 { rf.commitIndex++ } }
+type Clerk`
+	events, at := runLab(t, "type Clerk", helpers,
+		`rf.role = "leader"`, "if rf.term > 0 { rf.becomeLeader() }",
+		`rf.peers[2].Call("Raft.RequestVote", &Ballot{Term: rf.term}, &Ballot{})`, "rf.send(2, &Ballot{Term: rf.term})",
+		`rf.peers[1].Call("Raft.RequestVote", &Ballot{Term: rf.term}, &Ballot{})`, "rf.send(1, &Ballot{Term: rf.term})",
+		`rf.peers[1].Call("Raft.Reject", &Ballot{}, &Ballot{})`, "done := make(chan int); go rf.sendAndClose(&Ballot{}, done); <-done",
+		"rf.commitIndex++", "rf.advance()",
+	)
+	for _, pattern := range []traceEvent{
+		{"role": "leader", "src": at("rf.term > 0"), "via": at("becomeLeader() {") + "," + at("setRole(role")},
+		{"kind": "rpc.send", "src": at("rf.send(1"), "via": at("send(to")},
+		{"kind": "rpc.send", "src": at("rf.send(2"), "via": at("send(to")},
+		{"kind": "rpc.send", "src": at("go rf.sendAndClose"), "via": at("sendAndClose(args")},
+		{"kind": "persist", "last_index": "5", "src": at("rf.persist()"), "via": at("rf.disk.Save")},
+		{"kind": "commit", "index": "5", "src": at("advance() {"), "via": ""},
+	} {
+		expectEvents(t, events, 1, pattern)
+	}
+}
+
+const grant = "rf.term, rf.votedFor, reply.Granted = args.Term, 0, true"
+
+func TestVoteSavedBeforeItsTerm(t *testing.T) {
+	events := runEditedLab(t, "e.Encode(rf.term)", "e.Encode(rf.term); e.Encode(rf.votedFor)",
+		"d.Decode(&rf.term)", "d.Decode(&rf.term); d.Decode(&rf.votedFor)",
+		grant, "rf.mu.Lock(); rf.votedFor = 0; rf.persist(); rf.term = args.Term; rf.persist(); rf.mu.Unlock(); reply.Granted = true")
+	var order []string
+	for _, event := range events {
+		if event["context"] == "TestSteps//1" && listed("term vote persist", event["kind"]) {
+			order = append(order, event["kind"]+event["vote"])
+		}
+	}
+	if got := strings.Join(order, " "); got != "term persist term vote persist0" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestVoteClearedWithinItsTerm(t *testing.T) {
+	const section = "\nrf.mu.Lock(); %s; rf.mu.Unlock()"
+	steps := ""
+	for _, step := range []string{
+		"rf.votedFor = -1 /* alone */", "rf.votedFor = 0", "rf.votedFor = -1 /* replaced */\nrf.votedFor = 2",
+		"rf.votedFor = -1; rf.persist(); rf.term++",
+	} {
+		steps += fmt.Sprintf(section, step)
+	}
+	events, at := runLab(t, grant, grant+steps)
+	expectEvents(t, events, 2, traceEvent{"kind": "vote", "for": "", "restored": ""})
+	expectEvents(t, events, 1, traceEvent{"kind": "vote", "for": "", "src": at("alone")})
+	expectEvents(t, events, 1, traceEvent{"kind": "vote", "for": "", "src": at("replaced")})
+}
+
+func TestExclusiveIndexes(t *testing.T) {
+	const replicate = `rf.peers[1].Call("Raft.Accept", &Request{1, command.(int) - 1, []int{0}, rf.commitIndex}, &Ballot{})
+		rf.followers[1].match.Store(int64(command.(int) + 1))`
+	common := []string{"rf.followers[1].match.Add(1)", replicate, "type Clerk",
+		"type Request struct { Term, PrevLogIndex int; Entries []int; LeaderCommit int }; func (*Raft) Accept(*Request, *Ballot) {}; type Clerk"}
+	events := runEditedLab(t, append(common, "votedFor: -1", "votedFor: -1, commitIndex: 1",
+		"command, rf.commitIndex}", "command, rf.commitIndex - 1}", "return rf.commitIndex", "return rf.commitIndex - 1")...)
+	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+	for _, pattern := range []traceEvent{{"of": "1", "match": "1"}, {"kind": "commit", "index": "1"}, {"kind": "rpc.send", "leader_commit": "0"}} {
+		expectEvents(t, events, 1, pattern)
+	}
+	expectEvents(t, events, 0, traceEvent{"match": "6"})
+	expectEvents(t, events, 0, traceEvent{"kind": "commit", "index": "6"})
+
+	// With no other sign of exclusive bounds, the same matchIndex is a bug, and is recorded as it is.
+	expectEvents(t, runEditedLab(t, common...), 1, traceEvent{"match": "6"})
+}
+
+func TestSliceLongerThanTheLog(t *testing.T) {
+	events := runEditedLab(t, "offset, commitIndex int", "offset, commitIndex, lastIndex int",
+		"rf.log = append(rf.log, Entry{rf.term, command})",
+		"if rf.lastIndex++; rf.lastIndex == 1 { rf.log = append(rf.log, Entry{}, Entry{}) } else { rf.log = append(rf.log, Entry{}) }; "+
+			"rf.log[rf.lastIndex-rf.offset] = Entry{rf.term, command}",
+		"rf.log[len(rf.log)-1-*after:]", "rf.log[index:]", "rf.offset = index + *bias", "rf.offset = index")
+	expectEvents(t, events, 0, traceEvent{"kind": "log.truncate"})
+	expectEvents(t, events, 1, traceEvent{"kind": "log.append", "first": "2", "entries": "term:1,digest:2"})
+}
+
+func TestRoleIsVerifiedAgainstRequests(t *testing.T) {
+	const become = `rf.role = "leader"`
+	const heartbeats = `; for i := 0; i < 5; i++ { rf.peers[2].Call("Raft.AppendEntries", &Ballot{Term: rf.term}, &Ballot{}) }`
+
+	// A write through a pointer is followed.
+	events := runEditedLab(t, become, `role := &rf.role; *role = "leader"`+heartbeats)
+	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 1, traceEvent{"role": "leader"})
+
+	// One that is not seen gives a gap.
+	events = runEditedLab(t, become, `*func() *string { return &rf.role }() = "leader"`+heartbeats)
+	expectEvents(t, events, 1, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 0, traceEvent{"kind": "commit"})
+
+	// The mapped constant is not the one that candidates have.
+	events = runEditedLab(t, `rf.role = "candidate"`, `rf.role = "candidate"; rf.role = "running"`, "rf.votedFor = *own", "rf.votedFor = 0")
+	expectEvents(t, events, 1, traceEvent{"role": "candidate"})
+}
+
+func TestKillDiscardsTheState(t *testing.T) {
+	events := runEditedLab(t, "type Clerk", "func (rf *Raft) Kill() { rf.term, rf.commitIndex, rf.log = 0, 0, nil }; type Clerk",
+		"return rf.commitIndex,", "if command == 5 { defer rf.Kill() }; return rf.commitIndex,")
+	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 0, traceEvent{"kind": "log.truncate"})
+	expectEvents(t, events, 0, traceEvent{"kind": "commit", "index": "0"})
+	expectEvents(t, events, 1, traceEvent{"kind": "log.append", "first": "4", "restored": "true"})
+}
+
+func TestConstructorWithAnotherName(t *testing.T) {
+	events := runEditedLab(t, "func Make(", "var Make = StartNode; func StartNode(", "	Term    int\n	Command", "	Team int\n	Command")
+	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 5, traceEvent{"kind": "apply", "entry_term": "1"})
 }
 
 func TestLabEvents(t *testing.T) {

@@ -64,6 +64,9 @@ type labTask struct {
 	calling, handling  *RPC
 	control            *ControlCall // the one that it handles
 	reply              *RPC         // the latest reply, until it is used
+	savedAt            *Site        // a write to disk that preceded the term of its vote
+	clearedAt          *Site        // a write that cleared the vote, which a later one may have replaced
+	raisedTerm         bool         // in the current critical section
 	dirty              Parts
 	sites              [8]*Site // the latest assignment of each part
 	held               int      // the number of locks held at the latest assignment

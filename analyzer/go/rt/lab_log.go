@@ -18,6 +18,8 @@ const (
 	snapshotSeen                          // snapshotDummy is known
 	snapshotDummy                         // a compacted log starts with a placeholder
 	relativeIndexes                       // commitIndex, nextIndex and matchIndex count from the snapshot
+	exclusiveCommit                       // commitIndex is the first index that is not committed
+	exclusiveMatch                        // matchIndex is the first index that is not acknowledged
 )
 
 var layout logLayout
@@ -144,6 +146,17 @@ func (p *labPeer) placeholders(base, length int) int {
 	return count
 }
 
+// usedLength omits the stale slots of a slice that the solution overwrites instead of truncating.
+func (p *labPeer) usedLength(base, skip, length int) int {
+	if !p.has(PartEnd) {
+		return length
+	}
+	if used := skip + p.state.Read(PartEnd, 0) + layout.count(zeroBased) - base; skip <= used && used < length {
+		return used
+	}
+	return length
+}
+
 // extend copies the solution's entries from a position on, and returns them as the field of an event.
 func (p *labPeer) extend(position, length int) []interface{} {
 	added := make([]interface{}, 0, length-position)
@@ -162,10 +175,13 @@ func (p *labPeer) recordInitialLog(g *G, restored bool) {
 	if !restored {
 		if length == 1 {
 			layout |= initialDummy
-		} else if length > 1 {
+		}
+		if length > 1 {
 			p.fail(g, p.site, indexParts, "log", "a new peer's log has "+strconv.Itoa(length)+" entries")
-		} else if p.has(PartCommit) && p.state.Read(PartCommit, 0) == -1 {
+		} else if length == 0 && p.has(PartCommit) && p.state.Read(PartCommit, 0) == -1 {
 			layout |= zeroBased
+		} else if p.has(PartCommit) && p.state.Read(PartCommit, 0) == 1 {
+			layout |= exclusiveCommit
 		}
 		if p.state.Read(PartOffset, 0) == 1 {
 			layout |= offsetIsNext
@@ -185,8 +201,8 @@ func (p *labPeer) recordInitialLog(g *G, restored bool) {
 	if p.base, p.commit, p.covered, p.hadEntries = base, base, base, true; base > 0 {
 		g.Emit(p.site, "snapshot", "last_index", base, "how", "installed", "restored", true)
 	}
-	g.Emit(p.site, "log.append", "first", base+1, "entries", p.extend(skip, length), "restored", true)
-	if p.rawCommit = p.absolute(p.state.Read(PartCommit, 0)); p.has(PartCommit) && p.rawCommit > base {
+	g.Emit(p.site, "log.append", "first", base+1, "entries", p.extend(skip, p.usedLength(base, skip, length)), "restored", true)
+	if p.rawCommit = p.absolute(p.readCommit()); p.has(PartCommit) && p.rawCommit > base {
 		p.commit = p.rawCommit
 		g.Emit(p.site, "commit", "index", p.commit, "restored", true)
 	}
@@ -205,12 +221,12 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 		return
 	}
 	if base != p.base {
-		if dirty&PartCommit != 0 && t.handling == nil && p.state.Read(PartCommit, 0) == p.rawCommit-base {
+		if dirty&PartCommit != 0 && t.handling == nil && p.readCommit() == p.rawCommit-base {
 			layout |= relativeIndexes
 		}
 		p.moveBase(g, site, base)
 	}
-	same := 0
+	same, length := 0, p.usedLength(base, skip, length)
 	for ; same < len(p.entries) && skip+same < length; same++ {
 		term, _, command := p.state.Entry(skip + same)
 		old := &p.entries[same]

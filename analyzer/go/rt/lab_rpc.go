@@ -27,6 +27,7 @@ type RPC struct {
 	reply        reflect.Value
 	visit        Visit
 	snapshotTerm int
+	term, last   int // the request's term, and its last entry or -1
 	latency      time.Duration
 	seen         bool // a critical section has ended since the reply
 }
@@ -92,7 +93,9 @@ func (call *RPC) content(fields []interface{}, message reflect.Value) []interfac
 		case field.isIndex && unverified&PartLog != 0:
 			continue
 		case v.CanInt() && field.isIndex:
-			field.number = int(v.Int()) + layout.count(zeroBased)
+			if field.number = int(v.Int()) + layout.count(zeroBased); field.name == "leader_commit" {
+				field.number -= layout.count(exclusiveCommit)
+			}
 		case v.CanInt():
 			field.number = int(v.Int())
 		case v.CanUint():
@@ -115,6 +118,11 @@ func (call *RPC) describe(message reflect.Type) (fields []messageField) {
 	for i := 0; i < message.NumField(); i++ {
 		if field := message.Field(i); field.IsExported() {
 			name := eventField(field.Name, field.Type)
+			for _, earlier := range fields {
+				if earlier.name == name {
+					name = ""
+				}
+			}
 			if name == "" || !call.isRaft {
 				name = field.Name
 			}
@@ -142,10 +150,12 @@ func (call *RPC) fields(direction interface{}, message reflect.Value) []interfac
 	return call.content(fields, message)
 }
 
-func (call *RPC) isVote() bool { return strings.Contains(call.method, "Vote") }
+func (call *RPC) isVote() bool {
+	return strings.Contains(call.method, "Vote") || strings.Contains(call.method, "vote") || strings.Contains(call.method, "Elect")
+}
 
 // CallFrom gives the line of the goroutine's next RPC.
-func CallFrom(site *Site) { labTaskOf(Current()).callSite = site }
+func CallFrom(site *Site) { labTaskOf(Current()).callSite = decidedAt(site, RelayRequest) }
 
 // CallRPC records a request.
 func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
@@ -169,7 +179,7 @@ func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
 	}
 	fields := call.fields("to", reflect.ValueOf(args))
 	if call.isRaft {
-		p.verifyRequest(g, call.site, fields)
+		p.verifyRequest(g, call, fields)
 	}
 	t.calling, t.reply = call, nil
 	g.Emit(call.site, "rpc.send", fields...)
@@ -308,6 +318,7 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 		call.snapshotTerm, _ = intField(fields, "last_term")
 	}
 	call.site = site
+	call.term, _ = intField(fields, "msg_term")
 	g.Emit(call.site, "rpc.recv", fields...)
 	return in
 }

@@ -25,6 +25,7 @@ const (
 	PartNext
 	PartMatch
 	partApply
+	PartEnd // the last index, where the slice can be longer than the log
 
 	electionParts = PartTerm | PartRole | PartVote
 	progressParts = PartNext | PartMatch
@@ -47,6 +48,7 @@ type RaftForm struct {
 	Mapped, Encoded Parts
 	Indexed         bool // entries store their index
 	Conditional     bool // CondInstallSnapshot can refuse a snapshot that was delivered
+	StrictMatch     bool // the commit rule counts followers whose matchIndex is greater than the index
 }
 
 // RaftState reads a solution's state. The rewriter generates its implementation.
@@ -70,6 +72,7 @@ type raftShadow struct {
 	progress                   [][2]int
 	elected                    bool // progress was not yet recorded for this election
 	pendingChecks              int
+	missedElections            int // requests that it sent as a leader that was not recorded
 	logShadow
 }
 
@@ -85,6 +88,7 @@ func labRelease(g *G, _ *Site, _ unsafe.Pointer) {
 		if g.Held() <= 1 && t.reply != nil {
 			t.reply.seen = true
 		}
+		t.raisedTerm = t.raisedTerm && g.Held() > t.held
 	}
 }
 
@@ -126,6 +130,9 @@ func WroteState(site *Site, parts Parts) {
 	if p == nil || !p.ready {
 		return
 	}
+	if site = decidedAt(site, RelayWrite); parts&PartEnd != 0 {
+		parts = parts&^PartEnd | PartLog
+	}
 	if t.dirty&PartLog == 0 && parts&PartLog != 0 {
 		t.firstLogSite = site
 	}
@@ -133,6 +140,9 @@ func WroteState(site *Site, parts Parts) {
 		if parts&(1<<i) != 0 {
 			t.sites[i] = site
 		}
+	}
+	if parts == PartVote && p.vote >= 0 && p.has(PartVote) && p.readVote() < 0 {
+		t.clearedAt = site
 	}
 	t.dirty |= parts
 	if t.held = g.Held(); t.held == 0 && parts&(PartLog|PartOffset) == 0 {
@@ -156,6 +166,12 @@ func flushState(g *G, final bool) {
 		return
 	}
 	dirty := t.dirty
+	if p.stopped && p.isWiped(dirty) {
+		p.Mapped = 0
+	}
+	if !final && t.held > 0 && dirty&(PartVote|PartTerm) == PartVote && p.has(PartVote) && p.voteAwaitsTerm(t) {
+		dirty &^= PartVote
+	}
 	if !final && t.held > 0 && dirty&PartCommit == 0 {
 		dirty &^= progressParts
 	}
@@ -171,13 +187,47 @@ func flushState(g *G, final bool) {
 	if dirty&(PartLog|PartOffset) != 0 && p.has(PartLog) {
 		p.recordLog(g, t, dirty)
 	}
-	if dirty&progressParts != 0 && p.has(progressParts) {
+	if dirty&progressParts != 0 && p.has(progressParts) && !p.stopped {
+		p.verifyMatch(t, dirty)
 		p.recordProgress(g, t, dirty)
 	}
 	if dirty&PartCommit != 0 && p.has(PartCommit) {
 		p.recordCommit(g, t.site(PartCommit))
 	}
 	p.recordCompaction(g)
+	if site := t.savedAt; site != nil && dirty&PartVote != 0 {
+		if t.savedAt = nil; dirty&PartTerm == 0 && p.has(PartTerm) {
+			p.recordPersist(g, t, site)
+		}
+	}
+}
+
+// isWiped reports whether a killed peer has discarded its state, which is no step of the protocol.
+func (p *labPeer) isWiped(dirty Parts) bool {
+	return p.has(dirty&PartTerm) && p.state.Read(PartTerm, 0) < p.term ||
+		p.has(dirty&PartCommit) && p.absolute(p.readCommit()) < p.rawCommit ||
+		p.has(dirty&PartOffset) && p.readBase(0, 0) < p.base ||
+		p.has(dirty&PartLog) && dirty&PartOffset == 0 && p.state.Read(PartLog, 0) < len(p.entries)+layout.count(initialDummy) && p.state.Read(PartLog, 0) <= 1
+}
+
+// voteAwaitsTerm reports whether the vote was written ahead of a term that this critical section may still adopt.
+func (p *labPeer) voteAwaitsTerm(t *labTask) bool {
+	if vote := p.readVote(); vote < 0 || vote == p.server.id {
+		return !t.raisedTerm
+	}
+	return t.handling != nil && t.handling.term > p.term
+}
+
+func (p *labPeer) readCommit() int {
+	return p.state.Read(PartCommit, 0) - layout.count(exclusiveCommit)
+}
+
+func (p *labPeer) readMatch(i int) int {
+	match := p.state.Read(PartMatch, i)
+	if match > 0 {
+		match -= layout.count(exclusiveMatch)
+	}
+	return p.absolute(match)
 }
 
 func (p *labPeer) readVote() int {
@@ -224,7 +274,7 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 	if dirty&PartRole != 0 {
 		roleSite = t.site(PartRole)
 	}
-	if now := p.state.Read(PartRole, 0); now == RoleNotLeader {
+	if now := p.state.Read(PartRole, 0); now == RoleNotLeader || candidateIsUnknown && now != RoleLeader {
 		if role = RoleFollower; vote == p.server.id && (p.role != RoleLeader || term != p.term) {
 			role = RoleCandidate
 		}
@@ -233,7 +283,7 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 	}
 	newTerm := term != p.term
 	if newTerm {
-		p.term = term
+		p.term, t.raisedTerm = term, t.held > 0
 		p.scope.SetTerm(int64(term))
 		g.Emit(t.site(PartTerm), "term")
 	}
@@ -241,13 +291,19 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 		if p.elected = role == RoleLeader; p.elected && t.reply != nil && t.reply.isVote() {
 			t.useReply(g, roleSite, "become leader")
 		}
-		p.role = role
+		p.role, roleAgrees[role] = role, true
 		g.Emit(roleSite, "role", "role", roleNames[role])
 	}
 	if dirty&PartVote != 0 && (vote != p.vote || term != p.voteTerm) {
+		if t.clearedAt != nil && term == p.voteTerm && p.has(PartVote) && !p.stopped {
+			g.Emit(t.clearedAt, "vote", "for", nil)
+		}
 		if p.vote, p.voteTerm = vote, term; vote >= 0 && p.has(PartVote) && p.verifyVote(g, t) {
 			g.Emit(t.site(PartVote), "vote", "for", vote)
 		}
+	}
+	if dirty&PartVote != 0 {
+		t.clearedAt = nil
 	}
 }
 
@@ -269,7 +325,7 @@ func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
 	all := p.elected && t.held > 0 && dirty&PartNext != 0
 	p.elected = false
 	for i, old := range p.progress {
-		now := [2]int{p.absolute(p.state.Read(PartNext, i)), p.absolute(p.state.Read(PartMatch, i))}
+		now := [2]int{p.absolute(p.state.Read(PartNext, i)), p.readMatch(i)}
 		replied := t.reply != nil && t.reply.other == i && !t.reply.isVote()
 		// A back-off that leaves nextIndex unchanged is recorded too: it explains a follower that never catches up.
 		backsOff := replied && dirty&progressParts == PartNext
@@ -284,7 +340,8 @@ func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
 			fields = append(fields, "next", now[0])
 		}
 		// Some solutions start matchIndex at their snapshot or their first slot, which claims no acknowledgement.
-		isFloor := now[1] <= p.absolute(0) || now[1] <= p.commit && all || now[1] == p.base && (t.reply == nil || t.reply.isVote())
+		isFloor := now[1] <= p.absolute(0) || now[1] <= p.commit && all || now[1] == p.base && (t.reply == nil || t.reply.isVote()) ||
+			now[1] == 1 && p.matchMayBeExclusive()
 		if p.has(PartMatch) && (all || now[1] != old[1]) && (now[1] == 0 || !isFloor) {
 			if fields = append(fields, "match", now[1]); dirty&PartMatch != 0 {
 				site = t.site(PartMatch)
@@ -300,7 +357,7 @@ func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
 
 func (p *labPeer) recordCommit(g *G, site *Site) {
 	before := p.rawCommit
-	p.rawCommit = p.absolute(p.state.Read(PartCommit, 0))
+	p.rawCommit = p.absolute(p.readCommit())
 	// A snapshot commits its entries even if the solution's commitIndex catches up later.
 	if p.rawCommit > p.commit || p.rawCommit < before && p.rawCommit >= 0 {
 		p.commit = p.rawCommit
@@ -315,16 +372,26 @@ func Persisted(site *Site) {
 	if p == nil || !p.ready || !p.has(PartTerm) || bits.OnesCount16(uint16(p.Encoded&(PartTerm|PartVote|PartLog))) < 2 {
 		return
 	}
+	site, t := decidedAt(site, RelaySave), labTaskOf(g)
+	t.savedAt = nil
 	flushState(g, false)
 	labMu.Lock()
 	defer labMu.Unlock()
+	if p.has(PartTerm) {
+		p.recordPersist(g, t, site)
+	}
+}
+
+func (p *labPeer) recordPersist(g *G, t *labTask, site *Site) {
 	var fields []interface{}
 	for _, field := range [...]struct {
 		part         Parts
 		name         string
 		value, empty interface{}
 	}{{PartTerm, "durable_term", p.term, 0}, {PartVote, "vote", p.voteField(), nil}, {PartLog, "last_index", p.last(), 0}} {
-		if p.has(field.part & p.Encoded) {
+		if field.part&t.dirty == PartVote {
+			t.savedAt = site
+		} else if p.has(field.part & p.Encoded) {
 			fields = append(fields, field.name, field.value)
 		} else if p.has(field.part) {
 			fields = append(fields, field.name, field.empty)

@@ -9,13 +9,18 @@ var (
 	mappingFailure string // the gap that explains why
 	// indexesAgree holds whether Start or an ApplyMsg has confirmed the log's indexes, before and after a snapshot.
 	// From then on, a disagreement is the solution's bug and is left to the detectors.
-	indexesAgree [2]bool
-	voteAgrees   bool
+	indexesAgree                          [2]bool
+	voteAgrees, matchAgrees, commitAgrees bool
+	roleAgrees                            [3]bool // a peer was recorded in that role
+	candidateIsUnknown                    bool    // candidates are recognized by their own vote, because the mapped constant is not theirs
 )
 
 // fail stops recording parts of the state, and marks the state of the running peers as unknown.
 func (p *labPeer) fail(g *G, site *Site, parts Parts, key, why string) {
-	if parts&^unverified == 0 {
+	if p.stopped {
+		p.Mapped &^= parts // A killed peer may have discarded its state, which says nothing about the mapping.
+	}
+	if parts&^unverified == 0 || p.stopped {
 		return
 	}
 	unverified |= parts
@@ -92,6 +97,9 @@ func (v Visit) LeaveStart(index, _ *int, isLeader *bool) {
 	defer labMu.Unlock()
 	p, t := v.peer, labTaskOf(v.g)
 	appended := t.appended
+	if p != nil && *isLeader && p.has(PartRole) && !roleAgrees[RoleLeader] {
+		p.missedElection(v.g, v.site, "Start accepts commands")
+	}
 	if t.appended = 0; p == nil || !*isLeader || appended == 0 || !p.has(partApply) || *p.agreement() {
 		return
 	}
@@ -130,8 +138,66 @@ func (p *labPeer) verifyVote(g *G, t *labTask) bool {
 	return p.has(PartVote)
 }
 
-// verifyRequest checks the indexes that a peer sends while its log is still empty.
-func (p *labPeer) verifyRequest(g *G, site *Site, fields []interface{}) {
+// missedElection notes that a peer acts as leader although none was ever recorded. Once may be a write in progress.
+func (p *labPeer) missedElection(g *G, site *Site, evidence string) {
+	if p.missedElections++; p.missedElections > len(p.ends) {
+		p.fail(g, site, allParts, "role", evidence+" on a peer that was never seen to become leader")
+	}
+}
+
+// verifyRole compares the recorded role with the requests that the peer sends in its current term.
+func (p *labPeer) verifyRole(g *G, call *RPC) {
+	defer p.recoverRead(g)
+	switch {
+	case call.isVote():
+		if !roleAgrees[RoleCandidate] && p.role == RoleFollower && p.vote == p.server.id && p.voteTerm == p.term {
+			p.role, roleAgrees[RoleCandidate], candidateIsUnknown = RoleCandidate, true, true
+			g.Emit(call.site, "role", "role", roleNames[p.role])
+		}
+	// If the field denies it too, GetState shows whether the mapping or the solution is wrong.
+	case !roleAgrees[RoleLeader] && p.state.Read(PartRole, 0) == RoleLeader:
+		p.missedElection(g, call.site, call.method+" is sent")
+	}
+}
+
+// matchMayBeExclusive holds until the first acknowledgement, if the solution counts as if matchIndex were exclusive.
+// Without such a sign, a matchIndex that exceeds the acknowledgement by one is a bug.
+func (p *labPeer) matchMayBeExclusive() bool {
+	return !matchAgrees && (p.StrictMatch || layout&exclusiveCommit != 0)
+}
+
+// verifyMatch compares the first matchIndex that follows a reply with the last entry of its request.
+func (p *labPeer) verifyMatch(t *labTask, dirty Parts) {
+	call := t.reply
+	if !p.matchMayBeExclusive() || !p.has(dirty&PartMatch) || call == nil || !call.isRaft || call.other < 0 || call.last < 0 {
+		return
+	}
+	match := p.readMatch(call.other)
+	matchAgrees = match != p.progress[call.other][1]
+	if matchAgrees && match == call.last+1 {
+		layout |= exclusiveMatch
+		for _, s := range p.server.net.servers {
+			for i := 0; s.peer != nil && i < len(s.peer.progress); i++ {
+				if recorded := &s.peer.progress[i][1]; *recorded > 0 {
+					*recorded--
+				}
+			}
+		}
+	}
+}
+
+// verifyRequest checks a request against the peer's role, and against its log while that is still empty.
+func (p *labPeer) verifyRequest(g *G, call *RPC, fields []interface{}) {
+	site := call.site
+	call.term, _ = intField(fields, "msg_term")
+	previous, replicates := intField(fields, "prev_index")
+	count, _ := intField(fields, "count")
+	if call.last = -1; replicates {
+		call.last = previous + count
+	}
+	if p.ready && !p.stopped && p.has(PartRole) && call.term == p.term {
+		p.verifyRole(g, call)
+	}
 	if !p.ready || p.hadEntries || !p.has(PartLog) || indexesAgree[0] {
 		return
 	}
@@ -161,7 +227,11 @@ func (p *labPeer) verifyBase(g *G, t *labTask, site *Site, base, skip, length in
 }
 
 func (p *labPeer) verifyApply(g *G, site *Site, index int, digest interface{}) bool {
-	if *p.agreement() || index <= p.base {
+	if !commitAgrees && layout&exclusiveCommit != 0 && index > p.commit && index == p.rawCommit+1 {
+		p.fail(g, site, indexParts, "commit", "commitIndex starts at 1, but is not an exclusive bound")
+		return false
+	}
+	if commitAgrees = true; *p.agreement() || index <= p.base {
 		return true
 	}
 	if entry := p.at(index); entry == nil || entry.digest != digest {

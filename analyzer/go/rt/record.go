@@ -134,6 +134,7 @@ type Site struct {
 	inline    [2]eventShape // The initial storage of shapes.
 	stackSize uintptr       // The final stack size of the latest goroutine that started here.
 	handoff   bool          // See Handoff.
+	via       []string      // The lines in the setters and wrappers that this one called, outermost first.
 	Src, Name string
 }
 
@@ -231,6 +232,9 @@ func (s *Site) define(key uint64, k *kind, encoding byte, absent uint64) uint32 
 	}
 	if s.Src != "" {
 		e.constant("src", s.Src)
+	}
+	if s.via != nil {
+		e.constant("via", s.via)
 	}
 	rec.endDefinition(e)
 	return id

@@ -1,0 +1,61 @@
+// Attributes the events of setters and wrappers to the line that made the decision.
+
+package rt
+
+// Relay is a set of things that a line does only on behalf of its caller.
+type Relay uint8
+
+// RelayCaller marks every line that calls a setter or a wrapper.
+const (
+	RelayCaller Relay = 1 << iota
+	RelayWrite
+	RelayRequest
+	RelaySave
+)
+
+const (
+	maxRelays = 3
+	// relayFrames covers maxRelays callers, the runtime's own frames, and those of `defer` and `go`.
+	relayFrames = maxRelays + 7
+)
+
+var relays table[Relay] // by the hash of "file:line"
+
+// DeclareRelay runs during package initialization.
+func DeclareRelay(src string, kind Relay) {
+	relays.put(hashString(src), relays.get(hashString(src))|kind)
+}
+
+// decidedAt returns the first line up the stack that does more than relay, with the lines below it as its `via`.
+// Its caller must be the function that the line of site calls.
+func decidedAt(site *Site, kind Relay) *Site {
+	if relays.get(hashString(site.Src))&kind == 0 {
+		return site
+	}
+	// Return addresses determine the inlined frames too.
+	key := site.key + uint64(kind)
+	for frame, depth := framePointer(), 0; frame != nil && depth < relayFrames; frame, depth = frame.caller, depth+1 {
+		key = (key^key>>32)*0x9e3779b97f4a7c15 + frame.returnTo
+	}
+	rec.Lock()
+	decided := sitesByCallers.get(key)
+	rec.Unlock()
+	if decided != nil {
+		return decided
+	}
+	src, chain := site.Src, site.key
+	var via []string
+	for _, frame := range callStack()[2:] {
+		caller := frameSite(frame).Src
+		if len(via) == maxRelays || relays.get(hashString(src))&kind == 0 || relays.get(hashString(caller)) == 0 {
+			break
+		}
+		src, via, chain = caller, append([]string{src}, via...), chain*0x9e3779b97f4a7c15+hashString(caller)
+	}
+	decided = At(chain, src, "")
+	rec.Lock()
+	defer rec.Unlock()
+	decided.via = via
+	sitesByCallers.put(key, decided)
+	return decided
+}
