@@ -51,25 +51,29 @@ func eventField(name string, t reflect.Type) string {
 	switch {
 	case t.Kind() == reflect.Bool && (strings.Contains(name, "grant") || name == "vote" || name == "voted"):
 		return "granted"
-	case t.Kind() == reflect.Bool && (strings.Contains(name, "succ") || name == "ok"):
+	case t.Kind() == reflect.Bool && (strings.Contains(name, "succ") || name == "ok" || name == "accepted"):
 		return "success"
 	case t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8 && (strings.Contains(name, "entr") || strings.Contains(name, "log")):
 		return "count"
 	case t.Kind() < reflect.Int || t.Kind() > reflect.Uint64:
 		return ""
 	}
+	name = strings.TrimPrefix(strings.TrimPrefix(name, "candidate"), "leader")
+	if name == "logterm" {
+		return "" // It is the term of an entry, not of the sender.
+	}
 	switch strings.ReplaceAll(name, "log", "") {
-	case "term", "currentterm", "curterm", "leaderterm", "candidateterm", "followerterm", "replyterm":
+	case "term", "termid", "currentterm", "curterm", "currterm", "followerterm", "replyterm":
 		return "msg_term"
-	case "previndex", "preindex":
+	case "previndex", "preindex", "previousindex", "pervindex":
 		return "prev_index"
-	case "prevterm", "preterm":
+	case "prevterm", "preterm", "previousterm", "pervterm":
 		return "prev_term"
-	case "leadercommit", "leadercommitindex", "commitindex":
+	case "commit", "commitindex", "committed", "committedindex", "commitedindex":
 		return "leader_commit"
-	case "lastindex", "lastincludedindex", "lastincludeindex", "snapshotindex":
+	case "lastindex", "lastincludedindex", "lastincludeindex", "snapshotindex", "lastsnapshotindex":
 		return "last_index"
-	case "lastterm", "lastincludedterm", "lastincludeterm", "snapshotterm":
+	case "lastterm", "lastincludedterm", "lastincludeterm", "snapshotterm", "lastsnapshotterm":
 		return "last_term"
 	}
 	return ""
