@@ -1,4 +1,4 @@
-// Finds a solution's setters and wrappers, whose events belong to the line that called them.
+// Finds the lines that make a solution's decisions: the callers of its setters and wrappers, and its handlers' branches.
 
 package main
 
@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/types"
+	"regexp"
 	"sort"
 	"strings"
 )
@@ -233,3 +234,53 @@ func (m *stateMapping) inputsOf(fn *labFunc, list ...ast.Expr) (found inputs) {
 	}
 	return found
 }
+
+// markReplies gives a handler's reply the line of the condition under which it returned or set its verdict.
+func (m *stateMapping) markReplies(fn *labFunc) {
+	if fn.owner() != "Raft" || fn.sig.Params().Len() != 2 || fn.sig.Results().Len() != 0 || !fn.Name.IsExported() {
+		return
+	}
+	eachPath(fn.Body, func(path []ast.Node) {
+		if len(path) < 2 || inClosure(path) {
+			return
+		}
+		stmt, step := path[len(path)-1], "_ps.Returns"
+		if assign, ok := stmt.(*ast.AssignStmt); ok {
+			if step = m.verdictStep(fn, assign); step == "" {
+				return
+			}
+		} else if _, ok := stmt.(*ast.ReturnStmt); !ok || len(path) == 2 {
+			return
+		}
+		switch path[len(path)-2].(type) {
+		case *ast.BlockStmt, *ast.CaseClause:
+		default:
+			return
+		}
+		decision := stmt
+		for _, node := range path {
+			switch node.(type) {
+			case *ast.IfStmt, *ast.CaseClause:
+				decision = node
+			}
+		}
+		fn.file.Insert(stmt.Pos(), fmt.Sprintf("_ps.ReplyAt(%s, %s);", fn.file.Site(decision.Pos()), step))
+	})
+}
+
+// verdictStep returns the runtime's constant for an assignment such as `reply.Success = false`, and otherwise "".
+func (m *stateMapping) verdictStep(fn *labFunc, assign *ast.AssignStmt) string {
+	for i, target := range assign.Lhs {
+		field, ok := target.(*ast.SelectorExpr)
+		if !ok || m.parameterOf(fn, field.X) != 1 || !verdictName.MatchString(field.Sel.Name) {
+			continue
+		}
+		if len(assign.Rhs) == len(assign.Lhs) && types.ExprString(assign.Rhs[i]) == "false" {
+			return "_ps.Refuses"
+		}
+		return "_ps.Accepts"
+	}
+	return ""
+}
+
+var verdictName = regexp.MustCompile(`(?i)grant|succ|^(ok|voted?|accepted)$`)

@@ -59,6 +59,7 @@ func instrumentRaft(p *Package, constructor *labFunc) {
 	for _, fn := range labFuncs(p) {
 		if !fn.isTester() && fn.owner() != "Persister" {
 			instrumentAPI(fn)
+			m.markReplies(fn)
 			m.instrumentBody(fn)
 		}
 	}

@@ -189,6 +189,13 @@ type Clerk`
 
 const grant = "rf.term, rf.votedFor, reply.Granted = args.Term, 0, true"
 
+func TestReplyHasTheLineOfItsCondition(t *testing.T) {
+	events, at := runLab(t, grant, "if args.Term == 1 {\n"+grant+"\n}\nif rf.term == 1 { return }",
+		"Reject(args, reply *Ballot) {}", "Reject(args, reply *Ballot) {\nreply.Granted = false\nif args.Term == 0 {\nreturn\n}\n}")
+	expectEvents(t, events, 1, traceEvent{"kind": "rpc.reply", "granted": "true", "src": at("args.Term == 1")})
+	expectEvents(t, events, 1, traceEvent{"kind": "rpc.reply", "granted": "false", "src": at("args.Term == 0")})
+}
+
 func TestVoteSavedBeforeItsTerm(t *testing.T) {
 	events := runEditedLab(t, "e.Encode(rf.term)", "e.Encode(rf.term); e.Encode(rf.votedFor)",
 		"d.Decode(&rf.term)", "d.Decode(&rf.term); d.Decode(&rf.votedFor)",

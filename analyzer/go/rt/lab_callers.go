@@ -59,3 +59,20 @@ func decidedAt(site *Site, kind Relay) *Site {
 	sitesByCallers.put(key, decided)
 	return decided
 }
+
+// ReplyStep is a statement of a handler that affects its reply.
+type ReplyStep uint8
+
+// The steps. Accepts includes a verdict that is computed.
+const (
+	Returns ReplyStep = iota
+	Refuses
+	Accepts
+)
+
+// ReplyAt gives the line of the reply. An early return decides it only if the request was not accepted before.
+func ReplyAt(site *Site, step ReplyStep) {
+	if call := labTaskOf(Current()).handling; call != nil && (step != Returns || !call.accepted) {
+		call.site, call.accepted = site, step == Accepts
+	}
+}

@@ -27,6 +27,7 @@ type RPC struct {
 	reply        reflect.Value
 	visit        Visit
 	snapshotTerm int
+	accepted     bool
 	term, last   int // the request's term, and its last entry or -1
 	latency      time.Duration
 	seen         bool // a critical section has ended since the reply
