@@ -216,12 +216,13 @@ func TestVoteClearedWithinItsTerm(t *testing.T) {
 	steps := ""
 	for _, step := range []string{
 		"rf.votedFor = -1 /* alone */", "rf.votedFor = 0", "rf.votedFor = -1 /* replaced */\nrf.votedFor = 2",
-		"rf.votedFor = -1; rf.persist(); rf.term++",
+		"rf.votedFor = 1 /* a pre-vote */", "rf.votedFor = -1; rf.persist(); rf.term++",
 	} {
 		steps += fmt.Sprintf(section, step)
 	}
 	events, at := runLab(t, grant, grant+steps)
 	expectEvents(t, events, 2, traceEvent{"kind": "vote", "for": "", "restored": ""})
+	expectEvents(t, events, 0, traceEvent{"kind": "vote", "for": "1"})
 	expectEvents(t, events, 1, traceEvent{"kind": "vote", "for": "", "src": at("alone")})
 	expectEvents(t, events, 1, traceEvent{"kind": "vote", "for": "", "src": at("replaced")})
 }

@@ -71,6 +71,7 @@ type raftShadow struct {
 	commit, rawCommit          int
 	progress                   [][2]int
 	elected                    bool // progress was not yet recorded for this election
+	voteIsOverwritten          bool
 	pendingChecks              int
 	missedElections            int // requests that it sent as a leader that was not recorded
 	logShadow
@@ -268,7 +269,7 @@ func (p *labPeer) recordInitial(g *G) {
 
 func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 	term, role, vote, roleSite := p.state.Read(PartTerm, 0), p.role, p.vote, t.site(PartTerm)
-	if dirty&PartVote != 0 {
+	if dirty&PartVote != 0 || p.voteIsOverwritten && term != p.term {
 		vote = p.readVote()
 	}
 	if dirty&PartRole != 0 {
@@ -294,7 +295,11 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 		p.role, roleAgrees[role] = role, true
 		g.Emit(roleSite, "role", "role", roleNames[role])
 	}
-	if dirty&PartVote != 0 && (vote != p.vote || term != p.voteTerm) {
+	// A follower that asks for pre-votes may overwrite its vote with its own id. No request carries that vote.
+	if dirty&PartVote != 0 && role == RoleFollower && vote == p.server.id && p.vote >= 0 && term == p.voteTerm {
+		p.voteIsOverwritten = vote != p.vote
+	} else if (dirty&PartVote != 0 || p.voteIsOverwritten) && (vote != p.vote || term != p.voteTerm) {
+		p.voteIsOverwritten = false
 		if t.clearedAt != nil && term == p.voteTerm && p.has(PartVote) && !p.stopped {
 			g.Emit(t.clearedAt, "vote", "for", nil)
 		}
@@ -391,6 +396,8 @@ func (p *labPeer) recordPersist(g *G, t *labTask, site *Site) {
 	}{{PartTerm, "durable_term", p.term, 0}, {PartVote, "vote", p.voteField(), nil}, {PartLog, "last_index", p.last(), 0}} {
 		if field.part&t.dirty == PartVote {
 			t.savedAt = site
+		} else if field.part == PartVote && p.voteIsOverwritten {
+			continue
 		} else if p.has(field.part & p.Encoded) {
 			fields = append(fields, field.name, field.value)
 		} else if p.has(field.part) {

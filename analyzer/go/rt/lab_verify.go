@@ -2,7 +2,10 @@
 
 package rt
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 var (
 	unverified     Parts  // no longer recorded in this process
@@ -150,7 +153,7 @@ func (p *labPeer) verifyRole(g *G, call *RPC) {
 	defer p.recoverRead(g)
 	switch {
 	case call.isVote():
-		if !roleAgrees[RoleCandidate] && p.role == RoleFollower && p.vote == p.server.id && p.voteTerm == p.term {
+		if !roleAgrees[RoleCandidate] && !strings.Contains(call.method, "Pre") && p.role == RoleFollower && p.vote == p.server.id && p.voteTerm == p.term {
 			p.role, roleAgrees[RoleCandidate], candidateIsUnknown = RoleCandidate, true, true
 			g.Emit(call.site, "role", "role", roleNames[p.role])
 		}
