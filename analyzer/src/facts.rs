@@ -2,6 +2,7 @@
 
 pub(crate) mod raft;
 pub(crate) mod rpc;
+pub(crate) mod service;
 pub(crate) mod state;
 pub(crate) mod store;
 pub(crate) mod sync;
@@ -67,6 +68,7 @@ struct Cache<'t> {
     roles: OnceLock<Roles>,
     rounds: OnceLock<raft::rounds::Rounds>,
     rpcs: OnceLock<Rpcs<'t>>,
+    service: OnceLock<service::Service<'t>>,
     coverage: OnceLock<Coverage>,
     accounts: OnceLock<Accounts>,
     configs: OnceLock<Configs>,
@@ -234,6 +236,11 @@ impl<'t> Facts<'t> {
     /// Each RPC with its fate.
     pub fn rpcs(&self) -> &Rpcs<'t> {
         self.cache.rpcs.get_or_init(|| Rpcs::new(self.trace))
+    }
+
+    /// The requests and replicas of services above Raft.
+    pub(crate) fn service(&self) -> &service::Service<'t> {
+        self.cache.service.get_or_init(|| service::Service::new(self))
     }
 
     /// What the trace does not show.

@@ -53,6 +53,8 @@ func instrumentLab(p *Package) {
 		}
 		if isRaft {
 			instrumentRaft(p, constructor)
+		} else if !p.Quiet {
+			instrumentService(p)
 		}
 	}
 }

@@ -73,6 +73,7 @@ type labTask struct {
 	appended, snapshot int      // the index of the entry or snapshot that the current call is about
 	applying, inClerk  bool
 	modelSteps         int
+	service            *serviceTask
 	replyWasPassed     bool // reply came through a channel
 }
 

@@ -4,6 +4,8 @@ package rt
 
 import "unsafe"
 
+const raceEnabled = false
+
 func raceDisable() {}
 func raceEnable()  {}
 

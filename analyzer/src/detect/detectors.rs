@@ -4,6 +4,7 @@ pub(crate) mod distributed;
 pub(crate) mod locks;
 pub(crate) mod races;
 pub(crate) mod raft;
+pub(crate) mod service;
 pub(crate) mod signaling;
 pub(crate) mod tasks;
 

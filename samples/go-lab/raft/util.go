@@ -5,11 +5,15 @@ package raft
 import (
 	"log"
 	"os"
+	"strings"
 )
 
 var bug = os.Getenv("LAB_BUG")
 
 func init() {
+	if strings.HasPrefix(bug, "kv-") {
+		return // The service has it.
+	}
 	switch bug {
 	case "", "race", "relock", "lock-across-rpc", "stale-votes", "truncate":
 	default:

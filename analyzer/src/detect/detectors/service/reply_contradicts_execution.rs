@@ -1,0 +1,198 @@
+//! A client's result disagrees with what the service did with its request.
+
+use peerscope_format::value::ValueRef;
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use super::shared::{self, name, peer};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Finding, Object, Outcome};
+use crate::facts::Facts;
+use crate::facts::service::{Applied, Request, Submission, Write};
+use crate::model::{EventId, Trace};
+
+/// The declaration.
+pub(crate) const DETECTOR: Detector = Detector {
+    name: "reply-contradicts-execution",
+    summary: "a request succeeds without being executed, or fails although it took effect",
+    explain: Explain {
+        what_it_is: "\
+A clerk returns success for a write that no replica executed, returns the result of another entry, or returns a \
+definite failure for a write that took effect.",
+        why_it_matters: "\
+Clients act on the result. An acknowledged write is missing from later reads, or a write that was reported as rejected \
+appears in them.",
+        example: "\
+A handler waits for an index, not for its command:
+  peer 0 submits Put(k, x) as entry 7 and loses leadership
+  the new leader commits another command at index 7; peer 0 applies it and replies OK",
+        how_to_fix: "\
+Reply only when the applied entry is the submitted one: compare its term or request id. Give each call a new sequence \
+number. Retry until a server replies with success, and report a rejected retry as ErrMaybe.",
+        trace: include_str!("examples/reply_contradicts_execution.txt"),
+    },
+    needs: &[Need::Rpcs],
+    judges_by: &[Kind::Log, Kind::OpCall, Kind::OpReturn, Kind::RpcRecv],
+    thresholds: &[],
+    idle: shared::no_steps,
+    run,
+};
+
+enum Case<'a, 't> {
+    /// It was reported as failed, and this write executed it.
+    TookEffect(&'a Applied<'t>, &'a Write<'t>),
+    /// The replying server applied this entry in place of the request's.
+    OtherEntry(&'a Submission<'t>, &'a Applied<'t>),
+    /// Its entry was applied without its write.
+    Skipped(&'a Applied<'t>),
+    /// No entry of it was applied.
+    NotApplied,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let (trace, service) = (facts.trace(), facts.service());
+    let replicas = &service.replicas;
+    // A missing write means something only if the writes of other requests are recognized.
+    let mut executed: FxHashMap<_, usize> = FxHashMap::default();
+    for request in service.requests.iter().filter(|request| service.fails(trace, request.call)) {
+        if !request.executions(replicas).is_empty() {
+            *executed.entry(trace.event(request.call).test()).or_default() += 1;
+        }
+    }
+    let mut by_key: FxHashMap<_, Vec<&Write<'_>>> = FxHashMap::default();
+    for write in replicas.applied.iter().filter(|_| !executed.is_empty()).flat_map(|applied| &applied.writes) {
+        if let Some(ValueRef::Text(key)) = write.key {
+            by_key.entry(key).or_default().push(write);
+        }
+    }
+    // A service that batches commands, or submits them from another task, executes a request in another's entry.
+    let is_written = |request: &Request<'_>| {
+        let writes = request.key.and_then(|key| by_key.get(key)).map_or(&[][..], Vec::as_slice);
+        let later = &writes[writes.partition_point(|write| write.event < request.call)..];
+        later.iter().take_while(|write| Some(write.event) < request.returned).any(|write| request.is_stored_by(write))
+    };
+    let cases = service.requests.iter().filter_map(|request| {
+        let returned = request.returned?;
+        if request.outcome == Some("fail") {
+            let (applied, write) = request.executions(replicas).into_iter().find(|(_, write)| write.key.is_some())?;
+            return Some((returned, (request, Case::TookEffect(applied, write))));
+        }
+        if request.outcome != Some("ok") || !service.fails(trace, returned) || facts.coverage().damaged {
+            return None;
+        }
+        let is_lost = request.value.is_some()
+            && request.key.is_some_and(|key| by_key.contains_key(key) || key.len() <= 64 && !by_key.is_empty())
+            && executed.contains_key(&trace.event(returned).test())
+            && request.executions(replicas).is_empty()
+            && !is_written(request);
+        let case = match (other_entry(facts, request), request.applied.first()) {
+            (Some(case), None) => case,
+            (_, Some(position)) if is_lost => Case::Skipped(&replicas.applied[*position]),
+            _ if is_lost => Case::NotApplied,
+            _ => return None,
+        };
+        if let Case::Skipped(applied) = case {
+            service.omission_before(applied).is_none().then_some(())?;
+        }
+        Some((returned, (request, case)))
+    });
+    shared::first_of_each_test(facts, cases, |(request, case)| report(facts, request, &case))
+}
+
+fn other_entry<'a, 't>(facts: &'a Facts<'t>, request: &'a Request<'t>) -> Option<Case<'a, 't>> {
+    let delivery = request.last_reply()?;
+    let submission = request.submissions.iter().find(|submission| submission.delivery.recv == delivery.recv)?;
+    let applied = facts.service().replicas.at(submission.replica, submission.index)?;
+    (applied.digest != submission.digest && Some(applied.event) < delivery.reply)
+        .then_some(Case::OtherEntry(submission, applied))
+}
+
+fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Finding {
+    let (trace, name) = (facts.trace(), name(request));
+    let (delivery, returned) = (request.last_reply(), request.returned.unwrap_or(request.call));
+    let replied = delivery.and_then(|delivery| delivery.reply);
+    let mut finding = match *case {
+        Case::TookEffect(applied, write) => {
+            let title = format!("{name} is reported as failed, but it took effect as entry {}", applied.index);
+            let fix = "a retry is rejected if an earlier attempt succeeded, so return ErrMaybe unless the rejection \
+                answers the first attempt; an attempt that got ErrWrongLeader may still commit";
+            let mut finding = shared::error(returned, title, fix);
+            request.submission(applied).inspect(|submission| {
+                shared::witness_submission(trace, &mut finding, submission);
+                witness_reply(trace, &mut finding, submission.delivery.reply);
+            });
+            shared::witness_write(trace, &mut finding, applied.index, write);
+            finding
+        }
+        Case::OtherEntry(submission, applied) => {
+            let (peer, index) = (peer(trace, applied.event), applied.index);
+            let title =
+                format!("{peer} replies to {name} with the result of another command that took its index {index}");
+            let fix = "before replying, check that the applied entry has the term or the request id that was \
+                submitted; otherwise make the clerk retry";
+            let mut finding = shared::error(replied.unwrap_or(returned), title, fix);
+            shared::witness_submission(trace, &mut finding, submission);
+            finding.witness(applied.event, format!("{peer} applies another command at index {index}"));
+            finding
+        }
+        Case::Skipped(applied) => {
+            let title = format!("{name} is acknowledged, but its entry {} is applied without its write", applied.index);
+            let fix = "if the entry was dropped as a duplicate, give each call a new sequence number and each clerk its \
+                own id, and check the comparison; if it was rejected, reply with that error";
+            let mut finding = shared::error(applied.event, title, fix);
+            request.submission(applied).inspect(|it| shared::witness_submission(trace, &mut finding, it));
+            let text =
+                format!("{} applies entry {} and does not store the value", peer(trace, applied.event), applied.index);
+            finding.witness(applied.event, text);
+            shared::witness_path(trace, &mut finding, applied, None);
+            witness_previous(facts, &mut finding, request, applied);
+            finding
+        }
+        Case::NotApplied => {
+            let title = format!("{name} returns successfully, but no replica executes it");
+            let fix = "acknowledge a write only after its entry is applied; give each call a new sequence number, so \
+                that it is not taken for a duplicate; retry in the clerk until a server replies with success";
+            let mut finding = shared::error(replied.unwrap_or(returned), title, fix);
+            request.submissions.last().inspect(|it| shared::witness_submission(trace, &mut finding, it));
+            finding
+        }
+    };
+    shared::witness_call(&mut finding, request);
+    witness_reply(trace, &mut finding, replied);
+    finding.witness(
+        returned,
+        format!("the clerk returns {}", if request.outcome == Some("ok") { "success" } else { "an error" }),
+    );
+    shared::spoil(facts, &mut finding, request.key);
+    if let Some(peer) = replied.and_then(|reply| trace.event(reply).peer()) {
+        finding.suffers.push((Object::History(trace.peers().scope(peer)), finding.deed));
+    }
+    finding
+}
+
+fn witness_reply(trace: &Trace, finding: &mut Finding, reply: Option<EventId>) {
+    let Some(reply) = reply else { return };
+    let mut fields = trace.event(reply).record().fields();
+    let status =
+        fields.find(|(name, ..)| name.starts_with("Err")).map(|(.., value)| format!(" {}", shared::shown(value)));
+    finding.witness(reply, format!("{} replies{}", peer(trace, reply), status.unwrap_or_default()));
+}
+
+/// Shows the latest request that the replica did execute, whose lines record and check sequence numbers.
+fn witness_previous(facts: &Facts<'_>, finding: &mut Finding, request: &Request<'_>, skipped: &Applied<'_>) {
+    let (trace, service) = (facts.trace(), facts.service());
+    let earlier = service.requests.iter().rev().filter(|other| other.call < request.call);
+    let mut entries =
+        earlier.flat_map(|other| other.applied.iter().map(move |at| (other, &service.replicas.applied[*at])));
+    let Some((other, applied)) =
+        entries.find(|(other, it)| it.replica == skipped.replica && other.execution(it).is_some())
+    else {
+        return;
+    };
+    other.submission(applied).inspect(|it| shared::witness_submission(trace, finding, it));
+    for write in
+        applied.writes.iter().filter(|write| write.key.is_some() && service.replicas.is_replicated(write)).take(2)
+    {
+        shared::witness_write(trace, finding, applied.index, write);
+    }
+}

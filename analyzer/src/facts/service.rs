@@ -1,0 +1,69 @@
+//! The service above Raft: each client request from its clerk to its reply, and what each replica did with each entry.
+
+mod comparison;
+mod replicas;
+mod requests;
+mod restores;
+mod steps;
+
+use peerscope_format::vocabulary::Kind;
+
+pub(crate) use self::comparison::{Difference, Divergence};
+pub(crate) use self::replicas::{Applied, Replicas, Write};
+pub(crate) use self::requests::{Request, Submission};
+pub(crate) use self::restores::Omission;
+pub(crate) use self::steps::Step;
+use super::Facts;
+use crate::model::{EventId, TestId, Trace};
+
+/// What the trace shows of replicated services.
+#[derive(Default)]
+pub(crate) struct Service<'t> {
+    /// In the order of their calls.
+    pub(crate) requests: Vec<Request<'t>>,
+    pub(crate) replicas: Replicas<'t>,
+    /// The first difference between the replicas of each cluster. Computed only for tests that failed.
+    pub(crate) divergences: Vec<Divergence<'t>>,
+    pub(crate) omissions: Vec<Omission<'t>>,
+    failed_tests: Vec<Option<TestId>>,
+}
+
+impl<'t> Service<'t> {
+    pub(super) fn new(facts: &Facts<'t>) -> Self {
+        let trace = facts.trace();
+        if !has_steps(trace) && !has_requests(trace) {
+            return Service::default();
+        }
+        let replicas = Replicas::new(trace);
+        let mut service = Service {
+            requests: requests::follow(facts, &replicas),
+            replicas,
+            failed_tests: facts.failures().iter().map(|failure| trace.event(failure.event).test()).collect(),
+            ..Service::default()
+        };
+        service.divergences =
+            comparison::divergences(trace, &service.replicas, &service.requests, |event| service.fails(trace, event));
+        service.omissions = restores::omissions(trace, &service.replicas, &service.divergences);
+        service
+    }
+
+    /// Whether the test of `event` failed.
+    pub(crate) fn fails(&self, trace: &Trace, event: EventId) -> bool {
+        self.failed_tests.iter().any(|test| test.is_none() || *test == trace.event(event).test())
+    }
+
+    /// The incomplete restore that the state of a replica came from when it applied an entry.
+    pub(crate) fn omission_before(&self, applied: &Applied<'_>) -> Option<&Omission<'t>> {
+        self.omissions.iter().find(|omission| omission.replica == applied.replica && omission.event < applied.event)
+    }
+}
+
+/// Whether the service's own steps are recorded.
+pub(crate) fn has_steps(trace: &Trace) -> bool {
+    trace.can_say(Kind::Log, steps::FIELD)
+}
+
+/// Whether client operations can be followed to the servers.
+pub(crate) fn has_requests(trace: &Trace) -> bool {
+    trace.can_say(Kind::OpCall, "op") && trace.can_say(Kind::RpcRecv, "rpc")
+}
