@@ -23,6 +23,7 @@ func instrumentLab(p *Package) {
 	if p.Types == nil {
 		return
 	}
+	instrumentNetRPC(p)
 	if p.Simulated {
 		chargeModelSteps(p)
 	}
