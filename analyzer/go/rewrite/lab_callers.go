@@ -89,7 +89,7 @@ func (m *stateMapping) findRelays(fn *labFunc, path []ast.Node, requests map[rel
 		requests[relay{m.p.Info.Defs[fn.Name], kind}] = request
 	}
 	passes := func(request ast.Expr) {
-		if position := m.parameterOf(fn, request); position >= 0 && !inClosure(path) {
+		if position := m.parameterOf(fn, request); position >= 0 && !inClosure(path) && !m.locksBefore(fn, node) {
 			accept(relayRequest, position)
 		}
 	}
@@ -130,6 +130,18 @@ func writtenValues(node ast.Node) []ast.Expr {
 		}
 	}
 	return nil
+}
+
+// locksBefore reports whether fn has acquired a lock that it still holds at node, which makes it more than a wrapper.
+func (m *stateMapping) locksBefore(fn *labFunc, node ast.Node) bool {
+	held := false
+	eachNode(fn.Body, func(earlier ast.Node, in ast.Stmt) {
+		if _, deferred := in.(*ast.DeferStmt); !deferred && earlier.End() <= node.Pos() {
+			name := calledName(m.p, earlier)
+			held = strings.HasSuffix(name, "Lock") || held && !strings.HasSuffix(name, "Unlock")
+		}
+	})
+	return held
 }
 
 func inClosure(path []ast.Node) bool {

@@ -166,6 +166,7 @@ func (rf *Raft) setRole(role string) { if rf.role != role { rf.role = role } }
 func (rf *Raft) becomeLeader() { rf.setRole("leader") }
 func (rf *Raft) send(to int, args *Ballot) bool { return rf.peers[to].Call("Raft.RequestVote", args, &Ballot{}) }
 func (rf *Raft) sendAndClose(args *Ballot, done chan int) { rf.peers[1].Call("Raft.Reject", args, &Ballot{}); close(done) }
+func (rf *Raft) sendLocked(args *Ballot) { rf.mu.Lock(); defer rf.mu.Unlock(); rf.peers[2].Call("Raft.Ping", args, &Ballot{}) }
 func (rf *Raft) advance() { if rf.commitIndex < 9 { rf.commitIndex++ } }
 type Clerk`
 	events, at := runLab(t, "type Clerk", helpers,
@@ -173,7 +174,7 @@ type Clerk`
 		`rf.peers[2].Call("Raft.RequestVote", &Ballot{Term: rf.term}, &Ballot{})`, "rf.send(2, &Ballot{Term: rf.term})",
 		`rf.peers[1].Call("Raft.RequestVote", &Ballot{Term: rf.term}, &Ballot{})`, "rf.send(1, &Ballot{Term: rf.term})",
 		`rf.peers[1].Call("Raft.Reject", &Ballot{}, &Ballot{})`, "done := make(chan int); go rf.sendAndClose(&Ballot{}, done); <-done",
-		"rf.commitIndex++", "rf.advance()",
+		"rf.commitIndex++", "rf.advance()", "rf.nextIndex[1] = 0", "rf.sendLocked(&Ballot{})",
 	)
 	for _, pattern := range []traceEvent{
 		{"role": "leader", "src": at("rf.term > 0"), "via": at("becomeLeader() {") + "," + at("setRole(role")},
@@ -181,6 +182,7 @@ type Clerk`
 		{"kind": "rpc.send", "src": at("rf.send(2"), "via": at("send(to")},
 		{"kind": "rpc.send", "src": at("go rf.sendAndClose"), "via": at("sendAndClose(args")},
 		{"kind": "persist", "last_index": "5", "src": at("rf.persist()"), "via": at("rf.disk.Save")},
+		{"kind": "rpc.send", "src": at("sendLocked(args"), "via": ""},
 		{"kind": "commit", "index": "5", "src": at("advance() {"), "via": ""},
 	} {
 		expectEvents(t, events, 1, pattern)

@@ -167,7 +167,7 @@ mod tests {
             r#"
             {"ts":1,"peer":2,"term":3,"kind":"vote","for":0,"src":"a.go:1","via":["b.go:2","c.go:3"]}
             {"ts":2,"peer":2,"term":3,"kind":"vote","for":1,"src":"a.go:1","via":["b.go:2","c.go:3"]}
-            {"ts":3,"kind":"trace.end"}
+            {"ts":3,"kind":"process.end","how":"exit 0"}
             "#,
         );
         let (report, mut text, mut json) = (report::check(&trace, &[], &Options::default()), Vec::new(), Vec::new());
