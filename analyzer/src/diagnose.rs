@@ -153,8 +153,12 @@ fn group(
     for &place in order {
         let Some(Raised { detector, finding }) = raised[place].take() else { continue };
         let mut caused_by: Vec<usize> = causes[place].iter().map(|&cause| group_of[cause]).collect();
-        caused_by.sort_unstable();
-        caused_by.dedup();
+        // A failed test has a few causes, the best first.
+        if detector != TEST_FAILED {
+            caused_by.sort_unstable();
+        }
+        let mut seen = FxHashSet::default();
+        caused_by.retain(|cause| seen.insert(*cause));
         let deed = trace.event(finding.deed);
         let group = Group {
             detector,

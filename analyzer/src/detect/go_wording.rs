@@ -18,6 +18,10 @@ pub(super) fn apply(trace: &Trace, outcome: &mut Outcome) {
         return;
     }
     for finding in &mut outcome.findings {
+        if finding.title.contains("channel `nil`") && finding.witnesses.len() <= 2 {
+            finding.fix =
+                "a nil channel blocks forever; make the channel, or check that the map lookup found one".into();
+        }
         for (phrase, replacement) in FIXES {
             if finding.fix.contains(phrase) {
                 finding.fix = finding.fix.replace(phrase, replacement);

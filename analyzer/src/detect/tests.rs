@@ -5,6 +5,7 @@ mod allowed;
 mod causes;
 mod correct_programs;
 mod cut_short;
+mod diagnosis;
 mod etcd;
 mod examples;
 mod gaps;

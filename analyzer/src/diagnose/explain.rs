@@ -81,7 +81,7 @@ pub(super) fn failed_tests(
             causes[place].push(crash);
         }
         link(&failure, extents, raised, causes, family, suspects, target);
-        if failure.symptom == Symptom::Crash {
+        if failure.symptom == Symptom::Crash && number < MAX_FOLLOWED {
             steps::show_crash(&failure, &mut raised[target].finding);
         } else if causes[place].is_empty() && number < MAX_FOLLOWED {
             steps::show_path(&failure, extents, &mut raised[place].finding);
@@ -115,10 +115,18 @@ fn link(
         }
     }
     let Some(best) = fits.iter().map(|(fit, _)| *fit).min() else { return };
+    let best_fits = fits.iter().rev().filter(|(fit, _)| *fit == best).take(MAX_SUSPECTS);
+    let chains = best_fits.map(|(_, place)| (ancestors(causes, [*place]), *place));
+    // The chain that starts earliest leads.
+    let mut chains: Vec<_> = chains
+        .filter(|(chain, _)| !chain.contains(&target))
+        .map(|(chain, place)| (chain.into_iter().min(), place))
+        .collect();
+    chains.sort_unstable();
     let mut chosen: Vec<usize> = Vec::new();
-    for (_, place) in fits.iter().filter(|(fit, _)| *fit == best) {
-        let is_new = chosen.iter().all(|other| raised[*other].detector != raised[*place].detector);
-        chosen.extend((is_new && !ancestors(causes, [*place]).contains(&target)).then_some(*place));
+    for (_, place) in chains {
+        let is_new = chosen.iter().all(|other| raised[*other].detector != raised[place].detector);
+        chosen.extend(is_new.then_some(place));
     }
     // A step that spoiled a result that the test checked is a better cause than any other of the same kind.
     let spoilers: Vec<usize> = restating.iter().take(MAX_CAUSES).flat_map(|place| causes[*place].clone()).collect();

@@ -6,7 +6,7 @@ use super::hang::{LONG_NS, Obstructions, elapsed};
 use super::stall::{self, Stall};
 use super::symptom::{self, Symptom};
 use crate::facts::{Facts, PeerStates};
-use crate::model::{Event, PeerId, TaskId};
+use crate::model::{Event, EventId, PeerId, TaskId};
 
 /// How long before a failure to make progress the lab testers begin to wait, in ns.
 const PERIOD_NS: u64 = 10 * LONG_NS;
@@ -55,6 +55,34 @@ impl<'f, 't> Failure<'f, 't> {
         let firsts = self.peers.iter().filter(|peer| facts.cluster_of(**peer).first() == Some(peer));
         self.stalls = firsts.filter_map(|peer| stall::find(facts, self.states, facts.cluster_of(*peer), now)).collect();
         self.obstructions = Obstructions::at(facts, self.event, test_task);
+    }
+
+    /// The newest `count` events of the test before its failure that pass `test`, newest first.
+    pub(super) fn latest(&self, count: usize, test: impl Fn(Event<'t>) -> bool) -> Vec<Event<'t>> {
+        const MAX_SEARCHED: u32 = 200_000;
+        let (trace, end) = (self.facts.trace(), self.event.id().0);
+        let earlier = (end.saturating_sub(MAX_SEARCHED)..end).rev().map(|id| trace.event(EventId(id)));
+        let is_ours = |event: &Event<'_>| event.test().is_none() || event.test() == self.event.test();
+        earlier.filter(is_ours).filter(|event| test(*event)).take(count).collect()
+    }
+
+    /// The request that the failing task was handling or sending; or the reply that it was handling, and its request.
+    pub(super) fn input(&self) -> Vec<Event<'t>> {
+        const MAX_DISTANCE: usize = 256;
+        let trace = self.facts.trace();
+        let Some(task) = self.event.task() else { return Vec::new() };
+        let earlier = trace.task_events(task).before(self.event.id()).iter().rev().take(MAX_DISTANCE);
+        let mut messages = earlier.map(|id| trace.event(id)).filter(|event| {
+            matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv | Kind::RpcSend | Kind::RpcReturn))
+        });
+        let last = messages.next();
+        let request = last.filter(|last| last.kind() == Some(Kind::RpcReturn)).and_then(|_| messages.next());
+        last.into_iter().chain(request).collect()
+    }
+
+    /// Whether it is a panic that a wrong log index can cause.
+    pub(super) fn is_bad_access(&self) -> bool {
+        ["out of range", "out of bounds", "nil pointer"].iter().any(|words| self.message.contains(words))
     }
 
     /// Whether the test was already waiting at `event`.

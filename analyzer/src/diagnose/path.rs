@@ -142,13 +142,19 @@ fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
         return (is_recent && event.cluster() == panic.cluster()).then_some(Fit::Step);
     }
     let peer = panic.peer().filter(|peer| event.peer() == Some(*peer) && event.incarnation() == panic.incarnation())?;
-    let is_bounds = ["out of range", "out of bounds"].iter().any(|words| failure.message.contains(words));
+    let is_bounds = failure.is_bad_access();
     let end = failure.states.get(peer).log_end.unwrap_or(0);
     let is_beyond_log = suspect.acts_on(|object| object == Object::Progress(peer))
         && failure.states.get(peer).commit > Some(end)
         && suspect.extent.overlaps((end.saturating_add(1), u64::MAX));
     let is_same_step = is_recent && event.task() == panic.task() && suspect.acts_on(is_log);
-    (is_bounds && (is_beyond_log || is_same_step)).then_some(Fit::Step)
+    // A wrong lastApplied or commitIndex that the apply loop has not got past.
+    let is_unapplied = suspect.acts_on(|object| object == Object::Progress(peer))
+        && failure
+            .latest(1, |it| it.kind() == Some(Kind::Apply) && it.peer() == Some(peer) && it.id() > event.id())
+            .is_empty()
+        && failure.input().is_empty();
+    (is_bounds && (is_beyond_log || is_same_step || is_unapplied)).then_some(Fit::Step)
 }
 
 /// Raft affects a client's result only through the entries that it applies.
@@ -172,15 +178,21 @@ fn wrong_value(extents: &Extents<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
     if differs { Some(Fit::Decisive) } else { skips.then_some(Fit::Effect) }
 }
 
+/// The steps that wrote, committed or applied the entry, and the elections of the leaders that created it.
 fn divergence(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
-    let concerns_entry = match failure.index() {
-        Some(index) => suspect.extent.overlaps((index, index)),
-        None => {
-            let newest = failure.peers.iter().filter_map(|peer| failure.states.get(*peer).applied).max()?;
-            suspect.extent.overlaps((newest, newest))
-        }
-    };
-    (concerns_entry && (suspect.acts_on(is_log) || suspect.suffers_from(is_log))).then_some(Fit::Step)
+    let newest = || failure.peers.iter().filter_map(|peer| failure.states.get(*peer).applied).max();
+    let index = failure.index().or_else(newest);
+    let concerns_entry = index.is_some_and(|index| suspect.extent.overlaps((index, index)));
+    if concerns_entry && (suspect.acts_on(is_log) || suspect.suffers_from(is_log)) {
+        return Some(Fit::Step);
+    }
+    let term_at = |peer: &_| failure.facts.logs().at(*peer, failure.event.id())?.slot(index?).entry()?.term;
+    let mut terms: Vec<u64> = failure.peers.iter().filter_map(term_at).map(|term| term.0).collect();
+    if terms.is_empty() {
+        terms = failure.terms();
+    }
+    let elects = |object| matches!(object, Object::Election(_, term) if terms.contains(&term.0));
+    suspect.acts_on(elects).then_some(Fit::Effect)
 }
 
 /// The tester fails at the first such apply, so the finding concerns the peer's last one.
@@ -247,11 +259,15 @@ fn no_progress(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
     }
     let concerns_entry = suspect.extent.overlaps((stall.index, stall.index));
     let is_current = suspect.event.term().is_some_and(|term| term.0 >= stall.term);
+    let is_on_slow_peer =
+        failure.is_in_period(suspect.event) && suspect.event.peer().is_some_and(|peer| stall.peers.contains(&peer));
     let is_wrong_step = suspect.acts_on(|object| match object {
         Object::Progress(peer) => {
             stall.peers.contains(&peer) && (concerns_entry || is_current && stall.step == Step::Apply)
         }
-        Object::History(_) => concerns_entry || is_current && matches!(stall.step, Step::Replication | Step::Commit),
+        Object::History(_) => {
+            concerns_entry || (is_current || is_on_slow_peer) && matches!(stall.step, Step::Replication | Step::Commit)
+        }
         Object::Election(_, term) | Object::Term(_, term) => {
             term.0 >= stall.term || stall.step == Step::Election && is_ongoing && suspect.finding.count > 2
         }

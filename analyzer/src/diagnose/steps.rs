@@ -5,26 +5,17 @@ use peerscope_format::vocabulary::Kind;
 
 use super::extent::Extents;
 use super::failure::Failure;
+use super::hang::{LONG_NS, elapsed};
 use super::noise::is_course_code;
 use super::stall::{Stall, Step};
 use super::symptom::Symptom;
 use crate::describe::Words;
 use crate::facts::Facts;
 use crate::finding::{CAUSE_UNKNOWN, Finding, Witness};
-use crate::model::{Event, EventId, PeerId};
+use crate::model::{Event, PeerId};
 
-/// How many events before a failure are searched for its path.
-const MAX_SEARCHED: u32 = 200_000;
 /// The topic of the log events that follow a panic, one for each caller.
 const STACK_TOPIC: &str = "stack";
-
-/// The newest `count` events of the failed test that pass `test`, newest first.
-fn latest<'t>(failure: &Failure<'_, 't>, count: usize, test: impl Fn(Event<'t>) -> bool) -> Vec<Event<'t>> {
-    let (trace, end) = (failure.facts.trace(), failure.event.id().0);
-    let earlier = (end.saturating_sub(MAX_SEARCHED)..end).rev().map(|id| trace.event(EventId(id)));
-    let is_ours = |event: &Event<'_>| event.test().is_none() || event.test() == failure.event.test();
-    earlier.filter(is_ours).filter(|event| test(*event)).take(count).collect()
-}
 
 fn is(event: Event<'_>, kinds: &[Kind]) -> bool {
     event.kind().is_some_and(|kind| kinds.contains(&kind))
@@ -87,30 +78,37 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
             let index = failure.index().unwrap_or(0);
             let touches = |event| extents.indexes(event).is_some_and(|(first, last)| (first..=last).contains(&index));
             let events =
-                latest(failure, 9, |event| is(event, &[Kind::LogAppend, Kind::Commit, Kind::Apply]) && touches(event));
+                failure.latest(9, |event| is(event, &[Kind::LogAppend, Kind::Commit, Kind::Apply]) && touches(event));
             (events, format!("follow entry {index} from its append to its apply on each peer"))
         }
         (Symptom::ApplyOrder | Symptom::Divergence, _) => {
             let kinds = [Kind::PeerStart, Kind::Snapshot, Kind::Commit, Kind::Apply];
-            let events = latest(failure, 6, |event| is(event, &kinds) && of_peer(event));
+            let events = failure.latest(6, |event| is(event, &kinds) && of_peer(event));
             (events, "check how the last commits, snapshots and restarts set lastApplied".into())
         }
         (Symptom::WrongLeader, _) => {
             let terms = failure.terms();
             let in_term = |event: Event<'_>| event.term().is_some_and(|term| terms.contains(&term.0));
-            let events = latest(failure, 8, |event| is(event, &[Kind::Role, Kind::Vote]) && in_term(event));
+            let events = failure.latest(8, |event| is(event, &[Kind::Role, Kind::Vote]) && in_term(event));
             (events, "check which votes each leader counted, and why it did not step down".into())
         }
         (Symptom::Size, _) => {
-            let events = [Kind::Snapshot, Kind::Persist].map(|kind| latest(failure, 2, |event| is(event, &[kind])));
+            let events = [Kind::Snapshot, Kind::Persist].map(|kind| failure.latest(2, |event| is(event, &[kind])));
             (events.concat(), "check when snapshots are taken, what they contain, and that the log is trimmed".into())
         }
         (Symptom::RpcCount, _) => {
-            let events = latest(failure, 6, |event| is(event, &[Kind::RpcSend]));
+            let events = failure.latest(6, |event| is(event, &[Kind::RpcSend]));
             (events, "check what triggers these requests, and which entries they carry".into())
         }
         (Symptom::WrongValue, _) => {
             (operations(failure), "follow the last operations from the client to their apply".into())
+        }
+        (Symptom::NoLeader | Symptom::NoAgreement, _) if facts.coverage().writes(Kind::RpcRecv) => {
+            let has_entries = |event: Event<'_>| is(event, &[Kind::RpcRecv]) && event.field::<u64>("count") > Some(0);
+            let mut requests = failure.latest(1, has_entries);
+            requests.extend(failure.latest(1, |event| is(event, &[Kind::RpcRecv])));
+            let events = requests.into_iter().flat_map(|request| round_trip(failure, request)).collect();
+            (events, "check the last requests and their replies".into())
         }
         _ => (Vec::new(), std::mem::take(&mut finding.fix)),
     };
@@ -123,13 +121,20 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
 fn operations<'t>(failure: &Failure<'_, 't>) -> Vec<Event<'t>> {
     let key =
         |event: Event<'_>| event.record().fields().find(|(name, ..)| *name == "key").map(|(.., key)| key.to_string());
-    let mut events = latest(failure, 1, |event| is(event, &[Kind::OpReturn]) && event.task() == failure.event.task());
-    match latest(failure, 1, |event| is(event, &[Kind::OpCall]) && event.task() == failure.event.task()).first() {
-        Some(last) => events.extend(latest(failure, 4, |event| is(event, &[Kind::OpCall]) && key(event) == key(*last))),
+    let mut events = failure.latest(1, |event| is(event, &[Kind::OpReturn]) && event.task() == failure.event.task());
+    match failure.latest(1, |event| is(event, &[Kind::OpCall]) && event.task() == failure.event.task()).first() {
+        Some(last) => events.extend(failure.latest(4, |event| is(event, &[Kind::OpCall]) && key(event) == key(*last))),
         None => events
-            .extend(latest(failure, 4, |event| is(event, &[Kind::RpcSend, Kind::RpcReturn]) && event.peer().is_none())),
+            .extend(failure.latest(4, |event| is(event, &[Kind::RpcSend, Kind::RpcReturn]) && event.peer().is_none())),
     }
     events
+}
+
+/// All steps of the RPC that `request` delivers.
+fn round_trip<'t>(failure: &Failure<'_, 't>, request: Event<'t>) -> Vec<Event<'t>> {
+    let Some(id) = request.field::<u64>("rpc") else { return vec![request] };
+    let steps = [Kind::RpcSend, Kind::RpcRecv, Kind::RpcReply, Kind::RpcReturn];
+    failure.latest(steps.len(), |event| is(event, &steps) && event.field("rpc") == Some(id))
 }
 
 /// The last attempt at the stalled step.
@@ -143,23 +148,20 @@ fn stalled<'t>(failure: &Failure<'_, 't>, extents: &Extents<'_, '_>, stall: &Sta
         Step::Election => is_slow(event) && caller(event).is_some(),
         _ => caller(event) == stall.leader && (is_slow(event) || stall.leader.is_some_and(|it| stall.peers == [it])),
     };
-    let mut events = latest(failure, 1, |event| {
+    let mut events = failure.latest(1, |event| {
         is(event, &[Kind::LogAppend]) && by_leader(event) && extents.indexes(event).is_some_and(|it| it.0 <= index)
     });
     if stall.step == Step::Apply {
         events.extend(
             [Kind::Commit, Kind::Apply]
                 .into_iter()
-                .flat_map(|kind| latest(failure, 1, |it| is(it, &[kind]) && is_slow(it))),
+                .flat_map(|kind| failure.latest(1, |it| is(it, &[kind]) && is_slow(it))),
         );
     } else {
-        for request in latest(failure, 1, |event| is(event, &[Kind::RpcRecv, Kind::MsgRecv]) && is_request(event)) {
-            let id = request.field::<u64>("rpc");
-            let steps = [Kind::RpcSend, Kind::RpcReply, Kind::RpcReturn];
-            let is_step = |event: Event<'_>| is(event, &steps) && id.is_some() && event.field::<u64>("rpc") == id;
-            events.extend(latest(failure, 3, is_step).into_iter().chain([request]));
+        for request in failure.latest(1, |event| is(event, &[Kind::RpcRecv, Kind::MsgRecv]) && is_request(event)) {
+            events.extend(round_trip(failure, request));
         }
-        events.extend(latest(failure, 1, |event| is(event, &[Kind::Progress]) && by_leader(event)));
+        events.extend(failure.latest(1, |event| is(event, &[Kind::Progress]) && by_leader(event)));
     }
     let advice = match stall.step {
         Step::Election => {
@@ -176,7 +178,6 @@ fn stalled<'t>(failure: &Failure<'_, 't>, extents: &Extents<'_, '_>, stall: &Sta
 
 /// Adds a panic's callers, the input that its task was handling and, for an index out of range, its peer's log bounds.
 pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
-    const MAX_INPUT_DISTANCE: usize = 256;
     let (facts, trace, panic) = (failure.facts, failure.facts.trace(), failure.event);
     let Some(events) = panic.task().map(|task| trace.task_events(task)) else { return };
     let frames =
@@ -184,37 +185,47 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
     let caller = |frame: Event<'_>| Witness::new(frame.id(), frame.field::<&str>("msg").unwrap_or_default());
     add(finding, frames.filter(|frame| !is_course_code(trace, frame.id())).map(caller));
     let Some(peer) = panic.peer() else { return };
-    let earlier = events.before(panic.id()).iter().rev().take(MAX_INPUT_DISTANCE).map(|id| trace.event(id));
-    let mut messages =
-        earlier.filter(|event| is(*event, &[Kind::RpcRecv, Kind::MsgRecv, Kind::RpcSend, Kind::RpcReturn]));
-    let last = messages.next();
-    let request = last.filter(|last| is(*last, &[Kind::RpcReturn])).and_then(|_| messages.next());
-    for input in last.into_iter().chain(request) {
+    let is_own = |event: Event<'_>| event.peer() == Some(peer) && event.incarnation() == panic.incarnation();
+    let applied = failure.latest(1, |event| is(event, &[Kind::Apply]) && is_own(event));
+    let mut inputs = failure.input();
+    let is_handler = !inputs.is_empty();
+    // Without a message, its input is probably the entry that was just applied.
+    inputs.extend(applied.iter().filter(|apply| !is_handler && elapsed(**apply, panic) < LONG_NS / 10));
+    for input in inputs {
         finding.witnesses.retain(|known| known.event != input.id());
         add(finding, [witness(facts, input)]);
     }
-    let state = failure.states.get(peer);
-    if !["out of range", "out of bounds"].iter().any(|words| failure.message.contains(words)) {
+    if !failure.is_bad_access() {
         return;
     }
-    let snapshot = state.snapshot.map(|(index, _)| index);
+    let (state, who) = (failure.states.get(peer), Words(trace).peer(peer));
     let values = [
-        ("snapshot index", snapshot),
+        ("snapshot index", state.snapshot.map(|(index, _)| index)),
         ("last log index", state.log_end),
         ("commitIndex", state.commit),
-        ("last applied", state.applied),
+        ("last entry applied", applied.first().and_then(|apply| apply.field("index"))),
     ];
     let values: Vec<_> = values.iter().filter_map(|(name, value)| Some(format!("{name} {}", (*value)?))).collect();
     if let Some(own) = finding.witnesses.iter_mut().find(|it| it.event == panic.id()).filter(|_| !values.is_empty()) {
         own.text.push_str(&format!(" ({})", values.join(", ")));
     }
-    if let Some((index, event)) = state.snapshot {
+    let Some((index, event)) = state.snapshot else { return };
+    if trace.event(event).restored() && applied.is_empty() && !is_handler {
         add(
             finding,
-            [Witness::new(event, format!("{} discards its log up to index {index}", Words(trace).peer(peer)))],
+            [Witness::new(
+                event,
+                format!("{who} restarts from a snapshot up to index {index}, and applies no entry after that"),
+            )],
         );
         finding.fix = format!(
-            "if this indexes the log, first check that the index is after the snapshot ({index}) and not after the last entry; a snapshot can be taken whenever the lock is released"
+            "if this reads the log at lastApplied or commitIndex, set both to the snapshot index ({index}) on restart"
+        );
+    } else if failure.message.contains("out of") {
+        add(finding, [Witness::new(event, format!("the log of {who} now starts after index {index}"))]);
+        finding.fix = format!(
+            "if this indexes the log, first check that the index is after the snapshot ({index}) and not after the last \
+             entry; a snapshot can be taken whenever the lock is released"
         );
     }
 }

@@ -208,6 +208,8 @@ fn result_of(test: &Test, outcome: &Outcome, options: &Options) -> (Verdict, Vec
         notes.push("deadlock".into());
     }
     let prefix = if test.verdict == Verdict::Passed { "its assertions passed, but found " } else { "" };
-    notes.push(format!("{prefix}{}", finding.detector));
+    let cause = finding.caused_by.first().and_then(|id| own.findings.iter().find(|cause| cause.id == *id));
+    let cause = cause.filter(|_| finding.detector == "test-failed");
+    notes.push(format!("{prefix}{}", cause.unwrap_or(finding).detector));
     (Verdict::Failed, notes)
 }

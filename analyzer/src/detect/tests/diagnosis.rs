@@ -1,0 +1,102 @@
+//! A finding explains a failed test only if it lies on the path to the failure.
+
+use crate::report::{self, Options, Report, Style};
+use crate::testing::trace_from_jsonl;
+
+const GO: &str = r#"{"peerscope":1,"unit":"ns","meta":{"language":"go"}}"#;
+
+/// Peer 2 votes twice in term 1, which only peer 0 wins.
+const DOUBLE_VOTE: &str = r#"
+    {"ts":1,"test":"t","task":1,"kind":"test.begin","name":"t"}
+    {"ts":2,"test":"t","peer":2,"term":1,"kind":"vote","for":0,"src":"raft.go:10"}
+    {"ts":3,"test":"t","peer":2,"term":1,"kind":"vote","for":1,"src":"raft.go:10"}
+    {"ts":4,"test":"t","peer":0,"term":1,"kind":"role","role":"leader","src":"raft.go:20"}"#;
+
+fn check(events: &str, why: &str, only: &[&str]) -> Report {
+    let trace = trace_from_jsonl(&format!(
+        r#"{GO}{DOUBLE_VOTE}
+        {events}
+        {{"ts":90,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"{why}","src":"config.go:9"}}
+        {{"ts":99,"kind":"process.end","how":"exit 1"}}"#
+    ));
+    let only = only.iter().chain(&["double-vote", "test-failed"]).map(|name| (*name).to_owned()).collect();
+    report::check(&trace, &[], &Options { only, ..Options::default() })
+}
+
+/// The detectors in reading order; `>` marks a consequence and `-` an unrelated finding.
+fn outline(report: &Report) -> String {
+    let mark = |group: &report::Group| if group.is_unrelated { "-" } else { ">".get(..group.depth.min(1)).unwrap() };
+    let names: Vec<_> =
+        report.groups().iter().map(|it| format!("{}{}", mark(it), report.findings[it.shown].detector)).collect();
+    names.join(" ")
+}
+
+fn text(report: &Report) -> String {
+    let mut out = Vec::new();
+    report.write_text(&mut out, Style::Plain).unwrap();
+    String::from_utf8(out).unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn an_earlier_error_off_the_path_leaves_the_cause_unknown() {
+    let report = check(
+        r#"{"ts":5,"test":"t","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+        {"ts":6,"test":"t","peer":0,"task":2,"kind":"rpc.send","rpc":1,"method":"AppendEntries","to":2,"count":0}
+        {"ts":7,"test":"t","peer":2,"task":3,"kind":"rpc.recv","rpc":1,"method":"AppendEntries","from":0,"count":0}"#,
+        "one(1) failed to reach agreement",
+        &[],
+    );
+    assert_eq!(outline(&report), "test-failed -double-vote");
+    assert_eq!(report.findings[0].detector, "test-failed");
+    let text = text(&report);
+    for part in ["(cause unknown)", "entry 1 did not reach peer 2", "count=0", "not on the path to the failure"] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+}
+
+#[test]
+fn the_same_error_is_the_cause_of_two_leaders_in_its_term_only() {
+    let second = r#"{"ts":5,"test":"t","peer":1,"term":1,"kind":"role","role":"leader"}"#;
+    let outline = |why| outline(&check(second, why, &["two-leaders-in-term"]));
+    assert_eq!(outline("term 1 has 2 (>1) leaders"), "double-vote >two-leaders-in-term >test-failed");
+    assert_eq!(outline("term 7 has 2 (>1) leaders"), "test-failed -double-vote -two-leaders-in-term");
+}
+
+#[test]
+fn divergence_is_explained_only_at_the_index_that_the_test_names() {
+    let applies = r#"{"ts":5,"test":"t","peer":0,"term":2,"kind":"apply","index":1,"digest":"a"}
+        {"ts":6,"test":"t","peer":1,"term":2,"kind":"apply","index":1,"digest":"b"}"#;
+    let outline = |why| outline(&check(applies, why, &["apply-divergence"]));
+    assert_eq!(outline("commit index=1 server=1 b != server=0 a"), "apply-divergence >test-failed -double-vote");
+    assert!(outline("commit index=9 server=1 b != server=0 a").starts_with("test-failed -"));
+}
+
+#[test]
+fn a_panic_leads_with_its_request_and_callers_and_without_the_lock_that_it_left() {
+    let report = check(
+        r#"{"ts":5,"test":"t","peer":1,"kind":"snapshot","last_index":9,"last_term":1,"how":"taken"}
+        {"ts":6,"test":"t","peer":1,"task":3,"kind":"rpc.recv","rpc":1,"method":"AppendEntries","from":0,"prev_index":8}
+        {"ts":7,"test":"t","peer":1,"task":3,"kind":"lock.acquire","lock":"mu"}
+        {"ts":8,"test":"t","peer":1,"task":4,"kind":"lock.wait","lock":"mu"}
+        {"ts":9,"test":"t","peer":1,"task":3,"kind":"log","topic":"panic","msg":"index out of range [-1]","src":"log.go:5"}
+        {"ts":10,"test":"t","peer":1,"task":3,"kind":"log","topic":"stack","msg":"called from AppendEntries","src":"raft.go:70"}
+        {"ts":11,"test":"t","peer":1,"task":3,"kind":"task.end","how":"panic: index out of range [-1]"}"#,
+        "one(1) failed to reach agreement",
+        &["task-panicked", "lock-never-released", "stuck-task"],
+    );
+    assert_eq!(outline(&report), "task-panicked >test-failed -double-vote");
+    let text = text(&report);
+    for part in ["prev_index=8", "raft.go:70", "snapshot index 9"] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+}
+
+#[test]
+fn a_task_that_outlives_its_peer_does_not_explain_a_wrong_value() {
+    let sleep =
+        |ts| format!("{{\"ts\":{ts},\"test\":\"t\",\"peer\":1,\"task\":2,\"kind\":\"sleep\",\"src\":\"raft.go:3\"}}\n");
+    let stop = r#"{"ts":6,"test":"t","peer":1,"task":1,"kind":"peer.stop","how":"killed"}"#;
+    let events = format!("{}{stop}\n{}", sleep(5), (7..20).map(sleep).collect::<String>());
+    let report = check(&events, "duplicate element x in Append result", &["task-outlives-kill"]);
+    assert_eq!(outline(&report), "test-failed -double-vote -task-outlives-kill");
+}
