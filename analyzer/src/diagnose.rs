@@ -18,11 +18,12 @@ mod symptom;
 
 use std::borrow::Cow;
 
+use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::extent::Extents;
 use crate::facts::Facts;
-use crate::finding::{Finding, TEST_FAILED};
+use crate::finding::{Finding, Object, Severity, TEST_FAILED};
 use crate::model::{ClusterId, EventId, PeerId, TestId, Trace};
 
 const TASK_PANICKED: &str = "task-panicked";
@@ -72,12 +73,18 @@ pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -
     explain::failed_tests(facts, &extents, &mut raised, &mut causes, family);
     let on_path = links::ancestors(&causes, (0..raised.len()).filter(|place| raised[*place].detector == TEST_FAILED));
     let order = order(&causes, 0..causes.len());
-    failures_first(group(facts.trace(), raised, &causes, &order, &on_path))
+    failures_first(facts.trace(), group(facts.trace(), raised, &causes, &order, &on_path))
 }
 
-/// Moves each failed test, after its causes, ahead of the other findings.
-fn failures_first(linked: Vec<Linked>) -> Vec<Linked> {
-    let failures: Vec<usize> = (0..linked.len()).filter(|place| linked[*place].detector == TEST_FAILED).collect();
+/// Moves each failed or hung test, after its causes, ahead of the other findings.
+fn failures_first(trace: &Trace, linked: Vec<Linked>) -> Vec<Linked> {
+    let tests = trace.events_of(&[Kind::TestBegin]).filter_map(|begin| begin.task());
+    let tests: FxHashSet<_> = tests.map(Object::Task).collect();
+    let is_failure = |Linked { detector, finding, .. }: &Linked| {
+        *detector == TEST_FAILED
+            || finding.severity() == Severity::Error && finding.acts.iter().any(|it| tests.contains(it))
+    };
+    let failures: Vec<usize> = (0..linked.len()).filter(|place| is_failure(&linked[*place])).collect();
     if failures.is_empty() {
         return linked;
     }
@@ -206,7 +213,7 @@ fn story<'t>(trace: &'t Trace, finding: &Finding) -> Vec<Cow<'t, str>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::finding::{Class, Nature, Object};
+    use crate::finding::{Class, Nature};
     use crate::model::{RpcId, TaskId};
     use crate::testing::trace_from_jsonl;
 

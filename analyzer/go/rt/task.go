@@ -327,7 +327,7 @@ func crashCallers() (callers []crashCaller) {
 		switch {
 		case frame.Function == "runtime.gopanic":
 			callers, innermost = nil, true
-		case !isUserFrame(frame):
+		case !isUserFrame(frame) || !innermost && strings.Contains(frame.Function, "._psGo"):
 		case innermost:
 			innermost = false
 		case len(callers) < most:

@@ -137,6 +137,9 @@ fn blocked(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
 /// The state that a panic tripped over: the same peer's log or indexes, or the operation that it was executing.
 fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     let (panic, event) = (failure.event, suspect.event);
+    if suspect.acts_on(is_log) && suspect.finding.witnesses.iter().any(|witness| witness.event == panic.id()) {
+        return Some(Fit::Decisive);
+    }
     let is_recent = elapsed(event, panic) <= LONG_NS / 10;
     if suspect.is_service() {
         return (is_recent && event.cluster() == panic.cluster()).then_some(Fit::Step);

@@ -1,5 +1,7 @@
 //! Finds the step at which a cluster stopped making progress.
 
+use peerscope_format::vocabulary::Kind;
+
 use crate::facts::{Facts, Link, PeerState, PeerStates};
 use crate::model::{EventId, PeerId};
 
@@ -39,7 +41,11 @@ pub(super) fn find(facts: &Facts<'_>, states: &PeerStates<'_>, cluster: &[PeerId
     if live.iter().all(|peer| state(peer).role.is_none()) {
         return None;
     }
-    let applied = |peer: &PeerId| state(peer).applied.max(state(peer).snapshot.map(|(index, _)| index)).unwrap_or(0);
+    let records_applies = facts.coverage().writes(Kind::Apply);
+    let applied = |peer: &PeerId| {
+        let last = if records_applies { state(peer).applied } else { state(peer).commit };
+        last.max(state(peer).snapshot.map(|(index, _)| index)).unwrap_or(0)
+    };
     let index = live.iter().map(applied).min()?.saturating_add(1);
     let Some(leader) = live.iter().copied().filter(|peer| is_leader(state(peer))).max_by_key(|peer| state(peer).term)
     else {
@@ -62,6 +68,9 @@ pub(super) fn find(facts: &Facts<'_>, states: &PeerStates<'_>, cluster: &[PeerId
         _ if !unapplied.is_empty() => (Step::Apply, unapplied),
         _ if !lacking.is_empty() => (Step::Replication, lacking),
         true => (Step::Commit, slow),
+        false if live.len() * 2 <= cluster.len() && cluster.iter().any(lacks_entry) => {
+            (Step::Replication, cluster.iter().copied().filter(lacks_entry).collect())
+        }
         false => (Step::Commit, vec![leader]),
     };
     Some(Stall { step, index, leader: Some(leader), term: state(&leader).term.unwrap_or(0), peers })

@@ -115,7 +115,7 @@ fn an_unsaved_vote_explains_a_failed_test_only_if_its_peer_restarts() {
             {{"ts":3,"peer":2,"term":3,"kind":"vote","for":0}}
             {{"ts":4,"peer":2,"term":3,"kind":"rpc.reply","rpc":1,"to":0,"granted":true}}
             {restart}
-            {{"ts":6,"kind":"test.end","verdict":"fail","why":"no agreement"}}
+            {{"ts":6,"kind":"test.end","verdict":"fail","why":"unexpected state"}}
             {END}
             "#
         ));

@@ -49,7 +49,8 @@ fn an_earlier_error_off_the_path_leaves_the_cause_unknown() {
     assert_eq!(outline(&report), "test-failed -double-vote");
     assert_eq!(report.findings[0].detector, "test-failed");
     let text = text(&report);
-    for part in ["(cause unknown)", "entry 1 did not reach peer 2", "count=0", "not on the path to the failure"] {
+    for part in ["(cause unknown)", "entry 1 did not reach peers 1 and 2", "count=0", "not on the path to the failure"]
+    {
         assert!(text.contains(part), "{part}: {text}");
     }
 }
