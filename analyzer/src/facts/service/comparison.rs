@@ -17,6 +17,7 @@ pub(crate) struct Divergence<'t> {
 }
 
 /// What the second replica did instead.
+#[allow(clippy::large_enum_variant, reason = "a cluster has at most one")]
 pub(crate) enum Difference<'t> {
     /// It did not execute the request.
     Skipped,

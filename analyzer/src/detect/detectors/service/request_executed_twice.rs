@@ -197,7 +197,7 @@ fn witness_table(
         applied.replica == second.replica && first.event < applied.event && applied.event < second.event
     };
     let between = replicas.applied.iter().filter(is_between);
-    let writes = between.flat_map(|applied| applied.writes.iter().map(move |write| (applied.index, write)));
+    let mut writes = between.flat_map(|applied| applied.writes.iter().map(move |write| (applied.index, write)));
     // A write of the store or the table from another line is a shard's arrival or a clean-up.
     let line = |write: &Write<'_>| trace.event(write.event).src();
     let is_foreign = |write: &Write<'_>| {
@@ -209,7 +209,7 @@ fn witness_table(
                 is_same_client || request.key.is_some_and(|key| write.has_key(key))
             })
     };
-    if let Some((index, write)) = writes.filter(|(_, write)| is_foreign(write)).next_back() {
+    if let Some((index, write)) = writes.rfind(|(_, write)| is_foreign(write)) {
         shared::witness_write(trace, finding, index, write);
     }
 }
