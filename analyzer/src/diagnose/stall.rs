@@ -34,9 +34,10 @@ pub(super) fn find(facts: &Facts<'_>, states: &PeerStates<'_>, cluster: &[PeerId
     let state = |peer: &PeerId| states.get(*peer);
     // Some tests stop all peers before they report the failure.
     let is_torn_down = cluster.iter().all(|peer| state(peer).is_stopped) && facts.trace().clusters().len() < 2;
-    let is_reachable = |peer: &PeerId| {
-        (is_torn_down || !state(peer).is_stopped) && matches!(state(peer).link, None | Some(Link::Connected))
-    };
+    let steps = facts.trace().events_of(&[Kind::Role, Kind::LogAppend, Kind::Commit]);
+    let last_step = steps.map(|event| event.id()).take_while(|event| is_torn_down && *event < now).last();
+    let is_running = |peer: &PeerId| !state(peer).is_stopped || is_torn_down && state(peer).changed > last_step;
+    let is_reachable = |peer: &PeerId| is_running(peer) && matches!(state(peer).link, None | Some(Link::Connected));
     let live: Vec<PeerId> = cluster.iter().copied().filter(is_reachable).collect();
     if live.iter().all(|peer| state(peer).role.is_none()) {
         return None;

@@ -143,7 +143,9 @@ fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
 /// Puts each group below its first cause. Failed tests and their causes lead; other roots are ordered by their worst consequence.
 fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[usize]) -> Vec<Group> {
     let on_path = on_path(findings);
-    let failed: HashSet<_> = findings.iter().filter(|it| it.detector == TEST_FAILED).map(|it| &it.test).collect();
+    // Without peers the path is too coarse to rule a finding out.
+    let failed = findings.iter().filter(|it| it.detector == TEST_FAILED && !it.peers.is_empty());
+    let failed: HashSet<_> = failed.map(|it| &it.test).collect();
     let rank = |group: &Group| {
         let finding = &findings[group.shown];
         (!on_path[group.shown], finding.detector != TEST_FAILED, finding.severity)
@@ -161,6 +163,8 @@ fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[us
         }
     }
     stack.sort_by_key(|(root, _)| std::cmp::Reverse((worst[*root], *root)));
+    // The stack reverses them, so a failed test follows its siblings.
+    children.iter_mut().for_each(|it| it.sort_by_key(|child| findings[groups[*child].shown].detector != TEST_FAILED));
     let mut groups: Vec<Option<Group>> = groups.into_iter().map(Some).collect();
     let mut ordered = Vec::with_capacity(groups.len());
     let mut is_unrelated = false;
