@@ -91,7 +91,10 @@ fn repeating_read<'a, 't>(history: &[&'a Request<'t>], append: &Request<'t>) -> 
     let reads = history.iter().rev().filter(|read| read.result.is_some() && read.returned > Some(append.call));
     let read =
         reads.take(MAX_READS).filter(|read| read.result.is_some_and(|it| it.matches(value).nth(1).is_some())).last()?;
-    let written = history.iter().filter_map(|write| write.value).filter(|other| other.contains(value));
+    // Tests reuse values after a put has cleared the key.
+    let put = history.iter().rfind(|put| put.op == "put" && put.returned.is_some_and(|end| end < append.call));
+    let current = history.iter().filter(|write| put.zip(write.returned).is_none_or(|(put, end)| end > put.call));
+    let written = current.filter_map(|write| write.value).filter(|other| other.contains(value));
     (written.map(|other| other.matches(value).count()).sum::<usize>() == 1).then_some(read)
 }
 
