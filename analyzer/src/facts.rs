@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
 use peerscope_format::value::Value;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 pub use self::raft::accounts::Accounts;
 use self::raft::advances::Advances;
@@ -44,7 +44,7 @@ pub use self::trace::coverage::{Coverage, PeerCoverage};
 use self::trace::losses::Losses;
 use self::trace::stops::Stops;
 use self::trace::{failures, panics};
-use crate::model::{ConditionId, EventId, GroupId, PeerId, PeerScope, Trace};
+use crate::model::{ConditionId, EventId, GroupId, PeerId, PeerScope, TimerId, Trace};
 use crate::order::Order;
 use crate::read::Problem;
 
@@ -79,6 +79,7 @@ struct Cache<'t> {
     uncounted_updates: OnceLock<bool>,
     changes: OnceLock<Changes>,
     commitments: OnceLock<Commitments>,
+    election_timers: OnceLock<FxHashSet<TimerId>>,
     wait_groups: OnceLock<BTreeMap<GroupId, groups::Group>>,
     notified: OnceLock<FxHashMap<ConditionId, Notified>>,
     panics: OnceLock<Vec<panics::Panic<'t>>>,
@@ -161,6 +162,11 @@ impl<'t> Facts<'t> {
     /// Each peer's changes of term, role and vote.
     pub(crate) fn changes(&self) -> &Changes {
         self.cache.changes.get_or_init(|| Changes::new(self.trace))
+    }
+
+    /// The timers that start elections.
+    pub(crate) fn election_timers(&self) -> &FxHashSet<TimerId> {
+        self.cache.election_timers.get_or_init(|| raft::timers::election_timers(self.trace))
     }
 
     /// What each cluster has committed.

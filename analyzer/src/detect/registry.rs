@@ -41,6 +41,7 @@ registry! {
     raft::liveness::follower_never_catches_up,
     tasks::future_not_polled,
     raft::liveness::higher_term_ignored,
+    raft::steps::invalid_step,
     races::invariant_broken_at_unlock,
     races::invariant_violated,
     raft::liveness::leader_churn,
@@ -104,6 +105,7 @@ registry! {
 
 /// The families of detectors, each with its name and subject.
 pub const FAMILIES: &[(&str, &str)] = &[
+    ("raft/steps", "Single Raft steps, checked against Figures 2 and 13"),
     ("raft/election", "Raft elections: terms, votes and leaders"),
     ("raft/replication", "Raft log replication and the commit rule"),
     ("raft/state", "Raft persistence, snapshots, the state machine and client reads"),

@@ -145,6 +145,9 @@ fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
         return (is_recent && event.cluster() == panic.cluster()).then_some(Fit::Step);
     }
     let peer = panic.peer().filter(|peer| event.peer() == Some(*peer) && event.incarnation() == panic.incarnation())?;
+    if suspect.acts_on(is_log) && suspect.finding.witnesses.iter().any(|witness| witness.event == panic.id()) {
+        return Some(Fit::Decisive);
+    }
     let is_bounds = failure.is_bad_access();
     let end = failure.states.get(peer).log_end.unwrap_or(0);
     let is_beyond_log = suspect.acts_on(|object| object == Object::Progress(peer))

@@ -16,3 +16,4 @@ pub(crate) mod rounds;
 pub(crate) mod states;
 pub(crate) mod steps;
 pub(crate) mod timeline;
+pub(crate) mod timers;

@@ -9,3 +9,4 @@ pub(crate) mod protocol;
 pub(crate) mod replication;
 pub(crate) mod stalls;
 pub(crate) mod state;
+pub(crate) mod steps;

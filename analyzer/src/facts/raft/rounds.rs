@@ -4,7 +4,7 @@
 //! partition, a lost message or a paused process adds no rounds, whether or not the trace records the fault.
 
 mod collect;
-mod message;
+pub(crate) mod message;
 
 use peerscope_format::value::Term;
 use rustc_hash::FxHashMap;

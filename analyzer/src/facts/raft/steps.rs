@@ -1,7 +1,12 @@
 //! Steps: changes to a peer's state that no other task or peer can observe one by one, so that their order does not matter.
 
+mod replay;
+mod step;
+
 use peerscope_format::vocabulary::{Kind, LockAcquire};
 
+pub(crate) use self::replay::replay;
+pub(crate) use self::step::{Handled, RaftRole, Sent, State, Step};
 use super::exchanges::reply_content;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, granted};

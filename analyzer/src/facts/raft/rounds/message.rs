@@ -32,24 +32,28 @@ pub(super) fn mentions(method: Option<&str>, word: &str) -> bool {
 
 /// The arguments of a request.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Arguments<'t> {
-    pub(super) method: Option<&'t str>,
-    pub(super) term: Option<Term>,
-    pub(super) prev: Option<u64>,
-    pub(super) count: Option<u64>,
-    pub(super) last: Option<u64>,
-    pub(super) leader_commit: Option<u64>,
+pub(crate) struct Arguments<'t> {
+    pub(crate) method: Option<&'t str>,
+    pub(crate) term: Option<Term>,
+    pub(crate) prev: Option<u64>,
+    pub(crate) prev_term: Option<Term>,
+    pub(crate) count: Option<u64>,
+    pub(crate) last: Option<u64>,
+    pub(crate) last_term: Option<Term>,
+    pub(crate) leader_commit: Option<u64>,
 }
 
 impl<'t> Arguments<'t> {
     /// Fills in the missing arguments from `event`: either end may record them.
-    pub(super) fn with(self, event: Event<'t>) -> Self {
+    pub(crate) fn with(self, event: Event<'t>) -> Self {
         macro_rules! read {
             ($kind:ident) => {
                 event.typed::<$kind<'t>>().map_or(self, |body| Arguments {
                     method: self.method.or(body.method),
                     term: self.term.or(body.msg_term),
                     prev: self.prev.or(body.prev_index.map(|index| index.0)),
+                    prev_term: self.prev_term.or(body.prev_term),
+                    last_term: self.last_term.or(body.last_term),
                     count: self.count.or(body.count),
                     last: self.last.or(body.last_index.map(|index| index.0)),
                     leader_commit: self.leader_commit.or(body.leader_commit.map(|index| index.0)),
@@ -65,7 +69,7 @@ impl<'t> Arguments<'t> {
     }
 
     /// The type of the request; `None` for pre-votes and for requests that are not part of Raft.
-    pub(super) fn request(&self) -> Option<Request> {
+    pub(crate) fn request(&self) -> Option<Request> {
         let has = |word| mentions(self.method, word);
         if self.prev.is_some() {
             Some(Request::Append)
@@ -83,14 +87,14 @@ impl<'t> Arguments<'t> {
 
 /// The results in a reply.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Results {
-    pub(super) term: Option<Term>,
-    pub(super) accepted: Option<bool>,
+pub(crate) struct Results {
+    pub(crate) term: Option<Term>,
+    pub(crate) accepted: Option<bool>,
 }
 
 impl Results {
     /// Fills in the missing results from `event`.
-    pub(super) fn with(self, event: Event<'_>) -> Self {
+    pub(crate) fn with(self, event: Event<'_>) -> Self {
         macro_rules! read {
             ($kind:ident) => {
                 event.typed::<$kind<'_>>().map_or(self, |body| Results {

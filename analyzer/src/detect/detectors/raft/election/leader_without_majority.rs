@@ -8,11 +8,12 @@ use peerscope_format::vocabulary::Kind;
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::detectors::raft::elections::Past;
+use crate::detect::detectors::raft::elections::{Past, is_refusal};
 use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::quorums::{Minority, Quorum, Quorums};
+use crate::facts::raft::steps::last_input;
 use crate::facts::{Claim, Facts};
 use crate::model::PeerId;
 
@@ -132,6 +133,24 @@ fn tell(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
     for (_, vote) in election.votes.iter().filter(|(_, vote)| trace.event(*vote).term() == Some(term)).take(MOST_VOTES)
     {
         finding.witness(*vote, describe::raft::tell(trace, *vote));
+    }
+    let refusal = election.counted.iter().find(|(_, rpc)| is_elected && is_refusal(facts, *rpc));
+    if let Some(rpc) = refusal.map(|(_, rpc)| facts.rpcs().get(*rpc))
+        && let Some((reply, voter)) = rpc.return_.zip(rpc.callee)
+    {
+        finding
+            .witness(reply, format!("{leader} receives voteGranted=false from {}, and counts it", words.peer(voter)));
+        finding.title.push_str(": it counts a refused vote");
+        finding.fix = "count a reply only if voteGranted is true (Figure 2, Candidates)".into();
+    }
+    if let Some((led, _)) = election.led {
+        let changes = facts.changes().between(claim.peer, led, claim.event).iter().map(|at| trace.event(*at));
+        if let Some(change) = changes.rev().find(|change| change.kind() == Some(Kind::TermChange)) {
+            // The assignment may be in a setter, so the handler is shown too.
+            let handler = last_input(facts, change.id()).filter(|input| input.id() > led && input.src().is_some());
+            handler.into_iter().for_each(|input| finding.witness(input.id(), format!("{leader} receives a request")));
+            finding.witness(change.id(), describe::raft::tell(trace, change.id()));
+        }
     }
     let text = if is_elected {
         describe::raft::tell(trace, claim.event)

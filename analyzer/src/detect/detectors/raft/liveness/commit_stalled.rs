@@ -5,11 +5,12 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
+use crate::describe::raft::{tell, writing};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};
-use crate::detect::finding::{Class, Finding, Outcome};
+use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender, number};
-use crate::facts::{Facts, Mark};
+use crate::facts::{Facts, Mark, Role};
 use crate::model::{EventId, PeerId, PeerScope};
 
 const ROUNDS: Threshold = Threshold {
@@ -26,7 +27,8 @@ pub const DETECTOR: Detector = Detector {
     explain: Explain {
         what_it_is: "\
 A majority has acknowledged an entry of the leader's term, and many round trips later the leader has not committed \
-it. Or a follower keeps accepting AppendEntries for committed entries and never raises its own commitIndex.",
+it. Or a follower keeps accepting AppendEntries for committed entries and never raises its own commitIndex. Or \
+the only voter does not commit the entries that it appends.",
         why_it_matters: "\
 Entries that are not committed are never applied. The logs agree and the leader is stable, but clients wait forever \
 and tests fail to reach agreement.",
@@ -81,10 +83,15 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         }
         findings.extend(leader.links.iter().filter_map(|link| of_follower(facts, leader, link, least, &mut unknown)));
     }
+    findings.extend(leaders(facts).filter_map(|role| of_sole_voter(facts, role)));
     let mut gaps = stalls::append_gaps(facts);
     gaps.extend(stalls::membership_gap(facts, &rounds.leaders));
     gaps.extend(stalls::unrecorded(facts, unknown, "every change of commitIndex"));
     Outcome::new(findings, gaps)
+}
+
+fn leaders<'f>(facts: &'f Facts<'_>) -> impl Iterator<Item = &'f Role> {
+    facts.roles().all().iter().filter(|role| &*role.role == "leader")
 }
 
 /// The rises of a leader's commit index, from its `commit` events and its requests. Empty if neither shows the index.
@@ -192,17 +199,23 @@ fn of_follower(
     };
     let overdue = later.iter().filter(|round| {
         if round.request != Request::Heartbeat {
-            matched = round.acknowledged().filter(|_| round.request == Request::Append).unwrap_or(0);
+            let acknowledged = round.acknowledged().filter(|_| round.request == Request::Append);
+            // A heartbeat with prevLogIndex=0 takes nothing back.
+            matched = acknowledged.map_or(0, |index| if index == 0 { matched } else { index });
         }
         round.reply == Reply::Accepted && matched > commit && committed(round) > commit
     });
     let streak = Streak::of(overdue).filter(|streak| streak.reaches(facts, least) && streak.persists(facts, false))?;
     // Some programs record `commit` only on the leader. A missing `apply` then shows the stall.
-    let records_commits = last.map(|mark| trace.event(mark.event)).is_some_and(|event| {
-        let role = facts.roles().stated_at(link.to, event.incarnation(), event.id());
-        event.kind() == Some(Kind::Commit) && role.is_some_and(|role| &*role.role != "leader")
-    });
     let reply = trace.event(streak.last.replied);
+    let runs_same_program = |peer: &PeerId| {
+        rounds.commits(*peer).last().is_some_and(|mark| trace.event(mark.event).source() == reply.source())
+    };
+    let others = facts.cluster_of(link.to).iter().filter(|_| facts.coverage().peer(link.to).writes(Kind::LogAppend));
+    let records_commits = [link.to]
+        .iter()
+        .chain(others.filter(|peer| runs_same_program(peer)))
+        .any(|peer| commits_as_follower(facts, *peer));
     let misses_apply = rounds
         .applied(leader.peer)
         .is_some_and(|mark| mark.index > commit && trace.event(mark.event).source() == reply.source());
@@ -218,6 +231,12 @@ fn of_follower(
     }
     let (deed, fix) = if streak.last.leader_commit.get().is_some_and(|sent| sent <= commit) {
         (streak.last.sent, "send the current commitIndex as leaderCommit in every request (Figure 2, AppendEntries)")
+    } else if streak.last.request == Request::Append && streak.last.last.get() == Some(0) {
+        (
+            streak.last.sent,
+            "send prevLogIndex = nextIndex - 1 in heartbeats too: a follower commits only what a request has matched \
+             (Figure 2, AppendEntries, step 5)",
+        )
     } else {
         (
             reply.id(),
@@ -233,6 +252,52 @@ fn of_follower(
     );
     let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, false), deed, title, fix);
     [streak.first, streak.last].into_iter().for_each(|round| stalls::witness(facts, &mut finding, round));
+    finding.suffers = vec![(Object::Progress(link.to), streak.last.replied)];
+    Some(finding)
+}
+
+/// Whether the peer records its commits while it does not lead.
+fn commits_as_follower(facts: &Facts<'_>, peer: PeerId) -> bool {
+    facts.rounds().commits(peer).last().map(|mark| facts.trace().event(mark.event)).is_some_and(|event| {
+        let role = facts.roles().stated_at(peer, event.incarnation(), event.id());
+        event.kind() == Some(Kind::Commit) && role.is_some_and(|role| &*role.role != "leader")
+    })
+}
+
+/// Checks a leader that is a majority by itself. It gets no replies, so it must commit when it appends.
+fn of_sole_voter(facts: &Facts<'_>, role: &Role) -> Option<Finding> {
+    let (trace, peer, term) = (facts.trace(), role.peer, role.term?);
+    let end = stalls::test_end(facts, role.begin).unwrap_or(EventId(trace.len() as u32 - 1));
+    let end = role.end.map_or(end, |own| own.min(end));
+    let is_alone = |at| stalls::voters(facts, peer, at).is_some_and(|sets| sets.iter().all(|set| set[..] == [peer]));
+    if !is_alone(end) || !stalls::is_complete(facts, role.begin) || facts.unread_advances().contains(&peer) {
+        return None;
+    }
+    let (commit, log) = (facts.rounds().commit_at(peer, end), facts.logs().before(peer, end)?);
+    let uncommitted = (commit.checked_add(1)?..).map_while(|index| log.slot(index).entry());
+    let entry = uncommitted.into_iter().find(|entry| entry.term == Some(term))?;
+    let failed = stalls::test_failed(facts, entry.event);
+    let is_recorded = facts.coverage().writes(Kind::Commit) || failed;
+    let is_overdue = stalls::outlasts_grace(facts, entry.event, end)
+        || failed && stalls::elapsed(facts, entry.event, end) >= stalls::elapsed(facts, EventId(0), end) / 5;
+    if !is_recorded || !is_overdue {
+        return None;
+    }
+    let (words, recovered) =
+        (Words(trace), facts.rounds().commits(peer).last().is_some_and(|last| last.index >= entry.index));
+    let title = format!(
+        "{}, leader of term {term} and the only voter, keeps commitIndex={commit} after it stored index {}",
+        words.peer(peer),
+        entry.index
+    );
+    let fix = "also advance commitIndex after appending an entry: a sole voter is a majority, and gets no reply that would \
+               trigger it (Figure 2, Leaders)";
+    let mut finding =
+        Finding::new(Class::Happened, stalls::nature(facts, entry.event, recovered), entry.event, title, fix);
+    finding.witness(role.begin, tell(trace, role.begin));
+    finding.witness(entry.event, writing(words, &entry));
+    finding.order_witnesses();
+    (finding.peers, finding.term, finding.acts) = (vec![peer], Some(term), vec![Object::Progress(peer)]);
     Some(finding)
 }
 
@@ -356,5 +421,24 @@ mod tests {
             run.lead(0);
             run.append(20, 2, 0, true);
         });
+    }
+
+    #[test]
+    fn a_sole_voter_commits_without_replies() {
+        let stalled = "error commit-stalled: peer 0, leader of term 1 and the only voter, keeps commitIndex=0 after it stored index 1
+            role peer 0 becomes leader in term 1
+            log.append peer 0 appends entry 1 of term 1";
+        let commit = r#"{"ts":4,"test":"t","peer":0,"term":1,"kind":"commit","index":1}
+            idle commit-stalled: no AppendEntries request is recorded"#;
+        for ending in [stalled, commit] {
+            crate::testing::verdict::check(&format!(
+                r#"{{"ts":1,"test":"t","peer":0,"term":0,"kind":"peer.start","how":"fresh","members":[0]}}
+                {{"ts":2,"test":"t","peer":0,"term":1,"kind":"role","role":"leader"}}
+                {{"ts":3,"test":"t","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}}]}}
+                {ending}
+                {{"ts":2000000000,"test":"t","kind":"test.end","verdict":"fail"}}
+                {{"ts":2000000001,"kind":"process.end","how":"exit 1"}}"#
+            ));
+        }
     }
 }

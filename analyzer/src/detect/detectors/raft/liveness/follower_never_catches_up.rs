@@ -6,7 +6,7 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};
-use crate::detect::finding::{Class, Finding, Outcome};
+use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender, number};
 use crate::model::{EventId, PeerId};
@@ -287,6 +287,7 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
     }
     finding.order_witnesses();
     finding.suffers = stalls::causes(facts, stall.leader, streak.first.returned);
+    finding.suffers.push((Object::Progress(streak.last.to), streak.last.returned));
     finding
 }
 

@@ -16,6 +16,7 @@ use crate::detect::detectors::raft::{protocol, stalls};
 use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
+use crate::facts::raft::timers::{is_election_name, timer_of};
 use crate::model::{Event, EventId, LineId, PeerId};
 
 const REFUSALS: Threshold = Threshold {
@@ -33,7 +34,8 @@ pub const DETECTOR: Detector = Detector {
         what_it_is: "\
 A peer resets its election timer while handling a RequestVote that it refuses or an AppendEntries with a stale term. \
 Figure 2 (Followers, Candidates) resets it only on AppendEntries from the current leader, on granting a vote and on \
-starting an election.",
+starting an election. The election timer is the one that fires before most candidacies, or one whose name contains \
+`election`.",
         why_it_matters: "\
 A candidate with a stale log cannot win, but each of its requests postpones the election of a peer that could. The \
 cluster can stay without a leader for a long time.",
@@ -48,16 +50,9 @@ In RPC handlers, reset the election timer only when granting a vote, or in Appen
     needs: &[Need::Order],
     judges_by: &[Kind::TimerSet, Kind::RpcRecv, Kind::RpcReply, Kind::MsgRecv, Kind::MsgSend, Kind::Vote, Kind::Role],
     thresholds: &[REFUSALS],
-    idle: |facts| {
-        let mut timers = facts.trace().tables().timers.ids().map(|timer| facts.trace().tables().timers.name(timer));
-        (!timers.any(|name| is_election(&name))).then_some("no election timer is recorded")
-    },
+    idle: |facts| facts.election_timers().is_empty().then_some("no election timer is recorded"),
     run,
 };
-
-fn is_election(name: &str) -> bool {
-    name.to_ascii_lowercase().contains("election")
-}
 
 /// A request that gives no reason, unless something else in its handler does.
 #[derive(Clone, Copy)]
@@ -126,6 +121,11 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let single = walk.found.into_iter().map(|((peer, _), found)| tell(facts, peer, found));
     let rows = walk.rows.into_iter().map(|(peer, (row, count))| tell_row(facts, peer, &row, count));
     let mut outcome = Outcome::new(single.chain(rows).collect(), gaps);
+    // Many Go solutions do this and pass, and the runtime records their timers unasked.
+    outcome.findings.retain(|finding| {
+        !facts.trace().source(facts.trace().event(finding.deed).source()).is_go()
+            || stalls::test_failed(facts, finding.deed)
+    });
     outcome.gaps.extend(gaps::of_peers(facts, walk.unsaid, |one| {
         let resets = if one { "resets its election timer" } else { "reset their election timers" };
         format!("{resets} for requests whose outcome is not recorded")
@@ -148,7 +148,7 @@ impl Walk<'_, '_> {
                 }
             }
             Some(Kind::TimerSet) => {
-                if let Some(after) = resets(event)
+                if let Some(after) = resets(self.facts, event)
                     && !past.is_same(event, after)
                     && let Some(handled) = self.lines.get_mut(&line)
                 {
@@ -235,12 +235,10 @@ fn is_answer(event: Event<'_>) -> bool {
 }
 
 /// If the event sets an election timer: after how many ns it fires, if it says so.
-fn resets(event: Event<'_>) -> Option<Option<u64>> {
-    let TimerSet { timer, name, after, .. } = event.typed()?;
-    let timers = &event.trace().tables().timers;
-    let known = timer.and_then(|id| timers.get(event.source(), id)).map(|timer| timers.name(timer));
-    let is_one = name.is_some_and(is_election) || known.is_some_and(|name| is_election(&name));
-    is_one.then_some(after)
+fn resets(facts: &Facts<'_>, event: Event<'_>) -> Option<Option<u64>> {
+    let TimerSet { name, after, .. } = event.typed()?;
+    let is_known = timer_of(event).is_some_and(|timer| facts.election_timers().contains(&timer));
+    (is_known || name.is_some_and(is_election_name)).then_some(after)
 }
 
 /// Whether the request gives no reason by itself. The answers of one's own requests are no requests.
@@ -466,6 +464,27 @@ mod tests {
                     run.emit(1, "rpc.reply", json!({"rpc": term, "granted": false}));
                 }
             });
+        }
+    }
+
+    #[test]
+    fn the_election_timer_is_the_one_that_starts_elections() {
+        let found =
+            "warning timer-reset-without-cause: peer 1 resets its election timer for a vote that it does not grant
+            rpc.recv peer 1 receives a vote request and refuses it
+            timer.set peer 1 resets its election timer";
+        for (name, verdict) in [("wakeup", found), ("flush", "clean timer-reset-without-cause")] {
+            crate::test_support::fixture::check_ended(&format!(
+                r#"{{"ts":1,"peer":0,"term":0,"kind":"timer.set","timer":1,"name":"wakeup"}}
+                {{"ts":2,"peer":0,"term":0,"kind":"timer.fire","timer":1}}
+                {{"ts":3,"peer":0,"term":1,"kind":"role","role":"candidate"}}
+                {{"ts":4,"peer":0,"term":1,"kind":"timer.set","timer":1}}
+                {{"ts":5,"peer":1,"term":1,"kind":"role","role":"follower"}}
+                {{"ts":6,"peer":1,"term":1,"kind":"rpc.recv","rpc":1,"method":"RequestVote","msg_term":1}}
+                {{"ts":7,"peer":1,"term":1,"kind":"timer.set","timer":2,"name":"{name}"}}
+                {{"ts":8,"peer":1,"term":1,"kind":"rpc.reply","rpc":1,"granted":false}}
+                {verdict}"#
+            ));
         }
     }
 }

@@ -8,7 +8,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls;
-use crate::detect::finding::{Class, Finding, Outcome};
+use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Round, number};
 use crate::model::EventId;
@@ -120,7 +120,15 @@ fn report(facts: &Facts<'_>, refusals: &BTreeMap<Term, &Round>, recovered: bool)
                equal with lastLogIndex at least as high (Figure 2, RequestVote, step 2)";
     let mut finding =
         Finding::new(Class::Happened, stalls::nature(facts, first.sent, recovered), first.replied, title, fix);
+    // The step that adopts the term is the one that must clear the vote.
+    let changes = facts.changes().between(first.to, first.sent, first.replied).iter();
+    let adopts = |event: &&EventId| facts.trace().event(**event).kind() == Some(Kind::TermChange);
+    if let Some(change) = changes.rev().find(adopts) {
+        finding.witness(*change, crate::describe::raft::tell(facts.trace(), *change));
+    }
     [last, first].into_iter().for_each(|round| stalls::witness(facts, &mut finding, round));
+    let scope = facts.trace().peers().scope(first.to);
+    finding.suffers = [from, to].map(|term| (Object::Election(scope, *term), last.returned)).into();
     Some(finding)
 }
 

@@ -68,16 +68,21 @@ fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: bool) -> Fin
     let trace = facts.trace();
     let (peer, index) = (Words(trace).peer(advance.peer), advance.to.index);
     let is_snapshot = trace.event(from.event).kind() == Some(Kind::Snapshot);
+    let is_restart = is_snapshot && trace.event(from.event).restored();
     let (title, before) = if is_snapshot {
-        let before = format!("{peer} installs a snapshot up to entry {}", from.index);
+        let verb = if is_restart { "restarts from" } else { "installs" };
+        let before = format!("{peer} {verb} a snapshot up to entry {}", from.index);
         (format!("{peer} applies entry {index}, which its snapshot already covers"), before)
     } else {
         let after = if from.index == index { String::new() } else { format!(" after entry {}", from.index) };
         let again = if is_again { " again" } else { "" };
         (format!("{peer} applies entry {index}{again}{after}"), format!("{peer} applies entry {}", from.index))
     };
-    let fix = "apply entries in one place, and increment lastApplied before delivering the entry (Figure 2, All \
-        Servers)";
+    let fix = if is_restart {
+        "after reading the persistent state, set lastApplied and commitIndex to the snapshot's last index (section 7)"
+    } else {
+        "apply entries in one place, and increment lastApplied before delivering the entry (Figure 2, All Servers)"
+    };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     finding.witness(from.event, before);
     finding.witness(advance.to.event, format!("{peer} applies entry {index}"));

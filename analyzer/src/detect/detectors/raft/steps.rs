@@ -1,0 +1,12 @@
+//! Single Raft steps, checked against Figures 2 and 13.
+
+mod appends;
+mod context;
+mod crashes;
+pub(crate) mod invalid_step;
+mod requests;
+mod roles;
+mod rules;
+#[cfg(test)]
+mod tests;
+mod witnesses;

@@ -1,0 +1,162 @@
+//! The rules for the receiver of AppendEntries and InstallSnapshot.
+
+use peerscope_format::vocabulary::LogAppend;
+
+use super::context::Context;
+use super::rules::{Deviation, Harm};
+use crate::describe::Words;
+use crate::describe::raft::{name, writing};
+use crate::detect::finding::Object;
+use crate::facts::raft::rounds::Request;
+use crate::facts::raft::steps::{Handled, Step};
+use crate::facts::{Entry, Slot};
+
+/// An AppendEntries request that is not stale, with `prevLogIndex` and the index of its last entry.
+fn current<'s, 't>(step: &'s Step<'t>) -> Option<(&'s Handled<'t>, u64, u64)> {
+    let input = step.handles(Request::Append).filter(|input| input.arguments.term >= step.before.term)?;
+    let prev = input.arguments.prev?;
+    Some((input, prev, prev.checked_add(input.arguments.count?)?))
+}
+
+fn log_and_commit(cx: &Context<'_, '_>, step: &Step<'_>) -> [Object; 2] {
+    [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)]
+}
+
+fn with_entry(cx: &Context<'_, '_>, deviation: Deviation, entry: &Entry) -> Deviation {
+    deviation.with(entry.event, writing(Words(cx.facts.trace()), entry))
+}
+
+pub(super) fn commit_before_check(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let commit = step.writes.commit.filter(|_| step.after.commit > step.before.commit)?;
+    let (input, prev, last) = current(step)?;
+    // `commit-beyond-log` and `conflicting-entry-kept` report the rest.
+    if step.accepted() == Some(true) || step.after.commit > last || cx.matches(step, input)? {
+        return None;
+    }
+    let log = cx.facts.logs().at(step.peer, commit).filter(|log| log.is_ordered(cx.facts, commit))?;
+    let entry = log.slot(step.after.commit).entry().filter(|entry| entry.term < input.arguments.term)?;
+    let sent = input.sent?;
+    let leaders = cx.facts.logs().at(sent.peer, sent.event)?.slot(entry.index).entry()?;
+    let harm = if leaders.differs(&entry) { Harm::Proven } else { Harm::None };
+    let title = format!(
+        "{} commits {} before the consistency check: its log does not match the request at prevLogIndex={prev}",
+        cx.name(step.peer),
+        name(&entry)
+    );
+    let deviation = with_entry(cx, Deviation::new(harm, commit, title, log_and_commit(cx, step)), &entry);
+    Some(with_entry(cx, deviation, &leaders))
+}
+
+pub(super) fn mismatch_accepted(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let (input, prev, last) = current(step).filter(|_| step.accepted() == Some(true) && step.is_isolated)?;
+    // `conflicting-entry-kept` reports an entry of another term.
+    let (end, _) = cx.log_before(step)?.end().filter(|(end, _)| *end < prev)?;
+    // Some leaders ignore the replies to heartbeats.
+    let is_used = input.rpc.is_some_and(|rpc| !cx.facts.rpcs().get(rpc).used.is_empty());
+    if last == prev && !is_used || step.writes.snapshot.is_some() {
+        return None;
+    }
+    let title =
+        format!("{} accepts a request with prevLogIndex={prev}, but its log ends at index {end}", cx.name(step.peer));
+    Some(Deviation::new(Harm::Unsafe, step.writes.log().unwrap_or(input.event), title, log_and_commit(cx, step)))
+}
+
+pub(super) fn match_rejected(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let (input, prev, last) = current(step).filter(|_| step.accepted() == Some(false) && step.is_isolated)?;
+    if !cx.stays_stuck(step.peer, step.end()) || !cx.matches(step, input)? {
+        return None;
+    }
+    let log = cx.log_after(step)?;
+    let lacks_entries = match log.slot(last) {
+        Slot::Entry(own) => cx.leader_log(input)?.slot(last).entry()?.differs(&own),
+        slot => slot == Slot::Absent,
+    };
+    if !lacks_entries && input.arguments.leader_commit?.min(last) <= step.after.commit {
+        return None;
+    }
+    let reason = match log.slot(prev).entry() {
+        Some(entry) if prev > 0 => format!("it has {}", name(&entry)),
+        _ => "prevLogIndex=0 matches every log".into(),
+    };
+    let title = format!("{} rejects an AppendEntries request that matches its log: {reason}", cx.name(step.peer));
+    Some(Deviation::new(Harm::Stall, step.end(), title, [Object::Progress(step.peer)]))
+}
+
+pub(super) fn matching_entries_removed(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let truncate = step.writes.truncate?;
+    let (input, ..) = current(step)?;
+    let (term, acknowledged) = step.before.acknowledged;
+    let (before, after) = (cx.log_before(step)?, cx.log_after(step)?);
+    // `confirmed-entry-lost` and `committed-entry-lost` report entries of the current term and committed ones.
+    let first = after.end()?.0.checked_add(1).filter(|first| *first > step.before.commit && *first <= acknowledged)?;
+    if Some(term) != input.arguments.term || before.end()?.1 >= term {
+        return None;
+    }
+    let removed = before.slot(first).entry()?;
+    let title = format!(
+        "{} removes {}, which it has acknowledged and which does not conflict with the request",
+        cx.name(step.peer),
+        name(&removed)
+    );
+    Some(with_entry(cx, Deviation::new(Harm::Possible, truncate, title, log_and_commit(cx, step)), &removed))
+}
+
+pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let (input, prev, last) = current(step).filter(|_| step.accepted() != Some(false) && step.is_isolated)?;
+    if last == prev || cx.matches(step, input) == Some(false) {
+        return None;
+    }
+    let (after, peer) = (cx.log_after(step)?, cx.name(step.peer));
+    let (end, _) = after.end()?;
+    let report = |event, title| Deviation::new(Harm::Unsafe, event, title, log_and_commit(cx, step));
+    if end < last && step.accepted() == Some(true) && step.is_complete && cx.matches(step, input) == Some(true) {
+        let title = format!("{peer} acknowledges entries up to index {last}, but its log ends at index {end}");
+        return Some(report(step.writes.log().unwrap_or(input.event), title));
+    }
+    let append = step.writes.append?;
+    let body: LogAppend<'_> = cx.facts.trace().event(append).typed()?;
+    let (first, count) = (body.first?.0, body.entries?.len() as u64);
+    if end > last && end > cx.log_before(step)?.end()?.0 {
+        let title = format!("{peer} extends its log to index {end} for a request whose entries end at index {last}");
+        return Some(report(append, title));
+    }
+    let leader = cx.leader_log(input)?;
+    let written = first.max(prev + 1)..first.saturating_add(count).min(last.saturating_add(1));
+    let mut pairs = written.filter_map(|index| after.slot(index).entry().zip(leader.slot(index).entry()));
+    let (own, leaders) = pairs.find(|(own, leaders)| own.differs(leaders))?;
+    let difference = if own.term == leaders.term { "another command there".into() } else { name(&leaders) };
+    let title = format!("{peer} stores {} from a request, but its sender has {difference}", name(&own));
+    Some(with_entry(cx, report(append, title), &leaders))
+}
+
+pub(super) fn commit_beyond_leader(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let (commit, index) = (step.writes.commit?, step.after.commit);
+    let (input, _, last) = current(step)?;
+    let allowed = input.arguments.leader_commit?;
+    // `commit-beyond-log` reports an index after the request's entries.
+    if index <= step.before.commit.max(step.after.leader_commit) || index > last {
+        return None;
+    }
+    let title = format!("{} commits up to index {index} for a request with leaderCommit={allowed}", cx.name(step.peer));
+    Some(Deviation::new(Harm::Unsafe, commit, title, log_and_commit(cx, step)))
+}
+
+pub(super) fn snapshot_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let (input, snapshot) = (step.handles(Request::Snapshot)?, step.writes.snapshot?);
+    let (last, peer) = (input.arguments.last?, cx.name(step.peer));
+    let event = cx.facts.trace().event(snapshot);
+    let index = event.field::<u64>("last_index").filter(|_| event.field("how") == Some("installed"))?;
+    let report = |title| Deviation::new(Harm::Unsafe, snapshot, title, log_and_commit(cx, step));
+    if index != last {
+        return Some(report(format!("{peer} installs a snapshot at index {index}, but lastIncludedIndex={last}")));
+    }
+    let term = input.arguments.last_term?;
+    let own = cx.log_before(step)?.slot(last).entry().filter(|own| own.term.is_some_and(|own| own != term))?;
+    let kept = cx.log_after(step)?.slot(last.checked_add(1)?).entry().filter(|_| step.is_complete)?;
+    let title = format!(
+        "{peer} keeps {} after installing a snapshot that ends in term {term}, although it had {}",
+        name(&kept),
+        name(&own)
+    );
+    Some(with_entry(cx, report(title), &own))
+}

@@ -1,0 +1,121 @@
+//! The rules for indexes that make a peer read outside its log. They start from the panic, because the read is not recorded.
+
+use peerscope_format::vocabulary::{Kind, Progress};
+use rustc_hash::FxHashMap;
+
+use super::context::Context;
+use crate::detect::finding::{Class, Finding, Nature, Object};
+use crate::model::{Event, PeerId};
+
+/// Checks the first panic. A panic ends a Go program, and later ones often follow from the first.
+pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
+    let trace = cx.facts.trace();
+    let panic = cx.facts.panics().first()?;
+    let is_bounds = panic.message.contains("out of range") || panic.message.contains("out of bounds");
+    // An accessor may return nil for an entry that the log lacks.
+    if !is_bounds && !panic.message.contains("nil pointer") {
+        return None;
+    }
+    let event = trace.event(panic.deed());
+    let peer =
+        event.peer().filter(|peer| !cx.facts.coverage().peer(*peer).lost && cx.facts.coverage().lost_events == 0)?;
+    let earlier = trace.events_of(&[Kind::Snapshot, Kind::Commit, Kind::Apply, Kind::Progress]);
+    let earlier: Vec<_> = earlier
+        .take_while(|other| other.id() < event.id())
+        .filter(|other| other.peer() == Some(peer) && other.incarnation() == event.incarnation())
+        .collect();
+    let below = distance_below(panic.message);
+    let mut finding = last_applied(cx, peer, event, is_bounds.then_some(below), &earlier)
+        .or_else(|| is_bounds.then(|| next_index(cx, peer, event, below, &earlier))?)?;
+    finding.witness(event.id(), format!("{} panics: {}", cx.name(peer), panic.message));
+    finding.order_witnesses();
+    (finding.peers, finding.term, finding.acts) = (vec![peer], event.term(), vec![Object::Progress(peer)]);
+    Some(finding)
+}
+
+/// N of Go's `index out of range [-N]`, `[-N:]` and `[:-N]`.
+fn distance_below(message: &str) -> Option<u64> {
+    let (_, rest) = message.split_once("[-").or_else(|| message.split_once("[:-"))?;
+    rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()
+}
+
+/// After a restart, the peer tries to apply an entry that only its snapshot has. `bounds` is set for an index out of range.
+fn last_applied(
+    cx: &Context<'_, '_>,
+    peer: PeerId,
+    panic: Event<'_>,
+    bounds: Option<Option<u64>>,
+    earlier: &[Event<'_>],
+) -> Option<Finding> {
+    let last = |kind| earlier.iter().rfind(|event| event.kind() == Some(kind));
+    let snapshot = last(Kind::Snapshot).filter(|snapshot| snapshot.restored())?;
+    let (base, commit) = (snapshot.field::<u64>("last_index")?, last(Kind::Commit));
+    let trace = cx.facts.trace();
+    let reads_first = match bounds {
+        // The position of index 1 depends on whether the log starts with a placeholder.
+        Some(below) => below.is_some_and(|below| below > 1 && (below == base || below.saturating_add(1) == base)),
+        // The log has every committed entry after the snapshot, and the same code has applied entries before.
+        None => {
+            let name = |event: Event<'_>| event.task().map(|task| trace.tasks().name(task));
+            let end = cx.facts.logs().at(peer, panic.id())?.end()?.0;
+            commit?.field::<u64>("index")? <= end
+                && trace.events_of(&[Kind::Apply]).any(|apply| !apply.restored() && name(apply) == name(panic))
+        }
+    };
+    // A leader's sender or a handler reads the log too, but an applier exchanges no messages.
+    let own = trace.line_events(panic.line()?).before(panic.id());
+    let has = |kinds: &[Kind]| own.iter().any(|at| trace.event(at).kind().is_some_and(|kind| kinds.contains(&kind)));
+    let applies = has(&[Kind::Commit])
+        || !has(&[Kind::RpcRecv, Kind::RpcSend]) && (commit.is_some() || cx.facts.roles().leading_at(panic).is_none());
+    if !reads_first || !applies || last(Kind::Apply).is_some_and(|apply| !apply.restored()) {
+        return None;
+    }
+    let name = cx.name(peer);
+    let title = format!("{name} restarts from a snapshot up to index {base}, but its lastApplied is below that index");
+    let fix =
+        "after reading the persistent state, set lastApplied and commitIndex to the snapshot's last index (section 7)";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, snapshot.id(), title, fix);
+    finding.witness(snapshot.id(), format!("{name} restores a snapshot up to index {base}"));
+    if let Some((commit, index)) = commit.and_then(|commit| Some((commit.id(), commit.field::<u64>("index")?))) {
+        finding.witness(commit, format!("{name} sets commitIndex={index}"));
+    }
+    Some(finding)
+}
+
+/// A leader has moved a follower's `nextIndex` outside its log.
+fn next_index(
+    cx: &Context<'_, '_>,
+    peer: PeerId,
+    panic: Event<'_>,
+    below: Option<u64>,
+    earlier: &[Event<'_>],
+) -> Option<Finding> {
+    let trace = cx.facts.trace();
+    let role = cx.facts.roles().leading_at(panic)?;
+    let (end, _) = cx.facts.logs().at(peer, panic.id())?.end()?;
+    let mut latest = FxHashMap::default();
+    for event in earlier.iter().filter(|event| event.id() > role.begin) {
+        let Some(body) = event.typed::<Progress<'_>>() else { continue };
+        // The Go runtime omits a negative nextIndex.
+        let is_negative = body.next.is_none() && body.matched.is_none() && trace.source(event.source()).is_go();
+        if let Some(follower) =
+            body.of.and_then(|id| trace.peer_of(*event, id)).filter(|_| is_negative || body.next.is_some())
+        {
+            latest.insert(follower, (event.id(), body.next.map(|next| next.0)));
+        }
+    }
+    let is_outside = |next: Option<u64>| match below {
+        Some(_) => next.is_none_or(|next| next == 0),
+        None => next > Some(end.saturating_add(1)),
+    };
+    let (follower, (event, next)) =
+        latest.into_iter().filter(|(_, (_, next))| is_outside(*next)).max_by_key(|(_, set)| *set)?;
+    let value = next.map_or_else(|| "a negative index".into(), |next| next.to_string());
+    let action = format!("{} sets nextIndex of {} to {value}", cx.name(peer), cx.name(follower));
+    let title = format!("{action}, outside the range 1 to {} that its log allows", end.saturating_add(1));
+    let fix = "keep nextIndex between matchIndex + 1 and the last log index + 1; compute it from the request that the reply \
+               belongs to (Figure 2, Leaders)";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, event, title, fix);
+    finding.witness(event, action);
+    Some(finding)
+}

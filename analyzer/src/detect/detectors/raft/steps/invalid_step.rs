@@ -1,0 +1,156 @@
+//! A step of a peer breaks a rule of Figure 2 or Figure 13.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::value::Term;
+use peerscope_format::vocabulary::Kind;
+
+use super::context::{Context, Verdict};
+use super::rules::{Deviation, Harm, RULES};
+use super::{crashes, witnesses};
+use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::detectors::raft::{protocol, stalls};
+use crate::detect::finding::{Class, Finding, Nature, Outcome};
+use crate::detect::gaps;
+use crate::facts::Facts;
+use crate::facts::raft::steps::{Step, replay};
+use crate::model::PeerId;
+
+const REPEATS: Threshold = Threshold {
+    name: "invalid-step.repeats",
+    what: "how often a step that only delays progress must recur, with no recovery, before a failure",
+    default: 3,
+    reason: "correct peers reject a request or two, for example when they adopt a new term",
+};
+
+/// The declaration.
+pub(crate) const DETECTOR: Detector = Detector {
+    name: "invalid-step",
+    summary: "a handler, request or state change breaks a rule of Figure 2 or Figure 13",
+    explain: Explain {
+        what_it_is: "\
+A peer takes a step that the Raft paper does not allow for its input and its state. It commits before the consistency \
+check, rejects a matching request, accepts a stale one, adopts a higher term without stepping down, creates an entry \
+without leading, or sends a request that disagrees with its own state.",
+        why_it_matters: "\
+Divergent logs, lost entries and stalls appear long after the step that caused them, often on another peer. The \
+finding shows that step: the request, the state that the peer had, each assignment and the reply.",
+        example: "  self.commit_index = args.leader_commit.min(self.last_index());   // too early
+  if !self.matches(args.prev_log_index, args.prev_log_term) { return rejected }",
+        how_to_fix: "\
+Follow the steps of Figure 2 in their order, and check the role and the term in the critical section that acts on \
+them. Each finding names its rule. Deviations that did no harm are not reported in tests that pass.",
+        trace: include_str!("examples/invalid_step.txt"),
+    },
+    needs: &[Need::Rpcs, Need::Order, Need::Logs, Need::Ballots, Need::Roles],
+    judges_by: &[
+        Kind::RpcSend,
+        Kind::RpcRecv,
+        Kind::RpcReply,
+        Kind::MsgSend,
+        Kind::MsgRecv,
+        Kind::TermChange,
+        Kind::Role,
+        Kind::Vote,
+        Kind::LogAppend,
+        Kind::LogTruncate,
+        Kind::Snapshot,
+        Kind::Commit,
+        Kind::Persist,
+    ],
+    thresholds: &[REPEATS],
+    idle: |facts| stalls::no_appends(facts).and(stalls::no_votes(facts)).and(Some("no Raft request is recorded")),
+    run,
+};
+
+/// How many terms with a deviation of one peer from one rule are reported: the first and the latest.
+const MAX_TERMS: usize = 4;
+
+/// The deviations of one peer from one rule, with the same harm.
+#[derive(Default)]
+struct Series {
+    /// The first deviation of each term. A harmless or stalling one stands for all terms.
+    findings: Vec<Finding>,
+}
+
+impl Series {
+    fn add(&mut self, deviation: Deviation, term: Option<Term>, report: impl FnOnce(Deviation) -> Finding) {
+        let is_summary = matches!(deviation.harm, Harm::Stall | Harm::None);
+        if let Some(last) = self.findings.last_mut().filter(|last| is_summary || last.term == term) {
+            last.count += 1;
+            if deviation.harm == Harm::Stall {
+                // Keeps the objects of the first and of the latest occurrence.
+                last.acts.truncate(deviation.affects.len());
+                last.acts.extend(deviation.affects);
+            }
+            return;
+        }
+        if self.findings.len() == MAX_TERMS {
+            let dropped = self.findings.remove(1);
+            self.findings[0].count += dropped.count;
+        }
+        self.findings.push(report(deviation));
+    }
+}
+
+fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
+    if (DETECTOR.idle)(facts).is_some() || facts.has_many_leaders() {
+        return Outcome::new(Vec::new(), gaps::missing_parts(facts));
+    }
+    let cx = Context::new(facts);
+    let mut found: BTreeMap<(PeerId, usize, Harm), Series> = BTreeMap::new();
+    replay(facts, |step| {
+        let verdict = cx.verdict(step.begin);
+        let rules = RULES.iter().enumerate().filter(|(_, rule)| rule.can_prove || verdict != Verdict::Passed);
+        let broken = rules.filter_map(|(row, rule)| {
+            let deviation = (rule.check)(&cx, step)?;
+            Some((row, nature(deviation.harm, verdict)?, deviation))
+        });
+        let Some((row, nature, deviation)) = broken.min_by_key(|(.., deviation)| deviation.harm.max(Harm::Unsafe))
+        else {
+            return;
+        };
+        let event = facts.trace().event(deviation.event);
+        let series = found.entry((event.peer().unwrap_or(step.peer), row, deviation.harm)).or_default();
+        series.add(deviation, event.term(), |deviation| report(&cx, step, RULES[row].fix, nature, deviation));
+    });
+    let repeats = thresholds.value(&REPEATS);
+    found.retain(|(.., harm), series| *harm != Harm::Stall || series.findings[0].count as u64 >= repeats);
+    // Of one rule in one cluster, only the most harmful cases are reported.
+    let mut worst = BTreeMap::new();
+    for (peer, row, harm) in found.keys() {
+        let worst = worst.entry((cx.scope(*peer), *row)).or_insert(*harm);
+        *worst = (*worst).min(*harm);
+    }
+    found.retain(|(peer, row, harm), _| worst[&(cx.scope(*peer), *row)] == *harm);
+    let findings = found.into_values().flat_map(|series| series.findings).chain(crashes::check(&cx));
+    let mut gaps = protocol::log_gaps(facts, &[]);
+    for gap in stalls::append_gaps(facts).into_iter().chain(stalls::vote_gaps(facts)) {
+        if !gaps.contains(&gap) {
+            gaps.push(gap);
+        }
+    }
+    Outcome::new(findings.collect(), gaps)
+}
+
+/// Whether a deviation is an error or a warning; `None` if it is not reported.
+fn nature(harm: Harm, verdict: Verdict) -> Option<Nature> {
+    match (harm, verdict) {
+        (Harm::Proven, _) | (Harm::Unsafe | Harm::Stall, Verdict::Failed) => Some(Nature::Violation),
+        (_, Verdict::Passed) | (Harm::Stall, Verdict::Unknown) => None,
+        _ => Some(Nature::Habit),
+    }
+}
+
+fn report(cx: &Context<'_, '_>, step: &Step<'_>, fix: &str, nature: Nature, deviation: Deviation) -> Finding {
+    let mut finding = Finding::new(Class::Happened, nature, deviation.event, deviation.title, fix);
+    finding.witnesses = deviation.witnesses;
+    witnesses::add(cx, step, &mut finding);
+    finding.order_witnesses();
+    let event = cx.facts.trace().event(deviation.event);
+    (finding.peers, finding.term) = (vec![event.peer().unwrap_or(step.peer)], event.term());
+    if deviation.harm != Harm::None {
+        finding.acts = deviation.affects;
+    }
+    finding
+}

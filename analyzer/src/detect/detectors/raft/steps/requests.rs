@@ -1,0 +1,214 @@
+//! The rules for the sender of a request.
+//!
+//! They are checked at the receiver, which shows whether the request had an effect. A request is often built long before it is
+//! sent, so it may agree with any state that its sender had in the request's term.
+
+use peerscope_format::vocabulary::{Kind, Progress};
+
+use super::context::Context;
+use super::rules::{Deviation, Harm};
+use crate::describe::Words;
+use crate::describe::raft::{name, tell, writing};
+use crate::detect::finding::Object;
+use crate::facts::raft::rounds::Request;
+use crate::facts::raft::rounds::message::Results;
+use crate::facts::raft::steps::{RaftRole, Sent, Step};
+use crate::facts::{Entry, Slot};
+
+/// Shows where the sender got `entry`, and where it restored its snapshot if that is the entry.
+fn with_origin(cx: &Context<'_, '_>, deviation: Deviation, sent: &Sent<'_>, entry: &Entry) -> Deviation {
+    let (trace, peer) = (cx.facts.trace(), cx.name(entry.peer));
+    let event = trace.event(entry.event);
+    match sent.state.written_snapshot {
+        Some(written) if event.restored() && event.kind() == Some(Kind::Snapshot) => deviation
+            .with(written, format!("{peer} saves a snapshot up to index {}", entry.index))
+            .with(entry.event, format!("{peer} restarts from that snapshot")),
+        _ => deviation.with(entry.event, writing(Words(trace), entry)),
+    }
+}
+
+pub(super) fn sent_without_leading(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.input.as_ref().filter(|input| input.request != Request::Vote)?;
+    let (sent, term) = (input.sent.as_ref()?, input.arguments.term?);
+    let role = if sent.state.role? == RaftRole::Candidate { "candidate" } else { "follower" };
+    let is_known = cx.records_leaders(sent.peer) && cx.facts.accounts().since(sent.peer)? <= term;
+    if !is_known || sent.state.role == Some(RaftRole::Leader) || cx.leads(sent.peer, term) {
+        return None;
+    }
+    let scope = cx.scope(sent.peer);
+    let (harm, affects) = match step.writes.log().or(step.writes.commit) {
+        Some(_) => {
+            (Harm::Unsafe, vec![Object::History(scope), Object::Election(scope, term), Object::Progress(step.peer)])
+        }
+        None if step.before.role == Some(RaftRole::Leader) && step.writes.role.is_some() => {
+            (Harm::Possible, vec![Object::Election(scope, term)])
+        }
+        None => (Harm::None, Vec::new()),
+    };
+    let title =
+        format!("{} sends a leader's request as {role}, with term {term}, which it never led", cx.name(sent.peer));
+    let since = sent.state.role_event?;
+    Some(Deviation::new(harm, sent.event, title, affects).with(since, tell(cx.facts.trace(), since)))
+}
+
+pub(super) fn sent_without_campaigning(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.handles(Request::Vote).filter(|_| step.accepted() == Some(true) && step.writes.vote.is_some())?;
+    let (sent, term) = (input.sent.as_ref()?, input.arguments.term?);
+    let campaigned = sent.state.campaigned?;
+    let own = cx.term_at(campaigned).filter(|own| *own < term)?;
+    if sent.state.role? != RaftRole::Follower || sent.state.term != Some(term) {
+        return None;
+    }
+    let title =
+        format!("{} requests a vote for term {term} as follower; it was a candidate in term {own}", cx.name(sent.peer));
+    let harm = if cx.leads(sent.peer, term) { Harm::Unsafe } else { Harm::None };
+    let deviation = Deviation::new(harm, sent.event, title, [Object::Term(sent.peer, term)]);
+    let since = sent.state.role_event?;
+    Some([campaigned, since].into_iter().fold(deviation, |it, event| it.with(event, tell(cx.facts.trace(), event))))
+}
+
+pub(super) fn next_index_kept(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.handles(Request::Append)?;
+    let (sent, trace) = (input.sent.as_ref()?, cx.facts.trace());
+    let (progress, elected) = (trace.event(sent.progress?), sent.state.elected?);
+    let (old, term) = (progress.term()?, input.arguments.term?);
+    if old >= term || progress.incarnation() != trace.event(elected).incarnation() {
+        return None;
+    }
+    let body: Progress<'_> = progress.typed()?;
+    let (prev, log) = (input.arguments.prev?, cx.leader_log(input)?);
+    let end = cx.facts.logs().at(sent.peer, elected)?.end()?.0;
+    // A leader may also start from its commit index, its snapshot or its first entry.
+    if body.next?.0 != prev.checked_add(1)?
+        || [0, end, sent.state.commit].contains(&prev)
+        || prev > end && log.slot(prev) != Slot::Absent
+    {
+        return None;
+    }
+    let mut affects = vec![Object::Progress(step.peer)];
+    if cx.matches(step, input) == Some(false) {
+        affects.push(Object::History(cx.scope(step.peer)));
+    }
+    let harm = if affects.len() > 1 { Harm::Possible } else { Harm::None };
+    let (leader, follower, next) = (cx.name(sent.peer), cx.name(step.peer), prev + 1);
+    let title = format!(
+        "{leader} leads term {term} with nextIndex={next} for {follower}, left over from term {old}; its log ends at index {end}"
+    );
+    let deviation = Deviation::new(harm, elected, title, affects).with(elected, tell(trace, elected));
+    Some(deviation.with(progress.id(), format!("{leader} sets nextIndex of {follower} to {next}")))
+}
+
+pub(super) fn wrong_previous_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.handles(Request::Append).filter(|input| input.arguments.term >= step.before.term)?;
+    let (sent, log) = (input.sent.as_ref()?, cx.leader_log(input)?);
+    let prev = input.arguments.prev.filter(|prev| *prev > 0)?;
+    let harm = match step.accepted()? {
+        false if cx.stays_stuck(step.peer, step.end()) => Harm::Stall,
+        true if step.writes.log().is_some() && cx.matches(step, input) == Some(true) => Harm::Possible,
+        _ => return None,
+    };
+    let mut affects = vec![Object::Progress(step.peer)];
+    affects.extend((harm != Harm::Stall).then(|| Object::History(cx.scope(step.peer))));
+    let leader = cx.name(sent.peer);
+    let Slot::Entry(entry) = log.slot(prev) else {
+        let (end, _) = log.end().filter(|(end, _)| *end < prev)?;
+        let title = format!("{leader} sends prevLogIndex={prev}, but its own log ends at index {end}");
+        return Some(Deviation::new(harm, sent.event, title, affects));
+    };
+    let (own, sent_term) = (cx.entry_term(&sent.state, &entry)?, input.arguments.prev_term?);
+    // A follower that lacks the entry would have rejected the right term too.
+    let is_decisive = harm != Harm::Stall
+        || cx.log_before(step)?.slot(prev).entry().is_some_and(|it| cx.entry_term(&step.before, &it) == Some(own));
+    if own == sent_term || !is_decisive {
+        return None;
+    }
+    let title =
+        format!("{leader} sends prevLogTerm={sent_term} for index {prev}, but its own entry there has term {own}");
+    Some(with_origin(cx, Deviation::new(harm, sent.event, title, affects), sent, &entry))
+}
+
+pub(super) fn wrong_leader_commit(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.handles(Request::Append).filter(|_| step.writes.commit.is_some())?;
+    let (sent, value) = (input.sent.as_ref()?, input.arguments.leader_commit?);
+    let own = sent.state.commit;
+    if value <= own
+        || step.after.commit <= own.max(step.before.commit)
+        || !cx.facts.coverage().peer(sent.peer).writes(Kind::Commit)
+    {
+        return None;
+    }
+    // An event loop may record a commit after the send that carries it.
+    if !cx.is_go(sent.event) && cx.facts.rounds().commit_at(sent.peer, step.end()) >= value {
+        return None;
+    }
+    let title = format!("{} sends leaderCommit={value}, but its own commitIndex is {own}", cx.name(sent.peer));
+    let affects = [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)];
+    Some(Deviation::new(Harm::Unsafe, sent.event, title, affects))
+}
+
+pub(super) fn wrong_last_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input =
+        step.handles(Request::Vote).filter(|input| step.is_isolated && input.arguments.term >= step.before.term)?;
+    let (sent, term) = (input.sent.as_ref()?, input.arguments.term?);
+    let claimed = (input.arguments.last_term?, input.arguments.last?);
+    let campaigned = sent.state.campaigned.filter(|event| cx.term_at(*event) == Some(term))?;
+    let log = cx.facts.logs().at(sent.peer, campaigned)?;
+    let own = cx.log_end(&sent.state, &log)?;
+    if own == claimed || cx.log_end(&sent.state, &cx.facts.logs().at(sent.peer, sent.event)?)? != own {
+        return None;
+    }
+    // Both ends may count differently from the paper, so only a changed outcome is reported.
+    let voters = cx.log_end(&step.before, &cx.log_before(step)?)?;
+    let scope = cx.scope(sent.peer);
+    let (harm, affects) = match step.accepted()? {
+        true if own < voters && claimed >= voters && cx.leads(sent.peer, term) => {
+            (Harm::Unsafe, vec![Object::History(scope), Object::Election(scope, term)])
+        }
+        false if own >= voters && claimed < voters && cx.stays_leaderless(sent.peer, term) => {
+            (Harm::Stall, vec![Object::Election(scope, term)])
+        }
+        _ => return None,
+    };
+    let title = format!(
+        "{} requests a vote with lastLogIndex={} and lastLogTerm={}, but its log ends at index {} (term {})",
+        cx.name(sent.peer),
+        claimed.1,
+        claimed.0,
+        own.1,
+        own.0
+    );
+    let deviation =
+        Deviation::new(harm, sent.event, title, affects).with(campaigned, tell(cx.facts.trace(), campaigned));
+    Some(log.reaches().into_iter().fold(deviation, |deviation, last| with_origin(cx, deviation, sent, &last)))
+}
+
+pub(super) fn wrong_snapshot(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.handles(Request::Snapshot)?;
+    let sent = input.sent.as_ref()?;
+    let entry = cx.leader_log(input)?.slot(input.arguments.last?).entry()?;
+    let (own, term) = (cx.entry_term(&sent.state, &entry)?, input.arguments.last_term?);
+    let title = || {
+        let entry = Entry { term: Some(own), ..entry };
+        format!("{} sends lastIncludedTerm={term} for a snapshot that ends with {}", cx.name(sent.peer), name(&entry))
+    };
+    let affects = [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)];
+    (own != term).then(|| with_origin(cx, Deviation::new(Harm::Possible, sent.event, title(), affects), sent, &entry))
+}
+
+pub(super) fn reply_changed(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.input.as_ref().filter(|_| step.accepted() == Some(false))?;
+    let rpc = cx.facts.rpcs().get(input.rpc?);
+    let returned = rpc.return_.filter(|_| !rpc.ambiguous && rpc.recvs.len() == 1 && rpc.outcome == Some("ok"))?;
+    if Results::default().with(cx.facts.trace().event(returned)).accepted != Some(true) {
+        return None;
+    }
+    let (caller, term) = (rpc.caller?, input.arguments.term?);
+    let (flag, affected) = match input.request {
+        Request::Vote => ("voteGranted", Object::Term(caller, term)),
+        _ => ("success", Object::History(cx.scope(caller))),
+    };
+    let title =
+        format!("{} reads {flag}=true from a reply in which {} sent false", cx.name(caller), cx.name(step.peer));
+    let deviation = Deviation::new(Harm::Unsafe, returned, title, [affected, Object::Rpc(rpc.id)]);
+    Some(deviation.with(returned, format!("{} receives {flag}=true", cx.name(caller))))
+}
