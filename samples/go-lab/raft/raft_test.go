@@ -67,3 +67,25 @@ func TestAgreement(t *testing.T) {
 		cfg.expect(letters)
 	}
 }
+
+// A deposed leader rejoins with an entry that nobody else has. LAB_BUG=early-commit applies that entry, and
+// LAB_BUG=reject-match never replaces it.
+func TestRejoin(t *testing.T) {
+	cfg := make_config(t, 3)
+	defer cfg.cleanup()
+	cfg.begin("the first request to the old leader does not match its log")
+	cfg.elect(0)
+	cfg.submit(0, "a")
+	cfg.expect("a")
+	cfg.disconnect(0)
+	cfg.submit(0, "x")
+	cfg.elect(1)
+	cfg.submit(1, "b")
+	cfg.expect("ab")
+	cfg.elect(2)
+	cfg.connect(0)
+	cfg.until("peer 0 to apply entry 2", func() bool { return len(cfg.applied(0)) == 2 })
+	if applied := cfg.applied(0); applied != "ab" {
+		t.Fatalf("apply error: commit index=2 server=0 %s != server=2 b", applied[1:])
+	}
+}

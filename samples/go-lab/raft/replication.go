@@ -27,7 +27,14 @@ func (rf *Raft) AppendEntries(args *AppendEntriesArgs, reply *AppendEntriesReply
 		return
 	}
 	rf.role = Follower
-	if !rf.contains(args.PrevLogIndex, args.PrevLogTerm) {
+	if bug == "early-commit" && args.LeaderCommit <= rf.lastIndex() {
+		rf.commit(args.LeaderCommit)
+	}
+	matches := rf.contains(args.PrevLogIndex, args.PrevLogTerm)
+	if bug == "reject-match" {
+		matches = matches && args.PrevLogIndex == rf.lastIndex()
+	}
+	if !matches {
 		reply.RetryFrom = rf.commitIndex + 1
 		return
 	}
