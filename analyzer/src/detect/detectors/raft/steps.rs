@@ -7,6 +7,4 @@ pub(crate) mod invalid_step;
 mod requests;
 mod roles;
 mod rules;
-#[cfg(test)]
-mod tests;
 mod witnesses;

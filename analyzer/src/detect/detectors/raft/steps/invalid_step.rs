@@ -154,3 +154,6 @@ fn report(cx: &Context<'_, '_>, step: &Step<'_>, fix: &str, nature: Nature, devi
     }
     finding
 }
+
+#[cfg(test)]
+mod tests;

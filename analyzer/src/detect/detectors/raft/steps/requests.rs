@@ -137,8 +137,8 @@ pub(super) fn wrong_leader_commit(cx: &Context<'_, '_>, step: &Step<'_>) -> Opti
     {
         return None;
     }
-    // An event loop may record a commit after the send that carries it.
-    if !cx.is_go(sent.event) && cx.facts.rounds().commit_at(sent.peer, step.end()) >= value {
+    // A commit that takes no lock may be recorded after the send that carries it.
+    if cx.facts.rounds().commit_at(sent.peer, step.end()) >= value {
         return None;
     }
     let title = format!("{} sends leaderCommit={value}, but its own commitIndex is {own}", cx.name(sent.peer));
