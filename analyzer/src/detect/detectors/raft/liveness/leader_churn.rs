@@ -11,7 +11,7 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls;
-use crate::detect::finding::{Class, Finding, Object, Outcome};
+use crate::detect::finding::{Class, Finding, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender};
 use crate::facts::{Claim, Facts};
 use crate::model::PeerScope;
@@ -205,8 +205,6 @@ fn report(facts: &Facts<'_>, row: &[Deposed<'_>], least: u64, recovered: bool) -
     }
     finding.order_witnesses();
     finding.term = Some(from);
-    let election = |it: &Deposed<'_>| Object::Election(facts.trace().peers().scope(it.claim.peer), it.claim.term);
-    finding.suffers = [first, last].map(|deposed| (election(deposed), deposed.challenger.first)).into();
     Some(finding)
 }
 
