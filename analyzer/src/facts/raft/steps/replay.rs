@@ -113,7 +113,7 @@ impl<'t, V: FnMut(&Step<'t>)> Replay<'t, V> {
     }
 
     fn finish(mut self) {
-        let mut open: Vec<_> = self.handlers.into_values().map(|(step, _)| step).collect();
+        let mut open: Vec<_> = self.handlers.into_values().map(|(step, _)| step).filter(is_call).collect();
         open.sort_by_key(|step| step.begin);
         let last = self.peers.into_iter().flat_map(|peer| peer.replied.into_iter().chain(peer.own.map(|own| own.1)));
         last.chain(open).for_each(|step| (self.visit)(&Step { is_complete: false, ..step }));
@@ -145,14 +145,8 @@ impl<'t, V: FnMut(&Step<'t>)> Replay<'t, V> {
 
     fn receive(&mut self, peer: PeerId, event: Event<'t>) {
         self.communicate(peer, event);
-        // A message handler need not reply. Overlapping calls on one task cannot be told apart.
-        let overlaps = self.handlers.remove(&(peer, event.line())).is_some_and(|(step, _)| {
-            let is_message = step.input.is_some_and(|input| input.rpc.is_none());
-            if is_message {
-                (self.visit)(&Step { is_complete: false, ..step });
-            }
-            !is_message
-        });
+        // A message that gets no reply is not a step: its end is unknown. Overlapping calls on one task cannot be told apart.
+        let overlaps = self.handlers.remove(&(peer, event.line())).is_some_and(|(step, _)| is_call(&step));
         let key = key(event);
         let sent = key.and_then(|key| self.in_flight.remove(&key));
         let arguments = sent.map_or_else(Arguments::default, |sent| sent.arguments).with(event);
@@ -242,6 +236,10 @@ impl<'t, V: FnMut(&Step<'t>)> Replay<'t, V> {
         peer.version += 1;
         step.after = peer.state;
     }
+}
+
+fn is_call(step: &Step<'_>) -> bool {
+    step.input.is_some_and(|input| input.rpc.is_some())
 }
 
 fn key(event: Event<'_>) -> Option<Key> {

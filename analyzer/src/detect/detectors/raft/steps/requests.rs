@@ -28,7 +28,7 @@ fn with_origin(cx: &Context<'_, '_>, deviation: Deviation, sent: &Sent<'_>, entr
 }
 
 pub(super) fn sent_without_leading(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
-    let input = step.input.as_ref().filter(|input| input.request != Request::Vote)?;
+    let input = step.input.as_ref().filter(|input| matches!(input.request, Request::Append | Request::Snapshot))?;
     let (sent, term) = (input.sent.as_ref()?, input.arguments.term?);
     let role = if sent.state.role? == RaftRole::Candidate { "candidate" } else { "follower" };
     let is_known = cx.records_leaders(sent.peer) && cx.facts.accounts().since(sent.peer)? <= term;
