@@ -137,8 +137,10 @@ pub(super) fn wrong_leader_commit(cx: &Context<'_, '_>, step: &Step<'_>) -> Opti
     {
         return None;
     }
-    // A commit that takes no lock may be recorded after the send that carries it.
-    if cx.facts.rounds().commit_at(sent.peer, step.end()) >= value {
+    // A commit that takes no lock may be recorded after the send that carries it, and an earlier leader's commit still holds.
+    let has_committed = |peer, at| cx.facts.rounds().commit_at(peer, at) >= value;
+    let cluster = cx.facts.cluster_of(sent.peer);
+    if has_committed(sent.peer, step.end()) || cluster.iter().any(|peer| has_committed(*peer, sent.event)) {
         return None;
     }
     let title = format!("{} sends leaderCommit={value}, but its own commitIndex is {own}", cx.name(sent.peer));
