@@ -355,3 +355,10 @@ func TestLabEvents(t *testing.T) {
 		expectEvents(t, groups, 1, traceEvent{"kind": "peer.stop", "context": cluster + "/1"})
 	}
 }
+
+func TestSnapshotDeliveredAsACommand(t *testing.T) {
+	events := runEditedLab(t, "	CommandIndex int\n", "	CommandIndex int; IsSnapshot bool\n",
+		"ApplyMsg{true, command, rf.commitIndex}", "ApplyMsg{true, command, rf.commitIndex, command == 2}")
+	expectEvents(t, events, 0, traceEvent{"kind": "apply", "index": "2"})
+	expectEvents(t, events, 1, traceEvent{"kind": "apply", "index": "3"})
+}

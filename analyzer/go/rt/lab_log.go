@@ -5,6 +5,7 @@ package rt
 import (
 	"reflect"
 	"strconv"
+	"strings"
 	"unsafe"
 )
 
@@ -305,11 +306,16 @@ func labSend(g *G, site *Site, value interface{}) {
 	}
 	labMu.Lock()
 	defer labMu.Unlock()
-	if index, ok := validIndex(message, "CommandValid", "CommandIndex"); ok {
+	index, isCommand := validIndex(message, "CommandValid", "CommandIndex")
+	isSnapshot := isCommand && hasSnapshotFlag(message)
+	if !isCommand {
+		index, isSnapshot = validIndex(message, "SnapshotValid", "SnapshotIndex")
+	}
+	if isCommand && !isSnapshot {
 		if command := message.FieldByName("Command"); command.IsValid() {
 			p.recordApply(g, site, index, commandDigest(command.Interface()))
 		}
-	} else if index, ok := validIndex(message, "SnapshotValid", "SnapshotIndex"); ok && !p.Conditional {
+	} else if isSnapshot && !p.Conditional {
 		if index < p.delivered {
 			g.Emit(site, "snapshot", "last_index", index, "how", "installed")
 			g.Emit(site, "commit", "index", p.commit, "restored", true)
@@ -318,6 +324,18 @@ func labSend(g *G, site *Site, value interface{}) {
 		p.cover(g, site, index)
 		p.delivered = index
 	}
+}
+
+// hasSnapshotFlag recognizes a solution's own mark for a snapshot: the ApplyMsg of 2020 has none.
+func hasSnapshotFlag(message reflect.Value) bool {
+	for i := 0; i < message.NumField(); i++ {
+		if field := message.Field(i); field.Kind() == reflect.Bool && field.Bool() {
+			if name := message.Type().Field(i).Name; name != "SnapshotValid" && strings.Contains(strings.ToLower(name), "snap") {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func validIndex(message reflect.Value, validField, indexField string) (int, bool) {

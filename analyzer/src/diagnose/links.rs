@@ -9,7 +9,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::Raised;
 use super::extent::Extents;
 use crate::facts::Facts;
-use crate::finding::Object;
+use crate::finding::{Object, Severity};
 use crate::model::EventId;
 
 /// How many findings of one detector count as causes through one object. A bug that recurs would otherwise link every pair of
@@ -87,7 +87,11 @@ fn share_entries(
         (Some(indexes), Some(_)) if !is_election => {
             path.overlaps(indexes) || shares_term && other.acts.is_empty() && is_stall(facts, other.deed)
         }
-        _ => shares_term,
+        // A warning may explain a stall of its term, but a wrong entry needs a wrong step.
+        _ => {
+            shares_term
+                && (finding.severity() == Severity::Error || other.acts.is_empty() && is_stall(facts, other.deed))
+        }
     }
 }
 

@@ -91,8 +91,9 @@ fn repeating_read<'a, 't>(history: &[&'a Request<'t>], append: &Request<'t>) -> 
     let reads = history.iter().rev().filter(|read| read.result.is_some() && read.returned > Some(append.call));
     let read =
         reads.take(MAX_READS).filter(|read| read.result.is_some_and(|it| it.matches(value).nth(1).is_some())).last()?;
-    // Tests reuse values after a put has cleared the key.
-    let put = history.iter().rfind(|put| put.op == "put" && put.returned.is_some_and(|end| end < append.call));
+    // Tests reuse values after a put has cleared the key, which it cannot have done if it reached no server.
+    let is_put = |put: &Request<'_>| put.op == "put" && !put.deliveries.is_empty();
+    let put = history.iter().rfind(|put| is_put(put) && put.returned.is_some_and(|end| end < append.call));
     let current = history.iter().filter(|write| put.zip(write.returned).is_none_or(|(put, end)| end > put.call));
     let written = current.filter_map(|write| write.value).filter(|other| other.contains(value));
     (written.map(|other| other.matches(value).count()).sum::<usize>() == 1).then_some(read)
@@ -157,11 +158,8 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
         shared::witness_path(trace, &mut finding, second, Some(case.deed()));
         witness_table(facts, &mut finding, request, first, second);
     } else if let Some(delivery) = request.last_reply() {
-        let text = format!(
-            "{} receives the request, after {} attempts",
-            peer(trace, delivery.recv),
-            request.deliveries.len() - 1
-        );
+        let text =
+            format!("{} receives the request, in attempt {}", peer(trace, delivery.recv), request.deliveries.len());
         finding.witness(delivery.recv, text);
     }
     shared::witness_call(&mut finding, request);
