@@ -75,7 +75,10 @@ fn a_line_prefix_does_not_hide_a_dump() {
             check.starts_with("1 error") && check.contains("TestA") && check.contains("SIGQUIT"),
             "{prefix}{check}"
         );
-        assert!(check.contains("fix: run `peerscope stuck`") && !check.contains("at byte 0"), "{prefix}{check}");
+        assert!(
+            check.contains("cause unknown; run `peerscope stuck`") && !check.contains("at byte 0"),
+            "{prefix}{check}"
+        );
         assert!(stuck.contains(" raft.go:12"), "{prefix}{stuck}");
     }
 }
