@@ -20,7 +20,7 @@ pub(super) struct Failure<'f, 't> {
     /// The peers of the test, and their states at the failure.
     pub(super) peers: &'f [PeerId],
     pub(super) states: &'f PeerStates<'t>,
-    /// Whether it is the failure of a Go lab's test, all of whose kinds of failure are known.
+    /// Whether it is the failure of a Go lab's test.
     pub(super) is_lab: bool,
     pub(super) stalls: Vec<Stall>,
     pub(super) obstructions: Obstructions,
@@ -35,11 +35,12 @@ impl<'f, 't> Failure<'f, 't> {
         states: &'f PeerStates<'t>,
     ) -> Self {
         let is_lab = facts.trace().source(event.source()).is_go() && !peers.is_empty();
+        let has_service = || facts.coverage().writes(Kind::OpCall) || !facts.service().replicas.applied.is_empty();
         let symptom = match symptom::classify(message) {
             Symptom::Race => Symptom::Race,
             _ if peers.is_empty() && symptom::classify(message) != Symptom::Hang => Symptom::Other,
             // The remaining messages of the labs are checks of a service's results.
-            Symptom::Other if is_lab && !message.is_empty() => Symptom::WrongValue,
+            Symptom::Other if is_lab && !message.is_empty() && has_service() => Symptom::WrongValue,
             symptom => symptom,
         };
         let (stalls, obstructions) = Default::default();

@@ -9,7 +9,7 @@ use super::failure::Failure;
 use super::hang::{LONG_NS, elapsed};
 use super::stall::{Stall, Step};
 use super::symptom::Symptom;
-use crate::finding::{Class, Finding, Object, Severity};
+use crate::diagnose::finding::{Class, Finding, Object, Severity};
 use crate::model::Event;
 
 /// How directly a finding explains a failure, best first. Only the best findings become its causes.
@@ -292,7 +292,7 @@ fn no_progress(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
 
 /// The message gives no path. In a test without consensus every task can affect the assertion; in a cluster, only recent steps.
 fn unclassified(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
-    if failure.is_lab {
+    if failure.is_lab && failure.message.is_empty() {
         // The race detector fails a test without a message.
         return (suspect.family == "races" && suspect.is_error()).then_some(Fit::Decisive);
     }
