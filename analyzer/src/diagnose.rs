@@ -8,6 +8,7 @@
 mod explain;
 mod extent;
 mod failure;
+pub(crate) mod finding;
 mod hang;
 mod links;
 mod noise;
@@ -22,8 +23,8 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::extent::Extents;
+use crate::diagnose::finding::{Finding, Object, Severity, TEST_FAILED};
 use crate::facts::Facts;
-use crate::finding::{Finding, Object, Severity, TEST_FAILED};
 use crate::model::{ClusterId, EventId, PeerId, TestId, Trace};
 
 const TASK_PANICKED: &str = "task-panicked";
@@ -213,7 +214,7 @@ fn story<'t>(trace: &'t Trace, finding: &Finding) -> Vec<Cow<'t, str>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::finding::{Class, Nature};
+    use crate::diagnose::finding::{Class, Nature};
     use crate::model::{RpcId, TaskId};
     use crate::testing::trace_from_jsonl;
 

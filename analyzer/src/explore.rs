@@ -13,7 +13,5 @@ pub mod steering;
 #[cfg(test)]
 fn trace_of(events: &[&str]) -> crate::model::Trace {
     let lines = events.iter().zip(1..).map(|(fields, at)| format!("{{\"ts\":{},\"test\":\"T\",{fields}}}\n", at * 10));
-    let file = tempfile::Builder::new().suffix(".jsonl").tempfile().expect("a file");
-    std::fs::write(&file, format!("{{\"peerscope\":1}}\n{}", String::from_iter(lines))).expect("space");
-    crate::read::read(&[file.path().to_owned()]).expect("a trace").0
+    crate::testing::trace_from_jsonl(&format!("{{\"peerscope\":1}}\n{}", String::from_iter(lines)))
 }

@@ -33,13 +33,11 @@ pub mod diff;
 #[doc(hidden)]
 pub mod explore;
 pub mod facts;
-mod finding;
 pub mod html;
 pub mod linearizability;
 pub mod model;
 pub mod order;
 mod parallel;
-pub mod query;
 pub mod read;
 pub(crate) mod reorder;
 pub mod report;
@@ -52,6 +50,8 @@ pub mod testing;
 mod text;
 #[doc(hidden)]
 pub mod words;
+
+pub use self::words::query;
 
 // Kinds of events, and a typed body of each ([`model::Event::body`]): part of what the model says.
 pub use peerscope_format::vocabulary;

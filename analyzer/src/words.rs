@@ -4,5 +4,6 @@ mod event;
 pub mod names;
 mod objects;
 pub mod operations;
+pub mod query;
 
 pub use self::event::{event_text, fault};

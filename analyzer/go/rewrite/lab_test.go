@@ -359,6 +359,7 @@ func TestLabEvents(t *testing.T) {
 func TestSnapshotDeliveredAsACommand(t *testing.T) {
 	events := runEditedLab(t, "	CommandIndex int\n", "	CommandIndex int; IsSnapshot bool\n",
 		"ApplyMsg{true, command, rf.commitIndex}", "ApplyMsg{true, command, rf.commitIndex, command == 2}")
-	expectEvents(t, events, 0, traceEvent{"kind": "apply", "index": "2"})
+	expectEvents(t, events, 0, traceEvent{"kind": "apply", "index": "2", "entry_term": "1"})
+	expectEvents(t, events, 1, traceEvent{"kind": "apply", "index": "2", "restored": "true"})
 	expectEvents(t, events, 1, traceEvent{"kind": "apply", "index": "3"})
 }

@@ -9,9 +9,9 @@ use super::links::{MAX_CAUSES, ancestors};
 use super::path::{self, Fit, Suspect};
 use super::symptom::{self, Symptom};
 use super::{Family, Raised, TASK_PANICKED, steps};
+use crate::diagnose::finding::{Class, Object, Severity, TEST_FAILED};
 use crate::facts::trace::panics;
 use crate::facts::{Facts, PeerStates, STATE_KINDS};
-use crate::finding::{Class, Object, Severity, TEST_FAILED};
 use crate::model::{EventId, PeerId, TestId};
 
 /// How many failures of one run get the analyses that take linear time each.

@@ -5,8 +5,8 @@ use std::cell::OnceCell;
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
+use crate::diagnose::finding::Finding;
 use crate::facts::Facts;
-use crate::finding::Finding;
 use crate::model::{Event, EventId};
 
 /// The first and last index of a run of entries.

@@ -5,8 +5,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
 use crate::describe::Words;
+use crate::diagnose::finding::Object;
 use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
-use crate::finding::Object;
 use crate::model::{Event, TaskId, TestId};
 use crate::text::enumerate;
 

@@ -8,8 +8,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
 use super::extent::Extents;
+use crate::diagnose::finding::{Object, Severity};
 use crate::facts::Facts;
-use crate::finding::{Object, Severity};
 use crate::model::EventId;
 
 /// How many findings of one detector count as causes through one object. A bug that recurs would otherwise link every pair of

@@ -3,8 +3,8 @@
 use rustc_hash::FxHashSet;
 
 use super::{Family, Raised, TASK_PANICKED};
+use crate::diagnose::finding::{Object, Severity, TEST_FAILED};
 use crate::facts::Facts;
-use crate::finding::{Object, Severity, TEST_FAILED};
 use crate::model::{EventId, Source, Trace};
 
 /// Whether `event` is in a file that the 6.824 / 6.5840 course provides.

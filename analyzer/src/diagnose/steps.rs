@@ -10,8 +10,8 @@ use super::noise::is_course_code;
 use super::stall::{Stall, Step};
 use super::symptom::Symptom;
 use crate::describe::Words;
+use crate::diagnose::finding::{CAUSE_UNKNOWN, Finding, Witness};
 use crate::facts::Facts;
-use crate::finding::{CAUSE_UNKNOWN, Finding, Witness};
 use crate::model::{Event, PeerId};
 
 /// The topic of the log events that follow a panic, one for each caller.

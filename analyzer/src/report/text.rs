@@ -13,7 +13,7 @@ use super::{Detail, Format, Group, Report};
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::gaps::{CUT_OFF, STOPPED};
 use crate::detect::registry;
-use crate::finding::CAUSE_UNKNOWN;
+use crate::diagnose::finding::CAUSE_UNKNOWN;
 use crate::text::count;
 
 /// Where lines of running text are broken.

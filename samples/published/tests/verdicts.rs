@@ -43,8 +43,9 @@ fn goes_wrong(program: &str, mistake: &str, root: &str, also: &[&str]) {
         report.findings.iter().filter(matters).partition(|finding| finding.caused_by.is_empty());
     let names = |findings: &[&FindingNote]| findings.iter().map(|it| it.detector).collect::<Vec<_>>();
     let mut roots = names(&roots);
+    roots.sort_unstable();
     roots.dedup();
-    assert_eq!(roots, [root], "{:#?}", report.findings);
+    assert_eq!(roots.join(" "), root, "{:#?}", report.findings);
     let consequences = names(&consequences);
     assert!(also.iter().all(|name| consequences.contains(name)), "{consequences:?}");
 }
@@ -73,7 +74,8 @@ fn who_publishes_with_the_lock_in_hand_can_stop_the_server() {
 fn a_vote_that_leaves_before_it_is_stored_is_given_twice() {
     let raft = env!("CARGO_BIN_EXE_raft");
     is_clean(raft);
-    goes_wrong(raft, "--fault", "answer-before-persist", &["double-vote", "two-leaders-in-term"]);
+    // Both the voters and the candidates send before they store.
+    goes_wrong(raft, "--fault", "answer-before-persist invalid-step", &["double-vote", "two-leaders-in-term"]);
 }
 
 #[test]

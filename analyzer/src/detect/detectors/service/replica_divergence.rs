@@ -89,3 +89,14 @@ fn report(facts: &Facts<'_>, divergence: &Divergence<'_>) -> Finding {
     shared::spoil(facts, &mut finding, key);
     finding
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::detect::detectors::service::tests::{PASSES, variant};
+
+    #[test]
+    fn replicas_may_differ_in_local_fields_and_in_passing_tests() {
+        variant("replica-divergence", &[], &[(r#""Shards""#, r#""LeaderTerm""#)], "clean replica-divergence");
+        variant("replica-divergence", &[], &[PASSES], "clean replica-divergence");
+    }
+}

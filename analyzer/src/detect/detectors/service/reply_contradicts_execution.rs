@@ -196,3 +196,15 @@ fn witness_previous(facts: &Facts<'_>, finding: &mut Finding, request: &Request<
         shared::witness_write(trace, finding, applied.index, write);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::detect::detectors::service::tests::variant;
+
+    #[test]
+    fn a_reply_for_the_submitted_entry_is_clean() {
+        let replaced =
+            [(r#""digest":"other""#, r#""digest":"dPut""#), (r#""key":"j","value":"y""#, r#""key":"k","value":"x""#)];
+        variant("reply-contradicts-execution", &[], &replaced, "clean reply-contradicts-execution");
+    }
+}

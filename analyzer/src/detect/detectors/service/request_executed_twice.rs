@@ -214,3 +214,55 @@ fn witness_table(
         shared::witness_write(trace, finding, index, write);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::detect::detectors::service::tests::variant;
+    use crate::testing::verdict::check;
+
+    #[test]
+    fn a_duplicate_in_the_log_is_normal() {
+        variant("request-executed-twice", &[r#""value":"xx""#], &[], "clean request-executed-twice");
+    }
+
+    #[test]
+    fn a_repeated_put_that_overwrites_nothing_is_harmless() {
+        let replaced = [(r#""op":"append""#, r#""op":"put""#), (r#""xx""#, r#""x""#)];
+        variant("request-executed-twice", &[], &replaced, "clean request-executed-twice");
+    }
+
+    #[test]
+    fn a_value_that_a_lost_put_left_behind_was_not_executed_twice() {
+        let history = |put_arrives: bool| {
+            let (mut lines, mut rpc) = (Vec::new(), 0);
+            for (op, field, deliveries) in [
+                ("append", r#""args":"x""#, 1),
+                ("put", r#""args":"""#, usize::from(put_arrives)),
+                ("append", r#""args":"x""#, 2),
+                ("get", r#""result":"xx""#, 1),
+            ] {
+                lines.push(format!(
+                    r#""task":1,"kind":"op.call","client":1,"model":"kv","op":"{op}","key":"k",{field}"#
+                ));
+                for _ in 0..deliveries {
+                    rpc += 1;
+                    let call = format!(r#""rpc":{rpc},"method":"Op""#);
+                    lines.push(format!(r#""task":1,"kind":"rpc.send",{call},"to":0"#));
+                    lines.push(format!(r#""peer":0,"task":2,"kind":"rpc.recv",{call}"#));
+                    lines.push(format!(r#""peer":0,"task":2,"kind":"rpc.reply",{call}"#));
+                    lines.push(format!(r#""task":1,"kind":"rpc.return",{call},"outcome":"ok""#));
+                }
+                lines.push(format!(r#""task":1,"kind":"op.return","client":1,"outcome":"ok",{field}"#));
+            }
+            lines.push(r#""task":1,"kind":"test.end","verdict":"fail","why":"wrong value""#.into());
+            lines.push(r#""kind":"process.end","how":"exit 1""#.into());
+            Vec::from_iter(lines.iter().enumerate().map(|(ts, line)| format!(r#"{{"ts":{ts},{line}}}"#))).join("\n")
+        };
+        check(&format!("{}\n\nclean request-executed-twice", history(false)));
+        let verdict = r#"error request-executed-twice: Append("k", "x") is executed twice
+        op.call a client calls Append("k", "x")
+        rpc.recv peer 0 receives the request, in attempt 2
+        op.return Get("k") returns "xx""#;
+        check(&format!("{}\n\n{verdict}", history(true)));
+    }
+}

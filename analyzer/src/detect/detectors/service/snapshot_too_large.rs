@@ -70,3 +70,13 @@ fn report(facts: &Facts<'_>, failure: EventId) -> Option<Finding> {
     }
     Some(finding)
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::detect::detectors::service::tests::variant;
+
+    #[test]
+    fn a_snapshot_that_does_not_grow_is_not_blamed() {
+        variant("snapshot-too-large", &[], &[(r#""kv.seen":90"#, r#""kv.seen":11"#)], "clean snapshot-too-large");
+    }
+}

@@ -98,3 +98,15 @@ fn report(facts: &Facts<'_>, omission: &Omission<'_>) -> Finding {
     }
     finding
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::detect::detectors::service::tests::variant;
+
+    #[test]
+    fn restored_fields_and_results_by_index_are_not_missing() {
+        let both = (r#""fields":"KVServer.data""#, r#""fields":"KVServer.data KVServer.lastSeq""#);
+        variant("state-not-restored", &[], &[both], "clean state-not-restored");
+        variant("state-not-restored", &[], &[(r#""key":100"#, r#""key":5"#)], "clean state-not-restored");
+    }
+}

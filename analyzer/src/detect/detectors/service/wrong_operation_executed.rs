@@ -188,3 +188,14 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
     shared::spoil(facts, &mut finding, request.key);
     finding
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::detect::detectors::service::tests::variant;
+
+    #[test]
+    fn a_name_of_two_operations_decides_nothing() {
+        let replaced = [(r#""Kind":"Put""#, r#""Kind":"PutAppend""#)];
+        variant("wrong-operation-executed", &[], &replaced, "clean wrong-operation-executed");
+    }
+}
