@@ -32,7 +32,7 @@ type labNet struct {
 	lossy, reordering, partitioned bool
 	hasLongValues, failureReported bool
 	clientCalls                    int // in progress
-	busyUntil                      time.Duration
+	requests, operations           queue
 	layout                         logLayout // as reported by peers in other processes
 }
 

@@ -195,37 +195,6 @@ func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
 	return call
 }
 
-// latency makes a simulated network carry a limited number of requests per second, after a burst. Clients that work
-// flat out then wait for it, instead of slowing the clock.
-func (net *labNet) latency() time.Duration {
-	const requestBurst = 400 * time.Millisecond
-	// Two hops fit into the 33 ms that the labs' speed tests allow their single client.
-	requestTime, maxQueueTime := 2*time.Millisecond, 12*time.Millisecond
-	if net.clientCalls > 1 {
-		// The course's unreliable network delays a request by as much.
-		requestTime, maxQueueTime = 4*time.Millisecond, 27*time.Millisecond
-	}
-	at := time.Duration(now())
-	if net.busyUntil == 0 || net.busyUntil < at-requestBurst {
-		net.busyUntil = at - requestBurst
-	}
-	if net.busyUntil += requestTime; net.busyUntil > at+maxQueueTime {
-		net.busyUntil = at + maxQueueTime
-	}
-	return net.busyUntil - at
-}
-
-// travel lets a request that has been encoded spend its time in the network.
-func (call *RPC) travel() {
-	if isSimulated {
-		if call.latency < 0 {
-			call.latency = 0
-		}
-		time.Sleep(call.latency + 1)
-	}
-	call.site.pause(inRequest)
-}
-
 // TagRequest appends the tag of the current call to its encoded arguments.
 func TagRequest(payload []byte) []byte {
 	g, from := Current(), 0
@@ -350,6 +319,7 @@ type ClerkOp struct{ site *Site }
 
 // CallClerk records the start of a get, put or append. Each goroutine is one client.
 func CallClerk(site *Site, op, key string, value ...string) *ClerkOp {
+	paceClient()
 	g, net := lockNet()
 	defer labMu.Unlock()
 	t := labTaskOf(g)

@@ -3,6 +3,7 @@ package rt
 import (
 	"reflect"
 	"testing"
+	"time"
 )
 
 func TestMessageFieldNames(t *testing.T) {
@@ -14,5 +15,16 @@ func TestMessageFieldNames(t *testing.T) {
 		if got := eventField(name, reflect.TypeOf(0)); got != want {
 			t.Errorf("%s is recorded as %q, expected %q", name, got, want)
 		}
+	}
+}
+
+func TestQueueAllowsABurstAndBoundsTheWait(t *testing.T) {
+	var q queue
+	var waits []time.Duration
+	for _, at := range []time.Duration{100, 100, 100, 100, 100, 200} {
+		waits = append(waits, q.wait(at, 10, 20, 25))
+	}
+	if want := []time.Duration{0, 0, 10, 20, 25, 0}; !reflect.DeepEqual(waits, want) {
+		t.Errorf("waits %v, expected %v", waits, want)
 	}
 }

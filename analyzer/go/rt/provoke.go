@@ -200,10 +200,13 @@ func (s *Site) provoke(at point) {
 	}
 }
 
+// isTestOrMain relies on only these goroutines having sites without a key.
+func (g *G) isTestOrMain() bool { return g.site.key == 0 && !g.adopted }
+
 func (p *delayPlan) execute(s *Site, at point) {
 	g := Current()
-	// Only the goroutines of main and of tests have sites without a key. Their speed is what a test's deadlines assume.
-	if g.site.key == 0 && !g.adopted || g.test != nil && g.test.ended {
+	// A test's deadlines assume that its own goroutine is fast.
+	if g.isTestOrMain() || g.test != nil && g.test.ended {
 		return
 	}
 	nth, rule := p.arrive(s, at, g.Scope)
