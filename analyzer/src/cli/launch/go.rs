@@ -131,6 +131,11 @@ impl Project {
         let mut variables: BTreeMap<_, _> = printed.lines().filter_map(variable).collect();
         // Go does not run a test whose result is cached. The user's own `-count` comes later and wins.
         variables.entry("GOFLAGS".into()).or_default().insert_str(0, "-count=1 ");
+        if simulate {
+            // The race detector sleeps for a real second at each exit, in which no simulated goroutine runs.
+            let own = variables.remove("GORACE").or_else(|| env::var("GORACE").ok()).unwrap_or_default();
+            variables.insert("GORACE".into(), format!("atexit_sleep_ms=0 {own}"));
+        }
         Ok(Overlay { variables, directory })
     }
 
