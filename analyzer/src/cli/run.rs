@@ -194,7 +194,12 @@ fn summarize(place: &Place, recorded: usize, id: os::ProcessId, ended: &Ended, l
     let lasted = format!("{}.{} s", lasted.as_secs(), lasted.subsec_millis() / 100);
     let path = quoted(place.path());
     match recorded {
-        0 => say(&format!("process {id} ran for {lasted} and recorded nothing: is it instrumented with peerscope?")),
+        0 => {
+            let built = if ended.status == 0 { "" } else { "did it compile, and " };
+            say(&format!(
+                "process {id} ran for {lasted} and recorded nothing: {built}is it instrumented with peerscope?"
+            ));
+        }
         count => {
             let processes = if count == 1 { "1 process".into() } else { format!("{count} processes") };
             say(&format!("{processes} recorded in {lasted}; next: peerscope check {path}"));

@@ -137,6 +137,9 @@ fn a_killed_soak_resumes_without_repeating_finished_runs() {
     assert_eq!(resumed, soak_script(&stage, &["-n", "7", "--resume"], &script));
     assert_eq!(fs::read_to_string(stage.path("started")).expect("a list").replace('\n', ""), "12345667");
     assert!(stage.path("runs/interrupted/6/t.jsonl").exists());
+    let simulated = fs::read_to_string(&journal).expect("a journal").replace("{\"run\"", "{\"simulated_ms\":1,\"run\"");
+    fs::write(&journal, simulated).expect("the journal of a simulation");
+    assert!(soak_script(&stage, &["--resume"], &script).2.contains("add --simulate"));
     fs::write(&journal, "{\"command\":[]}\n[]\n").expect("a damaged journal");
     assert!(soak_script(&stage, &["--resume"], &script).2.contains("journal.ndjson:2: invalid"));
 }

@@ -77,7 +77,12 @@ pub(super) struct Journal {
 
 impl Journal {
     /// Starts a journal in `folder`, or with `resume` continues the one that is there.
-    pub(super) fn open(folder: &Path, command: &[String], resume: bool) -> Result<(Journal, Records), Failure> {
+    pub(super) fn open(
+        folder: &Path,
+        command: &[String],
+        resume: bool,
+        simulate: bool,
+    ) -> Result<(Journal, Records), Failure> {
         let path = folder.join(JOURNAL);
         let refuse = |why: &str| Err(Failure::Input(format!("{} {why}, or choose another -o", folder.display())));
         // Windows cannot truncate a file that is opened for appending.
@@ -91,6 +96,10 @@ impl Journal {
         }
         if !records.is_empty() && earlier != command {
             return refuse(&format!("holds a soak of `{}`; repeat that command", earlier.join(" ")));
+        }
+        if records.values().any(|record| record.recorded && record.simulated_ms.is_some() != simulate) {
+            let (kind, remedy) = if simulate { ("real-time", "drop") } else { ("simulated", "add") };
+            return refuse(&format!("holds a {kind} soak; {remedy} --simulate"));
         }
         file.set_len(if records.is_empty() { 0 } else { length }).map_err(unusable(&path))?;
         file.seek(SeekFrom::End(0)).map_err(unusable(&path))?;
