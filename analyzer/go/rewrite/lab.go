@@ -260,7 +260,7 @@ func instrumentNetwork(p *Package) {
 		return
 	}
 	call.prepend("defer _ps.CallRPC(%s, %s).Return(&%s)",
-		call.sig.Recv().Name(), strings.Join(call.params(""), ", "), call.results()[0])
+		call.sig.Recv().Name(), strings.Join(call.params("")[:3], ", "), call.results()[0])
 	for _, payload := range payloads {
 		call.file.Wrap(payload, "_ps.TagRequest(", ")")
 	}
@@ -282,7 +282,7 @@ func instrumentSockets(p *Package) {
 
 // requestPayloads finds the expressions for the encoded arguments in ClientEnd.Call.
 func requestPayloads(p *Package, call *labFunc) (found []ast.Node) {
-	if call != nil && len(call.params("")) == 3 && call.sig.Results().Len() == 1 {
+	if call != nil && len(call.params("")) >= 3 && call.sig.Results().Len() == 1 {
 		eachNode(call.Body, func(node ast.Node, _ ast.Stmt) {
 			value, ok := node.(*ast.CallExpr)
 			if ok && bareName(p.Info.TypeOf(value)) == "[]byte" && (len(value.Args) == 0 || call.file.Text(value.Args[0]) == call.params("")[1]) {

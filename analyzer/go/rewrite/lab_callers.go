@@ -248,8 +248,19 @@ func (m *stateMapping) inputsOf(fn *labFunc, list ...ast.Expr) (found inputs) {
 }
 
 // markReplies gives a handler's reply the line of the condition under which it returned or set its verdict.
+// It also marks the functions that a handler passes its reply to.
 func (m *stateMapping) markReplies(fn *labFunc) {
-	if fn.owner() != "Raft" || fn.sig.Params().Len() != 2 || fn.sig.Results().Len() != 0 || !fn.Name.IsExported() {
+	reply := -1
+	for _, handler := range labFuncs(m.p) {
+		params := handler.sig.Params()
+		isHandler := handler.owner() == "Raft" && params.Len() == 2 && handler.sig.Results().Len() == 0 && handler.Name.IsExported()
+		for i := 0; isHandler && i < fn.sig.Params().Len(); i++ {
+			if t := params.At(1).Type(); pointee(t) != t && types.Identical(fn.sig.Params().At(i).Type(), t) {
+				reply = i
+			}
+		}
+	}
+	if reply < 0 {
 		return
 	}
 	eachPath(fn.Body, func(path []ast.Node) {
@@ -258,7 +269,7 @@ func (m *stateMapping) markReplies(fn *labFunc) {
 		}
 		stmt, step := path[len(path)-1], "_ps.Returns"
 		if assign, ok := stmt.(*ast.AssignStmt); ok {
-			if step = m.verdictStep(fn, assign); step == "" {
+			if step = m.verdictStep(fn, reply, assign); step == "" {
 				return
 			}
 		} else if _, ok := stmt.(*ast.ReturnStmt); !ok || len(path) == 2 {
@@ -281,10 +292,10 @@ func (m *stateMapping) markReplies(fn *labFunc) {
 }
 
 // verdictStep returns the runtime's constant for an assignment such as `reply.Success = false`, and otherwise "".
-func (m *stateMapping) verdictStep(fn *labFunc, assign *ast.AssignStmt) string {
+func (m *stateMapping) verdictStep(fn *labFunc, reply int, assign *ast.AssignStmt) string {
 	for i, target := range assign.Lhs {
 		field, ok := target.(*ast.SelectorExpr)
-		if !ok || m.parameterOf(fn, field.X) != 1 || !verdictName.MatchString(field.Sel.Name) {
+		if !ok || m.parameterOf(fn, field.X) != reply || !verdictName.MatchString(field.Sel.Name) {
 			continue
 		}
 		if len(assign.Rhs) == len(assign.Lhs) && types.ExprString(assign.Rhs[i]) == "false" {

@@ -90,8 +90,11 @@ func fieldsOf(pkg *types.Package, root *binding) []*binding {
 	all := []*binding{root}
 	for at := 0; at < len(all); at++ {
 		outer := all[at]
+		if only := onlyImplementation(pkg, outer.typ); only != nil {
+			outer = &binding{outer.expr + ".(*" + bareName(only) + ")", only, outer.path}
+		}
 		fields, ok := pointee(outer.typ).Underlying().(*types.Struct)
-		if name := bareName(outer.typ); !ok || len(outer.path) > 2 || at > 0 && (name == "Raft" || name == "Persister") {
+		if name := bareName(outer.typ); !ok || len(outer.path) > 3 || at > 0 && (name == "Raft" || name == "Persister") {
 			continue
 		}
 		for i := 0; i < fields.NumFields(); i++ {
@@ -102,6 +105,25 @@ func fieldsOf(pkg *types.Package, root *binding) []*binding {
 		}
 	}
 	return all[1:]
+}
+
+// onlyImplementation returns the pointer type that a value of the package's own interface must have, if there is one.
+func onlyImplementation(pkg *types.Package, t types.Type) (found types.Type) {
+	methods, _ := t.Underlying().(*types.Interface)
+	named, _ := unalias(t).(*types.Named)
+	if pkg == nil || methods == nil || methods.Empty() || named == nil || named.Obj().Pkg() != pkg {
+		return nil
+	}
+	for _, name := range pkg.Scope().Names() {
+		declared, _ := pkg.Scope().Lookup(name).(*types.TypeName)
+		if declared != nil && types.Implements(types.NewPointer(declared.Type()), methods) {
+			if found != nil || types.Implements(declared.Type(), methods) {
+				return nil
+			}
+			found = types.NewPointer(declared.Type())
+		}
+	}
+	return found
 }
 
 // bestMatch returns the first candidate of a suitable type for the earliest pattern. Case and underscores are ignored.
@@ -293,7 +315,7 @@ func (m *stateMapping) inferElection(fields []*binding) {
 			m.reject(key, "GetState does not use "+b.leaf().Name())
 		}
 	}
-	m.bind("vote", fields, isVote, `voted?(for|to|4)\w*$`, `\.voted(id|peer)?$`)
+	m.bind("vote", fields, isVote, `voted?(for|to|4)\w*$`, `\.voted(id|peer|candidate\w*|server)?$`, `\.(my|last|cur\w*)?vote(id|e)?$`)
 }
 
 func (m *stateMapping) inferLog(fields []*binding) {
@@ -367,7 +389,7 @@ func (m *stateMapping) inferProgress(fields []*binding) {
 	for _, b := range fields {
 		if isPerPeer(b.typ) {
 			candidates = append(candidates, b)
-		} else if !isMap(b.typ) {
+		} else if table, ok := b.typ.Underlying().(*types.Map); !ok || table.Key() == types.Typ[types.Int] {
 			candidates = append(candidates, fieldsOf(m.p.Types, &binding{b.expr + "[peer]", elementOf(b.typ), b.path})...)
 		}
 	}
@@ -403,9 +425,13 @@ func inferMapping(p *Package) *stateMapping {
 	} {
 		key := need[0]
 		follows := key == "leader" && m.keys["role"] == nil || key == "entry_term" && m.keys["log"] == nil
+		effect := " and is not recorded"
+		if (key == "role" || key == "leader") && m.keys["term"] != nil {
+			effect = ", so roles are inferred from requests"
+		}
 		if m.keys[key] == nil && p.Map[key] == "" && !follows {
 			m.problems = append(m.problems, fmt.Sprintf(
-				"Raft's `%s` was not found and is not recorded; add `%[1]s = %q` under [go] in peerscope.toml", key, need[1]))
+				"Raft's `%s` was not found%s; add `%[1]s = %[3]q` under [go] in peerscope.toml", key, effect, need[1]))
 		}
 	}
 	return m

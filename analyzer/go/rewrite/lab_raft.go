@@ -365,7 +365,11 @@ func (m *stateMapping) reader(key string) (code string) {
 		return "if _i < len(" + b.expr + ") {" + code + "}"
 	case strings.Contains(b.expr, "[peer]"):
 		slice, _, _ := strings.Cut(b.expr, "[peer]")
-		return "if peer := _i; peer < len(" + slice + ") {" + m.nilGuards(key, true) + "return " + m.number(key) + " }"
+		condition := "peer < len(" + slice + ")"
+		if table, err := m.evaluate(slice); err == nil && isMap(table.typ) {
+			condition = "_, ok := " + slice + "[peer]; ok"
+		}
+		return "peer := _i; if " + condition + " {" + m.nilGuards(key, true) + "return " + m.number(key) + " }"
 	case !isCounter(b.typ):
 		return "return int(*" + b.expr + ")"
 	}

@@ -181,7 +181,7 @@ func (s *service) instrumentWrite(fn *labFunc, stmt ast.Stmt, target ast.Expr, h
 	name, covers := s.names[field], ""
 	if field != nil {
 		covers = s.covers(field, s.Info.TypeOf(target))
-	} else if element, ok := target.(*ast.IndexExpr); ok && s.hasTextKeys(element.X) {
+	} else if element, ok := target.(*ast.IndexExpr); ok && s.hasTextKeys(element.X) && !s.isCreatedIn(fn, element.X) {
 		name = types.ExprString(element.X) // Possibly another name for the store.
 	} else {
 		return
@@ -195,6 +195,23 @@ func (s *service) instrumentWrite(fn *labFunc, stmt ast.Stmt, target ast.Expr, h
 	}
 	fn.file.Insert(stmt.End(), fmt.Sprintf(";if _psWrite := _ps.ServiceWrites(%s, %q, %q); _psWrite != nil { _psWrite.Record(%q, %s, %s) }",
 		fn.file.Site(stmt.Pos()), name, covers, how, key, value))
+}
+
+// isCreatedIn reports whether e is a variable that fn sets to a new map, such as a copy of the store.
+func (s *service) isCreatedIn(fn *labFunc, e ast.Expr) (found bool) {
+	variable, _ := e.(*ast.Ident)
+	ast.Inspect(fn.Body, func(node ast.Node) bool {
+		if assign, ok := node.(*ast.AssignStmt); ok && variable != nil && len(assign.Lhs) == len(assign.Rhs) {
+			for i, value := range assign.Rhs {
+				_, isLiteral := value.(*ast.CompositeLit)
+				target, _ := assign.Lhs[i].(*ast.Ident)
+				isNew := isLiteral || calledName(s.Package, value) == "make"
+				found = found || isNew && target != nil && s.Info.Defs[target] == s.Info.Uses[variable]
+			}
+		}
+		return !found
+	})
+	return found
 }
 
 func (s *service) hasTextKeys(e ast.Expr) bool {

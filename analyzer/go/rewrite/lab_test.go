@@ -49,6 +49,11 @@ func TestMappingIsInferred(t *testing.T) {
 			"rf.currentTerm rf.state Leader Candidate rf.votedFor (*rf.log) entry.Term entry.Command - " +
 			"rf.lastIncludedIndex rf.commitIndex rf.to[peer].next rf.to[peer].acked -",
 
+		strings.NewReplacer("log []Entry", "log Store", "votedFor", "vote", "nextIndex, matchIndex []int", "to map[int]*struct{ next, match int }").Replace(plainRaft) + `
+		type Store interface{ add() }; type Slice struct{ entries []Entry }; func (*Slice) add() {}`: "" +
+			"rf.currentTerm rf.state Leader Candidate rf.vote rf.log.(*Slice).entries entry.Term entry.Command - " +
+			"rf.lastIncludedIndex rf.commitIndex rf.to[peer].next rf.to[peer].match -",
+
 		`type Raft struct { term int; isLeader bool; log map[int]struct{ Term int; Command any } }
 		func (rf *Raft) win() { rf.isLeader = true }
 		func (rf *Raft) GetState() (int, bool) { return rf.term, rf.isLeader }`: "rf.term rf.isLeader true - - - - - - - - - - -",
@@ -196,6 +201,26 @@ func TestReplyHasTheLineOfItsCondition(t *testing.T) {
 		"Reject(args, reply *Ballot) {}", "Reject(args, reply *Ballot) {\nreply.Granted = false\nif args.Term == 0 {\nreturn\n}\n}")
 	expectEvents(t, events, 1, traceEvent{"kind": "rpc.reply", "granted": "true", "src": at("args.Term == 1")})
 	expectEvents(t, events, 1, traceEvent{"kind": "rpc.reply", "granted": "false", "src": at("args.Term == 0")})
+}
+
+func TestReplyIsDecidedInAHelper(t *testing.T) {
+	events, at := runLab(t, grant, "rf.decide(reply, args.Term)\n}\nfunc (rf *Raft) decide(reply *Ballot, term int) {\nif term == 1 {\nreply.Granted = true\n}")
+	expectEvents(t, events, 1, traceEvent{"kind": "rpc.reply", "granted": "true", "src": at("term == 1")})
+}
+
+func TestRoleIsInferredFromRequests(t *testing.T) {
+	events := runEditedLab(t, `rf.role == "leader"`, `rf.is("leader")`, "role                                string", "role interface{}",
+		"type Clerk", "func (rf *Raft) is(role string) bool { return rf.role == role }; type Clerk")
+	var roles []string
+	for _, event := range events {
+		if event["kind"] == "role" && event["context"] == "TestSteps//0" {
+			roles = append(roles, event["role"])
+		}
+	}
+	if got := strings.Join(roles, " "); !strings.HasPrefix(got, "follower candidate leader") {
+		t.Errorf("got %s", got)
+	}
+	expectEvents(t, events, 5, traceEvent{"kind": "apply", "entry_term": "1"})
 }
 
 func TestVoteSavedBeforeItsTerm(t *testing.T) {

@@ -243,6 +243,9 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 		g.Emit(site, "log.truncate", "from", last+1)
 	}
 	if p.entries = p.entries[:same]; skip+same < length {
+		if term, _, _ := p.state.Entry(length - 1); term == p.term && t.handling == nil {
+			p.inferRole(g, site, RoleCandidate, RoleLeader)
+		}
 		g.Emit(site, "log.append", "first", base+same+1, "entries", p.extend(skip+same, length))
 		t.appended = p.last()
 	}

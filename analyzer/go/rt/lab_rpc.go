@@ -294,6 +294,9 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 	call.site = site
 	call.term, _ = intField(fields, "msg_term")
 	g.Emit(call.site, "rpc.recv", fields...)
+	if p := labPeerOf(g); p != nil {
+		p.inferReceiver(g, call)
+	}
 	return in
 }
 

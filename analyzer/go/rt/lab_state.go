@@ -72,6 +72,7 @@ type raftShadow struct {
 	progress                   [][2]int
 	elected                    bool // progress was not yet recorded for this election
 	voteIsOverwritten          bool
+	hasCampaigned              bool // in this term, if the role is inferred
 	pendingChecks              int
 	missedElections            int // requests that it sent as a leader that was not recorded
 	logShadow
@@ -116,7 +117,7 @@ func BindRaft(raft interface{}, state RaftState, applyCh interface{}) {
 	p.state, p.RaftForm, p.applyCh = state, state.Form(), addressOf(reflect.ValueOf(applyCh))
 	p.progress = make([][2]int, len(p.ends))
 	p.Mapped |= partApply
-	if !p.has(PartTerm) || !p.has(PartRole) {
+	if !p.has(PartTerm) {
 		unverified = allParts
 	} else if !p.has(PartLog) {
 		unverified |= indexParts
@@ -146,7 +147,9 @@ func WroteState(site *Site, parts Parts) {
 		t.clearedAt = site
 	}
 	t.dirty |= parts
-	if t.held = g.Held(); t.held == 0 && parts&(PartLog|PartOffset) == 0 {
+	// An event loop without a lock may grant its vote before it adopts the candidate's term.
+	isGrant := parts == PartVote && p.has(PartVote) && t.handling == nil && p.readVote() >= 0 && p.readVote() != p.server.id
+	if t.held = g.Held(); t.held == 0 && parts&(PartLog|PartOffset) == 0 && !isGrant {
 		flushState(g, false)
 	}
 }
@@ -275,7 +278,12 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 	if dirty&PartRole != 0 {
 		roleSite = t.site(PartRole)
 	}
-	if now := p.state.Read(PartRole, 0); now == RoleNotLeader || candidateIsUnknown && now != RoleLeader {
+	if now := p.state.Read(PartRole, 0); p.infersRole() {
+		role = p.inferredRole(term, vote, dirty&PartVote != 0)
+		if term == p.term {
+			roleSite = t.site(PartVote)
+		}
+	} else if now == RoleNotLeader || candidateIsUnknown && now != RoleLeader {
 		if role = RoleFollower; vote == p.server.id && (p.role != RoleLeader || term != p.term) {
 			role = RoleCandidate
 		}

@@ -79,7 +79,7 @@ func (v Visit) LeaveGetState(term *int, isLeader *bool) {
 	}
 	// An assignment that is not recorded yet, seen by a GetState that takes no lock.
 	defer p.recoverRead(v.g)
-	if p.state.Read(PartTerm, 0) != p.term || (p.state.Read(PartRole, 0) == RoleLeader) != (p.role == RoleLeader) {
+	if p.state.Read(PartTerm, 0) != p.term || p.has(PartRole) && (p.state.Read(PartRole, 0) == RoleLeader) != (p.role == RoleLeader) {
 		if p.pendingChecks++; p.pendingChecks < 5 {
 			return
 		}
@@ -87,6 +87,10 @@ func (v Visit) LeaveGetState(term *int, isLeader *bool) {
 	p.pendingChecks = 0
 	if *term != p.term {
 		p.fail(v.g, v.site, allParts, "term", "GetState returned term "+strconv.Itoa(*term)+", not "+strconv.Itoa(p.term))
+	} else if p.infersRole() {
+		if *isLeader {
+			p.inferRole(v.g, v.site, RoleCandidate, RoleLeader)
+		}
 	} else if *isLeader != (p.role == RoleLeader) {
 		p.fail(v.g, v.site, allParts, "role", "GetState returned "+strconv.FormatBool(*isLeader)+" for a "+roleNames[p.role])
 	}
@@ -198,7 +202,9 @@ func (p *labPeer) verifyRequest(g *G, call *RPC, fields []interface{}) {
 	if call.last = -1; replicates {
 		call.last = previous + count
 	}
-	if p.ready && !p.stopped && p.has(PartRole) && call.term == p.term {
+	if p.infersRole() {
+		p.inferSender(g, call)
+	} else if p.ready && !p.stopped && p.has(PartRole) && call.term == p.term {
 		p.verifyRole(g, call)
 	}
 	if !p.ready || p.hadEntries || !p.has(PartLog) || indexesAgree[0] {
