@@ -31,6 +31,7 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
     let mut causes = vec![Vec::new(); raised.len()];
     let mut backward = Vec::new();
     for (place, effect) in raised.iter().enumerate() {
+        let mut elections = Vec::new();
         for &(object, at) in &effect.finding.suffers {
             let is_broad = matches!(object, Object::History(_) | Object::Progress(_));
             for (_, places) in actors.get(&object).into_iter().flatten() {
@@ -40,6 +41,10 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
                     let is_cause = actor != place
                         && (!is_broad || share_entries(facts, extents, raised, object, actor, place))
                         && comes_first(facts, object, raised[actor].finding.deed, at);
+                    let is_vote = matches!(object, Object::Election(..) | Object::Term(..) | Object::Ballot(..));
+                    if is_cause && (is_vote || is_election(facts, &raised[actor])) {
+                        elections.push(actor);
+                    }
                     match is_cause {
                         true if actor < place => causes[place].push(actor),
                         true => backward.push((actor, place)),
@@ -47,6 +52,14 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
                     }
                 }
             }
+        }
+        // A step that wrote the entry wrongly explains it, however its leader was elected.
+        let is_write = |cause: &usize| {
+            let kind = facts.trace().event(raised[*cause].finding.deed).kind();
+            matches!(kind, Some(Kind::LogAppend | Kind::LogTruncate)) && raised[*cause].finding.suffers.is_empty()
+        };
+        if causes[place].iter().any(is_write) {
+            causes[place].retain(|cause| !elections.contains(cause));
         }
         causes[place].sort_unstable();
         causes[place].dedup();
@@ -75,7 +88,6 @@ fn share_entries(
     let event = facts.trace().event(finding.deed);
     let term = finding.term.or(event.term());
     let shares_term = term.is_none_or(|term| path.terms.is_empty() || path.terms.contains(&term.0));
-    let is_election = matches!(event.kind(), Some(Kind::Vote | Kind::Role));
     match (changed.indexes, path.indexes) {
         (Some((first, last)), Some(_)) if matches!(object, Object::Progress(_)) => {
             path.overlaps((first.saturating_sub(1), last.saturating_add(1)))
@@ -84,7 +96,7 @@ fn share_entries(
             event.incarnation() == facts.trace().event(other.deed).incarnation()
         }
         // A stall acts on nothing, and any wrong step of the same term may have blocked the entries after it.
-        (Some(indexes), Some(_)) if !is_election => {
+        (Some(indexes), Some(_)) if !is_election(facts, &raised[actor]) => {
             path.overlaps(indexes) || shares_term && other.acts.is_empty() && is_stall(facts, other.deed)
         }
         // A warning may explain a stall of its term, but a wrong entry needs a wrong step.
@@ -93,6 +105,10 @@ fn share_entries(
                 && (finding.severity() == Severity::Error || other.acts.is_empty() && is_stall(facts, other.deed))
         }
     }
+}
+
+fn is_election(facts: &Facts<'_>, raised: &Raised) -> bool {
+    matches!(facts.trace().event(raised.finding.deed).kind(), Some(Kind::Vote | Kind::Role))
 }
 
 fn is_stall(facts: &Facts<'_>, event: EventId) -> bool {

@@ -93,6 +93,10 @@ pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect:
         return None;
     }
     let error = |fit: Option<Fit>| fit.filter(|_| suspect.is_error());
+    if suspect.family == "raft/liveness" && suspect.finding.witnesses.iter().any(|it| it.event == failure.event.id()) {
+        // Its detector worked back from this failure.
+        return error(Some(Fit::Decisive));
+    }
     match failure.symptom {
         Symptom::Crash => error(crash(failure, suspect)),
         Symptom::Race => error((suspect.family == "races").then_some(Fit::Decisive)),
@@ -145,9 +149,6 @@ fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
         return (is_recent && event.cluster() == panic.cluster()).then_some(Fit::Step);
     }
     let peer = panic.peer().filter(|peer| event.peer() == Some(*peer) && event.incarnation() == panic.incarnation())?;
-    if suspect.acts_on(is_log) && suspect.finding.witnesses.iter().any(|witness| witness.event == panic.id()) {
-        return Some(Fit::Decisive);
-    }
     let is_bounds = failure.is_bad_access();
     let end = failure.states.get(peer).log_end.unwrap_or(0);
     let is_beyond_log = suspect.acts_on(|object| object == Object::Progress(peer))

@@ -39,13 +39,16 @@ fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
         Some(Kind::Persist) => "persists its state".into(),
         Some(Kind::PeerStart) => "starts".into(),
         Some(Kind::Vote) => "votes".into(),
+        Some(Kind::Role) => "changes its role".into(),
+        Some(Kind::Snapshot) => "saves a snapshot".into(),
         _ => format!("records `{}`", event.kind_name()),
     };
     let mut text = format!("{} {action}", Words(facts.trace()).actor(event.id()));
     text.extend(event.term().map(|term| format!(" in term {term}")));
     let fields = event.record().fields();
-    let fields = fields
-        .filter(|(name, slot, _)| !matches!(slot, Slot::Common(_)) && !matches!(*name, "rpc" | "method" | "model"));
+    let fields = fields.filter(|(name, slot, _)| {
+        !matches!(slot, Slot::Common(_)) && !matches!(*name, "rpc" | "method" | "model" | "via")
+    });
     for (number, (name, _, value)) in fields.enumerate() {
         let mut value = value.to_string();
         if let Some((cut, _)) = value.char_indices().nth(MAX_VALUE) {

@@ -79,7 +79,8 @@ fn details(report: &Report, group: &Group) -> io::Result<String> {
     let mut out = Vec::new();
     text::group(report, group, &mut out, super::Style::Plain)?;
     let trace = trace_of(report, group).map_or_else(String::new, |path| format!("    trace: {}", line(path)));
-    Ok(format!("{}{trace}", String::from_utf8_lossy(&out)))
+    let note = if group.is_unrelated { format!("{}:\n", text::UNRELATED) } else { String::new() };
+    Ok(format!("{note}{}{trace}", String::from_utf8_lossy(&out)))
 }
 
 fn trace_of<'r>(report: &'r Report, group: &Group) -> Option<&'r str> {

@@ -3,6 +3,7 @@
 pub(crate) mod election;
 pub(crate) mod elections;
 mod indexes;
+mod limits;
 pub(crate) mod liveness;
 pub(crate) mod message_replies;
 pub(crate) mod protocol;

@@ -5,7 +5,7 @@ use peerscope_format::vocabulary::{Apply, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::steps::{self, Step, Tail, fingerprint};
-use crate::model::{Event, EventId, PeerId, TaskId, Trace};
+use crate::model::{Event, EventId, PeerId, PeerScope, TaskId, Trace};
 
 /// A peer and its incarnation.
 pub(crate) type Replica = (PeerId, u64);
@@ -87,6 +87,10 @@ pub(crate) struct Replicas<'t> {
     pub(crate) restores: Vec<Restore<'t>>,
     /// The `snapshot`, `encode`, `install` and `boot` steps.
     pub(crate) snapshots: Vec<Step<'t>>,
+    /// By cluster and snapshot index: a write that the snapshot stands for but precedes, with its entry's index.
+    pub(super) late_writes: FxHashMap<(PeerScope, u64), Vec<(EventId, u64, Write<'t>)>>,
+    /// The event and the index of each replica's latest snapshot.
+    last_snapshots: FxHashMap<Replica, (EventId, u64)>,
     positions: FxHashMap<(Replica, u64), usize>,
     /// The highest index for which each replica wrote.
     progress: FxHashMap<Replica, u64>,
@@ -150,13 +154,21 @@ impl<'t> Replicas<'t> {
                 if !write.tracks(applied.index) && how != "delete" {
                     self.substantial.insert(field);
                 }
+                if let Some(&(snapshot, index)) = self.last_snapshots.get(&replica).filter(|it| it.1 >= applied.index) {
+                    let cluster = step.event.trace().peers().scope(replica.0);
+                    self.late_writes.entry((cluster, index)).or_default().push((snapshot, applied.index, write));
+                }
                 self.progress.insert(replica, applied.index);
                 applied.writes.push(write);
             }
             ("range", Some(Work::Entry(position))) => self.applied[position].ranges.push(event),
             ("enter", Some(Work::Entry(position))) => self.applied[position].calls.push(event),
             ("local", _) => drop(self.local.insert(step.get("field")?)),
-            ("snapshot" | "encode" | "boot", _) => self.snapshots.push(step),
+            ("snapshot", _) => {
+                self.snapshots.push(step);
+                self.last_snapshots.insert(replica, (event, step.get("index")?));
+            }
+            ("encode" | "boot", _) => self.snapshots.push(step),
             ("install", _) => {
                 self.snapshots.push(step);
                 return step.get("index").map(Work::Snapshot);

@@ -19,6 +19,8 @@ pub(crate) struct Omission<'t> {
     pub(crate) missing: Vec<(u64, Write<'t>)>,
     /// Where the first of them was emptied after it had been restored.
     pub(crate) reset: Option<EventId>,
+    /// The `snapshot` step, if the writes are missing because they came after it.
+    pub(crate) early: Option<EventId>,
 }
 
 /// The latest write of each cluster's replicated fields for each index.
@@ -51,7 +53,7 @@ pub(super) fn omissions<'t>(
     let mut restores: FxHashMap<Replica, Vec<&Restore<'_>>> = FxHashMap::default();
     replicas.restores.iter().for_each(|restore| restores.entry(restore.replica).or_default().push(restore));
     for Restore { event, replica, index, fields, resets, .. } in &replicas.restores {
-        let (event, replica) = (*event, *replica);
+        let (event, replica, is_boot) = (*event, *replica, index.is_none());
         let at_boot = || first_entries.get(&replica).map(|first| first.index.saturating_sub(1));
         let Some(index) = index.or_else(at_boot) else { continue };
         // A number may be a statistic, so it counts only if the replica then behaves differently.
@@ -62,7 +64,18 @@ pub(super) fn omissions<'t>(
             missing.retain(|(_, write)| !write.is_scalar());
         }
         let reset = missing.first().and_then(|(_, write)| resets.iter().find(|(field, _)| *field == write.field));
-        found.push(Omission { event, replica, index, reset: reset.map(|(_, event)| *event), missing });
+        let mut omission = Omission { event, replica, index, reset: reset.map(|it| it.1), missing, early: None };
+        // A replica restores its own snapshot at start, and its leader's later.
+        let is_source = |snapshot: EventId| !is_boot || trace.event(snapshot).peer() == Some(replica.0);
+        for (snapshot, entry, write) in
+            replicas.late_writes.get(&(trace.peers().scope(replica.0), index)).into_iter().flatten()
+        {
+            let is_state = replicas.is_replicated(write) && !write.is_scalar() && !write.tracks(*entry);
+            if omission.missing.is_empty() && write.event < event && is_source(*snapshot) && is_state {
+                (omission.missing, omission.early) = (vec![(*entry, *write)], Some(*snapshot));
+            }
+        }
+        found.push(omission);
     }
     let mut installed = FxHashSet::default();
     for step in replicas.snapshots.iter().rev() {
@@ -82,7 +95,14 @@ pub(super) fn omissions<'t>(
         let mut earlier = restores.get(&replica).into_iter().flatten().filter(|restore| restore.event < next.event);
         let is_restored = earlier.any(|restore| restore.index.is_none_or(|restored| restored >= index));
         if !is_restored && replicas.latest("encode", step.event).is_some() {
-            found.push(Omission { event, replica, index, missing: missing(replica, index, &|_| true), reset: None });
+            found.push(Omission {
+                event,
+                replica,
+                index,
+                missing: missing(replica, index, &|_| true),
+                reset: None,
+                early: None,
+            });
         }
     }
     found.sort_by_key(|omission| omission.event);

@@ -237,6 +237,9 @@ fn facts_of(finding: &FindingNote, group: &Group, clock: Clock) -> String {
     if let Some(term) = finding.term {
         facts.push_str(&format!(" · term {term}"));
     }
+    if group.is_unrelated {
+        facts.push_str(" · not on the path to the failure");
+    }
     facts
 }
 

@@ -7,6 +7,8 @@ pub mod follower_never_catches_up;
 pub mod higher_term_ignored;
 pub mod leader_churn;
 pub mod slow_log_backtracking;
+pub(crate) mod slow_operations;
 pub mod timer_reset_without_cause;
+pub(crate) mod too_many_requests;
 pub mod vote_refused_without_cause;
 pub mod votes_without_leader;

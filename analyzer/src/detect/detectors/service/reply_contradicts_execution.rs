@@ -2,7 +2,7 @@
 
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::shared::{self, name, peer};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -47,6 +47,7 @@ enum Case<'a, 't> {
     Skipped(&'a Applied<'t>),
     /// No entry of it was applied.
     NotApplied,
+    NotSent,
 }
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
@@ -71,6 +72,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let later = &writes[writes.partition_point(|write| write.event < request.call)..];
         later.iter().take_while(|write| Some(write.event) < request.returned).any(|write| request.is_stored_by(write))
     };
+    let has_deliveries = service.requests.iter().any(|request| !request.deliveries.is_empty());
+    // The sharded lab keeps its configuration in a server without Raft.
+    let replicated: FxHashSet<_> = replicas.applied.iter().map(|it| trace.peers().scope(it.replica.0)).collect();
     let cases = service.requests.iter().filter_map(|request| {
         let returned = request.returned?;
         if request.outcome == Some("fail") {
@@ -80,7 +84,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         if request.outcome != Some("ok") || !service.fails(trace, returned) || facts.coverage().damaged {
             return None;
         }
+        if request.value.is_some() && has_deliveries && is_unsent(trace, request, returned) {
+            return Some((returned, (request, Case::NotSent)));
+        }
+        let server = request.last_reply().and_then(|delivery| trace.event(delivery.recv).peer());
         let is_lost = request.value.is_some()
+            && server.is_none_or(|server| replicated.contains(&trace.peers().scope(server)))
             && request.key.is_some_and(|key| by_key.contains_key(key) || key.len() <= 64 && !by_key.is_empty())
             && executed.contains_key(&trace.event(returned).test())
             && request.executions(replicas).is_empty()
@@ -97,6 +106,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         Some((returned, (request, case)))
     });
     shared::first_of_each_test(facts, cases, |(request, case)| report(facts, request, &case))
+}
+
+/// Whether the clerk returned without a request, and without passing the work to another task.
+fn is_unsent(trace: &Trace, request: &Request<'_>, returned: EventId) -> bool {
+    let Some(task) = trace.event(request.call).task() else { return false };
+    let mut during = trace.task_events(task).after(request.call).iter().take_while(|event| *event < returned);
+    during.all(|event| matches!(trace.event(event).kind(), Some(Kind::Log | Kind::LockAcquire | Kind::LockRelease)))
 }
 
 fn other_entry<'a, 't>(facts: &'a Facts<'t>, request: &'a Request<'t>) -> Option<Case<'a, 't>> {
@@ -147,6 +163,10 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
             shared::witness_path(trace, &mut finding, applied, None);
             witness_previous(facts, &mut finding, request, applied);
             finding
+        }
+        Case::NotSent => {
+            let title = format!("the clerk returns from {name} without sending a request");
+            shared::error(returned, title, "send every operation to the service, also one with an empty key or value")
         }
         Case::NotApplied => {
             let title = format!("{name} returns successfully, but no replica executes it");
@@ -200,6 +220,19 @@ fn witness_previous(facts: &Facts<'_>, finding: &mut Finding, request: &Request<
 #[cfg(test)]
 mod tests {
     use crate::detect::detectors::service::tests::variant;
+
+    #[test]
+    fn a_write_that_is_never_sent() {
+        let unsent = r#"{"ts":9100,"task":1,"kind":"op.call","client":1,"model":"kv","op":"put","key":"k","args":"","src":"client.go:21"}
+            {"ts":9200,"task":1,"kind":"op.return","client":1,"outcome":"ok","src":"client.go:22"}
+            {"ts":10000"#;
+        let replaced =
+            [(r#""digest":"other""#, r#""digest":"dPut""#), (r#""key":"j","value":"y""#, r#""key":"k","value":"x""#)];
+        let verdict = r#"error reply-contradicts-execution: the clerk returns from Put("k", "") without sending a request
+            client.go:21 a client calls Put("k", "")
+            client.go:22 the clerk returns success"#;
+        variant("reply-contradicts-execution", &[], &[replaced[0], replaced[1], (r#"{"ts":10000"#, unsent)], verdict);
+    }
 
     #[test]
     fn a_reply_for_the_submitted_entry_is_clean() {

@@ -51,6 +51,15 @@ fn report(facts: &Facts<'_>, omission: &Omission<'_>) -> Finding {
     let step = Step::of(trace.event(omission.event));
     let text = |name| step.and_then(|step| step.get::<&str>(name));
     let (title, action, fix) = match (step.map(|step| step.name), text("error")) {
+        _ if omission.early.is_some() => (
+            format!(
+                "the snapshot at index {index} is taken before entry {} writes {fields}, so {peer} restores it without that write",
+                missing[0].0
+            ),
+            "restores the snapshot".into(),
+            "execute an entry before taking a snapshot at its index, and pass the index of the last executed entry"
+                .into(),
+        ),
         (Some("boot"), _) => (
             format!("{peer} restarts without restoring its snapshot, so it lacks {fields} of entries 1 to {index}"),
             "starts the service and decodes no snapshot".into(),
@@ -82,9 +91,20 @@ fn report(facts: &Facts<'_>, omission: &Omission<'_>) -> Finding {
         ),
     };
     let fix: String = fix;
-    let mut finding = shared::error(omission.reset.unwrap_or(omission.event), title, fix);
+    let mut finding = shared::error(omission.reset.or(omission.early).unwrap_or(omission.event), title, fix);
     missing.iter().for_each(|(index, write)| shared::witness_write(trace, &mut finding, *index, write));
-    shared::witness_snapshot(facts, &mut finding, omission.event);
+    match omission.early {
+        Some(early) => {
+            finding.witness(early, format!("{} takes a snapshot at index {index}", shared::peer(trace, early)))
+        }
+        None => shared::witness_snapshot(facts, &mut finding, omission.event),
+    }
+    if step.is_some_and(|step| step.name == "boot") {
+        let boot = trace.event(omission.event);
+        let starts = trace.events_of(&[Kind::PeerStart]).take_while(|start| start.id() < boot.id());
+        let start = starts.filter(|start| start.peer() == boot.peer()).last();
+        start.inspect(|start| finding.witness(start.id(), format!("{peer} restarts")));
+    }
     finding.witness(omission.event, [peer.clone(), action].join(" "));
     omission.reset.inspect(|reset| {
         finding.witness(*reset, format!("{peer} replaces `{}` with an empty value", missing[0].1.field))
@@ -102,6 +122,20 @@ fn report(facts: &Facts<'_>, omission: &Omission<'_>) -> Finding {
 #[cfg(test)]
 mod tests {
     use crate::detect::detectors::service::tests::variant;
+
+    #[test]
+    fn a_snapshot_before_the_write_of_its_entry() {
+        let both = (r#""fields":"KVServer.data""#, r#""fields":"KVServer.data KVServer.lastSeq""#);
+        let early = r#"{"ts":2500,"peer":0,"task":2,"kind":"log","service":"snapshot","msg":"snapshot","args":{"index":5},"src":"server.go:81"}
+            {"ts":3000"#;
+        let verdict =
+            "error state-not-restored: the snapshot at index 5 is taken before entry 5 writes `KVServer.lastSeq`, \
+            so peer 1 restores it without that write
+            server.go:81 peer 0 takes a snapshot at index 5
+            server.go:82 peer 0 applies entry 5 and sets `KVServer.lastSeq[100]` to 1
+            server.go:100 peer 1 restores the snapshot";
+        variant("state-not-restored", &[], &[both, (r#"{"ts":3000"#, early)], verdict);
+    }
 
     #[test]
     fn restored_fields_and_results_by_index_are_not_missing() {

@@ -102,14 +102,18 @@ pub(super) fn matching_entries_removed(cx: &Context<'_, '_>, step: &Step<'_>) ->
 }
 
 pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
-    let (input, prev, last) = current(step).filter(|_| step.accepted() != Some(false) && step.is_isolated)?;
-    if last == prev || cx.matches(step, input) == Some(false) {
+    let input = step.handles(Request::Append).filter(|input| input.arguments.term >= step.before.term)?;
+    // Entries that travel as bytes have no count.
+    let (prev, count) = (input.arguments.prev?, input.arguments.count);
+    let last = count.map_or(u64::MAX, |count| prev.saturating_add(count));
+    if last == prev || step.accepted() == Some(false) || !step.is_isolated || cx.matches(step, input) == Some(false) {
         return None;
     }
     let (after, peer) = (cx.log_after(step)?, cx.name(step.peer));
     let (end, _) = after.end()?;
     let report = |event, title| Deviation::new(Harm::Unsafe, event, title, log_and_commit(cx, step));
-    if end < last && step.accepted() == Some(true) && step.is_complete && cx.matches(step, input) == Some(true) {
+    let is_acknowledged = count.is_some() && step.accepted() == Some(true) && step.is_complete;
+    if end < last && is_acknowledged && cx.matches(step, input) == Some(true) {
         let title = format!("{peer} acknowledges entries up to index {last}, but its log ends at index {end}");
         return Some(report(step.writes.log().unwrap_or(input.event), title));
     }
@@ -121,6 +125,16 @@ pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
         return Some(report(append, title));
     }
     let leader = cx.leader_log(input)?;
+    if let Some((kept, leaders)) = after.slot(prev + 1).entry().zip(leader.slot(prev + 1).entry())
+        && first > prev + 1
+        && kept.differs(&leaders)
+    {
+        let title = format!(
+            "{peer} appends at index {first} for a request with prevLogIndex={prev}, and keeps the conflicting {}",
+            name(&kept)
+        );
+        return Some(with_entry(cx, with_entry(cx, report(append, title), &kept), &leaders));
+    }
     let written = first.max(prev + 1)..first.saturating_add(count).min(last.saturating_add(1));
     let mut pairs = written.filter_map(|index| after.slot(index).entry().zip(leader.slot(index).entry()));
     let (own, leaders) = pairs.find(|(own, leaders)| own.differs(leaders))?;
