@@ -267,6 +267,9 @@ func (m *stateMapping) markReplies(fn *labFunc) {
 		if len(path) < 2 || inClosure(path) {
 			return
 		}
+		if call, ok := path[len(path)-1].(*ast.CallExpr); ok && len(call.Args) > 0 && bareName(m.p.Info.TypeOf(call)) == "bool" {
+			m.predicates[m.p.Info.Uses[calleeIdent(call)]] = true
+		}
 		stmt, step := path[len(path)-1], "_ps.Returns"
 		if assign, ok := stmt.(*ast.AssignStmt); ok {
 			if step = m.verdictStep(fn, reply, assign); step == "" {
@@ -289,6 +292,20 @@ func (m *stateMapping) markReplies(fn *labFunc) {
 		}
 		fn.file.Insert(stmt.Pos(), fmt.Sprintf("_ps.ReplyAt(%s, %s);", fn.file.Site(decision.Pos()), step))
 	})
+}
+
+// markPredicates marks the returns of the boolean functions that handlers call.
+func (m *stateMapping) markPredicates() {
+	for _, fn := range labFuncs(m.p) {
+		if !m.predicates[m.p.Info.Defs[fn.Name]] || fn.isTester() {
+			continue
+		}
+		eachNode(fn.Body, func(node ast.Node, in ast.Stmt) {
+			if _, ok := node.(*ast.ReturnStmt); ok && node == in {
+				fn.file.Insert(in.Pos(), "_ps.Decides("+fn.file.Site(in.Pos())+");")
+			}
+		})
+	}
 }
 
 // verdictStep returns the runtime's constant for an assignment such as `reply.Success = false`, and otherwise "".

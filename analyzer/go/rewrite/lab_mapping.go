@@ -31,11 +31,12 @@ type objectSet map[types.Object]bool
 
 // stateMapping binds the keys that were inferred or configured.
 type stateMapping struct {
-	p        *Package
-	bodies   map[types.Object]*labFunc
-	pointers map[types.Object]ast.Expr // local variables that hold the address of a field
-	keys     map[string]*binding
-	problems []string
+	p          *Package
+	bodies     map[types.Object]*labFunc
+	pointers   map[types.Object]ast.Expr // local variables that hold the address of a field
+	keys       map[string]*binding
+	problems   []string
+	predicates objectSet // the boolean functions that handlers call
 }
 
 func hasBasic(t types.Type, info types.BasicInfo) bool {
@@ -403,7 +404,7 @@ func (m *stateMapping) inferProgress(fields []*binding) {
 }
 
 func inferMapping(p *Package) *stateMapping {
-	m := &stateMapping{p: p, bodies: map[types.Object]*labFunc{}, pointers: map[types.Object]ast.Expr{}, keys: map[string]*binding{}}
+	m := &stateMapping{p: p, bodies: map[types.Object]*labFunc{}, pointers: map[types.Object]ast.Expr{}, keys: map[string]*binding{}, predicates: objectSet{}}
 	for _, fn := range labFuncs(p) {
 		m.bodies[p.Info.Defs[fn.Name]] = fn
 	}

@@ -63,6 +63,7 @@ func instrumentRaft(p *Package, constructor *labFunc) {
 			m.instrumentBody(fn)
 		}
 	}
+	m.markPredicates()
 	m.declareRelays()
 	constructor.file.Append(m.accessors())
 	for _, problem := range m.problems {
@@ -244,6 +245,9 @@ func (m *stateMapping) instrumentBody(fn *labFunc) {
 			after("CountedVote", "")
 		}
 		name := calledName(m.p, node)
+		if isDecoding(name) {
+			f.Insert(in.Pos(), "_ps.Restores("+f.Site(node.Pos())+");")
+		}
 		if strings.HasPrefix(name, "Persister.Save") && name != "Persister.SaveSnapshot" && !strings.Contains(f.Text(node), "ReadRaftState") {
 			after("Persisted", "")
 		}

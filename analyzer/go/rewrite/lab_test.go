@@ -208,6 +208,12 @@ func TestReplyIsDecidedInAHelper(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"kind": "rpc.reply", "granted": "true", "src": at("term == 1")})
 }
 
+func TestLinesOfPredicatesAndOfRestoredState(t *testing.T) {
+	events, at := runLab(t, grant, "if rf.isNew(args.Term) {\n"+grant+"\n}", "type Clerk", "func (rf *Raft) isNew(term int) bool {\nreturn term > 0\n}\ntype Clerk")
+	expectEvents(t, events, 1, traceEvent{"kind": "rpc.reply", "src": at("if rf.isNew"), "via": at("return term > 0")})
+	expectEvents(t, events, 1, traceEvent{"kind": "term", "restored": "true", "src": at("d.Decode(&rf.term)")})
+}
+
 func TestRoleIsInferredFromRequests(t *testing.T) {
 	events := runEditedLab(t, `rf.role == "leader"`, `rf.is("leader")`, "role                                string", "role interface{}",
 		"type Clerk", "func (rf *Raft) is(role string) bool { return rf.role == role }; type Clerk")

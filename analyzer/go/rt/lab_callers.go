@@ -52,12 +52,19 @@ func decidedAt(site *Site, kind Relay) *Site {
 		}
 		src, via, chain = caller, append([]string{src}, via...), chain*0x9e3779b97f4a7c15+hashString(caller)
 	}
-	decided = At(chain, src, "")
+	decided = siteVia(chain, src, via)
 	rec.Lock()
 	defer rec.Unlock()
-	decided.via = via
 	sitesByCallers.put(key, decided)
 	return decided
+}
+
+func siteVia(key uint64, src string, via []string) *Site {
+	site := At(key, src, "")
+	rec.Lock()
+	defer rec.Unlock()
+	site.via = via
+	return site
 }
 
 // ReplyStep is a statement of a handler that affects its reply.
@@ -74,5 +81,27 @@ const (
 func ReplyAt(site *Site, step ReplyStep) {
 	if call := labTaskOf(Current()).handling; call != nil && (step != Returns || !call.accepted) {
 		call.site, call.accepted = site, step == Accepts
+	}
+}
+
+// Decides precedes a return of a function that a handler's conditions call, such as a comparison of two logs.
+func Decides(site *Site) {
+	if call := labTaskOf(Current()).handling; call != nil {
+		call.predicate = site
+	}
+}
+
+// replySite returns the line of the reply. It includes that of the last predicate.
+func (call *RPC) replySite() *Site {
+	if call.site == nil || call.predicate == nil {
+		return call.site
+	}
+	return siteVia(mix(call.site.key, call.predicate.key), call.site.Src, []string{call.predicate.Src})
+}
+
+// Restores starts a function that decodes the persistent state. Its line becomes that of the restored state.
+func Restores(site *Site) {
+	if p := labPeerOf(Current()); p != nil && !p.ready && p.restoreSite == nil {
+		p.restoreSite = site
 	}
 }

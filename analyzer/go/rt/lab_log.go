@@ -201,9 +201,9 @@ func (p *labPeer) recordInitialLog(g *G, restored bool) {
 	}
 	if p.base, p.commit, p.covered, p.hadEntries = base, base, base, true; base > 0 {
 		p.delivered = base // No earlier entry can still be on its way to the service.
-		g.Emit(p.site, "snapshot", "last_index", base, "how", "installed", "restored", true)
+		g.Emit(p.restoreSite, "snapshot", "last_index", base, "how", "installed", "restored", true)
 	}
-	g.Emit(p.site, "log.append", "first", base+1, "entries", p.extend(skip, p.usedLength(base, skip, length)), "restored", true)
+	g.Emit(p.restoreSite, "log.append", "first", base+1, "entries", p.extend(skip, p.usedLength(base, skip, length)), "restored", true)
 	if p.rawCommit = p.absolute(p.readCommit()); p.has(PartCommit) && p.rawCommit > base {
 		p.commit = p.rawCommit
 		g.Emit(p.site, "commit", "index", p.commit, "restored", true)

@@ -24,6 +24,7 @@ type RPC struct {
 	other        int // the peer at the other end, or -1
 	isRaft       bool
 	site         *Site
+	predicate    *Site
 	reply        reflect.Value
 	visit        Visit
 	snapshotTerm int
@@ -306,8 +307,9 @@ func ReplyRPC() {
 	t := labTaskOf(g)
 	if call := t.handling; call != nil {
 		flushState(g, true)
+		site := call.replySite()
 		labMu.Lock()
-		g.Emit(call.site, "rpc.reply", call.fields("to", call.reply)...)
+		g.Emit(site, "rpc.reply", call.fields("to", call.reply)...)
 		labMu.Unlock()
 		t.handling = nil
 		call.visit.Leave()

@@ -67,6 +67,7 @@ type raftShadow struct {
 	state                      RaftState
 	applyCh                    uint64
 	ready                      bool
+	restoreSite                *Site
 	term, role, vote, voteTerm int
 	commit, rawCommit          int
 	progress                   [][2]int
@@ -255,13 +256,16 @@ func (p *labPeer) recordInitial(g *G) {
 	p.term, p.vote = p.state.Read(PartTerm, 0), -1
 	p.scope.SetTerm(int64(p.term))
 	restored := p.scope.Inc > 0
+	if !restored || p.restoreSite == nil {
+		p.restoreSite = p.site
+	}
 	if !restored {
 		g.Emit(p.site, "term")
 	} else {
-		g.Emit(p.site, "term", "restored", true)
+		g.Emit(p.restoreSite, "term", "restored", true)
 		if p.has(PartVote) && p.term > 0 {
 			p.vote, p.voteTerm = p.readVote(), p.term
-			g.Emit(p.site, "vote", "for", p.voteField(), "restored", true)
+			g.Emit(p.restoreSite, "vote", "for", p.voteField(), "restored", true)
 		}
 	}
 	if p.has(PartLog) {

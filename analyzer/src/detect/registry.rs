@@ -75,6 +75,7 @@ registry! {
     service::request_executed_twice,
     locks::self_deadlock,
     distributed::shared_loop_index,
+    raft::liveness::silent_peer,
     raft::liveness::slow_log_backtracking,
     raft::liveness::slow_operations,
     raft::state::snapshot_regression,

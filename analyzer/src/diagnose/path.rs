@@ -94,8 +94,8 @@ pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect:
     }
     let error = |fit: Option<Fit>| fit.filter(|_| suspect.is_error());
     if suspect.family == "raft/liveness" && suspect.finding.witnesses.iter().any(|it| it.event == failure.event.id()) {
-        // Its detector worked back from this failure.
-        return error(Some(Fit::Decisive));
+        // Its detector worked back from this failure, but a wrong step explains it better.
+        return error(Some(Fit::Effect));
     }
     match failure.symptom {
         Symptom::Crash => error(crash(failure, suspect)),
@@ -206,6 +206,13 @@ fn divergence(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
 fn apply_order(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     let peer = failure.peer().or(suspect.event.peer())?;
     let (state, progress) = (failure.states.get(peer), |object| object == Object::Progress(peer));
+    if suspect.event.restored()
+        && suspect.event.peer() == Some(peer)
+        && suspect.acts_on(is_log)
+        && !state.supersedes(suspect.event)
+    {
+        return Some(Fit::Step);
+    }
     let is_last =
         state.applied.is_some_and(|last| suspect.extent.overlaps((last.saturating_sub(1), last.saturating_add(1))));
     let is_current = !state.supersedes(suspect.event) && (is_last || elapsed(suspect.event, failure.event) <= LONG_NS);

@@ -17,6 +17,20 @@ use crate::model::{Event, PeerId};
 /// The topic of the log events that follow a panic, one for each caller.
 const STACK_TOPIC: &str = "stack";
 
+/// The fixes for the Go panics whose message implies one.
+const PANIC_FIXES: [(&str, &str); 4] = [
+    ("nlock of unlocked", "unlock exactly once on every path, counting deferred unlocks"),
+    (
+        "assignment to entry in nil map",
+        "create the map with make before writing to it, also after decoding or copying its owner",
+    ),
+    ("type not registered for interface", "register this type with labgob.Register when the server starts"),
+    (
+        "interface conversion",
+        "assert the type that was submitted; gob decodes a pointer as the type that was registered",
+    ),
+];
+
 fn is(event: Event<'_>, kinds: &[Kind]) -> bool {
     event.kind().is_some_and(|kind| kinds.contains(&kind))
 }
@@ -187,6 +201,13 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
         events.after(panic.id()).iter().map(|id| trace.event(id)).take_while(|it| it.topic() == Some(STACK_TOPIC));
     let caller = |frame: Event<'_>| Witness::new(frame.id(), frame.field::<&str>("msg").unwrap_or_default());
     add(finding, frames.filter(|frame| !is_course_code(trace, frame.id())).map(caller));
+    if let Some((_, fix)) = PANIC_FIXES.iter().find(|(words, _)| failure.message.contains(words)) {
+        finding.fix = (*fix).into();
+    }
+    if failure.message.contains("nlock of unlocked") {
+        let release = failure.latest(1, |event| is(event, &[Kind::LockRelease]) && event.task() == panic.task());
+        add(finding, release.iter().map(|event| Witness::new(event.id(), "the same task last released a lock here")));
+    }
     let Some(peer) = panic.peer() else { return };
     let is_own = |event: Event<'_>| event.peer() == Some(peer) && event.incarnation() == panic.incarnation();
     let applied = failure.latest(1, |event| is(event, &[Kind::Apply]) && is_own(event));

@@ -1,4 +1,4 @@
-//! What the detectors share that explain a test's limit on time or traffic.
+//! What the detectors share that work back from a test's limit on time or traffic.
 
 use peerscope_format::vocabulary::Kind;
 

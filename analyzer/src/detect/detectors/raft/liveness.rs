@@ -6,6 +6,7 @@ pub mod election_livelock;
 pub mod follower_never_catches_up;
 pub mod higher_term_ignored;
 pub mod leader_churn;
+pub(crate) mod silent_peer;
 pub mod slow_log_backtracking;
 pub(crate) mod slow_operations;
 pub mod timer_reset_without_cause;

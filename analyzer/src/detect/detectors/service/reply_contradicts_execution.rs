@@ -47,7 +47,8 @@ enum Case<'a, 't> {
     Skipped(&'a Applied<'t>),
     /// No entry of it was applied.
     NotApplied,
-    NotSent,
+    /// The clerk returned without a successful reply, after this last attempt.
+    Unanswered(Option<EventId>),
 }
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
@@ -84,8 +85,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         if request.outcome != Some("ok") || !service.fails(trace, returned) || facts.coverage().damaged {
             return None;
         }
-        if request.value.is_some() && has_deliveries && is_unsent(trace, request, returned) {
-            return Some((returned, (request, Case::NotSent)));
+        if let Some(last) =
+            failed_attempts(trace, request, returned).filter(|_| has_deliveries && request.key.is_some())
+        {
+            return Some((returned, (request, Case::Unanswered(last))));
         }
         let server = request.last_reply().and_then(|delivery| trace.event(delivery.recv).peer());
         let is_lost = request.value.is_some()
@@ -108,11 +111,22 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     shared::first_of_each_test(facts, cases, |(request, case)| report(facts, request, &case))
 }
 
-/// Whether the clerk returned without a request, and without passing the work to another task.
-fn is_unsent(trace: &Trace, request: &Request<'_>, returned: EventId) -> bool {
-    let Some(task) = trace.event(request.call).task() else { return false };
-    let mut during = trace.task_events(task).after(request.call).iter().take_while(|event| *event < returned);
-    during.all(|event| matches!(trace.event(event).kind(), Some(Kind::Log | Kind::LockAcquire | Kind::LockRelease)))
+/// The clerk's last RPC, if any, provided that none succeeded and that it did not pass the work to another task.
+fn failed_attempts(trace: &Trace, request: &Request<'_>, returned: EventId) -> Option<Option<EventId>> {
+    let events = trace.task_events(trace.event(request.call).task()?).after(request.call);
+    let mut last = None;
+    for event in events.iter().take_while(|event| *event < returned).map(|event| trace.event(event)) {
+        let is_refusal = event.field("WrongLeader") == Some(true)
+            || event
+                .field::<&str>("Err")
+                .is_some_and(|err| ["Leader", "Group", "Time"].iter().any(|it| err.contains(it)));
+        match event.kind()? {
+            Kind::RpcReturn if is_refusal || event.field("outcome") != Some("ok") => last = Some(event.id()),
+            Kind::Log | Kind::LockWait | Kind::LockAcquire | Kind::LockRelease | Kind::Sleep | Kind::RpcSend => {}
+            _ => return None,
+        }
+    }
+    Some(last)
 }
 
 fn other_entry<'a, 't>(facts: &'a Facts<'t>, request: &'a Request<'t>) -> Option<Case<'a, 't>> {
@@ -164,7 +178,16 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
             witness_previous(facts, &mut finding, request, applied);
             finding
         }
-        Case::NotSent => {
+        Case::Unanswered(Some(last)) => {
+            let title = format!("the clerk returns from {name} although no attempt succeeded");
+            let fix = "retry until a server replies with success; after a lost request or a wrong leader, try the next server";
+            let mut finding = shared::error(returned, title, fix);
+            let is_lost = trace.event(last).field("outcome") != Some("ok");
+            finding
+                .witness(last, if is_lost { "its last attempt gets no reply" } else { "its last attempt is refused" });
+            finding
+        }
+        Case::Unanswered(None) => {
             let title = format!("the clerk returns from {name} without sending a request");
             shared::error(returned, title, "send every operation to the service, also one with an empty key or value")
         }
@@ -232,6 +255,16 @@ mod tests {
             client.go:21 a client calls Put("k", "")
             client.go:22 the clerk returns success"#;
         variant("reply-contradicts-execution", &[], &[replaced[0], replaced[1], (r#"{"ts":10000"#, unsent)], verdict);
+    }
+
+    #[test]
+    fn a_clerk_that_gives_up() {
+        let verdict = r#"error reply-contradicts-execution: the clerk returns from Put("k", "x") although no attempt succeeded
+            client.go:20 a client calls Put("k", "x")
+            client.go:30 its last attempt gets no reply
+            client.go:20 the clerk returns success"#;
+        let dropped = (r#""outcome":"ok","src":"client.go:30""#, r#""outcome":"dropped","src":"client.go:30""#);
+        variant("reply-contradicts-execution", &[], &[dropped], verdict);
     }
 
     #[test]

@@ -120,6 +120,8 @@ fn scan<'r>(
                 is_repeat
             }
             (_, Reply::Unknown) => false,
+            // Some heartbeats have a negative prevLogIndex.
+            _ if last.is_none() && number(facts.trace().event(round.sent), "count") == Some(0) => continue,
             _ if last.is_none() => false,
             _ if last > matched => {
                 (matched, lowest_rejected) = (last, u64::MAX);

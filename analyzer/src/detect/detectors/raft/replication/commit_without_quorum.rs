@@ -216,6 +216,15 @@ fn tell(
         Leaders); count each voter once"
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
+    if copies.len() * 2 > facts.cluster_of(advance.peer).len()
+        && copies.iter().any(|it| !disks.may_have(facts, advance, it))
+    {
+        finding.title += " persisted";
+        finding.fix =
+            "persist the log after each change, before acknowledging the entries or counting the leader's own \
+            copy (Figure 2, State)"
+                .into();
+    }
     for copy in copies.iter().take(MOST_COPIES) {
         let is_durable = disks.may_have(facts, advance, copy);
         let unsaved = if is_durable { "" } else { ", and does not persist it before the commit" };

@@ -280,6 +280,11 @@ impl Walk<'_, '_> {
         for (title, persist, objects) in lost {
             let fix = "restore currentTerm, votedFor and the log before handling requests (Figure 2, State)";
             let mut finding = Finding::new(Class::Happened, Nature::Violation, read.end, title, fix);
+            let had_snapshot =
+                || trace.events_of(&[Kind::Snapshot]).any(|it| it.peer() == Some(peer) && it.id() < read.begin);
+            if matches!(objects[..], [Object::History(_)]) && had_snapshot() {
+                finding.fix += "; persist and restore the snapshot's last index and term with the log (section 7)";
+            }
             finding.witness(persist, format!("{who} {}", persisting(trace, persist)));
             finding.witness(read.begin, format!("{who} restarts"));
             finding.witness(read.end, format!("{who} restores {restored}"));

@@ -120,6 +120,8 @@ pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
     let append = step.writes.append?;
     let body: LogAppend<'_> = cx.facts.trace().event(append).typed()?;
     let (first, count) = (body.first?.0, body.entries?.len() as u64);
+    // The step goes wrong with its first change, so that it explains the loss of what it truncates.
+    let append = step.writes.log()?;
     if end > last && end > cx.log_before(step)?.end()?.0 {
         let title = format!("{peer} extends its log to index {end} for a request whose entries end at index {last}");
         return Some(report(append, title));
