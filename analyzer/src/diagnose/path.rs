@@ -161,7 +161,7 @@ fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
             .latest(1, |it| it.kind() == Some(Kind::Apply) && it.peer() == Some(peer) && it.id() > event.id())
             .is_empty()
         && failure.input().is_empty();
-    (is_bounds && (is_beyond_log || is_same_step || is_unapplied)).then_some(Fit::Step)
+    (is_beyond_log || is_bounds && (is_same_step || is_unapplied)).then_some(Fit::Step)
 }
 
 /// Raft affects a client's result only through the entries that it applies.
@@ -275,10 +275,13 @@ fn no_progress(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
     let is_current = suspect.event.term().is_some_and(|term| term.0 >= stall.term);
     let is_on_slow_peer =
         failure.is_in_period(suspect.event) && suspect.event.peer().is_some_and(|peer| stall.peers.contains(&peer));
+    let has_entry = |peer: &_| failure.states.get(*peer).log_end >= failure.states.get(*peer).commit;
     let is_wrong_step = suspect.acts_on(|object| match object {
         Object::Progress(peer) => {
             stall.peers.contains(&peer) && (concerns_entry || is_current && stall.step == Step::Apply)
         }
+        // A peer that has committed the entry and still stores it waits only for its own apply loop.
+        Object::History(_) if stall.step == Step::Apply && stall.peers.iter().all(has_entry) => false,
         Object::History(_) => {
             concerns_entry || (is_current || is_on_slow_peer) && matches!(stall.step, Step::Replication | Step::Commit)
         }

@@ -82,13 +82,16 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             let (applied, write) = request.executions(replicas).into_iter().find(|(_, write)| write.key.is_some())?;
             return Some((returned, (request, Case::TookEffect(applied, write))));
         }
-        if request.outcome != Some("ok") || !service.fails(trace, returned) || facts.coverage().damaged {
+        // The controller's clerk returns no status.
+        let is_change = matches!(request.op, "join" | "leave" | "move");
+        if request.outcome != Some("ok") && !is_change || !service.fails(trace, returned) || facts.coverage().damaged {
             return None;
         }
-        if let Some(last) =
-            failed_attempts(trace, request, returned).filter(|_| has_deliveries && request.key.is_some())
-        {
+        if let Some(last) = failed_attempts(trace, request, returned).filter(|_| has_deliveries) {
             return Some((returned, (request, Case::Unanswered(last))));
+        }
+        if is_change {
+            return None;
         }
         let server = request.last_reply().and_then(|delivery| trace.event(delivery.recv).peer());
         let is_lost = request.value.is_some()
@@ -204,7 +207,7 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
     witness_reply(trace, &mut finding, replied);
     finding.witness(
         returned,
-        format!("the clerk returns {}", if request.outcome == Some("ok") { "success" } else { "an error" }),
+        format!("the clerk returns {}", if request.outcome == Some("fail") { "an error" } else { "success" }),
     );
     shared::spoil(facts, &mut finding, request.key);
     if let Some(peer) = replied.and_then(|reply| trace.event(reply).peer()) {

@@ -2,6 +2,8 @@
 
 use peerscope_format::vocabulary::Kind;
 
+use rustc_hash::FxHashSet;
+
 use super::shared::{self, peer};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Outcome};
@@ -12,11 +14,11 @@ use crate::model::EventId;
 /// The declaration.
 pub(crate) const DETECTOR: Detector = Detector {
     name: "snapshot-too-large",
-    summary: "a test's size check fails because a field of the snapshot keeps growing",
+    summary: "a test's size check fails: a field of the snapshot grows, or a replica takes none",
     explain: Explain {
         what_it_is: "\
 A test fails because a snapshot is too large, and one encoded map or slice has at least doubled since the first \
-snapshot and has more elements than any other.",
+snapshot and has more elements than any other. Or a log is not trimmed, and a replica never took a snapshot.",
         why_it_matters: "\
 State that grows with the number of requests defeats log compaction: snapshots get larger and slower without bound.",
         example: "\
@@ -35,12 +37,41 @@ new owner has it.",
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
-    let failures = facts.failures().iter().filter(|failure| {
+    let findings = facts.failures().iter().filter_map(|failure| {
         let message = failure.message.to_lowercase();
-        message.contains("snapshot") && (message.contains("too large") || message.contains("too big"))
+        let is_large = message.contains("snapshot") && (message.contains("too large") || message.contains("too big"));
+        let finding = match message.contains("not trimmed") {
+            true => never_taken(facts, failure.event),
+            false => is_large.then(|| report(facts, failure.event))?,
+        };
+        Some((failure.event, finding?))
     });
-    let findings = failures.filter_map(|failure| Some((failure.event, report(facts, failure.event)?)));
     shared::first_of_each_test(facts, findings, |finding| finding)
+}
+
+/// The replica that has applied the most entries without taking a snapshot.
+fn never_taken(facts: &Facts<'_>, failure: EventId) -> Option<Finding> {
+    let (trace, replicas) = (facts.trace(), &facts.service().replicas);
+    let in_test = |event: EventId| trace.event(event).test() == trace.event(failure).test() && event < failure;
+    let snapshots =
+        Vec::from_iter(replicas.snapshots.iter().filter(|it| it.name == "snapshot" && in_test(it.event.id())));
+    let compacted: FxHashSet<_> = snapshots.iter().filter_map(|step| step.event.peer()).collect();
+    // The tester of 2020 has no Snapshot method, so only Raft's own events show a compaction.
+    let mut recorded = trace.events_of(&[Kind::Snapshot]).filter(|event| in_test(event.id()));
+    if snapshots.is_empty() && (recorded.next().is_some() || !facts.coverage().writes(Kind::Apply)) {
+        return None;
+    }
+    let others = replicas.applied.iter().filter(|it| in_test(it.event) && !compacted.contains(&it.replica.0));
+    let last = others.max_by_key(|applied| applied.index)?;
+    let name = peer(trace, last.event);
+    let title = format!("{name} applies the entries up to index {} and never takes a snapshot", last.index);
+    let fix = "on every replica, call Snapshot after applying an entry if RaftStateSize() has reached maxraftstate";
+    let mut finding = shared::error(last.event, title, fix);
+    finding.witness(last.event, format!("{name} applies entry {}", last.index));
+    if let Some(other) = snapshots.last().map(|step| step.event.id()) {
+        finding.witness(other, format!("{} takes a snapshot", peer(trace, other)));
+    }
+    Some(finding)
 }
 
 fn report(facts: &Facts<'_>, failure: EventId) -> Option<Finding> {
@@ -74,6 +105,22 @@ fn report(facts: &Facts<'_>, failure: EventId) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use crate::detect::detectors::service::tests::variant;
+
+    #[test]
+    fn a_replica_that_takes_no_snapshot() {
+        let taken = r#""peer":1,"task":3,"kind":"log","service":"snapshot","msg":"snapshot","args":{"index":80,"#;
+        let replaced = [
+            ("snapshot too large", "logs were not trimmed"),
+            (
+                r#"4000,"peer":0,"task":2,"kind":"log","service":"encode","msg":"encode","args":{"#,
+                &*format!("4000,{taken}"),
+            ),
+        ];
+        let verdict = "error snapshot-too-large: peer 0 applies the entries up to index 90 and never takes a snapshot
+            server.go:70 peer 0 applies entry 90
+            server.go:90 peer 1 takes a snapshot";
+        variant("snapshot-too-large", &[], &replaced, verdict);
+    }
 
     #[test]
     fn a_snapshot_that_does_not_grow_is_not_blamed() {

@@ -155,6 +155,8 @@ fn tell(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
     };
     let title = format!("{voter} votes for {} and for {} in term {term}{after}", candidate(first), candidate(second));
     let cleared = facts.ballots().cleared_between(first, second).filter(|at| trace.event(*at).term() == Some(term));
+    // A peer that persists nothing forgets its vote anyway.
+    let cleared = cleared.filter(|_| !restarted || facts.coverage().peer(first.voter).writes(Kind::Persist));
     let fix = if restarted && cleared.is_none() {
         format!(
             "{voter} must persist votedFor before replying, and restore it before handling requests (Figure 2, State)"

@@ -1,5 +1,7 @@
 //! A follower accepts AppendEntries, although its log differs from the leader's at an index that the request covers.
 
+use peerscope_format::vocabulary::Kind;
+
 use crate::describe::Words;
 use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -98,8 +100,21 @@ fn report(facts: &Facts<'_>, round: &Round, received: Option<Event<'_>>, ours: &
     finding.witness(kept.event, writing(words, kept));
     finding.witness(ours.event, writing(words, ours));
     stalls::witness(facts, &mut finding, round);
-    finding.acts = vec![Object::History(facts.trace().peers().scope(kept.peer))];
+    if round.prev.get() != Some(ours.index) || has_effect(facts, round) {
+        finding.acts = vec![Object::History(facts.trace().peers().scope(kept.peer))];
+    }
     finding
+}
+
+/// Whether the follower may have committed or stored something for the request, or the leader may have counted the reply.
+fn has_effect(facts: &Facts<'_>, round: &Round) -> bool {
+    let trace = facts.trace();
+    let is_empty = round.last.get() <= round.prev.get() && round.leader_commit.get() == Some(0);
+    let mut next = std::iter::successors(trace.next_in_line(round.returned), |event| trace.next_in_line(*event))
+        .take(MAX_COMPARED);
+    !is_empty
+        || !trace.source(trace.event(round.returned).source()).is_go()
+        || next.any(|event| matches!(trace.event(event).kind(), Some(Kind::Progress | Kind::Commit)))
 }
 
 #[cfg(test)]

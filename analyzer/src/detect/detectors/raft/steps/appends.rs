@@ -28,7 +28,8 @@ fn with_entry(cx: &Context<'_, '_>, deviation: Deviation, entry: &Entry) -> Devi
 
 pub(super) fn commit_before_check(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let commit = step.writes.commit.filter(|_| step.after.commit > step.before.commit)?;
-    let (input, prev, last) = current(step)?;
+    let input = step.handles(Request::Append).filter(|input| input.arguments.term >= step.before.term)?;
+    let (prev, last) = (input.arguments.prev?, current(step).map_or(u64::MAX, |(.., last)| last));
     // `commit-beyond-log` and `conflicting-entry-kept` report the rest.
     if step.accepted() == Some(true) || step.after.commit > last || cx.matches(step, input)? {
         return None;
