@@ -270,6 +270,14 @@ fn go(value: &Spanned<DeValue<'_>>) -> Result<Vec<(String, String)>, Wrong> {
     let Some(all) = value.get_ref().as_table() else { return wrong(value.span(), "invalid `go`: expected a table") };
     let pairs = all.iter().map(|(key, value)| match value.get_ref().as_str() {
         Some(expression) => Ok((key.get_ref().to_string(), expression.to_owned())),
+        None if key.get_ref() == "intentional_waits" => {
+            let names =
+                value.get_ref().as_array().and_then(|names| names.iter().map(|it| it.get_ref().as_str()).collect());
+            let names: Option<Vec<&str>> = names;
+            let invalid =
+                || wrong(value.span(), "invalid `intentional_waits` in [go]: expected a list of function names");
+            names.map_or_else(invalid, |names| Ok((key.get_ref().to_string(), names.join(" "))))
+        }
         None => wrong(value.span(), format!("invalid `{}` in [go]: expected a quoted Go expression", key.get_ref())),
     });
     pairs.collect()

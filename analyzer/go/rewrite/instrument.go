@@ -123,6 +123,7 @@ func (in *instrumenter) declaration(d *ast.FuncDecl) {
 		in.prepend(d.Body.Lbrace+1, "defer _ps.Main();")
 	}
 	in.testFunction(d.Type, d.Body)
+	in.markWaits(d)
 	format, args := debugParameters(in.pkg.Info.Defs[d.Name])
 	if format != "" || in.pkg.Quiet {
 		in.neverDelay(d)

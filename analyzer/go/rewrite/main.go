@@ -83,6 +83,9 @@ func prepare(dir, base, out, runtimeSource string, chosen options) (env []string
 		return nil, "", err
 	}
 	r := rewriteAll(l)
+	if err = r.checkWaits(); err != nil {
+		return nil, "", err
+	}
 	if err = p.writeOverlay(r.files); err != nil {
 		return nil, "", err
 	}

@@ -198,10 +198,8 @@ func (p *project) writeOverlay(files map[string][]byte) error {
 			}
 		}
 	}
-	if p.simulated {
-		if err := p.patchGo(replace); err != nil {
-			return err
-		}
+	if err := p.patchGo(replace); err != nil {
+		return err
 	}
 	overlay, _ := json.Marshal(map[string]interface{}{"Replace": replace})
 	return writeIfChanged(p.overlayPath(), overlay)

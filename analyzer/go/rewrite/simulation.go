@@ -17,7 +17,7 @@ import (
 // goroot is the directory whose files the overlay replaces. Go refuses to replace files in the module cache, which
 // holds the toolchains that it has downloaded, so those are reached through a link.
 func (p *project) goroot() string {
-	if p.simulated && p.env.GOMODCACHE != "" && strings.HasPrefix(p.env.GOROOT, filepath.Clean(p.env.GOMODCACHE)+"/") {
+	if (p.simulated || minorVersion(p.env.GOVERSION) >= 26) && p.env.GOMODCACHE != "" && strings.HasPrefix(p.env.GOROOT, filepath.Clean(p.env.GOMODCACHE)+"/") {
 		return filepath.Join(p.gopath(), fmt.Sprintf("goroot-%x", hashText(p.env.GOROOT)))
 	}
 	return p.env.GOROOT
@@ -31,9 +31,15 @@ func (p *project) patchGo(replace map[string]string) error {
 			return err
 		}
 	}
-	files, err := simulate.Files(goroot, minorVersion(p.env.GOVERSION), p.env.GOOS, p.env.GOARCH)
-	if err != nil {
-		return fmt.Errorf("cannot simulate: %w", err)
+	files := leakProfile(goroot)
+	if p.simulated {
+		edited, err := simulate.Files(goroot, minorVersion(p.env.GOVERSION), p.env.GOOS, p.env.GOARCH)
+		if err != nil {
+			return fmt.Errorf("cannot simulate: %w", err)
+		}
+		for path, content := range edited {
+			files[path] = content
+		}
 	}
 	for path, content := range files {
 		replace[path] = filepath.Join(p.gopath(), fmt.Sprintf("std/%x", hashText(string(content))), filepath.Base(path))

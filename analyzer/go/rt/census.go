@@ -53,7 +53,7 @@ func takeCensuses() {
 			time.Sleep(interval)
 		} else if next := nextSimulatedEvent(); next == 0 {
 			return // The runtime reports the deadlock.
-		} else if !sleepUntilSimulatedCensus(next) {
+		} else if !sleepUntilSimulatedCensus(earlier(next, int64(nextProof()))) {
 			continue
 		}
 		if interval < maxCensusInterval {
@@ -74,7 +74,16 @@ func takeCensuses() {
 		}
 		writeCensus(now(), uint64(untracked+pendingCallbacks()))
 		rec.Unlock()
+		proveIfDue()
 	}
+}
+
+// earlier returns the earlier of a simulated time and a trace's time, which is 0 if there is none.
+func earlier(next, due int64) int64 {
+	if at := nanotime() + due - int64(now()); due != 0 && at < next {
+		return at
+	}
+	return next
 }
 
 // simulatedTestStart is the time at which the latest test of a simulation began.

@@ -97,13 +97,16 @@ func receiveOp[T any](site *Site, ch <-chan T) channelOp {
 	return channelOp{site: site, direction: receiving, address: dataWord(ch), capacity: cap(ch), ofTime: ofTime}
 }
 
+// start forgets the channel's address, which would keep the collector from proving that the task is blocked forever.
 func (op *channelOp) start(g *G) {
+	address := op.address
+	op.address = nil
 	if op.ofTime {
-		if op.timer = timerTable.lookup(op.address); op.timer != nil {
+		if op.timer = timerTable.lookup(address); op.timer != nil {
 			return
 		}
 	}
-	op.channel = g.channel(op.site, op.address, op.capacity, true)
+	op.channel = g.channel(op.site, address, op.capacity, true)
 	if op.direction == sending {
 		op.reply = replyOf(g)
 	}
@@ -151,18 +154,27 @@ func (op *channelOp) cancel() {
 // singleOp is an operation outside a select.
 type singleOp struct {
 	channelOp
-	g        *G
-	selectID uint64
-	ok       bool
+	g         *G
+	selectID  uint64
+	ok, isNil bool
 }
 
 // begin returns with the recorder locked, so that an operation that does not block is recorded
 // before its partner. It is followed by end, with a blocking operation between wait and resume.
 func (g *G) begin(op channelOp) *singleOp {
 	rec.Lock()
-	g.op = singleOp{channelOp: op, g: g}
+	g.op = singleOp{channelOp: op, g: g, isNil: op.address == nil}
 	g.op.start(g)
 	return &g.op
+}
+
+// noteTimer follows the events of a wait.
+func (op *channelOp) noteTimer(g *G) {
+	if op.timer != nil {
+		if left := op.timer.state.remaining(); left > 0 && (g.wakeAt == 0 || now()+left < g.wakeAt) {
+			g.wakeAt = now() + left
+		}
+	}
 }
 
 func (op *singleOp) wait() {
@@ -171,6 +183,9 @@ func (op *singleOp) wait() {
 	}
 	p := op.block(op.g, op.selectID)
 	op.g.waits = push(op.g.waits, p)
+	if op.noteTimer(op.g); op.isNil {
+		noteBlocked(op.g)
+	}
 	rec.Unlock()
 }
 
@@ -178,7 +193,6 @@ func (op *singleOp) resume() { rec.Lock() }
 
 func (op *singleOp) end() {
 	op.finish(op.g, op.selectID, op.ok)
-	op.address = nil // The channel may be collected.
 	rec.Unlock()
 }
 
@@ -301,12 +315,16 @@ func (s *Selection) Start(blocking bool) <-chan struct{} {
 		s.id = rec.nextID()
 		waits := s.g.waits[:0]
 		for i := range s.cases {
-			if op := &s.cases[i]; op.address != nil {
+			if op := &s.cases[i]; op.channel != nil || op.timer != nil {
 				waits = push(waits, op.block(s.g, s.id))
 			}
 		}
 		if s.g.waits = waits; len(waits) == 0 {
 			s.g.blockForever(s.cases[0].site)
+			noteBlocked(s.g)
+		}
+		for i := range s.cases {
+			s.cases[i].noteTimer(s.g)
 		}
 	}
 	return nil
@@ -318,6 +336,7 @@ func EmptySelect(site *Site) {
 	rec.Lock()
 	defer rec.Unlock()
 	g.blockForever(site)
+	g.waitsOnPurpose = true
 }
 
 // blockForever records a select without channels as its equivalent, a receive from a nil channel.

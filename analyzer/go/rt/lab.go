@@ -93,6 +93,7 @@ func labPeerOf(g *G) *labPeer {
 
 // lockNet acquires labMu and returns the network of the running test, or of the test that it is a subtest of.
 func lockNet() (*G, *labNet) {
+	isLab = true
 	g := Current()
 	labMu.Lock()
 	if p := labPeerOf(g); p != nil {

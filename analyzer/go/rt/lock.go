@@ -19,7 +19,7 @@ type lockState struct {
 type lockHold struct {
 	site     *Site
 	lock     *object[lockState]
-	address  unsafe.Pointer
+	address  uint64 // No pointer, so that the collector sees who else can reach the lock.
 	mode     *lockMode
 	seq      uint64
 	acquired pin
@@ -136,8 +136,8 @@ func (l TracedLock) object(g *G) *object[lockState] {
 	return lockTable.declare(g, l.site, l.mode.declare, l.address)
 }
 
-func (l TracedLock) recordWait(g *G) {
-	o, wait := l.object(g), l.mode.wait
+func (l TracedLock) recordWait(g *G, o *object[lockState]) {
+	wait := l.mode.wait
 	if l.site.handoff || o.state.handoff {
 		wait = l.mode.handoffWait
 	}
@@ -149,7 +149,7 @@ func (l TracedLock) Lock() {
 	g := Current()
 	if !l.try() {
 		rec.Lock()
-		l.recordWait(g)
+		l.recordWait(g, l.object(g))
 		rec.Unlock()
 		l.plain().Lock()
 	}
@@ -178,7 +178,7 @@ func (l TracedLock) acquired(g *G, k *kind) {
 	o.state.seq++
 	o.state.handoff = o.state.handoff || l.site.handoff
 	o.state.holders = push(o.state.holders, g)
-	g.holds = push(g.holds, lockHold{l.site, o, l.address, l.mode, o.state.seq, g.record(l.site, k, o.id, o.state.seq)})
+	g.holds = push(g.holds, lockHold{l.site, o, addressKey(l.address), l.mode, o.state.seq, g.record(l.site, k, o.id, o.state.seq)})
 	rec.Unlock()
 }
 
@@ -206,7 +206,7 @@ func (l TracedLock) Unlock() {
 // release ends g's hold or else another goroutine's, and reports whether there was one.
 func (l TracedLock) release(g *G) bool {
 	for i := range g.holds {
-		if g.holds[i].address == l.address {
+		if g.holds[i].address == addressKey(l.address) {
 			g.releaseHold(l.site, g, g.holds[i].lock)
 			return true
 		}

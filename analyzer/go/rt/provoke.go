@@ -206,7 +206,7 @@ func (g *G) isTestOrMain() bool { return g.site.key == 0 && !g.adopted }
 func (p *delayPlan) execute(s *Site, at point) {
 	g := Current()
 	// A test's deadlines assume that its own goroutine is fast.
-	if g.isTestOrMain() || g.test != nil && g.test.ended {
+	if g.isTestOrMain() || isLab && g.test != nil && g.test.ended {
 		return
 	}
 	nth, rule := p.arrive(s, at, g.Scope)

@@ -15,8 +15,8 @@ type conditionState struct {
 // conditionWait is a call of Cond.Wait whose wake-up has not been recorded yet.
 type conditionWait struct {
 	cond            *object[conditionState]
-	lock            TracedLock
-	lockID          uint64
+	lock            TracedLock // Without its address.
+	object          *object[lockState]
 	seq, notifiedAt uint64
 }
 
@@ -55,8 +55,8 @@ func (c TracedCond) Wait() {
 	rec.Lock()
 	o := conditionTable.declare(g, c.site, condNew, unsafe.Pointer(c.cond))
 	o.state.waiters = push(o.state.waiters, g)
-	g.condition = conditionWait{cond: o, lock: lock, lockID: lock.object(g).id}
-	wait := g.record(c.site, condWait, o.id, g.condition.lockID)
+	g.condition = conditionWait{cond: o, lock: TracedLock{lock.site, nil, lock.mode}, object: lock.object(g)}
+	wait := g.record(c.site, condWait, o.id, g.condition.object.id)
 	lock.release(g)
 	g.waits = push(g.waits, wait)
 	rec.Unlock()
@@ -72,7 +72,7 @@ func (c TracedCond) Wait() {
 func (g *G) recordWakeup() {
 	if w := g.condition; w.cond != nil {
 		w.cond.state.waiters = without(w.cond.state.waiters, g)
-		g.record(w.lock.site, condWake, w.cond.id, w.lockID, w.seq)
+		g.record(w.lock.site, condWake, w.cond.id, w.object.id, w.seq)
 		g.condition = conditionWait{}
 	}
 }
@@ -80,9 +80,9 @@ func (g *G) recordWakeup() {
 // noteBlockedWakeup records that a notified goroutine is blocked on the mutex inside Cond.Wait.
 func (g *G) noteBlockedWakeup() {
 	w := g.condition
-	if w.seq != 0 && now()-w.notifiedAt > uint64(censusInterval) && len(w.lock.object(g).state.holders) > 0 {
+	if w.seq != 0 && now()-w.notifiedAt > uint64(censusInterval) && len(w.object.state.holders) > 0 {
 		g.recordWakeup()
-		w.lock.recordWait(g)
+		w.lock.recordWait(g, w.object)
 	}
 }
 

@@ -34,8 +34,12 @@ type G struct {
 	test       *TestRun
 	daemon     *daemon
 	joining    *G
-	loopWork   int // The weight of the loop iterations since its last step.
-	changedAt  int // Its position in changedTasks plus one, or 0.
+	loopWork   int    // The weight of the loop iterations since its last step.
+	changedAt  int    // Its position in changedTasks plus one, or 0.
+	wakeAt     uint64 // When a sleep or a timer ends its wait, or 0.
+
+	isProven, isDaemon bool // It is known to be blocked forever; it may wait forever.
+	waitsOnPurpose     bool // It is in `select {}`.
 	*taskState
 }
 
@@ -72,9 +76,10 @@ var (
 	processScope = &Scope{Test: daemonTest}
 	adoptedSite  = &Site{Name: "goroutine of uninstrumented code"}
 
-	taskSpawn = newKind("task.spawn", "child").withName()
-	taskBegin = newKind("task.begin").withName()
-	taskEnd   = newKind("task.end").with("how", "ok")
+	taskSpawn   = newKind("task.spawn", "child").withName()
+	taskBegin   = newKind("task.begin").withName()
+	daemonBegin = taskBegin.with("daemon", true)
+	taskEnd     = newKind("task.end").with("how", "ok")
 
 	mainTask = newTask(&Site{Name: "main"}, nil).attach()
 
@@ -182,6 +187,7 @@ func Go(site *Site) *G {
 	}
 	rec.Lock()
 	parent.record(site, taskSpawn, child.ID)
+	unstartedTasks++
 	rec.Unlock()
 	return child
 }
@@ -201,6 +207,7 @@ func (g *G) Run(body func()) {
 func (g *G) run(body func()) {
 	rec.Lock()
 	g.attach()
+	unstartedTasks--
 	rec.Unlock()
 	returned := false
 	defer g.finish(&returned)
@@ -211,7 +218,10 @@ func (g *G) run(body func()) {
 
 func (g *G) finish(returned *bool) {
 	if !*returned {
-		if site := panicSite(); site != nil {
+		if site := panicSite(); site != nil && isSettling {
+			// An untraced process would have exited by now.
+			g.Emit(site, "log", "msg", "panicked after the tests had ended: "+fmt.Sprint(recover()), "level", "warn")
+		} else if site != nil {
 			panic(g.crash(site, recover()))
 		}
 	}
@@ -377,6 +387,9 @@ func endProcess(how string) {
 
 func recordExit(site *Site, code int, why string) {
 	g := Current()
+	if isSettling {
+		runtime.Goexit() // An untraced process would have exited by now.
+	}
 	if code > 0 && g.Scope.Peer != nil {
 		g.recordCrash(site, why, code)
 	}
@@ -400,6 +413,7 @@ var exitStatus int
 // TestsRan wraps testing.M.Run, whose result is the exit status if TestMain returns.
 func TestsRan(code int) int {
 	exitStatus = code
+	settle()
 	return code
 }
 

@@ -90,6 +90,7 @@ func Test(site *Site, position int, t TB) *TestTask {
 		parent.joining = g
 	}
 	g.attach()
+	testTasks = push(testTasks, g)
 	if task.topLevel {
 		g.emit(site, "test.begin", "name", name)
 	}
@@ -127,6 +128,7 @@ func (task *TestTask) cleanUp() {
 		g.endTest(verdict)
 	}
 	g.detach()
+	testTasks = without(testTasks, g)
 	if task.parent != nil && task.parent.joining == g {
 		task.parent.record(g.site, taskJoined, g.ID)
 	}

@@ -81,6 +81,7 @@ func (s *Site) Sleep(d time.Duration) {
 	g := Current()
 	rec.Lock()
 	g.recordWait(s, sleepBegin, positiveNanos(d))
+	g.wakeAt = now() + positiveNanos(d)
 	rec.Unlock()
 	time.Sleep(d)
 	rec.Lock()
@@ -152,6 +153,7 @@ func (c *timerCallback) run() {
 	rec.Lock()
 	g := newTask(c.site, nil)
 	g.Scope, g.test, g.daemon = c.scope, c.test, c.daemon
+	unstartedTasks++
 	rec.Unlock()
 	g.Run(c.body)
 }

@@ -140,7 +140,9 @@ pub(crate) fn by_whom(stuck: &Stuck, name: impl Fn(EventId) -> String) -> String
 
 /// Whether the process of the waiting task is known to have no waker outside the trace. This affects wording only.
 pub(crate) fn shows_all(facts: &Facts<'_>, stuck: &Stuck) -> bool {
-    facts.wait_graph().is_closed(facts.trace().tasks().scope(stuck.wait.task))
+    let graph = facts.wait_graph();
+    graph.is_closed(facts.trace().tasks().scope(stuck.wait.task))
+        || graph.end(stuck.wait.task).is_some_and(|(last, _)| graph.is_proven(last.wait.task))
 }
 
 /// Whether the file says that it shows all tasks, and nothing of it is missing: what is lost may have started one.

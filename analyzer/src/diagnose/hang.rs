@@ -5,10 +5,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
 use crate::describe::Words;
-use crate::diagnose::finding::Object;
+use crate::diagnose::finding::{Object, Witness};
 use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
 use crate::model::{Event, TaskId, TestId};
-use crate::text::enumerate;
+use crate::text::{duration, enumerate};
 
 /// A wait of this length, in ns, is no ordinary contention.
 pub(super) const LONG_NS: u64 = 1_000_000_000;
@@ -58,6 +58,38 @@ impl Obstructions {
         }
         found
     }
+}
+
+/// The waits of the test's longest chains at its failure, the longest first, with how long each had lasted.
+pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witness> {
+    const MAX_CHAINS: usize = 3;
+    const MAX_WAITS: usize = 3;
+    let (trace, graph) = (facts.trace(), WaitGraph::at(facts, failure.id()));
+    let lasted = |wait: &Wait| elapsed(trace.event(wait.begin), failure);
+    let is_notable = |stuck: &&Stuck| {
+        let (wait, begin) = (&stuck.wait, trace.event(stuck.wait.begin));
+        let is_ours = begin.test().is_none() || begin.test() == failure.test();
+        // The tasks of a peer idle on conditions and channels, and wait for seconds for lost requests.
+        let is_obstructed = matches!(wait.on, WaitOn::Lock(_) | WaitOn::Channel { sends: true, .. });
+        let is_ordinary = matches!(wait.on, WaitOn::Sleep { .. } | WaitOn::Join(_) | WaitOn::Rpc(_) | WaitOn::Poll)
+            || trace.lifetime(wait.task).daemon
+            || !trace.peers().is_empty() && (!is_obstructed || facts.stops().killed(begin, failure.id()));
+        is_ours && !is_ordinary && lasted(wait) >= LONG_NS / 4
+    };
+    let mut starts = Vec::from_iter(graph.stuck().iter().filter(is_notable));
+    starts.sort_by_key(|stuck| (!graph.is_proven(stuck.wait.task), stuck.via.is_none(), stuck.wait.begin));
+    let mut lines = FxHashSet::default();
+    let starts = starts.into_iter().filter(|stuck| lines.insert(trace.event(stuck.wait.begin).src())).take(MAX_CHAINS);
+    let waits = starts.flat_map(|stuck| graph.chain(stuck.wait.task).into_iter().take(MAX_WAITS));
+    let witness = |Stuck { wait, .. }: &Stuck| {
+        let proof = if graph.is_proven(wait.task) { "; nothing can end the wait" } else { "" };
+        let length = duration::format(lasted(wait));
+        Witness::new(
+            wait.begin,
+            format!("{}, for {length} until the failure{proof}", Words(trace).waiting(facts, wait)),
+        )
+    };
+    waits.map(witness).collect()
 }
 
 /// Where a test waits for a result while the tasks that it started are blocked too, makes those tasks the cause.

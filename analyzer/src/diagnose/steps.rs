@@ -5,7 +5,7 @@ use peerscope_format::vocabulary::Kind;
 
 use super::extent::Extents;
 use super::failure::Failure;
-use super::hang::{LONG_NS, elapsed};
+use super::hang::{self, LONG_NS, elapsed};
 use super::noise::is_course_code;
 use super::stall::{Stall, Step};
 use super::symptom::Symptom;
@@ -130,6 +130,7 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
         _ => (Vec::new(), std::mem::take(&mut finding.fix)),
     };
     add(finding, events.into_iter().map(|event| witness(facts, event)));
+    add(finding, hang::longest_waits(facts, failure.event));
     add(finding, waits.chain.iter().take(6).map(|wait| Witness::new(wait.begin, words.waiting(facts, wait))));
     finding.fix = format!("{CAUSE_UNKNOWN}; {advice}");
 }

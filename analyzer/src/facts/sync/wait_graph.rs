@@ -149,6 +149,8 @@ pub struct WaitGraph {
     causes: Causes,
     /// Processes that are known to have no waker outside the trace.
     closed: FxHashSet<SourceId>,
+    /// The tasks that their runtime has shown to be blocked forever.
+    proven: FxHashSet<TaskId>,
     /// By process: nothing runs, and no callback is expected.
     is_still: Vec<bool>,
     /// By lock: the first of those who wait to have it alone, without a limit.
@@ -245,6 +247,11 @@ impl WaitGraph {
         self.closed.contains(&process)
     }
 
+    /// Whether the task's runtime has shown that nothing can end its wait.
+    pub(crate) fn is_proven(&self, task: TaskId) -> bool {
+        self.proven.contains(&task)
+    }
+
     /// The causes of hangs that are not plain cycles.
     pub(crate) fn causes(&self) -> &Causes {
         &self.causes
@@ -276,6 +283,7 @@ impl WaitGraph {
         let mut graph = WaitGraph {
             stuck: polls::unpolled(&moment, &waits),
             writers: moment.writers(&waits),
+            proven: waits.iter().filter(|wait| moment.is_proven(wait)).map(|wait| wait.task).collect(),
             ..WaitGraph::default()
         };
         // What these wait for themselves would not help them.
@@ -359,6 +367,9 @@ impl Moment<'_, '_> {
     /// Whom the waits of one task (cases of a select, mostly one) are for; and the root, if it is for nobody.
     fn blockers(&self, graph: &WaitGraph, cases: &[Wait]) -> (Vec<Blocker>, Root) {
         let first = cases[0];
+        if self.is_proven(&first) {
+            return (Vec::new(), Root::Standstill);
+        }
         if cases.iter().any(|wait| self.is_limited(wait)) {
             return (Vec::new(), Root::Sleeping(first.task));
         }

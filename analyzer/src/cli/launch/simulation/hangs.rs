@@ -196,6 +196,7 @@ impl History {
         let is_census_valid = self.is_complete && at >= self.last_ns;
         for meta in [&mut image.header.meta, &mut image.tables.meta] {
             meta.retain(|(key, _)| !key.starts_with("stopped_"));
+            meta.retain(|(key, _)| key.strip_prefix("blocked_forever_").and_then(|it| it.parse().ok()) <= Some(at));
             // A census at time 0 proves nothing about untracked goroutines.
             let is_outdated = |key: &str| !is_census_valid && matches!(key, "census_at" | "census_untracked");
             meta.iter_mut().filter(|(key, _)| is_outdated(key)).for_each(|(_, value)| *value = 0_u64.into());

@@ -8,7 +8,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
-use crate::detect::chains::{but, class, finish};
+use crate::detect::chains::{but, class, finish, is_idle, tell};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
@@ -25,8 +25,8 @@ pub const DETECTOR: Detector = Detector {
     explain: Explain {
         what_it_is: "\
 A test has passed, and a task that it started is still blocked in a send that no task will receive. Idle workers and \
-the tasks of peers are not reported. In Go, it is only `info` if another goroutine or a callback of the test can still \
-run. After a normal program exit, a blocked task is reported as `info` if all other \
+the tasks of peers are not reported. From Go 1.26 on, any wait counts that the collector shows to be endless; with an \
+older Go, a send is only `info` if another goroutine or a callback of the test can still run. After a normal program exit, a blocked task is reported as `info` if all other \
 users of the object it waits for have ended. Daemon tasks are exempt.",
         why_it_matters: "\
 The task holds its memory, locks and connections until the process exits, so leaks accumulate in a server. The usual \
@@ -61,7 +61,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     });
     let waits: Vec<&Stuck> = waits.collect();
     if waits.is_empty() {
-        return Outcome::new(Vec::new(), missing_parts(facts));
+        return Outcome::new(proven(facts), missing_parts(facts));
     }
     let (ends, used) = (test_ends(trace), Used::of(trace, &waits));
     let busy = busy_tests(facts, &used);
@@ -79,7 +79,45 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             None => bereft(facts, stuck, &used),
         }
     });
-    Outcome::new(findings.collect(), missing_parts(facts))
+    Outcome::new(findings.chain(proven(facts)).collect(), missing_parts(facts))
+}
+
+/// The goroutines that their runtime has shown to be blocked forever, each with those that wait for its locks.
+fn proven(facts: &Facts<'_>) -> Vec<Finding> {
+    let (trace, graph, words) = (facts.trace(), facts.wait_graph(), Words(facts.trace()));
+    let is_leak = |stuck: &&Stuck| {
+        let (task, begin) = (stuck.wait.task, trace.event(stuck.wait.begin));
+        graph.is_proven(task) && is_idle(facts, task) && !trace.lifetime(task).daemon && begin.peer().is_none()
+    };
+    let leaks = Vec::from_iter(graph.stuck().iter().filter(is_leak));
+    let mut behind: FxHashMap<TaskId, &Stuck> = FxHashMap::default();
+    for stuck in graph.stuck().iter().filter(|stuck| !leaks.is_empty() && matches!(stuck.wait.on, WaitOn::Lock(_))) {
+        behind.extend(stuck.via.and_then(|blocker| blocker.task()).map(|holder| (holder, stuck)));
+    }
+    let ends = if leaks.is_empty() { FxHashMap::default() } else { test_ends(trace) };
+    let report = |stuck: &Stuck| {
+        let test = trace.event(stuck.wait.begin).test();
+        // A test that fails skips its clean-up.
+        if test.is_some_and(|test| ends.get(&test).is_none_or(|(_, passed)| !passed)) {
+            return None;
+        }
+        let test = test.map_or_else(String::new, |test| format!(" by test `{}`", trace.tests().name(test)));
+        let title = format!(
+            "{}, and is left blocked forever{test}: no task can end the wait",
+            words.waiting(facts, &stuck.wait)
+        );
+        let fix = "end the wait on every path (close the channel, cancel the context, notify or call Done), or list the \
+                   function under `intentional_waits` in the [go] table of peerscope.toml";
+        let mut finding = Finding::new(Class::Happened, Nature::Habit, stuck.wait.begin, title, fix);
+        finding.witness(stuck.wait.begin, words.waiting(facts, &stuck.wait));
+        if let Some(spawn) = trace.lifetime(stuck.wait.task).spawn {
+            finding.witness(spawn, format!("{} starts it", words.author(spawn)));
+        }
+        behind.get(&stuck.wait.task).inspect(|other| tell(facts, &other.wait, other.via, &mut finding));
+        finish(facts, &mut finding);
+        Some(finding)
+    };
+    leaks.into_iter().filter_map(report).collect()
 }
 
 /// The Go tests that have left a goroutine that can continue, or a pending callback. Either may yet receive from any channel.

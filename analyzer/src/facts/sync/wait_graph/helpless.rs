@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::partners::{Partners, is_settled, wants_work};
-use super::{Blocker, Moment, Root, WaitGraph};
+use super::{Blocker, Moment, Root, Stuck, WaitGraph};
 use crate::facts::Wait;
 use crate::model::Dense;
 
@@ -30,7 +30,8 @@ impl WaitGraph {
         let mut search = Search::new(moment, self, &partners);
         // Assume that only partners can end a long wait, then withdraw that for every task outside a knot.
         let (mut assumed, mut tickers) = (Vec::new(), None);
-        for (place, stuck) in self.stuck.iter().enumerate().filter(|(_, stuck)| stuck.root == Root::Standstill) {
+        let is_open = |stuck: &Stuck| stuck.root == Root::Standstill && !self.is_proven(stuck.wait.task);
+        for (place, stuck) in self.stuck.iter().enumerate().filter(|(_, stuck)| is_open(stuck)) {
             let mut may_get_input = || {
                 let tickers = tickers.get_or_insert_with(|| super::anybody::only_tickers_since(moment, self));
                 wants_work(moment, &stuck.wait) && tickers[search.helps[place][0]] < Some(stuck.wait.begin)
@@ -71,7 +72,9 @@ impl Search {
             helpers.iter().for_each(|place| search.helps[*place].push(processes + entry));
         }
         for (place, stuck) in graph.stuck.iter().enumerate() {
-            partners.of[place].iter().for_each(|entry| search.waiting[processes + entry].push(place));
+            if !graph.is_proven(stuck.wait.task) {
+                partners.of[place].iter().for_each(|entry| search.waiting[processes + entry].push(place));
+            }
             let mut free = None;
             for &blocker in &stuck.blockers {
                 match graph.next(blocker).ok_or_else(|| moment.end_of_chain(blocker)) {

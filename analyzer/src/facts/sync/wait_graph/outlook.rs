@@ -71,6 +71,11 @@ impl WaitGraph {
                 _ if moment.is_leftover(wait) => return Outlook::Idle,
                 Root::Standstill | Root::Forsaken(_) if may_idle && ends_in_daemon => return Outlook::Idle,
                 Root::Forsaken(_) => None,
+                // A test that fails skips its clean-up, so what it leaves behind is no hang.
+                Root::Standstill if self.is_proven(last.task) && moment.has_outlived_its_test(wait) => {
+                    return Outlook::Idle;
+                }
+                Root::Standstill if self.is_proven(last.task) => None,
                 Root::Standstill if facts.losses().are_in(source) && !moment.is_alone(source) => Some(EVENTS_LOST),
                 Root::Standstill => moment.process(last.task).expects_callbacks.then_some(MAY_CALL_BACK),
                 _ => return Outlook::Continues,
@@ -107,6 +112,13 @@ impl Moment<'_, '_> {
             _ => is_asleep && (!process.expects_callbacks || process.was_aborted),
         };
         process.is_frozen() || self.is_long_ago(wait.begin) && (is_refuted || process.was_given_up)
+    }
+
+    fn has_outlived_its_test(&self, wait: &Wait) -> bool {
+        let begin = self.facts.trace().event(wait.begin);
+        let has_ended = |test| self.tests.get(&test).is_some_and(|(end, _)| *end <= self.now);
+        let is_long_of_peer = begin.peer().is_some() && self.is_long_ago(wait.begin);
+        !is_long_of_peer && begin.test().map_or(self.process(wait.task).has_exited, has_ended)
     }
 
     /// Whether `wait` was left behind by a test that passed, or by a peer or process that was stopped.

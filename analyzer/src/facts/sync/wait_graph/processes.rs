@@ -1,13 +1,13 @@
 //! What is known about each process besides its waits: how long it lived, and whether something outside the trace can wake it.
 
 use peerscope_format::header::StopReason;
-use peerscope_format::value::Id;
+use peerscope_format::value::{Id, Value};
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_format::wire::Census;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Moment;
-use crate::facts::Facts;
+use crate::facts::{Facts, Wait, WaitOn};
 use crate::model::{Dense, EventId, SourceId, TaskId};
 use crate::read::ProblemKind;
 
@@ -33,6 +33,8 @@ pub(super) struct Process {
     pub(super) expects_callbacks: bool,
     pub(super) census: Option<Census>,
     parked: FxHashSet<TaskId>,
+    /// The tasks that its runtime has shown to be blocked forever in their last waits.
+    proven: FxHashSet<TaskId>,
 }
 
 impl Process {
@@ -53,6 +55,11 @@ impl Process {
         for (place, (process, source)) in all.iter_mut().zip(trace.sources()).enumerate() {
             process.until = process.last;
             process.expects_callbacks = source.expects_callbacks();
+            let proofs = source.header.meta.iter().filter(|(key, _)| key.starts_with("blocked_forever_"));
+            let ids =
+                proofs.filter_map(|(_, ids)| if let Value::Text(ids) = ids { Some(ids.split(' ')) } else { None });
+            let task = |id: &str| trace.tasks().get(SourceId::from_index(place), Id::Number(id.parse().ok()?));
+            process.proven = ids.flatten().filter_map(task).collect();
             if process.continues {
                 continue;
             }
@@ -99,6 +106,12 @@ impl Process {
 impl Moment<'_, '_> {
     pub(super) fn process(&self, task: TaskId) -> &Process {
         &self.processes[self.facts.trace().tasks().scope(task).index()]
+    }
+
+    /// Whether the runtime has shown that no task can end `wait`. A wait for one particular task is judged by that task.
+    pub(super) fn is_proven(&self, wait: &Wait) -> bool {
+        let is_for_any_task = !matches!(wait.on, WaitOn::Lock(_) | WaitOn::Join(_) | WaitOn::Rpc(_));
+        is_for_any_task && wait.end.is_none() && self.process(wait.task).proven.contains(&wait.task)
     }
 
     /// Whether the process lived for at least [`LONG_NS`] after `event`.

@@ -47,7 +47,7 @@ impl WaitGraph {
         self.chain(stuck.wait.task).into_iter().all(|step| {
             let any_task_can_help = match step.wait.on {
                 WaitOn::Lock(lock) => facts.holds().released_by_others(lock) || doubts::is_handoff(facts, &step.wait),
-                _ => step.root == Root::Standstill && step.via.is_none(),
+                _ => step.root == Root::Standstill && step.via.is_none() && !self.is_proven(step.wait.task),
             };
             !any_task_can_help || self.is_still[facts.trace().tasks().scope(step.wait.task).index()]
         })
