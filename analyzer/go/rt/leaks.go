@@ -18,6 +18,7 @@ var (
 	testTasks      []*G // The goroutines of the running tests and subtests.
 	lastProof      uint64
 	unstartedTasks int
+	eventCount     int
 	isSettling     bool
 	// The recorder keeps a lab's peers reachable, and their leftovers are no leaks.
 	isLab bool
@@ -100,9 +101,10 @@ func settle() {
 	if isLab || !Enabled() || trackedTasks+unstartedTasks <= 1 && callbacksDue.size == 0 {
 		return
 	}
+	const maxEvents = 10_000 // A busy loop would fill the trace.
 	isSettling = true
-	for last := uint64(0); now() < deadline && (last != rec.last.ts || mayRunBefore(deadline)); {
-		last = rec.last.ts
+	for first, last := eventCount, eventCount-1; now() < deadline && eventCount-first < maxEvents && (last != eventCount || mayRunBefore(deadline)); {
+		last = eventCount
 		time.Sleep(2 * time.Millisecond)
 	}
 	if leakedLabels != nil && trackedTasks > 1 {

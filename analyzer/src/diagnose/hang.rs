@@ -64,8 +64,17 @@ impl Obstructions {
 pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witness> {
     const MAX_CHAINS: usize = 3;
     const MAX_WAITS: usize = 3;
-    let (trace, graph) = (facts.trace(), WaitGraph::at(facts, failure.id()));
-    let lasted = |wait: &Wait| elapsed(trace.event(wait.begin), failure);
+    let trace = facts.trace();
+    // A test that is stopped has no failing event, and its last one may be long ago.
+    let stopped = trace
+        .source(failure.source())
+        .stopped_ns()
+        .filter(|_| !matches!(failure.kind(), Some(Kind::TestEnd | Kind::Log)));
+    let graph = if stopped.is_some() { facts.wait_graph().clone() } else { WaitGraph::at(facts, failure.id()) };
+    let lasted = |wait: &Wait| {
+        let begin = trace.event(wait.begin);
+        stopped.map_or_else(|| elapsed(begin, failure), |end| end.saturating_sub(begin.ts()))
+    };
     let is_notable = |stuck: &&Stuck| {
         let (wait, begin) = (&stuck.wait, trace.event(stuck.wait.begin));
         let is_ours = begin.test().is_none() || begin.test() == failure.test();

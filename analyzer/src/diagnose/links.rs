@@ -8,7 +8,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
 use super::extent::Extents;
-use crate::diagnose::finding::{Object, Severity};
+use crate::diagnose::finding::{Finding, Object, Severity};
 use crate::facts::Facts;
 use crate::model::EventId;
 
@@ -39,6 +39,7 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
                 let end = if is_broad { places.partition_point(|it| raised[*it].finding.deed <= at) } else { 0 };
                 for &actor in places[end.saturating_sub(MAX_CAUSES)..].iter().take(MAX_CAUSES) {
                     let is_cause = actor != place
+                        && !is_finished_sleep(facts, object, raised[actor].finding.deed, &effect.finding)
                         && (!is_broad || share_entries(facts, extents, raised, object, actor, place))
                         && comes_first(facts, object, raised[actor].finding.deed, at);
                     let is_vote = matches!(object, Object::Election(..) | Object::Term(..) | Object::Ballot(..));
@@ -105,6 +106,16 @@ fn share_entries(
                 && (finding.severity() == Severity::Error || other.acts.is_empty() && is_stall(facts, other.deed))
         }
     }
+}
+
+/// A sleep that has ended may widen the window for a deadlock, but is not what keeps the lock held.
+fn is_finished_sleep(facts: &Facts<'_>, object: Object, event: EventId, effect: &Finding) -> bool {
+    let Object::Hold(acquire) = object else { return false };
+    facts.trace().event(event).kind() == Some(Kind::Sleep)
+        && effect.severity() == Severity::Error
+        && facts.holds().began_at(acquire).is_some_and(|hold| hold.is_open())
+        && facts.waits().began_at(event).is_some_and(|sleep| sleep.end.is_some())
+        && facts.trace().event(acquire).task().is_some_and(|task| facts.wait_graph().is_in_circle(task))
 }
 
 fn is_election(facts: &Facts<'_>, raised: &Raised) -> bool {

@@ -130,7 +130,9 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
         _ => (Vec::new(), std::mem::take(&mut finding.fix)),
     };
     add(finding, events.into_iter().map(|event| witness(facts, event)));
-    add(finding, hang::longest_waits(facts, failure.event));
+    let longest = hang::longest_waits(facts, failure.event);
+    finding.witnesses.retain(|known| longest.iter().all(|wait| wait.event != known.event));
+    add(finding, longest);
     add(finding, waits.chain.iter().take(6).map(|wait| Witness::new(wait.begin, words.waiting(facts, wait))));
     finding.fix = format!("{CAUSE_UNKNOWN}; {advice}");
 }

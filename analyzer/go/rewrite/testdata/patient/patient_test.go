@@ -224,7 +224,7 @@ func TestHungAlone(t *testing.T) { <-make(chan int, library.Double(0)) }
 
 func TestHungDespiteCallback(t *testing.T) {
 	library.After(0, func() {})
-	<-make(chan int)
+	<-sharedJobs
 }
 
 func TestHungAtGate(t *testing.T) {

@@ -176,7 +176,13 @@ fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool
         (false, _) => "",
     };
     let title = format!("{} waits to {does} channel `{name}`, {partner}{sure}", words.author(wait.begin));
+    let is_go = trace.source(trace.event(wait.begin).source()).is_go();
+    let is_context = is_go && name.ends_with(".Done()");
     let fix = match (sends, partners.count == 0) {
+        _ if is_go && name == "nil" => {
+            "create the channel first, or skip the operation if a map has none: a nil channel blocks forever"
+        }
+        _ if is_context => "cancel the context, or give it a deadline; a deferred cancel runs only after this wait",
         (true, true) => "spawn a receiving task first, or use a buffered channel",
         (false, true) => "send from another task, or send first on a buffered channel",
         (true, false) => "receive until all senders finish, or drop the receiver so that the send fails",
@@ -184,7 +190,7 @@ fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool
     };
     let class = if nobody_is_left { class_if_hung(facts, stuck) } else { Class::Suspected };
     let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, chains::or_mark(facts, stuck, fix));
-    if let Some(made) = made {
+    if let Some(made) = made.filter(|_| !is_context) {
         finding.witness(made, format!("{} creates channel `{name}`", words.author(made)));
     }
     if let Some(end) = partners.last_end {
