@@ -94,6 +94,7 @@ var simulatedTestStart int64
 func sleepUntilSimulatedCensus(after int64) bool {
 	const interval = int64(maxCensusInterval)
 	start := simulatedTestStart
+	after += int64(10 * time.Millisecond) // The goroutine that ends a test at its -timeout is no sign of life.
 	time.Sleep(time.Duration(after - (after-start)%interval + interval - nanotime()))
 	return start == simulatedTestStart
 }
