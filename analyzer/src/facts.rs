@@ -38,7 +38,7 @@ use self::sync::conditions::Notified;
 use self::sync::groups;
 pub use self::sync::holds::{Hold, Holds, Mode, Policy};
 pub use self::sync::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
-pub(crate) use self::sync::wait_graph::{Unpolled, blocked_thread, doubts, wanted};
+pub(crate) use self::sync::wait_graph::{Cancelled, Misdirected, Unpolled, blocked_thread, doubts, queued_in, wanted};
 pub use self::sync::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};
 pub use self::trace::coverage::{Coverage, PeerCoverage};
 use self::trace::losses::Losses;

@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use super::finding::{Class, Finding, Object};
 use crate::describe::Words;
 pub(crate) use crate::facts::doubts::may_be_released_by_others;
-use crate::facts::{Blocker, Cycle, Facts, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn, doubts};
+use crate::facts::{
+    Blocker, Cancelled, Cycle, Facts, Misdirected, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn, doubts,
+    queued_in,
+};
 use crate::model::{EventId, SourceId, TaskId};
 
 /// The hold by which the task of `wait` blocks itself at the end of the trace.
@@ -79,7 +82,7 @@ pub(crate) fn chain(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> Strin
     let tell = |text: &mut String, stuck: &Stuck| {
         text.push_str(if text.is_empty() { "waits " } else { ", which waits " });
         let what = words.wait(facts, stuck.wait.on, facts.trace().event(stuck.wait.begin).peer());
-        text.push_str(untracked(graph, &stuck.wait).unwrap_or(&what));
+        text.push_str(special_wait(facts, graph, &stuck.wait).unwrap_or(&what));
         text.push_str(&by_whom(stuck, |event| words.author(event)));
     };
     // The first waits and the last, at which the root hangs.
@@ -179,6 +182,36 @@ pub(crate) fn culprit(facts: &Facts<'_>, wait: &Wait) -> Option<(Object, EventId
 /// What the task of `wait` waits for, where that is no tracked object.
 pub(crate) fn untracked(graph: &WaitGraph, wait: &Wait) -> Option<&'static str> {
     (wait.on == WaitOn::Poll && graph.causes().stalled.contains(&wait.task)).then_some("in an untracked blocking call")
+}
+
+/// What the task of `wait` waits for, where "to be polled" would be wrong.
+pub(crate) fn special_wait(facts: &Facts<'_>, graph: &WaitGraph, wait: &Wait) -> Option<&'static str> {
+    untracked(graph, wait).or_else(|| queued_in(facts.trace(), wait).map(|_| "for a thread of the blocking pool"))
+}
+
+/// Why a request gets no reply.
+pub(crate) fn cancellation(facts: &Facts<'_>, request: &Cancelled) -> String {
+    let server = Words(facts.trace()).author(request.received);
+    format!("{server} received its request in a `select!` branch that was cancelled before it replied")
+}
+
+/// Why a notification did not end a wait.
+pub(crate) fn misdirection(facts: &Facts<'_>, signal: &Misdirected) -> String {
+    format!("the last notification woke only {}, which waited again", Words(facts.trace()).author(signal.wake))
+}
+
+/// By task: the cause of its hang, where its wait chain does not show it.
+pub(crate) fn hidden_causes(facts: &Facts<'_>, graph: &WaitGraph) -> BTreeMap<TaskId, String> {
+    let (causes, words) = (graph.causes(), Words(facts.trace()));
+    let unpolled = causes.unpolled.iter().map(|unpolled| {
+        (unpolled.victim.task, format!("blocked by a future that {} no longer polls", words.waiter(&unpolled.future)))
+    });
+    let cancelled = causes.cancelled.iter().map(|request| (request.caller.task, cancellation(facts, request)));
+    let stranded = causes
+        .misdirected
+        .iter()
+        .flat_map(|signal| signal.stranded.iter().map(|wait| (wait.task, misdirection(facts, signal))));
+    unpolled.chain(cancelled).chain(stranded).collect()
 }
 
 /// What becomes of a chain that ends in no circle.

@@ -85,6 +85,9 @@ struct TaskNote {
     root: Option<&'static str>,
     /// Who did last what ends such waits, where it waits for anybody who does.
     last_deed: Option<String>,
+    /// Why it hangs, where its wait chain does not show that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<String>,
     holds: Vec<HoldNote>,
     daemon: bool,
     #[serde(serialize_with = "outlook_name")]
@@ -187,6 +190,7 @@ impl StuckReport {
         let until = Until { last: at.unwrap_or(last), now };
         let deeds = (!from_slots).then(|| LastDeeds::of(trace, graph, until.last));
         let fatal = live.map(|_| graph.fatal_hangs(&facts)).unwrap_or_default();
+        let mut hidden = chains::hidden_causes(&facts, graph);
         let (mut waiting, mut running) = (Vec::new(), Vec::new());
         let dumps = goroutines::dumps(trace, until.last);
         for task in trace.tasks().ids() {
@@ -209,6 +213,7 @@ impl StuckReport {
             let sought = stuck.filter(|stuck| matches!(stuck.root, Root::Unknown | Root::Standstill));
             let wait = sought.map(|stuck| stuck.wait);
             note.last_deed = wait.and_then(|wait| deeds.as_ref()?.in_words(trace, wait.on, wait.begin));
+            note.reason = hidden.remove(&task).filter(|_| note.outlook == Outlook::Hung);
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }
         waiting.sort_by_key(|(_, note)| (note.since_ts, note.event));
@@ -340,7 +345,7 @@ impl StuckReport {
                 pen.hanging(Ink::Plain, 2, width, &hop)?;
                 pen.hanging(Ink::Faint, 6, width, &since)?;
             }
-            if let Some(deed) = &note.last_deed {
+            if let Some(deed) = note.reason.as_ref().or(note.last_deed.as_ref()) {
                 pen.hanging(Ink::Faint, 6, width, deed)?;
             }
             for hold in note.holds.iter().take(MAX_HOLDS) {
@@ -446,6 +451,7 @@ fn note(
     };
     let hop = |stuck: &Stuck| {
         let wait = words.wait(facts, stuck.wait.on, event.peer());
+        let wait = chains::special_wait(facts, graph, &stuck.wait).unwrap_or(&wait);
         // In a circle the one who could help stands in the next line, with name and peer.
         let in_circle = chains::in_same_circle(graph, stuck);
         let name = |event| match trace.event(event).task() {
@@ -465,6 +471,7 @@ fn note(
         waits: stuck.map(|_| chains::chain(facts, graph, task)),
         root: stuck.map(|stuck| root(stuck.root)),
         last_deed: None,
+        reason: None,
         holds: facts.holds().held_by_task_at(task, until.last).map(hold).collect(),
         daemon: trace.lifetime(task).daemon,
         title: stuck.map_or_else(|| words.author(here), |stuck| words.waiter(&stuck.wait)),

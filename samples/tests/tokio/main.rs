@@ -6,6 +6,7 @@
 mod chat;
 mod hangs;
 mod killed;
+mod twins;
 mod workers;
 
 use std::path::Path;
@@ -13,7 +14,9 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::read::read;
+use peerscope_analyzer::model::{Event, Trace};
+use peerscope_analyzer::read::{Problem, read};
+use peerscope_analyzer::report::stuck::StuckReport;
 use peerscope_analyzer::report::{self, FindingNote, Options, Report};
 use peerscope_samples::asleep::all_asleep;
 
@@ -27,6 +30,7 @@ fn plays() {
         if let Ok(seed) = name.parse() {
             return killed::play(seed);
         }
+        twins::play(&name);
         let hangs = hangs::PROGRAMS.iter().map(|(name, run, _)| (*name, *run));
         let programs = chat::PROGRAMS.iter().copied().chain(hangs);
         let mut programs = programs
@@ -100,15 +104,18 @@ fn what_hangs_is_named() {
     }
 }
 
-/// Kills the program once its waits, other than a ticker's, have lasted long. Returns the detectors of its root errors.
-fn roots_after_kill(name: &str) -> Vec<&'static str> {
+/// Kills the program once its waits, other than a ticker's, have lasted long.
+fn record_hang(name: &str) -> (Trace, Vec<Problem>) {
     let folder = tempfile::tempdir().expect("a folder for traces");
     let path = [folder.path().join("trace.pscope")];
     let mut program = start(name, &path[0]);
     let has_lasted = || {
         let (trace, _) = read(&path).ok()?;
-        let is_tick = |kind: &str| kind.starts_with("sleep") || ["task.poll", "task.pend", "task.wake"].contains(&kind);
-        let last = trace.events().rfind(|event| !is_tick(event.kind_name()))?;
+        let is_tick = |kind: &str| {
+            kind.starts_with("sleep") || ["task.poll", "task.pend", "task.wake", "chan.recv"].contains(&kind)
+        };
+        let is_cancelled = |event: &Event<'_>| event.field::<&str>("outcome") == Some("cancelled");
+        let last = trace.events().rfind(|event| !is_tick(event.kind_name()) && !is_cancelled(event))?;
         (trace.sources()[0].header.census()?.at_ns > last.ts() + 3_000_000_000).then_some(())
     };
     while has_lasted().is_none() {
@@ -116,7 +123,12 @@ fn roots_after_kill(name: &str) -> Vec<&'static str> {
         std::thread::sleep(Duration::from_millis(200));
     }
     program.kill().and_then(|()| program.wait()).expect("it runs");
-    let (trace, problems) = read(&path).expect("a readable trace");
+    read(&path).expect("a readable trace")
+}
+
+/// The detectors of the root errors of a program that hangs.
+fn roots_after_kill(name: &str) -> Vec<&'static str> {
+    let (trace, problems) = record_hang(name);
     let findings = report::check(&trace, &problems, &Options::default()).findings;
     findings
         .iter()
@@ -137,4 +149,31 @@ fn hangs_on_the_multi_thread_runtime_are_errors_with_one_root_cause() {
 #[test]
 fn a_wait_on_an_external_channel_is_no_hang() {
     assert_eq!(roots_after_kill("external"), [""; 0]);
+}
+
+#[test]
+fn check_names_each_kind_of_hang_and_stuck_agrees() {
+    let verify = |twin: &twins::Twin| {
+        let (name, (trace, problems)) = (twin.name, record_hang(twin.name));
+        let findings = report::check(&trace, &problems, &Options::default()).findings;
+        let roots = findings.iter().filter(|it| it.severity == Severity::Error && it.caused_by.is_empty());
+        let [root] = roots.collect::<Vec<_>>()[..] else { panic!("{name}: {findings:#?}") };
+        assert!(root.detector == twin.detector && root.title.contains(twin.title), "{name}: {root:#?}");
+
+        let mut json = Vec::new();
+        StuckReport::new(&trace, &problems, None).write_json(&mut json).expect("memory is writable");
+        let stuck: serde_json::Value = serde_json::from_slice(&json).expect("valid JSON");
+        let mut waiting = stuck["waiting"].as_array().expect("a list of tasks").iter();
+        let agrees = |task: &serde_json::Value| task["outlook"] == "hung" && task.to_string().contains(twin.stuck);
+        assert!(waiting.any(agrees), "{name}: {stuck:#}");
+    };
+    std::thread::scope(|scope| twins::TWINS.iter().for_each(|twin| _ = scope.spawn(move || verify(twin))));
+}
+
+#[test]
+fn the_fixed_twin_of_each_hang_has_no_finding() {
+    for twin in twins::TWINS {
+        let findings = judge(&format!("{} fixed", twin.name), false).findings;
+        assert!(findings.is_empty(), "{}: {findings:#?}", twin.name);
+    }
 }

@@ -115,7 +115,8 @@ vocabulary! {
     "reply.used" ReplyUsed { rpc: Id, msg: Id, purpose: Text }
 
     /// The task spawns the task `child`, called `name`. A `daemon` may wait for work forever. If `child` is async and
-    /// only one thread can poll it, `thread` is that thread's task id.
+    /// only one thread can poll it, `thread` is that thread's task id. The extra field `pool` identifies the
+    /// thread pool in which `child` is queued, and of which it occupies one thread from its begin to its end.
     "task.spawn" TaskSpawn { child: Id, name: Text, daemon: Flag, thread: Id }
     /// The first event of a task. `name` and `daemon` are as in `task.spawn`. The extra field `worker` is true for a
     /// thread of an async runtime.
@@ -129,7 +130,8 @@ vocabulary! {
     /// The thread `by` polls the async task; `seq` counts the task's polls.
     "task.poll" TaskPoll { by: Id, seq: Count }
     /// The poll returns `Pending`. `wakers` is the number of live wakers, if known; `by` and `seq` are as in
-    /// `task.poll`.
+    /// `task.poll`. Extra fields: `nested` is true if a wait was polled with a combinator's own waker; `direct` counts the
+    /// waits polled with the task's waker; `thread` is the thread that stays blocked, in a `block_on` inside another poll.
     "task.pend" TaskPend { by: Id, seq: Count, wakers: Count }
     /// The async task is woken by the task `by`; `seq` is the number of its latest poll.
     "task.wake" TaskWake { by: Id, seq: Count }

@@ -163,7 +163,12 @@ impl Site {
 
     /// As [`Site::primitive`], but the last field is an extra one, which readers find by its name.
     pub(crate) const fn extended(kind: Kind, names: &'static [&'static str]) -> Self {
-        check_names(kind, names.split_at(names.len().saturating_sub(1)).0);
+        Self::extended_by(1, kind, names)
+    }
+
+    /// As [`Site::extended`], with so many `extra` fields at the end.
+    pub(crate) const fn extended_by(extra: usize, kind: Kind, names: &'static [&'static str]) -> Self {
+        check_names(kind, names.split_at(names.len().saturating_sub(extra)).0);
         Site {
             shape: AtomicU64::new(0),
             kind,

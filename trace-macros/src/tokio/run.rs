@@ -17,8 +17,6 @@ pub(super) enum Home<'a> {
     In(&'a Handle),
     /// On the thread that spawns it, whatever its runtime.
     OnThread,
-    /// Anywhere.
-    Anywhere,
 }
 
 thread_local! {
@@ -33,7 +31,6 @@ impl Home<'_> {
             Home::Here => Handle::try_current().ok()?.id(),
             Home::In(handle) => handle.id(),
             Home::OnThread => return Some(task::thread_id()),
-            Home::Anywhere => return None,
         };
         (DRIVES.get() == Some(runtime)).then(task::thread_id)
     }
@@ -58,6 +55,16 @@ pub(super) fn announce(home: &Home<'_>, caller: &'static Location<'static>) -> L
     #[cfg(feature = "record")]
     let life = if matches!(home, Home::Here | Home::In(_)) { life.counted() } else { life };
     life
+}
+
+/// Records the spawn of a closure on the blocking pool of `runtime`, by default the current one.
+pub(super) fn announce_job(runtime: Option<&Handle>, caller: &'static Location<'static>) -> Life {
+    let pool = || {
+        let id = runtime.map(Handle::id).or_else(|| Some(Handle::try_current().ok()?.id()))?;
+        // Tokio exposes the number only through `Display`.
+        id.to_string().parse().ok()
+    };
+    Life::announce_job(pool, caller)
 }
 
 /// A closure that is a task, run by whoever has a thread for it.

@@ -57,7 +57,7 @@ impl Handle {
         F: FnOnce() -> R + Send + 'static,
         R: Send + 'static,
     {
-        let (run, child) = announced_blocking(run);
+        let (run, child) = announced_blocking(run, Some(&self.0));
         JoinHandle::new(self.0.spawn_blocking(|| run.run()), child)
     }
 

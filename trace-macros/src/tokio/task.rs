@@ -39,7 +39,7 @@ where
     F: FnOnce() -> R + Send + 'static,
     R: Send + 'static,
 {
-    let (run, child) = announced_blocking(run);
+    let (run, child) = announced_blocking(run, None);
     JoinHandle::new(::tokio::task::spawn_blocking(|| run.run()), child)
 }
 
@@ -52,8 +52,8 @@ pub(super) fn announced<F: Future>(future: Pin<Box<F>>, home: &Home<'_>) -> (Tra
 }
 
 #[track_caller]
-pub(super) fn announced_blocking<F>(run: F) -> (Blocking<F>, Child) {
-    let life = run::announce(&Home::Anywhere, Location::caller());
+pub(super) fn announced_blocking<F>(run: F, runtime: Option<&::tokio::runtime::Handle>) -> (Blocking<F>, Child) {
+    let life = run::announce_job(runtime, Location::caller());
     let child = Child::new(life.id());
     (Blocking::new(run, life), child)
 }

@@ -135,14 +135,14 @@ impl<T: Clone + Send + Sync + 'static> WatchStream<T> {
     /// Yields the current value, then each change.
     #[track_caller]
     pub fn new(receiver: watch::Receiver<T>) -> Self {
-        let watch::Receiver { end, told, inner } = receiver;
+        let watch::Receiver { end, told, inner, .. } = receiver;
         Self { end, told, line: Line::here(), inner: original::WatchStream::new(inner) }
     }
 
     /// Yields only changes.
     #[track_caller]
     pub fn from_changes(receiver: watch::Receiver<T>) -> Self {
-        let watch::Receiver { end, told, inner } = receiver;
+        let watch::Receiver { end, told, inner, .. } = receiver;
         Self { end, told, line: Line::here(), inner: original::WatchStream::from_changes(inner) }
     }
 }

@@ -49,12 +49,23 @@ impl Life {
         caller: &'static Location<'static>,
     ) -> Life {
         static SPAWN: Site = Site::primitive(Kind::TaskSpawn, &["child", "name", "thread"]);
+        Life::new(name, caller, |seen, id| seen.record(&SPAWN, &(id, name, only_thread())))
+    }
+
+    /// Announces a closure that occupies a thread of the `pool` from its begin to its end.
+    #[cfg(feature = "tokio")]
+    pub(crate) fn announce_job(pool: impl FnOnce() -> Option<u64>, caller: &'static Location<'static>) -> Life {
+        static SPAWN: Site = Site::extended(Kind::TaskSpawn, &["child", "pool"]);
+        Life::new(None, caller, |seen, id| seen.record(&SPAWN, &(id, pool())))
+    }
+
+    fn new(name: Option<&str>, caller: &'static Location<'static>, record_spawn: impl FnOnce(Seen, u64)) -> Life {
         let id = match Seen::at(caller) {
             None => 0,
             Some(seen) => {
                 task::introduce();
                 let id = task::allocate();
-                seen.record(&SPAWN, &(id, name, only_thread()));
+                record_spawn(seen, id);
                 id
             }
         };
@@ -221,7 +232,9 @@ impl<F: Future> Future for Main<F> {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
         let this = self.get_mut();
-        let polled = this.turns.poll(Seen::at(this.caller), this.inner.as_mut(), context);
+        let seen = Seen::at(this.caller);
+        this.turns.blocks = seen.and_then(|_| task::blocks());
+        let polled = this.turns.poll(seen, this.inner.as_mut(), context);
         if polled.is_ready() {
             this.turns.have_ended();
         }
@@ -236,6 +249,10 @@ struct Turns {
     sleeper: Option<(Arc<Sleeper>, Waker)>,
     /// It was polled with another waker before.
     had_another: bool,
+    /// It has waited under a combinator with wakers of its own.
+    was_nested: bool,
+    /// The thread that stays blocked between its polls, because this is a `block_on` inside another poll.
+    blocks: Option<u64>,
     #[cfg(feature = "futures")]
     waits: waits::OpenWaits,
 }
@@ -252,6 +269,7 @@ impl Turns {
         static PEND: Site = Site::primitive(Kind::TaskPend, &[]);
         static COUNTED: Site = Site::primitive(Kind::TaskPend, &["wakers"]);
         static NESTED: Site = Site::extended(Kind::TaskPend, &["wakers", "nested"]);
+        static DETAILED: Site = Site::extended_by(3, Kind::TaskPend, &["wakers", "nested", "direct", "thread"]);
         let Some(recorder) = seen.and_then(|_| recorder()) else { return inner.poll(context) };
         task::start_census();
         self.polls += 1;
@@ -271,7 +289,12 @@ impl Turns {
         // Asked anew: it may have forked, and be the child by now.
         if let Some(recorder) = crate::recording::recorder::recorder().filter(|_| polled.is_pending()) {
             let wakers = (sleeper.wakers() + notes.shared + usize::from(self.had_another)) as u64;
+            let direct = (self.was_nested && !notes.is_nested).then_some(notes.direct as u64);
+            self.was_nested |= notes.is_nested;
             scope::with_current(|scope| match notes.is_nested {
+                is_nested if direct.is_some() || self.blocks.is_some() => {
+                    DETAILED.record(recorder, scope, &(wakers, is_nested.then_some(true), direct, self.blocks));
+                }
                 true => NESTED.record(recorder, scope, &(wakers, true)),
                 // The usual count is implied.
                 false if wakers == 1 => PEND.record(recorder, scope, &()),

@@ -22,19 +22,24 @@ mod partners;
 mod polls;
 mod processes;
 mod proofs;
+mod requests;
 mod schedule;
+mod signals;
+mod starved;
 
 use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::causes::Causes;
-pub(crate) use self::causes::Unpolled;
+pub(crate) use self::causes::{Unpolled, queued_in};
 use self::objects::Objects;
 pub use self::outlook::Outlook;
 pub(crate) use self::polls::blocked_thread;
 use self::processes::Process;
+pub(crate) use self::requests::Cancelled;
 use self::schedule::Schedule;
+pub(crate) use self::signals::Misdirected;
 use crate::facts::trace::stops::{Stops, test_ends};
 use crate::facts::{Facts, Hold, Mode, Policy, Wait, WaitOn};
 use crate::model::{Event, EventId, LockId, RpcId, SourceId, TaskId, TestId};
@@ -277,9 +282,11 @@ impl WaitGraph {
             last_stranger: strangers.filter_map(|life| life.begin).max(),
             schedule: Schedule::default(),
             objects: Objects::default(),
+            cancelled: FxHashMap::default(),
         };
         moment.schedule = Schedule::of(&moment, &mut waits);
         moment.objects = Objects::of(&moment, &waits);
+        moment.cancelled = requests::cancelled(&moment, &waits);
         let mut graph = WaitGraph {
             stuck: polls::unpolled(&moment, &waits),
             writers: moment.writers(&waits),
@@ -339,6 +346,8 @@ struct Moment<'f, 't> {
     last_stranger: Option<EventId>,
     schedule: Schedule,
     objects: Objects,
+    /// By the begin of the caller's wait.
+    cancelled: FxHashMap<EventId, Cancelled>,
 }
 
 /// Which sorts of waits have timed out at which lines: those that are open there will as well. Not every emitter says of a wait

@@ -79,6 +79,7 @@ impl Dump {
             waits: is_blocked.then(|| format!("waits in {state} {object}").trim_end().to_owned()),
             root: is_blocked.then_some("unknown"),
             last_deed: None,
+            reason: None,
             holds: Vec::new(),
             daemon: priority.is_none(),
             outlook: match (is_blocked, priority) {

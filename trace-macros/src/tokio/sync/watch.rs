@@ -1,19 +1,26 @@
 //! The tracked channel that keeps the latest value only, as in [`tokio::sync::watch`].
 //!
 //! Sends, waits for a change and each receiver's first read of a value are recorded; sequence numbers show skipped
-//! values. Repeated reads, reads by the sender and the initial value are not recorded.
+//! values. The read-write lock around the value is recorded under the channel's name: a [`Ref`] holds it for reading, and
+//! a send for writing.
+
+#[cfg_attr(not(feature = "record"), path = "watch/value_lock_off.rs")]
+mod value_lock;
 
 use std::fmt;
 use std::future::Future;
 use std::ops::Deref;
+use std::panic::AssertUnwindSafe;
 
 use ::tokio::sync::watch as original;
 pub use original::error;
 
+use self::value_lock::{Request, ValueLock};
 use super::super::wait::{Wait, watch};
 use super::senders::watch_closed;
 use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, Told, ends_of_subscribers};
 use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::lock::{Held, Mode};
 use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::watch::channel`](original::channel); the trace calls it after what goes through it: `watch<Config>`.
@@ -34,13 +41,18 @@ pub fn named_channel<T>(name: &'static str, first: T) -> (Sender<T>, Receiver<T>
 
 #[track_caller]
 fn made<T>(name: Name, first: T) -> Sender<T> {
-    Sender { end: ends_of_subscribers(name, "watch"), inner: original::Sender::new(Item::first(first)) }
+    Sender {
+        end: ends_of_subscribers(name, "watch"),
+        lock: ValueLock::new::<T>(name),
+        inner: original::Sender::new(Item::first(first)),
+    }
 }
 
 /// As [`tokio::sync::watch::Sender`](original::Sender).
 pub struct Sender<T> {
     // First, so that it has recorded the close before the receivers can see it.
     end: SendingEnd,
+    lock: ValueLock,
     inner: original::Sender<Item<T>>,
 }
 
@@ -90,8 +102,10 @@ impl<T> Sender<T> {
     }
 
     /// As [`Sender::borrow`](original::Sender::borrow).
+    #[track_caller]
     pub fn borrow(&self) -> Ref<'_, T> {
-        Ref(self.inner.borrow())
+        let request = self.lock.request(Seen::here(), Mode::Shared);
+        Ref::new(request, self.inner.borrow())
     }
 
     /// As [`Sender::is_closed`](original::Sender::is_closed).
@@ -107,7 +121,12 @@ impl<T> Sender<T> {
 
     /// As [`Sender::subscribe`](original::Sender::subscribe).
     pub fn subscribe(&self) -> Receiver<T> {
-        Receiver { end: self.end.subscribe(), told: Told::nothing(), inner: self.inner.subscribe() }
+        Receiver {
+            end: self.end.subscribe(),
+            told: Told::nothing(),
+            lock: self.lock.clone(),
+            inner: self.inner.subscribe(),
+        }
     }
 
     /// As [`Sender::receiver_count`](original::Sender::receiver_count).
@@ -135,13 +154,16 @@ impl<T> Sender<T> {
 
     fn modify_as(&self, seen: Option<Seen>, modify: impl FnOnce(&mut T) -> bool) -> bool {
         let mut version = 0;
+        let request = self.lock.request(seen, Mode::Exclusive);
         let is_modified = self.inner.send_if_modified(|item| {
+            let _held = request.granted();
             let is_modified = modify(item.value_mut());
             if is_modified {
                 version = item.has_changed();
             }
             is_modified
         });
+        drop(request);
         if let Some(seen) = seen.filter(|_| is_modified) {
             self.end.published(seen, version);
         }
@@ -151,7 +173,7 @@ impl<T> Sender<T> {
 
 impl<T> Clone for Sender<T> {
     fn clone(&self) -> Self {
-        Sender { end: self.end.clone(), inner: self.inner.clone() }
+        Sender { end: self.end.clone(), lock: self.lock.clone(), inner: self.inner.clone() }
     }
 }
 
@@ -169,6 +191,7 @@ pub struct Receiver<T> {
     pub(crate) end: ReceivingEnd,
     /// Which value it last said that it has seen.
     pub(crate) told: Told,
+    lock: ValueLock,
     pub(crate) inner: original::Receiver<Item<T>>,
 }
 
@@ -197,14 +220,16 @@ impl<T> Receiver<T> {
     #[track_caller]
     pub fn borrow(&self) -> Ref<'_, T> {
         let seen = Seen::here();
-        looked_at(&self.end, &self.told, seen, self.inner.borrow())
+        let request = self.lock.request(seen, Mode::Shared);
+        looked_at(&self.end, &self.told, seen, Ref::new(request, self.inner.borrow()))
     }
 
     /// As [`Receiver::borrow_and_update`](original::Receiver::borrow_and_update).
     #[track_caller]
     pub fn borrow_and_update(&mut self) -> Ref<'_, T> {
         let seen = Seen::here();
-        looked_at(&self.end, &self.told, seen, self.inner.borrow_and_update())
+        let request = self.lock.request(seen, Mode::Shared);
+        looked_at(&self.end, &self.told, seen, Ref::new(request, self.inner.borrow_and_update()))
     }
 
     /// As [`Receiver::has_changed`](original::Receiver::has_changed).
@@ -252,8 +277,11 @@ impl<T> Receiver<T> {
     ) -> impl Future<Output = Result<Ref<'_, T>, error::RecvError>> {
         let watching = Watching { end: &self.end, told: &self.told, waits: false };
         let wanted = self.inner.wait_for(move |item| is_wanted(item.value()));
-        watch(Seen::here(), wanted, watching, |watching, seen, result| match result {
-            Ok(found) => Ok(looked_at(watching.end, watching.told, seen, found)),
+        let lock = &self.lock;
+        watch(Seen::here(), wanted, watching, move |watching, seen, result| match result {
+            Ok(found) => {
+                Ok(looked_at(watching.end, watching.told, seen, Ref::new(lock.enter(seen, Mode::Shared), found)))
+            }
             Err(error) => {
                 if let Some(seen) = seen {
                     watching.end.refused(seen, "closed");
@@ -271,32 +299,36 @@ impl<T> Receiver<T> {
 
 impl<T> Clone for Receiver<T> {
     fn clone(&self) -> Self {
-        Receiver { end: self.end.clone(), told: self.told.clone(), inner: self.inner.clone() }
+        Receiver { end: self.end.clone(), told: self.told.clone(), lock: self.lock.clone(), inner: self.inner.clone() }
     }
 }
 
 crate::forward::debug!(Receiver<T> => inner, for T: fmt::Debug);
 
 /// Records a receiver's first look at a value.
-fn looked_at<'a, T>(
-    end: &ReceivingEnd,
-    told: &Told,
-    seen: Option<Seen>,
-    found: original::Ref<'a, Item<T>>,
-) -> Ref<'a, T> {
+fn looked_at<'a, T>(end: &ReceivingEnd, told: &Told, seen: Option<Seen>, found: Ref<'a, T>) -> Ref<'a, T> {
     if let Some(seen) = seen {
-        end.looks_at(seen, told, &found);
+        end.looks_at(seen, told, &found.inner);
     }
-    Ref(found)
+    found
 }
 
 /// As [`tokio::sync::watch::Ref`](original::Ref).
-pub struct Ref<'a, T>(original::Ref<'a, Item<T>>);
+pub struct Ref<'a, T> {
+    // First, so that the release is recorded before the lock is free.
+    _held: AssertUnwindSafe<Held<'a>>,
+    inner: original::Ref<'a, Item<T>>,
+    _request: AssertUnwindSafe<Request<'a>>,
+}
 
-impl<T> Ref<'_, T> {
+impl<'a, T> Ref<'a, T> {
+    fn new(request: Request<'a>, inner: original::Ref<'a, Item<T>>) -> Self {
+        Ref { _held: AssertUnwindSafe(request.granted()), inner, _request: AssertUnwindSafe(request) }
+    }
+
     /// As [`Ref::has_changed`](original::Ref::has_changed).
     pub fn has_changed(&self) -> bool {
-        self.0.has_changed()
+        self.inner.has_changed()
     }
 }
 
@@ -304,8 +336,8 @@ impl<T> Deref for Ref<'_, T> {
     type Target = T;
 
     fn deref(&self) -> &T {
-        self.0.value()
+        self.inner.value()
     }
 }
 
-crate::forward::debug!(Ref<'_, T> => 0, for T: fmt::Debug);
+crate::forward::debug!(Ref<'_, T> => inner, for T: fmt::Debug);

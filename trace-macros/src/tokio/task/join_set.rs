@@ -105,7 +105,7 @@ impl<T: 'static> JoinSet<T> {
         F: FnOnce() -> T + Send + 'static,
         T: Send,
     {
-        let (run, child) = announced_blocking(run);
+        let (run, child) = announced_blocking(run, None);
         let handle = self.inner.spawn_blocking(|| run.run());
         self.remember(handle, child)
     }
@@ -117,7 +117,7 @@ impl<T: 'static> JoinSet<T> {
         F: FnOnce() -> T + Send + 'static,
         T: Send,
     {
-        let (run, child) = announced_blocking(run);
+        let (run, child) = announced_blocking(run, Some(runtime));
         let handle = self.inner.spawn_blocking_on(|| run.run(), runtime);
         self.remember(handle, child)
     }

@@ -92,15 +92,17 @@ pub(super) struct Notes {
     pub(super) shared: usize,
     /// A wait began under a combinator with wakers of its own, such as `FuturesUnordered`, which may hide untracked waits.
     pub(super) is_nested: bool,
+    /// Recorded waits that were polled with the task's own waker.
+    pub(super) direct: usize,
 }
 
 thread_local! {
-    static NOTES: Cell<Notes> = const { Cell::new(Notes { waker: 0, shared: 0, is_nested: false }) };
+    static NOTES: Cell<Notes> = const { Cell::new(Notes { waker: 0, shared: 0, is_nested: false, direct: 0 }) };
 }
 
 /// Runs `poll`, which polls a task with `waker`.
 pub(super) fn noting<R>(waker: &Waker, poll: impl FnOnce() -> R) -> (R, Notes) {
-    let outer = NOTES.replace(Notes { waker: waker.data().addr(), shared: 0, is_nested: false });
+    let outer = NOTES.replace(Notes { waker: waker.data().addr(), shared: 0, is_nested: false, direct: 0 });
     (poll(), NOTES.replace(outer))
 }
 
@@ -117,7 +119,11 @@ pub(crate) fn note_pending(waker: &Waker, waits: usize) {
     if cfg!(feature = "record") {
         let mut notes = NOTES.get();
         notes.shared = notes.shared.saturating_add(waits.saturating_sub(1));
-        notes.is_nested |= notes.waker != waker.data().addr();
+        if notes.waker == waker.data().addr() {
+            notes.direct = notes.direct.saturating_add(waits);
+        } else {
+            notes.is_nested = true;
+        }
         NOTES.set(notes);
     }
 }

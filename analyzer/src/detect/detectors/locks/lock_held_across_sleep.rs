@@ -71,7 +71,11 @@ fn cases(facts: &Facts<'_>, sleep: Event<'_>) -> Vec<Sleep> {
     }
     let wait = facts.waits().began_at(sleep.id());
     let Body::Sleep(body) = sleep.body() else { return Vec::new() };
-    match wait.filter(|wait| body.duration != Some(0) && wait.lost.is_none()) {
+    // The sleep of a future that is no longer polled only seems to last.
+    let is_abandoned = |wait: &crate::facts::Wait| {
+        wait.end.is_none() && facts.wait_graph().causes().unpolled.iter().any(|of| of.future == *wait)
+    };
+    match wait.filter(|wait| body.duration != Some(0) && wait.lost.is_none() && !is_abandoned(wait)) {
         Some(wait) => kept(facts, wait.task, (wait.begin, wait.end), body.duration).collect(),
         None => Vec::new(),
     }

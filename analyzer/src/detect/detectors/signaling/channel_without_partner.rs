@@ -10,7 +10,7 @@ use crate::detect::chains::{self, class_if_hung, finish, kept_from_others, misse
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::{Blocker, Facts, Root, Wait, WaitOn};
+use crate::facts::{Blocker, Cancelled, Facts, Root, Wait, WaitOn};
 use crate::model::{ChannelId, EventId, TaskId};
 
 /// The declaration.
@@ -22,7 +22,8 @@ pub const DETECTOR: Detector = Detector {
 A send on a full or unbuffered channel needs a receiver, and a receive on an empty one needs a sender. Here no other \
 task has used the other end, or all that did have ended. It is an error if no task can run and nothing outside the \
 trace can wake one, or if the task created the channel and never passed the receiver on. Otherwise another task may \
-still own the other end, and the finding is unconfirmed.",
+still own the other end, and the finding is unconfirmed. A caller also loses its partner if its request was \
+received in a `select!` branch that is cancelled before it replies.",
         why_it_matters: "\
 The task is blocked forever. A runtime's global deadlock detector misses this as long as any other task is running.",
         example: "  let (send, receive) = mpsc::sync_channel(0);
@@ -49,8 +50,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         |wait: &Wait| matches!(wait.on, WaitOn::Channel { .. }) && !facts.trace().lifetime(wait.task).daemon;
     let causes = facts.wait_graph().causes();
     let in_cycles = causes.knots.iter().filter(|knot| knot.len() > 1).flatten();
-    let explained: FxHashSet<TaskId> =
-        in_cycles.chain(causes.unpolled.iter().map(|of| &of.future)).map(|wait| wait.task).collect();
+    let explained: FxHashSet<TaskId> = in_cycles
+        .chain(causes.unpolled.iter().map(|of| &of.future))
+        .chain(causes.cancelled.iter().map(|of| &of.caller))
+        .map(|wait| wait.task)
+        .collect();
     let is_ours = |wait: &Wait| !explained.contains(&wait.task) && !chains::is_idle(facts, wait.task);
     let waits: Vec<Wait> = facts.waits().unfinished().filter(on_channel).filter(is_ours).collect();
     let users = if waits.is_empty() { Users::default() } else { Users::of(facts, &waits) };
@@ -61,7 +65,28 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             if had_partners { Vec::from_iter(chains::culprit(facts, wait)) } else { missed(facts, &kept, wait) };
         Some(Finding { suffers, ..finding })
     });
-    Outcome::new(findings.collect(), missing_parts(facts))
+    let cancelled = causes.cancelled.iter().map(|request| report_cancelled(facts, request));
+    Outcome::new(findings.chain(cancelled).collect(), missing_parts(facts))
+}
+
+fn report_cancelled(facts: &Facts<'_>, request: &Cancelled) -> Finding {
+    let Cancelled { caller, sent, received, handling, .. } = request;
+    let words = Words(facts.trace());
+    let title = format!("{} forever: {}", words.waiting(facts, caller), chains::cancellation(facts, request));
+    let fix = "let `select!` race only the receive, and handle the request in the branch's body or in a spawned task";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, *received, title, fix);
+    finding.witness(*sent, format!("{} sends the request", words.author(*sent)));
+    finding.witness(caller.begin, words.waiting(facts, caller));
+    finding.witness(*received, format!("{} receives the request", words.author(*received)));
+    if let Some(end) = handling.end {
+        finding.witness(
+            end,
+            format!("another branch completes, and {} drops the request's future here", words.author(end)),
+        );
+    }
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(caller.task)];
+    finding
 }
 
 /// Who used which of the channels on which tasks wait.

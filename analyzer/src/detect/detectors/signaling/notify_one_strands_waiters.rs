@@ -4,13 +4,13 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
-use crate::detect::chains::{LONGEST_STORY, class_if_hung, finish};
+use crate::detect::chains::{self, LONGEST_STORY, class_if_hung, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::detect::gaps::missing_parts;
 use crate::facts::sync::conditions::{self, Look, Looks, Notified, Notify, Writes, wait_of};
-use crate::facts::{Facts, Root, Wait};
+use crate::facts::{Facts, Misdirected, Root, Wait};
 use crate::model::{ConditionId, EventId};
 
 /// The declaration.
@@ -21,7 +21,8 @@ pub const DETECTOR: Detector = Detector {
         what_it_is: "\
 Several tasks wait at the same line for a tracked variable to change, and `notify_one` (`Signal` in Go) wakes only \
 one. The condition stays true, but the others are never notified. Work queues are not reported, because the woken task \
-consumes the job.",
+consumes the job. Also reported: tasks wait for different conditions on one condition variable or `Notify`, the \
+notification wakes one that only waits again, and the others hang.",
         why_it_matters: "\
 The other tasks stay blocked until an unrelated notification arrives, or forever. The bug is invisible with a single \
 waiter.",
@@ -35,7 +36,7 @@ consumes the change.",
     needs: &[Need::Waits, Need::Order, Need::WaitGraph],
     judges_by: &[Kind::CondWait, Kind::CondWake, Kind::CondNotify, Kind::VarRead, Kind::VarWrite],
     thresholds: &[],
-    idle: gaps::no_conditions,
+    idle: |facts| gaps::no_conditions(facts).filter(|_| facts.wait_graph().causes().misdirected.is_empty()),
     run,
 };
 
@@ -49,10 +50,34 @@ struct Stranded {
 }
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let mut findings = same_change(facts);
+    findings.extend(facts.wait_graph().causes().misdirected.iter().map(|signal| wrong_waiter(facts, signal)));
+    Outcome::new(findings, missing_parts(facts))
+}
+
+fn wrong_waiter(facts: &Facts<'_>, signal: &Misdirected) -> Finding {
+    let Misdirected { notify, wake, again, stranded } = signal;
+    let words = Words(facts.trace());
+    let title = format!("{} forever: {}", words.waiting(facts, &stranded[0]), chains::misdirection(facts, signal));
+    let fix = "wake every waiter (`notify_all`, or `notify_waiters` on a `Notify`), or give each condition its own object to wait on";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, *notify, title, fix);
+    stranded.iter().take(LONGEST_STORY).for_each(|wait| finding.witness(wait.begin, words.waiting(facts, wait)));
+    finding.witness(*notify, format!("{} notifies one waiter", words.author(*notify)));
+    finding.witness(*wake, format!("{} wakes", words.author(*wake)));
+    finding.witness(*again, format!("{} waits again without passing the notification on", words.author(*again)));
+    finish(facts, &mut finding);
+    let tasks = stranded.iter().map(|wait| wait.task).chain(facts.trace().event(*wake).task());
+    finding.acts = tasks.map(Object::Task).collect();
+    finding.suffers.extend(chains::culprit(facts, &stranded[0]));
+    finding
+}
+
+/// Waiters for a tracked variable that changed, of which only one was woken.
+fn same_change(facts: &Facts<'_>) -> Vec<Finding> {
     let waits: Vec<_> =
         conditions::unfinished(facts).map(|(wait, condition)| (wait, condition, Looks::before(facts, &wait))).collect();
     if waits.iter().all(|(.., looks)| looks.all.is_empty()) {
-        return Outcome::new(Vec::new(), missing_parts(facts));
+        return Vec::new();
     }
     let writes = Writes::of(facts, &waits.iter().flat_map(|(.., looks)| looks.variables()).collect());
     let stranded = waits.into_iter().filter_map(|(wait, condition, looks)| {
@@ -76,7 +101,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let notified = notified.get(&story[0].condition)?;
         judge(facts, story, &writes, notified, &woken)
     });
-    Outcome::new(findings.collect(), missing_parts(facts))
+    findings.collect()
 }
 
 /// Whom notifies woke, as the wakes say that.

@@ -12,7 +12,7 @@ use crate::detect::chains::{self, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::{Blocker, Facts, Root, Stuck, Wait, WaitOn, blocked_thread};
+use crate::facts::{Blocker, Facts, Outlook, Root, Stuck, Wait, WaitOn, blocked_thread, queued_in};
 use crate::model::{Event, EventId, TaskId};
 
 /// The declaration.
@@ -72,8 +72,11 @@ fn blocked_polls<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Vec<&'f Stuck>> 
     let graph = facts.wait_graph();
     let mut kept: BTreeMap<EventId, Vec<&Stuck>> = BTreeMap::new();
     for stuck in graph.stuck() {
-        if let [Blocker::Poller { wait, task }] = stuck.blockers[..]
-            && (blocked_thread(facts.trace().event(wait)).is_some()
+        if let Some(Blocker::Poller { wait, task }) = stuck.via.or(stuck.blockers.first().copied())
+            && queued_in(facts.trace(), &stuck.wait).is_none()
+            && (stuck.blockers.len() == 1 || facts.outlook(graph, stuck.wait.task) != Outlook::Continues)
+            && (graph.causes().in_block_on.contains(&task)
+                || blocked_thread(facts.trace().event(wait)).is_some()
                 || matches!(stuck.root, Root::Cycle(_))
                 || graph.causes().stalled.contains(&task))
         {
@@ -144,10 +147,19 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     } else if let Some(first) = kept.iter().map(|stuck| stuck.wait).min_by_key(|wait| wait.begin) {
         finding.witness(first.begin, words.waiting(facts, &first));
     }
+    let workers =
+        kept.first().into_iter().flat_map(|stuck| &stuck.blockers).filter_map(|other| graph.of(other.task()?));
+    let others: Vec<_> = workers.map(|other| other.wait).filter(|other| other.task != blocker.wait.task).collect();
+    for other in others.iter().take(chains::LONGEST_STORY) {
+        let chain = chains::chain(facts, graph, other.task);
+        finding.witness(other.begin, format!("{} blocks another worker: it {chain}", words.waiter(other)));
+    }
     finish(facts, &mut finding);
-    finding.acts = tasks.into_iter().chain([blocker.wait.task]).map(Object::Task).collect();
+    let blocking = others.iter().chain([&blocker.wait]).map(|wait| wait.task);
+    finding.acts = tasks.into_iter().chain(blocking).map(Object::Task).collect();
     // With a nested `block_on` the lock is an async one, and its holder did nothing wrong.
-    if !graph.causes().stalled.contains(&blocker.wait.task) {
+    if !graph.causes().stalled.contains(&blocker.wait.task) && !graph.causes().in_block_on.contains(&blocker.wait.task)
+    {
         finding.suffers = blocker.via.iter().filter_map(chains::hold).map(|hold| (hold, wait)).collect();
     }
     finding.suffers.extend(chains::culprit(facts, &blocker.wait).filter(|_| kept.is_empty()));

@@ -1,13 +1,13 @@
-//! The permits of a semaphore are held by tasks that can never return them.
+//! The permits of a semaphore, or the threads of a blocking pool, are held by tasks that can never return them.
 
 use peerscope_format::vocabulary::Kind;
 
 use crate::describe::Words;
-use crate::detect::chains::{LONGEST_STORY, finish};
+use crate::detect::chains::{self, LONGEST_STORY, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::{Facts, Wait};
+use crate::facts::{Facts, Root, Wait, queued_in};
 use crate::model::EventId;
 
 /// The declaration.
@@ -17,7 +17,8 @@ pub const DETECTOR: Detector = Detector {
     explain: Explain {
         what_it_is: "\
 A semaphore limits a pool of connections or workers. A task waits for a permit, and every task that holds one is hung or has ended. \
-Typically each holder needs a second permit, directly or through a task that it waits for.",
+Typically each holder needs a second permit, directly or through a task that it waits for. The threads of tokio's blocking pool \
+are exhausted in the same way when every `spawn_blocking` job waits for one that is still queued.",
         why_it_matters: "\
 The program works until as many requests overlap as the pool has permits. Then they all hang, and so does every later request.",
         example: "  let connection = pool.acquire().await;
@@ -30,13 +31,47 @@ pool only makes the hang rarer.",
     needs: &[Need::WaitGraph],
     judges_by: &[Kind::SemWait, Kind::SemAcquire, Kind::SemRelease],
     thresholds: &[],
-    idle: |facts| (!gaps::written(facts, &[Kind::SemWait])).then_some("no task waits for a permit"),
+    idle: |facts| {
+        let is_used = gaps::written(facts, &[Kind::SemWait]) || !facts.wait_graph().causes().queued.is_empty();
+        (!is_used).then_some("no task waits for a permit")
+    },
     run,
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let findings = facts.wait_graph().causes().exhausted.iter().map(|(waits, holds)| report(facts, waits, holds));
-    Outcome::new(findings.collect(), missing_parts(facts))
+    let pools = facts.wait_graph().causes().queued.iter().filter_map(|jobs| report_threads(facts, jobs));
+    Outcome::new(findings.chain(pools).collect(), missing_parts(facts))
+}
+
+/// Queued `jobs` of a blocking pool whose running jobs are all hung.
+fn report_threads(facts: &Facts<'_>, jobs: &[Wait]) -> Option<Finding> {
+    let (graph, words) = (facts.wait_graph(), Words(facts.trace()));
+    let first = graph.of(jobs[0].task)?;
+    let running: Vec<_> = first.blockers.iter().filter_map(|blocker| Some(graph.of(blocker.task()?)?.wait)).collect();
+    let tasks = |waits: &[Wait]| waits.iter().map(|wait| wait.task).collect::<Vec<_>>();
+    let title = format!(
+        "{} can never start: every thread of the blocking pool is occupied by a job that waits ({})",
+        words.tasks(&tasks(jobs)),
+        words.tasks(&tasks(&running)),
+    );
+    let fix = "do not wait inside `spawn_blocking` for work that needs the same pool: call it directly, or await it from async code";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, jobs[0].begin, title, fix);
+    for job in jobs.iter().take(LONGEST_STORY) {
+        finding.witness(job.begin, format!("{} queues {}", words.author(job.begin), words.task(job.task)));
+    }
+    for wait in running.iter().take(LONGEST_STORY) {
+        finding.witness(wait.begin, format!("{}, and keeps its thread", words.waiting(facts, wait)));
+    }
+    finish(facts, &mut finding);
+    // The pool is only a consequence if its jobs hang for a reason of their own.
+    let cycle = if let Root::Cycle(place) = first.root { &graph.cycles()[place].steps[..] } else { &[] };
+    if !cycle.iter().any(|step| queued_in(facts.trace(), &step.wait).is_some()) {
+        finding.suffers.extend(chains::culprit(facts, &jobs[0]));
+    }
+    let is_cause = finding.suffers.is_empty();
+    finding.acts = jobs.iter().chain(running.iter().filter(|_| is_cause)).map(|wait| Object::Task(wait.task)).collect();
+    Some(finding)
 }
 
 fn report(facts: &Facts<'_>, waits: &[Wait], holds: &[EventId]) -> Finding {

@@ -2,9 +2,10 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Moment, Outlook, Root, WaitGraph};
+use super::starved::pool_of;
+use super::{Blocker, Cancelled, Misdirected, Moment, Outlook, Root, WaitGraph, signals};
 use crate::facts::{Wait, WaitOn};
-use crate::model::{EventId, SourceId, TaskId};
+use crate::model::{EventId, SourceId, TaskId, Trace};
 
 /// The causes of hangs that are not plain cycles.
 #[derive(Clone, Debug, Default)]
@@ -13,7 +14,13 @@ pub(crate) struct Causes {
     pub(crate) knots: Vec<Vec<Wait>>,
     /// Tasks whose poll blocks its thread in untracked code.
     pub(crate) stalled: FxHashSet<TaskId>,
+    /// Tasks whose poll blocks its thread in a nested `block_on`.
+    pub(crate) in_block_on: FxHashSet<TaskId>,
     pub(crate) unpolled: Vec<Unpolled>,
+    pub(crate) cancelled: Vec<Cancelled>,
+    pub(crate) misdirected: Vec<Misdirected>,
+    /// For each blocking pool whose threads are all hung: its queued jobs, the oldest first.
+    pub(crate) queued: Vec<Vec<Wait>>,
     /// Semaphores whose permits are all held: the hung waits, and the last acquisition of each holder.
     pub(crate) exhausted: Vec<(Vec<Wait>, Vec<EventId>)>,
     /// Hung waits on a semaphore, each with an earlier notification that found no waiter.
@@ -35,6 +42,12 @@ pub(crate) struct Unpolled {
     pub(crate) victim: Wait,
 }
 
+/// The blocking pool, if `wait` is that of a job which has not started.
+pub(crate) fn queued_in(trace: &Trace, wait: &Wait) -> Option<(SourceId, u64)> {
+    (wait.on == WaitOn::Poll && trace.lifetime(wait.task).spawn == Some(wait.begin))
+        .then(|| pool_of(trace, wait.task))?
+}
+
 impl WaitGraph {
     /// Completes [`WaitGraph::causes`]; `waits` are sorted by task.
     pub(super) fn find_causes(&mut self, moment: &Moment<'_, '_>, waits: &[Wait]) {
@@ -42,10 +55,20 @@ impl WaitGraph {
         let mut causes = std::mem::take(&mut self.causes);
         let is_hung = |task: TaskId| facts.outlook(self, task) == Outlook::Hung;
         causes.stalled = moment.schedule.stalled.iter().map(|(_, wait)| wait.task).collect();
+        causes.in_block_on = moment.schedule.in_block_on.iter().map(|(_, wait)| wait.task).collect();
         causes.knots.retain(|knot| knot.iter().any(|wait| is_hung(wait.task)));
         let mut hung: Vec<Wait> = waits.iter().copied().filter(|wait| is_hung(wait.task)).collect();
         let newest: FxHashMap<TaskId, Wait> = hung.iter().map(|wait| (wait.task, *wait)).collect();
         let expired: FxHashMap<TaskId, Wait> = moment.schedule.expired.iter().map(|wait| (wait.task, *wait)).collect();
+        causes.cancelled = hung.iter().filter_map(|wait| moment.cancelled.get(&wait.begin).copied()).collect();
+        let polls =
+            self.stuck.iter().map(|stuck| stuck.wait).filter(|wait| wait.on == WaitOn::Poll && is_hung(wait.task));
+        let mut jobs: Vec<_> = polls.filter_map(|wait| Some((queued_in(facts.trace(), &wait)?, wait))).collect();
+        jobs.sort_by_key(|(pool, wait)| (*pool, wait.begin));
+        let pools = jobs.chunk_by(|one, other| one.0 == other.0);
+        causes.queued = pools.map(|jobs| jobs.iter().map(|(_, wait)| *wait).collect()).collect();
+        let awaited = hung.iter().map(|wait| wait.on).filter(|on| !matches!(on, WaitOn::Join(_) | WaitOn::Group(_)));
+        let is_only_hang = awaited.collect::<FxHashSet<_>>().len() == 1;
         hung.sort_by_key(|wait| (wait.on, wait.begin));
         for queue in hung.chunk_by(|one, other| one.on == other.on) {
             let (first, victim) = (queue[0], queue[queue.len() - 1]);
@@ -66,10 +89,17 @@ impl WaitGraph {
                 causes.unpolled.push(unpolled);
             } else if matches!(first.on, WaitOn::Semaphore(_)) && !holds.is_empty() {
                 causes.exhausted.push((queue.to_vec(), holds));
-            } else {
+            } else if let Some(misdirected) = signals::misdirected(moment, queue, is_only_hang) {
+                causes.misdirected.push(misdirected);
+            } else if !moment.cancelled.contains_key(&first.begin) {
                 causes.missed.extend(objects.unheard_notification(first.on).map(|notify| (first, notify)));
             }
         }
+        // A cycle through the task that notified last is a guess, and the misdirected notification a better one.
+        let signals: FxHashSet<_> = causes.misdirected.iter().map(|signal| signal.stranded[0].on).collect();
+        let is_guess =
+            |wait: &Wait| signals.contains(&wait.on) || matches!(wait.on, WaitOn::Join(_) | WaitOn::Group(_));
+        causes.knots.retain(|knot| signals.is_empty() || !knot.iter().all(is_guess));
         let has_reason = |stuck: &&super::Stuck| match stuck.root {
             Root::Cycle(_) => self.is_in_circle(stuck.wait.task),
             Root::Forsaken(task) => task == stuck.wait.task,
@@ -84,7 +114,16 @@ impl WaitGraph {
             let holders: FxHashSet<_> = holds.iter().filter_map(|hold| facts.trace().event(*hold).task()).collect();
             waits.iter().copied().find(|wait| holders.contains(&wait.task))
         });
-        for wait in specific.chain(nested).filter(|wait| is_hung(wait.task)) {
+        let starved = self.stuck.iter().filter(|stuck| queued_in(facts.trace(), &stuck.wait).is_none());
+        let blocking = starved.filter_map(|stuck| match stuck.via? {
+            Blocker::Poller { task, .. } => self.of(task).map(|blocker| blocker.wait),
+            _ => None,
+        });
+        let others = (causes.cancelled.iter().map(|request| request.caller))
+            .chain(blocking)
+            .chain(causes.queued.iter().map(|jobs| jobs[0]))
+            .chain(causes.misdirected.iter().map(|signal| signal.stranded[0]));
+        for wait in specific.chain(nested).chain(others).filter(|wait| is_hung(wait.task)) {
             causes.culprits.entry(facts.trace().tasks().scope(wait.task)).or_insert(wait.task);
         }
         self.causes = causes;

@@ -98,8 +98,11 @@ impl Objects {
     /// The tasks that are known to end waits for `on`; `None` if there are none, or the trace suggests others.
     pub(super) fn partners(&self, moment: &Moment<'_, '_>, on: WaitOn) -> Option<Vec<TaskId>> {
         let given = &self.given[&object(on)];
-        let stays =
-            |(task, (_, acquire)): (&TaskId, &(i64, EventId))| !may_have_passed_on(moment.facts, *task, *acquire);
+        let stays = |(task, (_, acquire)): (&TaskId, &(i64, EventId))| {
+            let expired = &moment.schedule.expired;
+            let future = expired.binary_search_by_key(task, |wait| wait.task).map(|place| expired[place]);
+            future.is_ok_and(|future| *acquire < future.begin) || !may_have_passed_on(moment.facts, *task, *acquire)
+        };
         let mut tasks: Vec<TaskId> = match on {
             WaitOn::Channel { sends, .. } => given.users[usize::from(!sends)].iter().copied().collect::<Option<_>>()?,
             WaitOn::Condition(_) => given.users[1].iter().copied().collect::<Option<_>>()?,
@@ -140,6 +143,12 @@ impl Objects {
         let mut holds: Vec<_> = self.given[&object(on)].holders.values().map(|(_, acquire)| *acquire).collect();
         holds.sort_unstable();
         holds
+    }
+
+    /// The last notification on a condition variable, or on a semaphore that serves as a signal, and the wake that followed it.
+    pub(super) fn last_signal(&self, on: WaitOn) -> Option<(EventId, EventId)> {
+        let given = self.given.get(&on).filter(|given| !given.is_pool)?;
+        given.last.zip(given.last_wake).filter(|(notify, wake)| notify < wake)
     }
 
     /// The last release of a semaphore that serves as a signal, if it found no waiter and stored nothing.
@@ -235,6 +244,7 @@ struct Given {
     /// Permits were discarded, or released by a task that did not hold them.
     permits_move: bool,
     unheard: Option<EventId>,
+    last_wake: Option<EventId>,
 }
 
 impl Given {
@@ -323,11 +333,15 @@ impl Given {
                 self.last = Some(event.id());
             }
             // Some wake without having been notified.
-            Body::CondWake(body) if is_done(body.outcome) => self.left[0] = self.left[0].saturating_sub(1).max(0),
+            Body::CondWake(body) if is_done(body.outcome) => {
+                self.left[0] = self.left[0].saturating_sub(1).max(0);
+                self.last_wake = Some(event.id());
+            }
             Body::GroupDone(body) if body.now == Some(0) => self.last = Some(event.id()),
             Body::SemNew(body) => self.left[0] = self.left[0].saturating_add(body.permits.unwrap_or(0)),
             Body::SemAcquire(body) if is_done(body.outcome) => {
                 self.left[0] = self.left[0].saturating_sub(body.n.unwrap_or(1));
+                self.last_wake = Some(event.id());
             }
             Body::SemRelease(body) => {
                 self.left[0] = self.left[0].saturating_add(body.n.unwrap_or(1));

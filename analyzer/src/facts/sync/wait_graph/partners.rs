@@ -37,7 +37,7 @@ impl Partners {
             let own = open.map(|wait| {
                 let on = unread_request(moment, wait).unwrap_or(wait.on);
                 *entries.entry(on).or_insert_with(|| {
-                    let tasks = if is_unshared(moment, wait) {
+                    let tasks = if is_unshared(moment, wait) || is_lost(moment, wait) {
                         vec![wait.task]
                     } else {
                         moment.objects.partners(moment, on)?
@@ -75,7 +75,7 @@ impl Partners {
             // Workers that feed their own queue all wait on one object.
             let has_two_objects = || knot.iter().any(|place| wait(place).on != wait(&knot[0]).on);
             is_cycle
-                && (!knot.iter().all(|place| wants_work(moment, wait(place)))
+                && (!knot.iter().all(|place| wants_work(moment, wait(place)) && !is_lost(moment, wait(place)))
                     || has_two_objects() && knot.iter().any(|place| is_needed[*place]))
         });
         found
@@ -113,6 +113,11 @@ pub(super) fn request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<(WaitOn, E
 fn unread_request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<WaitOn> {
     let (queue, sent) = request(moment, wait)?;
     (moment.objects.is_oneshot(wait.on) && moment.objects.is_unread(queue, sent)).then_some(queue)
+}
+
+/// Whether `wait` expects the reply to a request that no task has any more.
+fn is_lost(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
+    moment.cancelled.get(&wait.begin).is_some_and(|request| request.is_lost)
 }
 
 /// Whether the task sends on a channel that it made, and had no opportunity to pass the receiver on.

@@ -8,7 +8,7 @@ use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
-use super::{Blocker, Moment, Root, Stuck};
+use super::{Blocker, Moment, Root, Stuck, starved};
 use crate::facts::{Wait, WaitOn};
 use crate::model::{Event, EventId, SourceId, TaskId, Trace};
 
@@ -53,7 +53,8 @@ pub(super) fn alone(trace: &Trace, waits: &[Wait]) -> Vec<(SourceId, Wait)> {
 pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
     let trace = moment.facts.trace();
     let blocked = |wait: &Wait| Some((blocked_thread(trace.event(wait.begin))?, (wait.task, wait.begin)));
-    let stalled = moment.schedule.stalled.iter().map(|(thread, wait)| (*thread, (wait.task, wait.begin)));
+    let stalled = moment.schedule.stalled.iter().chain(&moment.schedule.in_block_on);
+    let stalled = stalled.map(|(thread, wait)| (*thread, (wait.task, wait.begin)));
     let blocked: FxHashMap<TaskId, (TaskId, EventId)> = waits.iter().filter_map(blocked).chain(stalled).collect();
     let mut found = Vec::new();
     if !blocked.is_empty() {
@@ -73,17 +74,8 @@ pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
             }
         }
     }
-    // With every thread parked, tasks that need nothing but a worker depend on the polls that block the workers.
-    let mut polls: Vec<_> = blocked.values().copied().filter(|(task, _)| moment.process(*task).is_frozen()).collect();
-    polls.sort_by_key(|(_, wait)| std::cmp::Reverse(*wait));
-    let first: FxHashMap<SourceId, _> = polls.into_iter().map(|poll| (trace.tasks().scope(poll.0), poll)).collect();
-    let unstarted = trace.tasks().ids().filter(|task| moment.lives(*task) && trace.lifetime(*task).first.is_none());
-    for task in moment.schedule.due.iter().copied().chain(unstarted) {
-        if let Some(&(blocker, wait)) = first.get(&trace.tasks().scope(task)) {
-            let blockers = vec![Blocker::Poller { wait, task: blocker }];
-            found.extend(last_word(trace, moment.now, task).map(|begin| stuck(task, begin, blockers, Root::Unknown)));
-        }
-    }
+    found.extend(starved::of_workers(moment, &blocked));
+    found.extend(starved::of_pools(moment, waits));
     for (process, wait) in &moment.alone {
         let blockers = || vec![Blocker::Poller { wait: wait.begin, task: wait.task }];
         let others = trace.tasks().ids().filter(|task| trace.tasks().scope(*task) == *process && *task != wait.task);
@@ -108,7 +100,7 @@ pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
     found
 }
 
-fn stuck(task: TaskId, begin: EventId, blockers: Vec<Blocker>, root: Root) -> Stuck {
+pub(super) fn stuck(task: TaskId, begin: EventId, blockers: Vec<Blocker>, root: Root) -> Stuck {
     let wait = Wait { task, begin, end: None, lost: None, on: WaitOn::Poll };
     Stuck { wait, blockers, root, needs_any: false, via: None }
 }
@@ -130,7 +122,7 @@ pub(super) fn back_from(trace: &Trace, now: EventId, task: TaskId) -> impl Itera
 }
 
 /// The last that it did; before its first word, that it was started.
-fn last_word(trace: &Trace, now: EventId, task: TaskId) -> Option<EventId> {
+pub(super) fn last_word(trace: &Trace, now: EventId, task: TaskId) -> Option<EventId> {
     back_from(trace, now, task).next().map(|event| event.id()).or(trace.lifetime(task).spawn)
 }
 

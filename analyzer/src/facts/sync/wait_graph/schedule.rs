@@ -19,11 +19,15 @@ pub(super) struct Schedule {
     pub(super) asleep: FxHashSet<TaskId>,
     /// Those with a waker for every wait. A wait that is satisfied keeps none, so then one belongs to something untracked.
     pub(super) has_all_wakers: FxHashSet<TaskId>,
-    /// Suspended tasks that were woken or wait for a timer, and so need nothing but a thread.
-    pub(super) due: Vec<TaskId>,
+    /// Suspended tasks that were woken or wait for a timer, and so need nothing but a thread, and from what time on.
+    pub(super) due: Vec<(TaskId, u64)>,
+    /// Tasks that another thread polled last, each with the `task.pend` by which it released that thread, if it has.
+    pub(super) on_workers: Vec<(TaskId, Option<EventId>)>,
+    /// Waits in a `block_on` inside a poll, each with the thread that stays blocked.
+    pub(super) in_block_on: Vec<(TaskId, Wait)>,
     /// Polls that block their thread in untracked code: the thread and the task's wait.
     pub(super) stalled: Vec<(TaskId, Wait)>,
-    /// Expired timers whose futures are no longer polled.
+    /// Waits that are over, such as expired timers, but whose futures are no longer polled; one per task, sorted by task.
     pub(super) expired: Vec<Wait>,
 }
 
@@ -32,7 +36,8 @@ struct Poll<'t> {
     begin: Event<'t>,
     thread: Option<TaskId>,
     pend: Option<Event<'t>>,
-    is_woken: bool,
+    /// The time of a wake since the poll began.
+    woken: Option<u64>,
     /// The task's last event other than a wake.
     last: Event<'t>,
 }
@@ -48,24 +53,45 @@ impl Schedule {
         let polls: Vec<_> = tasks.filter_map(|task| Some((task, last_poll(moment, task)?))).collect();
         let hosts: FxHashSet<_> = polls.iter().filter_map(|(task, poll)| poll.thread.filter(|by| by != task)).collect();
         let has_wakes = trace.count_of(&[Kind::TaskWake]) > 0;
-        let (mut ignored, mut stale) = (FxHashSet::default(), None);
+        let (mut ignored, mut stale, mut given) = (FxHashSet::default(), None, None);
         for (task, poll) in polls {
             let own = &waits[waits.partition_point(|wait| wait.task < task)..];
             let own = &own[..own.partition_point(|wait| wait.task == task)];
+            let blocks = poll.pend.and_then(|pend| trace.task_of(pend, pend.field("thread")?));
+            if poll.thread.is_some_and(|thread| thread != task) {
+                schedule.on_workers.push((task, poll.pend.filter(|_| blocks.is_none()).map(|pend| pend.id())));
+            }
             let Some(pend) = poll.pend else {
                 let only = schedule.in_poll(moment, task, &poll, own, hosts.contains(&task));
                 ignored
                     .extend(own.iter().map(|wait| wait.begin).filter(|begin| only.is_some_and(|only| only != *begin)));
                 continue;
             };
-            if poll.is_woken || own.iter().any(|wait| deadline(moment, wait).is_some()) {
-                schedule.due.push(task);
+            let is_frozen = moment.process(task).is_frozen();
+            match (blocks, own.last()) {
+                (Some(thread), Some(wait)) if poll.woken.is_none() => schedule.in_block_on.push((thread, *wait)),
+                (Some(thread), None) if is_frozen => {
+                    let untracked = Wait { task, begin: pend.id(), end: None, lost: None, on: WaitOn::Poll };
+                    schedule.stalled.push((thread, untracked));
+                }
+                _ => {}
             }
+            let has_thread = blocks.is_some() || poll.thread == Some(task);
+            let timers = own.iter().filter_map(|wait| deadline(moment, wait));
+            let due = poll.woken.into_iter().chain(timers).min().filter(|_| is_frozen || !has_thread);
+            // The timers of an abandoned future have fired; they only look overdue.
+            let is_abandoned = has_abandoned_combinator(pend);
+            schedule
+                .due
+                .extend(due.filter(|_| !is_abandoned || poll.woken.is_some() || is_frozen).map(|since| (task, since)));
             let Some(first) = own.first() else { continue };
             let wakers = if let Body::TaskPend(body) = pend.body() { body.wakers } else { None };
             // An emitter that takes a census also counts wakers, and omits a count of one.
             let wakers = wakers.or(moment.process(task).census.as_ref().map(|_| 1));
-            let is_expired = |wait: &Wait| deadline(moment, wait).is_some_and(|due| due < poll.begin.ts());
+            let is_expired = |wait: &Wait| {
+                deadline(moment, wait).is_some_and(|due| due < poll.begin.ts())
+                    || is_abandoned && is_over(moment, wait, &mut given)
+            };
             let expired: Vec<Wait> = own.iter().copied().filter(is_expired).collect();
             let mut has_more_wakers = |waits: usize| {
                 let surplus = wakers.unwrap_or(0).saturating_sub(waits as u64);
@@ -73,11 +99,14 @@ impl Schedule {
                     && surplus > stale.get_or_insert_with(|| stale_wakers(moment)).get(&task).copied().unwrap_or(0)
             };
             let rest = own.len() - expired.len();
-            let is_settled = !poll.is_woken && moment.is_long_ago(pend.id());
+            let is_settled = poll.woken.is_none() && moment.is_long_ago(pend.id());
             if is_settled && !expired.is_empty() && rest > 0 && !has_more_wakers(rest) {
                 ignored.extend(expired.iter().map(|wait| wait.begin));
-                schedule.expired.push(expired[0]);
-            } else if poll.is_woken || has_more_wakers(own.len()) || is_nested(moment, first, own, pend) {
+                schedule.expired.extend(expired.last());
+            } else if poll.woken.is_some()
+                || has_more_wakers(own.len())
+                || !is_abandoned && is_nested(moment, first, own, pend)
+            {
                 schedule.active.insert(task);
                 continue;
             }
@@ -140,10 +169,10 @@ impl Schedule {
 
 fn last_poll<'t>(moment: &Moment<'_, 't>, task: TaskId) -> Option<Poll<'t>> {
     let trace = moment.facts.trace();
-    let (mut pend, mut last, mut is_woken) = (None, None, false);
+    let (mut pend, mut last, mut woken) = (None, None, None);
     for event in back_from(trace, moment.now, task) {
         if event.kind() == Some(Kind::TaskWake) {
-            is_woken = true;
+            woken = Some(event.ts());
             continue;
         }
         let last = *last.get_or_insert(event);
@@ -154,7 +183,7 @@ fn last_poll<'t>(moment: &Moment<'_, 't>, task: TaskId) -> Option<Poll<'t>> {
                 begin: event,
                 thread: body.by.and_then(|by| trace.task_of(event, by)),
                 pend,
-                is_woken,
+                woken,
                 last,
             });
         }
@@ -171,6 +200,41 @@ fn deadline(moment: &Moment<'_, '_>, wait: &Wait) -> Option<u64> {
         _ => None,
     };
     Some(begin.ts().saturating_add(after?))
+}
+
+/// Whether the task once waited through a combinator, and all its wakers now belong to waits outside of it. A combinator that is still
+/// polled keeps a waker.
+fn has_abandoned_combinator(pend: Event<'_>) -> bool {
+    let wakers = if let Body::TaskPend(body) = pend.body() { body.wakers } else { None };
+    wakers.zip(pend.field::<u64>("direct")).is_some_and(|(wakers, direct)| wakers <= direct)
+}
+
+/// Whether a poll would long have ended `wait`. `given` caches the last send on each channel that no receive has followed.
+fn is_over(moment: &Moment<'_, '_>, wait: &Wait, given: &mut Option<FxHashMap<WaitOn, EventId>>) -> bool {
+    let trace = moment.facts.trace();
+    let ended = match wait.on {
+        WaitOn::Join(child) => trace.lifetime(child).end,
+        WaitOn::Channel { sends: false, .. } => {
+            let given = given.get_or_insert_with(|| {
+                let events = trace.events_of(&[Kind::ChanSent, Kind::ChanReceived]);
+                let mut given = FxHashMap::default();
+                for event in events.take_while(|event| event.id() <= moment.now) {
+                    match (super::objects::object_of(event), event.kind()) {
+                        (Some(channel), Some(Kind::ChanSent)) => _ = given.insert(channel, event.id()),
+                        (Some(channel), _) => _ = given.remove(&channel),
+                        _ => {}
+                    }
+                }
+                given
+            });
+            given.get(&wait.on).copied().filter(|sent| *sent > wait.begin)
+        }
+        _ => {
+            return deadline(moment, wait)
+                .is_some_and(|due| due.saturating_add(LONG_NS) < moment.process(wait.task).until);
+        }
+    };
+    ended.is_some_and(|ended| ended <= moment.now && moment.is_long_ago(ended))
 }
 
 /// Whether the task waits through a combinator that may hide untracked waits behind one waker. If its newest wait began outside of

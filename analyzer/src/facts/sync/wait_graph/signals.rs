@@ -1,0 +1,56 @@
+//! Notifications for one waiter that woke a task which had no use for them.
+
+use peerscope_format::vocabulary::{Body, Kind};
+
+use super::Moment;
+use super::objects::object_of;
+use crate::facts::{Wait, WaitOn};
+use crate::model::EventId;
+
+/// A task that only rechecks its condition records few events before it waits again.
+const RECHECK: usize = 32;
+
+/// The last notification on an object woke a task that only waited again, while another one kept waiting.
+#[derive(Clone, Debug)]
+pub(crate) struct Misdirected {
+    pub(crate) notify: EventId,
+    pub(crate) wake: EventId,
+    /// The next wait of the task that woke.
+    pub(crate) again: EventId,
+    /// The hung waits that the notification passed over.
+    pub(crate) stranded: Vec<Wait>,
+}
+
+/// Examines the hung waits on one object. `is_only_hang`: all other hung tasks just wait for tasks to end.
+pub(super) fn misdirected(moment: &Moment<'_, '_>, queue: &[Wait], is_only_hang: bool) -> Option<Misdirected> {
+    let (trace, on) = (moment.facts.trace(), queue[0].on);
+    let (notify, wake) = moment.objects.last_signal(on)?;
+    let is_for_one = match trace.event(notify).body() {
+        Body::CondNotify(body) => body.all != Some(true),
+        Body::SemRelease(body) => body.n == Some(1),
+        _ => false,
+    };
+    let woken = trace.event(wake).task().filter(|_| is_for_one)?;
+    let (mut checks, mut again) = (usize::from(matches!(on, WaitOn::Condition(_))), None);
+    for event in trace.task_events(woken).after(wake).iter().take(RECHECK).map(|event| trace.event(event)) {
+        match event.kind()? {
+            Kind::CondWait | Kind::SemWait if object_of(event) == Some(on) => {
+                again = Some(event);
+                break;
+            }
+            // A condition variable reacquires its lock as part of the wake.
+            Kind::LockAcquire if event.src() != trace.event(wake).src() => checks += 1,
+            Kind::LockAcquire | Kind::LockWait | Kind::LockRelease | Kind::VarRead | Kind::Log => {}
+            Kind::TaskPoll | Kind::TaskPend | Kind::TaskWake => {}
+            _ => return None,
+        }
+    }
+    let again = again.filter(|again| checks <= 1 && again.id() <= moment.now)?;
+    let stranded: Vec<_> = queue.iter().copied().filter(|wait| wait.begin < notify && wait.task != woken).collect();
+    // Tasks that wait at one line may be interchangeable workers, of which the woken one did the job or lost it to a third.
+    let is_expected =
+        |wait: &Wait| wait.begin < notify || [Some(woken), trace.event(notify).task()].contains(&Some(wait.task));
+    let differ = stranded.iter().any(|wait| trace.event(wait.begin).src() != again.src());
+    let is_evident = differ || checks == 1 && is_only_hang && queue.iter().all(is_expected);
+    (!stranded.is_empty() && is_evident).then_some(Misdirected { notify, wake, again: again.id(), stranded })
+}

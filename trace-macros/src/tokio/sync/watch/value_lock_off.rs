@@ -1,0 +1,31 @@
+//! The lock of a watch channel without the feature `record`: zero-sized.
+
+use crate::tracking::identity::Name;
+use crate::tracking::lock::{Held, Lock, Mode};
+use crate::tracking::seen::Seen;
+
+#[derive(Clone)]
+pub(super) struct ValueLock(());
+
+impl ValueLock {
+    #[expect(clippy::extra_unused_type_parameters, reason = "the recording version uses it")]
+    pub(super) fn new<T>(_: Name) -> Self {
+        ValueLock(())
+    }
+
+    pub(super) fn request(&self, seen: Option<Seen>, mode: Mode) -> Request<'_> {
+        self.enter(seen, mode)
+    }
+
+    pub(super) fn enter(&self, _: Option<Seen>, _: Mode) -> Request<'_> {
+        Request(std::marker::PhantomData)
+    }
+}
+
+pub(super) struct Request<'a>(std::marker::PhantomData<&'a Lock>);
+
+impl<'a> Request<'a> {
+    pub(super) fn granted(&self) -> Held<'a> {
+        Lock.acquired(None, Mode::Shared, None)
+    }
+}
