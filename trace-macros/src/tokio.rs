@@ -42,6 +42,8 @@
 //! A wait starts when a future first returns `Pending` and ends when it is ready. If `select!`, a timeout or an abort
 //! drops it first, the outcome is `cancelled`.
 //!
+//! A `watch` channel also records the read-write lock around its value.
+//!
 //! # Differences from tokio
 //! - A future passed to `block_on` is recorded as the calling thread.
 //! - Tasks that other libraries spawn are tracked only if wrapped in [`task::tracked`].

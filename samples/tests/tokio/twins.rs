@@ -316,13 +316,13 @@ async fn notify_one(fixed: bool) {
             *shared.0.lock().unwrap() += 1;
             notify(&shared.1);
         });
-        let (waits, is_waiting) = oneshot::channel();
+        let (waits, is_waiting) = std::sync::mpsc::channel();
         tasks.push(tokio::spawn(async move {
             tokio::select! { biased; () = &mut task => {}, () = async {} => {} }
             waits.send(()).unwrap();
             task.await;
         }));
-        is_waiting.await.unwrap();
+        is_waiting.recv().unwrap();
     }
     *shared.0.lock().unwrap() = 1;
     notify(&shared.1);

@@ -55,8 +55,8 @@ impl Life {
     /// Announces a closure that occupies a thread of the `pool` from its begin to its end.
     #[cfg(feature = "tokio")]
     pub(crate) fn announce_job(pool: impl FnOnce() -> Option<u64>, caller: &'static Location<'static>) -> Life {
-        static SPAWN: Site = Site::extended(Kind::TaskSpawn, &["child", "pool"]);
-        Life::new(None, caller, |seen, id| seen.record(&SPAWN, &(id, pool())))
+        static SPAWN: Site = Site::extended(Kind::TaskSpawn, &["child", "thread", "pool"]);
+        Life::new(None, caller, |seen, id| seen.record(&SPAWN, &(id, None::<u64>, pool())))
     }
 
     fn new(name: Option<&str>, caller: &'static Location<'static>, record_spawn: impl FnOnce(Seen, u64)) -> Life {

@@ -75,17 +75,18 @@ impl Partners {
             // Workers that feed their own queue all wait on one object.
             let has_two_objects = || knot.iter().any(|place| wait(place).on != wait(&knot[0]).on);
             is_cycle
-                && (!knot.iter().all(|place| wants_work(moment, wait(place)) && !is_lost(moment, wait(place)))
+                && (!knot.iter().all(|place| wants_work(moment, wait(place)))
                     || has_two_objects() && knot.iter().any(|place| is_needed[*place]))
         });
         found
     }
 }
 
-/// Whether it is a wait for input, which may come from many tasks, rather than for the reply to an unread request.
+/// Whether it is a wait for input, which may come from many tasks, rather than for the reply to an unread or lost request.
 pub(super) fn wants_work(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
     matches!(wait.on, WaitOn::Channel { sends: false, .. } | WaitOn::Condition(_))
         && unread_request(moment, wait).is_none()
+        && !is_lost(moment, wait)
 }
 
 /// Whether the task has been in `wait` long enough to rule out partners that the trace has not shown.

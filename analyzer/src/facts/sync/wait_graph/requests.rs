@@ -20,7 +20,7 @@ pub(crate) struct Cancelled {
     pub(crate) received: EventId,
     /// The wait at which the handling was cancelled.
     pub(crate) handling: Wait,
-    /// Whether the request is known to be lost: it was received inside a `select!` branch, and not passed to another task.
+    /// Whether the request is known to be lost: it has a reply channel of its own, and was not passed to another task.
     pub(super) is_lost: bool,
 }
 
@@ -46,6 +46,11 @@ pub(super) fn cancelled(moment: &Moment<'_, '_>, waits: &[Wait]) -> FxHashMap<Ev
             && event.task() != Some(caller.task)
             && let Some((handling, is_lost)) = cancellation(moment, event)
         {
+            // On an object that was used before, the task may be an idle worker that has just delivered a result.
+            let previous = back_from(trace, caller.begin, caller.task).nth(1);
+            let is_new =
+                |event: Event<'_>| event.kind().is_some_and(Kind::introduces) && object_of(event) == Some(caller.on);
+            let is_lost = is_lost && previous.is_some_and(is_new);
             found.insert(caller.begin, Cancelled { caller, sent, received: event.id(), handling, is_lost });
         }
     }
@@ -80,7 +85,11 @@ fn cancellation(moment: &Moment<'_, '_>, received: Event<'_>) -> Option<(Wait, b
     let handling = *rivals.iter().rfind(|wait| ends_in_time(wait) && outcome(wait) == Some("cancelled"))?;
     // The branch that won ended in the poll that cancelled the handling.
     let cancelled = handling.end?;
-    let poll = after.iter().rfind(|event| event.id() < cancelled && event.kind() == Some(Kind::TaskPoll))?.id();
+    let poll = after
+        .iter()
+        .rfind(|event| event.id() < cancelled && event.kind() == Some(Kind::TaskPoll))
+        .unwrap_or(&received)
+        .id();
     rivals.extend(&earlier);
     let won =
         |wait: &&Wait| wait.end.is_some_and(|end| poll < end && end < cancelled) && outcome(wait) != Some("cancelled");
