@@ -3,6 +3,7 @@
 //! [`steering`] makes a [`plan`] from what earlier traces showed, a recorder executes it, [`fairness`] separates the
 //! program's failures from those of the delays, [`shrink`] reduces the plan, and [`schedule`] stores it.
 
+mod directed;
 pub mod fairness;
 pub mod plan;
 pub mod schedule;

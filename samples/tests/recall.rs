@@ -11,15 +11,19 @@ use std::process::Command;
 use peerscope_analyzer::detect::finding::{Object, Severity};
 use peerscope_analyzer::detect::registry::Thresholds;
 use peerscope_analyzer::detect::{self, Verdict};
+use peerscope_analyzer::explore::plan::{self, Rule};
+use peerscope_analyzer::explore::steering::Steering;
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::TaskId;
 use peerscope_analyzer::read::read;
+use peerscope_analyzer::report::{Options, check};
 use peerscope_samples::kernels::{KERNELS, Kernel, LUCK};
 
-/// Runs a kernel, whose process has ended or was killed when this returns.
+/// Runs a kernel, with the file `plan` in `folder` if there is one. Its process has ended or was killed when this returns.
 fn record(folder: &Path, kernel: &Kernel, variant: &str) -> PathBuf {
     let path = folder.join(format!("{}.{variant}.pscope", kernel.name));
     let mut run = Command::new(env!("CARGO_BIN_EXE_peerscope-samples"));
+    run.envs(Some(folder.join("plan")).filter(|path| path.exists()).map(|path| (plan::VARIABLE, path)));
     run.args(["kernel", kernel.name, "--variant", variant, "-o"]).arg(&path).env_remove("PEERSCOPE_TRACE");
     let run = run.output().expect("the samples' own program runs");
     assert!(run.status.success(), "{} ({variant}): {}", kernel.name, String::from_utf8_lossy(&run.stderr));
@@ -109,4 +113,28 @@ fn luck_is_told_from_order() {
     }
     println!("{} pairs, {} wrong verdicts", LUCK.len(), wrong.len());
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// The first plan for a prediction makes the bug happen, and does no harm to the fixed program.
+#[test]
+fn what_is_predicted_is_provoked() {
+    for kernel in LUCK {
+        let [lucky, provoked] = [(); 2].map(|()| tempfile::tempdir().expect("a folder for traces"));
+        let path = record(lucky.path(), kernel, "buggy");
+        if judge(&path, &Thresholds::default()).has_error {
+            assert_eq!(kernel.expect, ["data-race"], "{} fails without a delay", kernel.name);
+            continue;
+        }
+        let (trace, problems) = read(&[path]).expect("a readable trace");
+        let mut steering = Steering::default();
+        steering.learn(&trace, &check(&trace, &problems, &Options { predict: true, ..Options::default() }), &[]);
+        // Long enough for a loaded machine.
+        let rules = Vec::from_iter(steering.plan(1).into_iter().map(|rule| Rule { duration_ns: 500_000_000, ..rule }));
+        std::fs::write(provoked.path().join("plan"), plan::encode(1, &rules)).expect("a plan can be written");
+        let [buggy, fixed] =
+            ["buggy", "fixed"].map(|variant| judge(&record(provoked.path(), kernel, variant), &Thresholds::default()));
+        assert!(buggy.has_error, "{} with {rules:?}: {:#?}", kernel.name, buggy.said);
+        assert_eq!(buggy.hang.is_empty(), kernel.expect == ["data-race"], "{}: {:#?}", kernel.name, buggy.said);
+        assert!(fixed.roots.is_empty() && fixed.hang.is_empty(), "{}, fixed: {:#?}", kernel.name, fixed.said);
+    }
 }

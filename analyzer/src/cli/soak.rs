@@ -70,7 +70,7 @@ pub(super) struct Args {
     /// Replay each simulated run that passes, and count it as failed if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
-    /// Search for failures by delaying goroutines and requests, and shrink each to the fewest delays
+    /// Search for failures by delaying tasks and requests, and shrink each to the fewest delays
     #[arg(long, conflicts_with = "verify")]
     provoke: bool,
     /// Choose the delays uniformly at random, for the benchmark
@@ -136,16 +136,15 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     let first = args.seed.unwrap_or(args.first);
     let runs = args.runs.or(budget.is_none().then_some(100));
     let command = args.command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
-    if args.provoke && args.go.project(&args.command).is_none() {
-        return Err(provoke::needs_go("--provoke"));
-    }
+    let repeated = args.selection.words();
+    let mut settings = args.selection.settings()?;
+    settings.options.predict |= args.provoke && args.go.project(&args.command).is_none();
     let strategy = if args.uniform { Strategy::Uniform } else { Strategy::Steered };
     let provoker = args.provoke.then(|| Provoker::new(strategy));
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
-    let options =
-        Options { stall, time_limit: Some(time_limit), first: Some(first), simulate, repeated: args.selection.words() };
-    let launcher = Launcher::new(args.command, &args.go, args.selection.settings()?, options)?;
+    let options = Options { stall, time_limit: Some(time_limit), first: Some(first), simulate, repeated };
+    let launcher = Launcher::new(args.command, &args.go, settings, options)?;
     runs::all(&Plan {
         runs,
         budget,

@@ -23,7 +23,7 @@ use super::launch::place::Place;
 use super::launch::simulation::replay::Replay;
 use super::launch::{cache, go, private, simulation};
 use super::selection::Selection;
-use super::soak::{provoke, schedules};
+use super::soak::schedules;
 use super::{Exit, Failure, args, output, progress};
 
 const HELP: &str = "\
@@ -40,6 +40,7 @@ Examples:
   peerscope test --go always -- ./run-tests.sh
   peerscope test --simulate --provoke -- go test -run 3B
   peerscope test -- cargo test
+  peerscope test --provoke -- cargo test
 
 Exit status:
   0    the command passed, with no errors or denied findings
@@ -78,7 +79,7 @@ pub(super) struct Args {
     /// Replay a simulated run even if it passes, and fail if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
-    /// Search for a failure by delaying goroutines and requests, for up to 30 runs or 30 seconds
+    /// Search for a failure by delaying tasks and requests, for up to 30 runs or 30 seconds
     #[arg(long, conflicts_with_all = ["verify", "schedule"])]
     provoke: bool,
     /// Inject the delays in this file from --provoke; its seed and mode are the defaults
@@ -92,15 +93,13 @@ pub(super) struct Args {
 
 pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let repeated = args.selection.words();
-    let settings = args.selection.settings()?;
+    let mut settings = args.selection.settings()?;
     if args.print_mapping {
         let lines = go::Project::of(&args.command).mapping(&settings)?;
         return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
     }
     let program = PathBuf::from(&args.command[0]);
-    if (args.provoke || args.schedule.is_some()) && args.go.project(&args.command).is_none() {
-        return Err(provoke::needs_go(if args.provoke { "--provoke" } else { "--schedule" }));
-    }
+    settings.options.predict |= args.provoke && args.go.project(&args.command).is_none();
     let schedule = args.schedule.as_deref().map(|path| schedules::load(path).map(|it| (path, it))).transpose()?;
     if let Some((_, schedule)) = &schedule {
         args.simulation.simulate |= schedule.is_simulated;
@@ -113,7 +112,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         simulate: args.simulation.simulate,
         repeated,
     };
-    let launcher = Launcher::new(args.command, &args.go, settings, options)?;
+    let mut launcher = Launcher::new(args.command, &args.go, settings, options)?;
     let seed = args.simulation.choose_seed();
     let rules =
         schedule.as_ref().map_or(Ok(Vec::new()), |(path, schedule)| schedules::fit(path, schedule, &launcher))?;
@@ -142,8 +141,10 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         (outcome, replays, launcher.finish())
     } else {
         // From here on, Ctrl-C ends a long check at once.
-        let checker = launcher.finish();
-        (progress::timed("checking", || checker.check(&place, end))?, Vec::new(), checker)
+        launcher.release();
+        let outcome = progress::timed("checking", || launcher.checker().check(&place, end))?;
+        let replays = Vec::from_iter(Replay::of_madsim(&launcher, &run, &outcome));
+        (outcome, replays, launcher.finish())
     };
     let applied = Applied::new(&rules, &outcome.reports);
     let results = Results::new(outcome, Tail::read(&directory), replays, &checker.settings.options)?;

@@ -3,7 +3,8 @@
 //! A delay may reveal that something bad can happen. It cannot show that something good takes too long, because the
 //! time was ours. So a failure is excused if it depends on a clock.
 
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::filter::PANIC_TOPIC;
+use peerscope_format::vocabulary::{Body, Kind};
 
 use super::plan::{delay_events, test_name};
 use crate::detect::finding::TEST_FAILED;
@@ -69,6 +70,15 @@ pub fn is_excused(trace: &Trace, finding: &FindingNote) -> bool {
             delays.iter().any(|delay| end_of(*delay) >= last)
         };
     }
+    if let Some(panic) = rust_panic(trace, in_test) {
+        // In Rust an assertion is a panic. One in a thread or task that the test spawned is a crash.
+        let is_spawned = trace.events_of(&[Kind::TaskSpawn]).any(|spawn| match spawn.body() {
+            Body::TaskSpawn(body) => body.child.and_then(|child| trace.task_of(spawn, child)) == panic.task(),
+            _ => false,
+        });
+        let is_late = mentions(&finding.title, TIME_WORDS) || !is_spawned && follows_clock(panic);
+        return is_late && delays.iter().any(|delay| delay.id() < panic.id());
+    }
     // The limit of a whole run also counts the delays of earlier tests.
     let Some(end) = end.filter(|end| end.field("verdict") == Some("fail")) else {
         let is_late = finding.detector == TEST_FAILED || mentions(&finding.title, TIME_WORDS);
@@ -94,6 +104,12 @@ pub fn is_excused(trace: &Trace, finding: &FindingNote) -> bool {
     // A message without an assertion is that of a panic or an exit.
     let is_crash = finding.detector != TEST_FAILED || assertion.is_none() && !message.is_empty();
     mentions(message, TIME_WORDS) || !is_crash && (is_lab || follows_clock(assertion.unwrap_or(end)))
+}
+
+/// The first panic of a test that is not written in Go.
+fn rust_panic<'t>(trace: &'t Trace, in_test: impl Fn(&Event<'t>) -> bool) -> Option<Event<'t>> {
+    let mut panics = trace.events_of(&[Kind::Log]).filter(|log| log.topic() == Some(PANIC_TOPIC));
+    panics.find(|panic| in_test(panic) && !trace.source(panic.source()).is_go())
 }
 
 fn mentions(message: &str, words: &[&str]) -> bool {
@@ -162,6 +178,22 @@ mod tests {
         assert!(!excuses(&[DELAY, JOIN], "1 task leaked"));
         assert!(excuses(&[JOIN, &DELAY.replace(":5,", ":500,")], "1 task leaked"));
         assert!(excuses(&[DELAY, r#""kind":"chan.received","task":1,"chan":4"#], "no reply"));
+    }
+
+    #[test]
+    fn a_rust_assertion_counts_unless_the_test_only_slept() {
+        let excuses = |steps: &[&str], task: u32| {
+            let panic = format!(r#""kind":"log","task":{task},"topic":"panic","level":"error","msg":"left != right""#);
+            let end = r#""kind":"test.end","task":1,"name":"T","verdict":"fail","why":"left != right""#;
+            let begin = [r#""kind":"test.begin","task":1,"name":"T""#, r#""kind":"task.spawn","task":1,"child":2"#];
+            let trace = crate::explore::trace_of(&[&begin, steps, &[&panic, end]].concat());
+            let report = check(&trace, &[], &Options::default());
+            is_excused(&trace, report.findings.iter().find(|it| it.detector == TEST_FAILED).expect("a failure"))
+        };
+        assert!(excuses(&[DELAY, SLEEP[0], SLEEP[1]], 1));
+        assert!(!excuses(&SLEEP, 1));
+        assert!(!excuses(&[DELAY, SLEEP[0], SLEEP[1], JOIN], 1));
+        assert!(!excuses(&[DELAY, r#""kind":"sleep","task":2,"for":10"#, r#""kind":"sleep.end","task":2"#], 2));
     }
 
     #[test]

@@ -66,7 +66,12 @@ impl Schedule {
     pub fn rules(&self, sources: Sources<'_>) -> Result<Vec<Rule>, String> {
         let relocate = |rule: &Rule, anchor: &Option<Anchor>| {
             let Some((file, line)) = rule.at.as_deref().and_then(split) else { return Ok(rule.clone()) };
-            let source = sources(file).ok_or(format!("cannot read {file}; is this the directory of the first run?"))?;
+            let source = match sources(file) {
+                Some(source) => source,
+                // A line of a dependency, which the first run could not read either.
+                None if anchor.is_none() => return Ok(rule.clone()),
+                None => return Err(format!("cannot read {file}; is this the directory of the first run?")),
+            };
             let Some(Anchor { function, text, occurrence, occurrences }) = anchor else {
                 let exists = line <= source.lines().count();
                 return if exists { Ok(rule.clone()) } else { Err(format!("{file} has no line {line}")) };
@@ -260,9 +265,13 @@ fn matching(source: &str, function: &str, text: &str) -> Vec<usize> {
     lines(source).filter(|line| line.1 == function && line.2 == text).map(|line| line.0).collect()
 }
 
-/// The Go function that begins on `line`, as `Name` or `Type.Name`.
+/// The function that begins on `line`, as `Name`, or `Type.Name` for a Go method.
 fn declared_function(line: &str) -> Option<String> {
     let name = |text: &str| text.trim().split(['(', '[']).next().unwrap_or_default().to_owned();
+    let is_qualifier = |word: &str| word.starts_with("pub") || ["async", "const", "unsafe"].contains(&word);
+    if let Some((_, rest)) = line.split_once("fn ").filter(|(before, _)| before.split_whitespace().all(is_qualifier)) {
+        return rest.split(['(', '<']).next().map(str::to_owned);
+    }
     let rest = line.strip_prefix("func ")?;
     Some(match rest.strip_prefix('(').and_then(|rest| rest.split_once(')')) {
         Some((receiver, rest)) => format!("{}.{}", name(name(receiver).rsplit([' ', '*']).next()?), name(rest)),
@@ -323,6 +332,16 @@ mod tests {
         for changed in [SOURCE.replace("vote", "elect"), SOURCE.replace("vote() {", "vote() {\nrf.mu.Lock()")] {
             assert!(lines_in(&changed).unwrap_err().starts_with("delay 1 does not fit the source"));
         }
+    }
+
+    #[test]
+    fn a_delay_follows_its_rust_function_and_needs_no_source_of_a_dependency() {
+        let source = "impl A {\n    pub(crate) async fn get<T>(&self) {\n        self.0.lock();\n";
+        let rules = ["a.rs:3", "dep-1.0.0/src/lib.rs:9"].map(|at| Rule { at: Some(at.into()), ..Rule::default() });
+        let schedule = Schedule::new(1, false, &rules, &|file| (file == "a.rs").then(|| source.into()));
+        let edited = format!("fn put() {{\n    self.0.lock();\n}}\n{source}");
+        let moved = schedule.rules(&|file| (file == "a.rs").then(|| edited.clone())).unwrap();
+        assert_eq!(Vec::from_iter(moved.into_iter().filter_map(|rule| rule.at)), ["a.rs:6", "dep-1.0.0/src/lib.rs:9"]);
     }
 
     #[test]

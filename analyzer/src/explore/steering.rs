@@ -2,17 +2,18 @@
 //!
 //! Each run delays a few points of each test, so that the program still makes progress. A point is preferred if it ends
 //! a window between two critical sections, sends a request, belongs to a predicted finding, has seldom been tried, or
-//! led to new lines and lock orders before.
+//! led to new lines and lock orders before. A predicted finding first gets a few runs of its own, with directed rules.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::BuildHasher;
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
+use super::directed;
 use super::plan::{Delay, Point, Rule};
 use crate::detect::finding::{Class, TEST_FAILED};
-use crate::model::{Event, Trace};
+use crate::model::{Event, Trace, granted};
 use crate::report::Report;
 
 const MILLISECOND: u64 = 1_000_000;
@@ -85,6 +86,12 @@ pub struct Steering {
     tests: BTreeMap<Option<String>, Test>,
     /// The lines of predicted findings.
     predicted: BTreeSet<String>,
+    /// The test and lines of each prediction that has been given plans.
+    aimed_at: BTreeSet<(Option<String>, BTreeSet<String>)>,
+    /// For each prediction, the plans that are still to be tried.
+    directed: VecDeque<VecDeque<Vec<Rule>>>,
+    /// How many runs in a row have had directed rules.
+    streak: u32,
 }
 
 impl Steering {
@@ -100,6 +107,13 @@ impl Steering {
         }
         let predictions = report.findings.iter().filter(|finding| finding.class == Class::Predicted);
         self.predicted.extend(predictions.flat_map(|it| &it.witnesses).filter_map(|witness| witness.src.clone()));
+        for finding in report.findings.iter().filter(|finding| directed::is_prediction(finding)) {
+            let lines = finding.witnesses.iter().filter_map(|witness| witness.src.clone()).collect();
+            if self.aimed_at.insert((finding.test.clone(), lines)) {
+                self.directed
+                    .extend(Some(directed::plans(trace, finding).into()).filter(|it: &VecDeque<_>| !it.is_empty()));
+            }
+        }
         for (name, observed) in observe(trace) {
             let delayed = delays.iter().map(|delay| &delay.exact).filter(|rule| rule.test == name);
             let delayed: BTreeSet<_> = delayed.filter_map(|rule| Some((rule.at.clone()?, rule.point))).collect();
@@ -127,6 +141,15 @@ impl Steering {
 
     /// The rules of the next run. A steered search has none until it has seen a run.
     pub fn plan(&mut self, seed: u64) -> Vec<Rule> {
+        // Predictions take turns, and leave every fifth run to the general search.
+        self.streak = (self.streak + 1) % 5 * u32::from(!self.directed.is_empty());
+        if self.streak > 0
+            && let Some(mut plans) = self.directed.pop_front()
+        {
+            let rules = plans.pop_front().unwrap_or_default();
+            self.directed.extend((!plans.is_empty()).then_some(plans));
+            return rules;
+        }
         let mut random = Random(seed);
         let mut rules = Vec::new();
         if self.strategy == Strategy::Uniform {
@@ -166,6 +189,8 @@ impl Steering {
 #[derive(Clone, Copy, Default)]
 struct Progress<'t> {
     has_released: bool,
+    /// The number of locks that it holds.
+    held: u32,
     /// The line of its previous event, if that was a release.
     release: Option<&'t str>,
 }
@@ -196,7 +221,9 @@ fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
         }
         test.seen.insert(FxBuildHasher.hash_one((src, kind as u32)));
         let progress = tasks.entry(task).or_default();
-        if let Some(release) = progress.release.take() {
+        // The Rust recorder has no points after an unlock or in the network, but has them at shared variables.
+        let is_go = trace.source(event.source()).is_go();
+        if let Some(release) = progress.release.take().filter(|_| is_go) {
             match kind {
                 // The next point is at the same place in the order of events, and closer to the stale use.
                 Kind::LockAcquire | Kind::LockWait => {}
@@ -206,12 +233,19 @@ fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
         }
         match kind {
             Kind::LockAcquire => {
-                test.arrive(src, Point::Lock, if progress.has_released { 6.0 } else { 1.0 });
+                // No prediction covers the lock orders of async tasks.
+                let is_nested = !is_go && progress.held > 0;
+                test.arrive(src, Point::Lock, if progress.has_released || is_nested { 6.0 } else { 1.0 });
+                progress.held += u32::from(granted(event.field("outcome")));
                 let previous = last_holder.insert((event.source(), event.field::<u64>("lock")), src);
                 test.seen.insert(FxBuildHasher.hash_one((previous, src)));
             }
-            Kind::LockRelease => *progress = Progress { has_released: true, release: Some(src) },
+            Kind::LockRelease => {
+                *progress = Progress { has_released: true, held: progress.held.saturating_sub(1), release: Some(src) }
+            }
             Kind::ChanSent => test.arrive(src, Point::Channel, if progress.has_released { 3.0 } else { 1.0 }),
+            Kind::CondWait | Kind::VarRead | Kind::VarWrite if !is_go => test.arrive(src, Point::Sync, 1.0),
+            Kind::ChanClose | Kind::RpcSend | Kind::RpcRecv if !is_go => {}
             Kind::ChanClose => test.arrive(src, Point::Channel, 1.0),
             Kind::ChanReceived => test.arrive(src, Point::Channel, 0.5),
             Kind::CondNotify | Kind::GroupAdd | Kind::GroupDone => test.arrive(src, Point::Sync, 0.3),
@@ -282,7 +316,8 @@ mod tests {
         events.extend([section(1, 5), section(2, 10), section(2, 20)].into_iter().flatten());
         events.extend((3..9).flat_map(|task| section(task, 10 * task)));
         events.push(r#""kind":"sleep","task":1,"for":300000000,"src":"a.go:1""#.into());
-        let trace = crate::explore::trace_of(&Vec::from_iter(events.iter().map(String::as_str)));
+        let mut trace = crate::explore::trace_of(&Vec::from_iter(events.iter().map(String::as_str)));
+        trace.assume("language", &"go".into());
         assert_eq!(Steering::default().plan(1), []);
 
         let mut counts = BTreeMap::<_, u32>::new();

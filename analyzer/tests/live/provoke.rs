@@ -70,8 +70,22 @@ fn a_timeout_counts_only_if_it_needs_no_delay() {
 }
 
 #[test]
-fn a_time_budget_ends_a_soak_and_other_languages_are_refused() {
+fn a_time_budget_ends_a_soak_and_untraced_commands_are_refused() {
     let stage = Stage::new();
     expect(&mut with_go(&stage, "soak --for 1ms -j 1 sleep 0.01", ""), 0, &["1 run in"]);
-    expect(&mut with_go(&stage, "soak --provoke true", ""), 2, &["--provoke works only on instrumented Go code"]);
+    expect(&mut with_go(&stage, "soak --provoke true", ""), 2, &["--provoke has nothing to delay"]);
+}
+
+#[test]
+fn a_failure_under_madsim_prints_the_command_with_its_seed() {
+    let stage = stage("");
+    write(&stage, "plain", "wrong value");
+    let trace = fs::read_to_string(stage.path("plain.jsonl")).unwrap();
+    let trace = trace.replace("TestA", "agree seed=41").replace(r#""go""#, r#""rust""#);
+    fs::write(stage.path("plain.jsonl"), trace).unwrap();
+    fs::write(stage.path("run.sh"), r#"cp plain.jsonl "$(dirname "$PEERSCOPE_TRACE")"; exit 101"#).unwrap();
+    let replay = ["replay: MADSIM_TEST_SEED=41 MADSIM_TEST_NUM=1 peerscope test -- sh run.sh"];
+    for command in ["test", "test --provoke", "soak -n 1"] {
+        expect(&mut with_go(&stage, &format!("{command} sh run.sh"), ""), 1, &replay);
+    }
 }

@@ -88,12 +88,13 @@ fn until_still(child: &mut Child, trace: &Path) -> std::io::Result<bool> {
     Ok(false)
 }
 
-/// Runs the kernel in this process, for [`record`].
+/// Runs the kernel in this process, for [`record`], or without `--output` for `peerscope soak`.
 pub(crate) fn play(name: &str, options: &Options) -> Result<(), String> {
     let (kernel, variant) = choose(name, options)?;
-    let path = options.output.clone().ok_or("play-kernel requires --output")?;
-    let builder = Builder::new(path).meta("kernel", kernel.name).meta("variant", variant);
-    builder.start().map_err(|error| error.to_string())?;
+    if let Some(path) = &options.output {
+        let builder = Builder::new(path).meta("kernel", kernel.name).meta("variant", variant);
+        builder.start().map_err(|error| error.to_string())?;
+    }
     let ended = kernel.run(variant != "fixed");
     // By its mistake a thread may fall; repaired, none does.
     if variant == "fixed" { ended } else { Ok(()) }

@@ -450,7 +450,10 @@ const fn is_same(one: &[u8], other: &[u8]) -> bool {
 const fn check_names(kind: Kind, names: &[&str]) {
     let mut place = 0;
     while place < names.len() {
-        let is_extension = matches!((kind, names[place].as_bytes()), (Kind::ReplyUsed, b"inferred"));
+        let is_extension = matches!(
+            (kind, names[place].as_bytes()),
+            (Kind::ReplyUsed, b"inferred") | (Kind::Fault, b"point" | b"for" | b"rule" | b"nth")
+        );
         assert!(is_extension || kind.has_field(names[place]), "unknown field for this event kind");
         place += 1;
     }

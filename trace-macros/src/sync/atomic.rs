@@ -27,6 +27,7 @@ use peerscope_format::vocabulary::Kind;
 #[allow(deprecated, reason = "whoever still uses it can")]
 pub use std::sync::atomic::{Ordering, compiler_fence, fence, spin_loop_hint};
 
+use crate::provoke::{self, Point};
 use crate::recording::arg::Arg;
 use crate::recording::context::task;
 use crate::recording::site::Site;
@@ -71,6 +72,15 @@ thread_local! {
     // No destructor, so that it can be used until the thread's very last moment. The variable with the ordering, what it was, and
     // to which task.
     static READ: [Cell<(u64, u64, u64)>; REMEMBERED] = const { [const { Cell::new((0, 0, 0)) }; REMEMBERED] };
+}
+
+/// The access that the caller is about to make, after any delay that a plan has for it.
+#[inline]
+#[track_caller]
+fn access() -> Option<Seen> {
+    let seen = Seen::here();
+    provoke::delay(seen, Point::Sync);
+    seen
 }
 
 /// An atomic variable in the trace.
@@ -205,8 +215,9 @@ macro_rules! atomics {
             #[inline]
             #[track_caller]
             pub fn load(&self, order: Ordering) -> $value {
+                let seen = access();
                 let value = self.inner.load(order);
-                self.reads(Seen::here(), order, value);
+                self.reads(seen, order, value);
                 value
             }
 
@@ -214,15 +225,16 @@ macro_rules! atomics {
             #[inline]
             #[track_caller]
             pub fn store(&self, value: $value, order: Ordering) {
+                let seen = access();
                 self.inner.store(value, order);
-                self.writes(Seen::here(), order, value);
+                self.writes(seen, order, value);
             }
 
             /// As the original's.
             #[inline]
             #[track_caller]
             pub fn swap(&self, value: $value, order: Ordering) -> $value {
-                let seen = Seen::here();
+                let seen = access();
                 self.changes(seen, order, self.inner.swap(value, order), value)
             }
 
@@ -239,7 +251,7 @@ macro_rules! atomics {
                 success: Ordering,
                 failure: Ordering,
             ) -> Result<$value, $value> {
-                let seen = Seen::here();
+                let seen = access();
                 let result = self.inner.compare_exchange(current, new, success, failure);
                 self.tries(seen, result, new, success, failure)
             }
@@ -257,7 +269,7 @@ macro_rules! atomics {
                 success: Ordering,
                 failure: Ordering,
             ) -> Result<$value, $value> {
-                let seen = Seen::here();
+                let seen = access();
                 let result = self.inner.compare_exchange_weak(current, new, success, failure);
                 self.tries(seen, result, new, success, failure)
             }
@@ -274,7 +286,7 @@ macro_rules! atomics {
                 fetch: Ordering,
                 mut change: impl FnMut($value) -> Option<$value>,
             ) -> Result<$value, $value> {
-                let (seen, mut new) = (Seen::here(), None);
+                let (seen, mut new) = (access(), None);
                 let result = self.inner.fetch_update(set, fetch, |value| {
                     new = change(value);
                     new
@@ -294,7 +306,7 @@ macro_rules! atomics {
                 #[inline]
                 #[track_caller]
                 pub fn $operation(&self, value: $value, order: Ordering) -> $value {
-                    let seen = Seen::here();
+                    let seen = access();
                     let old = self.inner.$operation(value, order);
                     self.changes(seen, order, old, old.$operation(value))
                 }

@@ -6,6 +6,7 @@ use std::sync::mpsc as std_mpsc;
 pub use std::sync::mpsc::{RecvError, RecvTimeoutError, SendError, TryRecvError, TrySendError};
 use std::time::Duration;
 
+use crate::provoke::{self, Point};
 use crate::recording::context::task::AtMost;
 use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, ends};
 use crate::tracking::identity::{Name, short_type_name};
@@ -65,6 +66,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         let seen = Seen::here();
+        provoke::delay(seen, Point::Channel);
         let item = self.end.item(seen, value);
         let id = SendingEnd::id_of(&item);
         ended(&self.end, seen, id, self.inner.send(item))
@@ -114,6 +116,7 @@ impl<T> SyncSender<T> {
     #[track_caller]
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         let seen = Seen::here();
+        provoke::delay(seen, Point::Channel);
         let item = self.end.item(seen, value);
         let id = SendingEnd::id_of(&item);
         let Some(seen) = seen else { return ended(&self.end, None, id, self.inner.send(item)) };
@@ -135,6 +138,7 @@ impl<T> SyncSender<T> {
     #[track_caller]
     pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {
         let seen = Seen::here();
+        provoke::delay(seen, Point::Channel);
         let item = self.end.item(seen, value);
         let id = SendingEnd::id_of(&item);
         let refused = |outcome| {
@@ -202,6 +206,7 @@ impl<T> Receiver<T> {
     #[track_caller]
     pub fn recv_timeout(&self, timeout: Duration) -> Result<T, RecvTimeoutError> {
         let seen = Seen::here();
+        provoke::delay(seen, Point::Channel);
         let result = match seen {
             None => self.inner.recv_timeout(timeout),
             Some(seen) => match self.inner.try_recv() {
@@ -221,6 +226,7 @@ impl<T> Receiver<T> {
     }
 
     fn recv_as(&self, seen: Option<Seen>) -> Result<T, RecvError> {
+        provoke::delay(seen, Point::Channel);
         let result = match seen {
             None => self.inner.recv(),
             Some(seen) => match self.inner.try_recv() {
@@ -236,6 +242,7 @@ impl<T> Receiver<T> {
     }
 
     fn try_recv_as(&self, seen: Option<Seen>) -> Result<T, TryRecvError> {
+        provoke::delay(seen, Point::Channel);
         self.inner.try_recv().map(|item| self.end.received(seen, item)).inspect_err(|error| {
             let outcome = if *error == TryRecvError::Empty { "empty" } else { "closed" };
             self.refused(seen, outcome);

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use peerscope_format::vocabulary::Kind;
 
+use crate::provoke::{self, Point};
 use crate::recording::arg::Shown;
 use crate::recording::site::Site;
 use crate::tracking::identity::{Identity, Name, Sort, short_type_name};
@@ -109,6 +110,7 @@ impl<T: fmt::Debug> Shared<T> {
     fn read(&self, seen: Option<Seen>) -> Arc<T> {
         static READ: Site = Site::primitive(Kind::VarRead, &["var", "value", "version"]);
         static NAMED: Site = Site::primitive(Kind::VarRead, &["var", "name", "value", "version"]);
+        provoke::delay(seen, Point::Sync);
         let (value, version) = self.now();
         if let Some(seen) = seen {
             self.record(seen, &READ, &NAMED, &Shown::new(&*value), version);
@@ -119,6 +121,7 @@ impl<T: fmt::Debug> Shared<T> {
     fn write(&self, seen: Option<Seen>, value: T) {
         static WRITE: Site = Site::primitive(Kind::VarWrite, &["var", "value", "version"]);
         static NAMED: Site = Site::primitive(Kind::VarWrite, &["var", "name", "value", "version"]);
+        provoke::delay(seen, Point::Sync);
         let shown = seen.map(|_| Shown::new(&value));
         let value = Arc::new(value);
         let mut state = self.state();

@@ -2,6 +2,7 @@
 
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
+use crate::provoke::{self, Point};
 use crate::tracking::group::Group;
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
@@ -64,6 +65,7 @@ impl WaitGroup {
     #[track_caller]
     pub fn add(&self, n: i64) {
         let seen = Seen::here();
+        provoke::delay(seen, Point::Sync);
         self.announce(seen);
         let mut count = self.lock();
         let now = count.now.checked_add(n).expect("WaitGroup counter overflow");

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use peerscope_format::vocabulary::Kind;
 
 use super::children::Children;
+use crate::provoke::{self, Point};
 use crate::recording::context::scope::Scope;
 use crate::recording::context::{scope, task};
 use crate::recording::site::Site;
@@ -81,6 +82,7 @@ impl Work {
         task::become_task(id);
         let _in = inherited.map(scope::enter);
         begin(seen, std::thread::current().name());
+        provoke::delay(Some(seen), Point::Start);
         let result = catch_unwind(AssertUnwindSafe(run));
         // Asked anew: it may have forked, and be the child by now.
         if let Some(seen) = Seen::at(seen.caller) {

@@ -6,6 +6,7 @@ use std::task::{Context, Poll, ready};
 
 use pin_project_lite::pin_project;
 
+use crate::provoke::{Pause, Point};
 use crate::recording::context::task;
 use crate::tracking::seen::Seen;
 pub(super) use crate::tracking::task::awaited_at;
@@ -18,6 +19,9 @@ pub(super) fn only_yields() -> bool {
 
 /// What a future may have to wait for.
 pub(super) trait Wait {
+    /// Where a plan can delay it.
+    const POINT: Option<Point> = None;
+
     /// The future was found pending for the first time.
     fn begins(&mut self, seen: Seen);
 
@@ -33,7 +37,8 @@ where
     W: Wait,
     E: FnOnce(W, Option<Seen>, F::Output) -> T,
 {
-    Watched { begun: Begun::new(seen, wait), end: Some(end), inner: future }
+    let pause = W::POINT.map_or(Pause::NONE, |point| Pause::new(seen, point));
+    Watched { begun: Begun::new(seen, wait), pause, end: Some(end), inner: future }
 }
 
 /// A wait, from its begin until its end is known.
@@ -81,6 +86,7 @@ pin_project! {
     pub(super) struct Watched<F, W: Wait, E> {
         // First: it says that it gives up before the original leaves the queue in which it stands.
         begun: Begun<W>,
+        pause: Pause,
         end: Option<E>,
         #[pin]
         inner: F,
@@ -97,6 +103,7 @@ where
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<T> {
         let this = self.project();
+        ready!(this.pause.poll(context));
         let polled = this.inner.poll(context);
         if polled.is_pending() {
             crate::tracking::task::wake::note_pending(context.waker(), 1);

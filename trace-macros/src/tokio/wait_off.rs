@@ -7,6 +7,7 @@ use std::task::{Context, Poll, ready};
 
 use pin_project_lite::pin_project;
 
+use crate::provoke::Point;
 use crate::tracking::seen::Seen;
 pub(super) use crate::tracking::task::awaited_at;
 
@@ -16,6 +17,8 @@ pub(super) fn only_yields() -> bool {
 
 /// What a future may have to wait for.
 pub(super) trait Wait {
+    const POINT: Option<Point> = None;
+
     fn begins(&mut self, seen: Seen);
     fn is_cancelled(&self, seen: Seen);
 }

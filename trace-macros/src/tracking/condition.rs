@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use peerscope_format::vocabulary::Kind;
 
+use crate::provoke::{self, Point};
 use crate::recording::context::task;
 use crate::recording::site::Site;
 use crate::tracking::identity::{Identity, Name, Sort};
@@ -54,6 +55,7 @@ impl Condition {
         wait: impl FnOnce() -> R,
         ended: impl FnOnce(&R) -> (bool, bool),
     ) -> R {
+        provoke::delay(seen, Point::Sync);
         let waiting = self.waits(seen, lock);
         lock.let_go(Mode::Exclusive);
         let result = wait();
@@ -84,6 +86,7 @@ impl Condition {
     /// One waiter, or all, are about to be woken; what this gives is dropped when that was done.
     pub(crate) fn notifies(&self, seen: Option<Seen>, all: bool) -> Notifying<'_> {
         static NOTIFY: Site = Site::primitive(Kind::CondNotify, &["cond", "all", "waiters", "seq"]);
+        provoke::delay(seen, Point::Sync);
         let seq = self.notifies.fetch_add(BEGUN + 1, Ordering::Relaxed) / BEGUN + 1;
         if let Some(seen) = seen {
             let waiters = self.waiting.load(Ordering::Relaxed);

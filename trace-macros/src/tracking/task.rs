@@ -15,6 +15,7 @@ use std::task::{Context, Poll, Waker};
 use peerscope_format::vocabulary::Kind;
 
 use self::wake::Sleeper;
+use crate::provoke::{Pause, Point};
 use crate::recording::context::in_peer;
 use crate::recording::context::scope::{self, Scopes};
 use crate::recording::context::task::{self, Task};
@@ -172,11 +173,13 @@ pub struct Tracked<F: Future> {
     inner: Option<Pin<Box<F>>>,
     life: Life,
     turns: Turns,
+    start: Pause,
 }
 
 impl<F: Future> Tracked<F> {
     pub(crate) fn new(inner: Pin<Box<F>>, life: Life) -> Self {
-        Tracked { inner: Some(inner), life, turns: Turns::default() }
+        let start = Pause::new(Seen::at(life.caller), Point::Start);
+        Tracked { inner: Some(inner), life, turns: Turns::default(), start }
     }
 
     fn end(&mut self, is_ready: bool) {
@@ -204,7 +207,11 @@ impl<F: Future> Future for Tracked<F> {
         let inner = this.inner.as_mut().expect("task polled after completion");
         let mut polled = this.life.is_born(inner.as_mut());
         if polled.is_pending() {
-            polled = this.life.part(|seen| reply::isolated(|| this.turns.poll(seen, inner.as_mut(), context)));
+            let mut work = std::future::poll_fn(|context| {
+                std::task::ready!(this.start.poll(context));
+                inner.as_mut().poll(context)
+            });
+            polled = this.life.part(|seen| reply::isolated(|| this.turns.poll(seen, Pin::new(&mut work), context)));
         }
         if polled.is_ready() {
             this.end(true);

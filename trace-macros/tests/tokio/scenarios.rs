@@ -3,6 +3,7 @@
 mod channels;
 mod closed;
 mod mutex;
+mod provoke;
 mod rw_lock;
 mod sync;
 mod tasks;

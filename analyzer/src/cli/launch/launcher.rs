@@ -150,6 +150,10 @@ impl Launcher {
         &self.options
     }
 
+    pub(crate) fn is_go(&self) -> bool {
+        self.overlay.is_some()
+    }
+
     pub(crate) fn is_simulated(&self) -> bool {
         self.options.simulate
     }
@@ -158,10 +162,15 @@ impl Launcher {
         &self.checker
     }
 
-    /// Removes the build's files, and lets signals end the process again.
-    pub(crate) fn finish(self) -> Checker {
-        drop(self.prebuilt);
+    /// Removes the build's files, and lets signals end the process again. No run can follow.
+    pub(crate) fn release(&mut self) {
+        self.prebuilt = None;
         self.signals.restore();
+    }
+
+    /// As [`Launcher::release`].
+    pub(crate) fn finish(mut self) -> Checker {
+        self.release();
         self.checker
     }
 

@@ -43,7 +43,7 @@ impl Signals {
     }
 
     /// Lets the signals take effect again.
-    pub(crate) fn restore(self) {
+    pub(crate) fn restore(&self) {
         // SAFETY: the set was initialised by `block`.
         unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, &raw const self.before, std::ptr::null_mut()) };
     }

@@ -61,7 +61,7 @@ impl Signals {
     }
 
     /// Lets Ctrl-C end the process again.
-    pub(crate) fn restore(self) {
+    pub(crate) fn restore(&self) {
         // SAFETY: the pointer is only compared with the registered handlers.
         unsafe { Console::SetConsoleCtrlHandler(Some(on_console_event), 0) };
     }

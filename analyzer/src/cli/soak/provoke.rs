@@ -22,7 +22,7 @@ use crate::cli::launch::launcher::{Launcher, Run};
 use crate::cli::launch::outcome::Outcome;
 use crate::cli::launch::place::Place;
 use crate::cli::launch::private;
-use crate::cli::launch::simulation::replay::Replay;
+use crate::cli::launch::simulation::replay::{MADSIM_SEED, Replay};
 use crate::cli::launch::supervisor::End;
 
 /// The budget for shrinking one failure.
@@ -30,6 +30,9 @@ const SHRINK_RUNS: usize = 100;
 const SHRINK_TIME: Duration = Duration::from_secs(30);
 /// How often a plan is repeated in real time, within the same time again.
 const REPETITIONS: usize = 5;
+
+const NOTHING_TO_DELAY: &str = "--provoke has nothing to delay, because the command recorded no trace; in Rust, use the \
+    locks, channels and tasks of the peerscope crate; add `--go always` if the command builds Go code";
 
 /// What the delays of a run did. It is part of the journal.
 #[derive(Default, Deserialize, Serialize)]
@@ -142,6 +145,16 @@ impl Provoker {
         let mut attempts = Attempts { provoker: self, launcher, folder, run, seed, only: None };
         let rules = self.steering.lock().unwrap_or_else(PoisonError::into_inner).plan(seed);
         let mut trial = attempts.execute(rules, true)?;
+        let Outcome { end, reports, unreadable, unrecorded, .. } = &trial.outcome;
+        if *end == End::Status(0)
+            && reports.is_empty()
+            && unreadable.is_none()
+            && unrecorded.is_empty()
+            && !launcher.is_go()
+        {
+            let _ = fs::remove_dir_all(folder);
+            return Err(Failure::Input(NOTHING_TO_DELAY.into()));
+        }
         let mut note = Provocation { injected: trial.delays.len(), ..Provocation::default() };
         if trial.excused.is_some() && launcher.is_simulated() {
             attempts.control(&mut trial)?;
@@ -178,7 +191,9 @@ impl Provoker {
 
 impl Attempts<'_> {
     fn with_plan<R>(&self, rules: &[Rule], work: impl FnOnce(&Run<'_>) -> Result<R, Failure>) -> Result<R, Failure> {
-        let variables = [self.run.variables, &[schedules::install(self.folder, self.seed, rules)?]].concat();
+        let mut variables = [self.run.variables, &[schedules::install(self.folder, self.seed, rules)?]].concat();
+        // Under madsim nothing is delayed, and the seed chooses the interleaving. Its default changes only once a second.
+        variables.extend(std::env::var_os(MADSIM_SEED).is_none().then(|| (MADSIM_SEED, self.seed.to_string())));
         work(&Run { variables: &variables, test: self.only.as_deref(), ..*self.run })
     }
 
@@ -301,12 +316,4 @@ impl Attempts<'_> {
         }
         Ok((all > 0).then_some((failed.get(), all)))
     }
-}
-
-/// The error for delays in a command that builds no instrumented Go code.
-pub(crate) fn needs_go(option: &str) -> Failure {
-    Failure::Input(format!(
-        "{option} works only on instrumented Go code: `go test`, `go run` or `make` in a Go project; \
-         add `--go always` if the command builds Go code in another way"
-    ))
 }

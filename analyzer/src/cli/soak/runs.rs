@@ -184,6 +184,8 @@ impl Soak<'_> {
             record = Record { cause, title: title.unwrap_or_default(), replay, provoked: Some(provocation), ..record };
         } else if seed.is_some() {
             self.replay(&mut record, &run, (&place, &outcome))?;
+        } else if record.cause.is_some() {
+            record.replay = Replay::of_madsim(&plan.launcher, &run, &outcome);
         }
         if record.cause.is_some() && plan.until_failure {
             self.enough.store(true, Relaxed);

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::timer::Timer;
 use super::{RecvError, RecvTimeoutError, TryRecvError};
+use crate::provoke::{self, Point};
 use crate::recording::context::task::AtMost;
 use crate::tracking::channel::{Item, ReceivingEnd};
 use crate::tracking::iterators::iterators;
@@ -108,6 +109,7 @@ impl<T> Receiver<T> {
     fn recv_by(&self, seen: Option<Seen>, deadline: Option<Instant>) -> Result<T, RecvTimeoutError> {
         match &self.0 {
             Source::Channel { end, inner } => {
+                provoke::delay(seen, Point::Channel);
                 end.comes(seen);
                 let result = receive(inner, deadline, seen.map(|seen| move || end.waits(seen)));
                 result.map(|item| end.one_received(seen, item, None)).inspect_err(|error| {

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::{SendError, SendTimeoutError, TrySendError};
+use crate::provoke::{self, Point};
 use crate::recording::context::task::AtMost;
 use crate::tracking::channel::{Item, SendingEnd};
 use crate::tracking::seen::Seen;
@@ -31,6 +32,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {
         let seen = Seen::here();
+        provoke::delay(seen, Point::Channel);
         let item = self.end.item(seen, value);
         let id = SendingEnd::id_of(&item);
         let result = self.inner.try_send(item);
@@ -95,6 +97,7 @@ impl<T> Sender<T> {
             None => self.inner.send(item).map_err(SendTimeoutError::from),
             Some(deadline) => self.inner.send_deadline(item, deadline),
         };
+        provoke::delay(seen, Point::Channel);
         let item = self.end.item(seen, value);
         let id = SendingEnd::id_of(&item);
         let result = match seen {

@@ -11,6 +11,7 @@ use self::error::{RecvError, SendError, TryRecvError};
 use super::super::wait::{Wait, watch};
 use super::lock::check_may_block;
 use super::senders::{senders, watch_closed};
+use crate::provoke::Point;
 use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, WeakSendingEnd, ends_of_subscribers};
 use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::seen::Seen;
@@ -112,6 +113,8 @@ impl Receiving<'_> {
 }
 
 impl Wait for Receiving<'_> {
+    const POINT: Option<Point> = Some(Point::Channel);
+
     fn begins(&mut self, seen: Seen) {
         self.0.waits(seen);
     }

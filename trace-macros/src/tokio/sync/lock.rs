@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
 use super::super::wait::Wait;
+use crate::provoke::Point;
 use crate::tracking::lock::{Held, Lock, Mode};
 use crate::tracking::seen::Seen;
 
@@ -25,6 +26,8 @@ impl<'a> Taking<'a> {
 }
 
 impl Wait for Taking<'_> {
+    const POINT: Option<Point> = Some(Point::Lock);
+
     fn begins(&mut self, seen: Seen) {
         self.lock.waits(seen, self.mode);
     }

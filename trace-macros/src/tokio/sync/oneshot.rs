@@ -14,6 +14,7 @@ pub use original::error;
 use super::super::wait::{awaited_at, only_yields};
 use super::lock::check_may_block;
 use super::senders::watch_closed;
+use crate::provoke::{self, Point};
 use crate::recording::context::task;
 use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, ends};
 use crate::tracking::identity::{Name, short_type_name};
@@ -56,6 +57,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn send(self, value: T) -> Result<(), T> {
         let seen = Seen::here();
+        provoke::delay(seen, Point::Channel);
         let Sender { end, inner } = self;
         let item = end.item(seen, value);
         let id = SendingEnd::id_of(&item);

@@ -18,6 +18,7 @@ pub use original::error;
 use self::value_lock::{Request, ValueLock};
 use super::super::wait::{Wait, watch};
 use super::senders::watch_closed;
+use crate::provoke::Point;
 use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, Told, ends_of_subscribers};
 use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::lock::{Held, Mode};
@@ -203,6 +204,8 @@ struct Watching<'a> {
 }
 
 impl Wait for Watching<'_> {
+    const POINT: Option<Point> = Some(Point::Channel);
+
     fn begins(&mut self, seen: Seen) {
         self.waits = true;
         self.end.waits(seen);

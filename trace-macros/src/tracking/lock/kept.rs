@@ -7,6 +7,7 @@ use std::panic::Location;
 
 use super::shared_holds::{self, Place};
 use super::{Lock, Mode};
+use crate::provoke::{self, Point};
 use crate::recording::context::task;
 use crate::recording::recorder::{Hold, may_record};
 use crate::tracking::seen::Seen;
@@ -40,6 +41,7 @@ impl Lock {
         is_poisoned: impl FnOnce() -> bool,
     ) -> Result<G, E> {
         let Some(seen) = Seen::at(line()) else { return wait() };
+        provoke::delay(Some(seen), Point::Lock);
         let taken = match attempt() {
             Some(taken) => Ok(taken),
             None => {
@@ -64,6 +66,7 @@ impl Lock {
         attempt: impl FnOnce() -> Option<G>,
         is_poisoned: impl FnOnce() -> bool,
     ) -> Option<G> {
+        provoke::delay(seen, Point::Lock);
         let taken = attempt();
         match (&taken, seen) {
             (_, None) => {}

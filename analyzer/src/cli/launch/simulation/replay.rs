@@ -20,6 +20,9 @@ use crate::cli::launch::supervisor::End;
 /// The default of `peerscope test --stall`.
 const DEFAULT_STALL: Duration = Duration::from_secs(2);
 
+/// The variable from which madsim takes its first seed.
+pub(crate) const MADSIM_SEED: &str = "MADSIM_TEST_SEED";
+
 const USUAL_CAUSES: &str = "this usually comes from input that the seed does not control: files that an earlier run wrote, \
     process IDs, temporary names, pointer addresses, finalizers or cgo";
 
@@ -55,7 +58,14 @@ impl Replay {
         }
         own.extend(launcher.options().repeated.iter().cloned());
         let directory = env::current_dir().unwrap_or_default().to_string_lossy().into_owned();
-        Replay { command: command("test", &own, &launcher.words(run)), directory, ..Replay::default() }
+        let seed = madsim_seed(launcher, outcome).map(|seed| format!("{MADSIM_SEED}={seed} MADSIM_TEST_NUM=1 "));
+        let command = seed.unwrap_or_default() + &command("test", &own, &launcher.words(run));
+        Replay { command, directory, ..Replay::default() }
+    }
+
+    /// As [`Replay::new`], if a test failed under madsim.
+    pub(crate) fn of_madsim(launcher: &Launcher, run: &Run<'_>, outcome: &Outcome) -> Option<Replay> {
+        madsim_seed(launcher, outcome).map(|_| Replay::new(launcher, run, outcome, &[]))
     }
 
     /// Repeats `run`, which was recorded in `place`, and compares the events. If `test` repeats alone, the command runs only
@@ -125,6 +135,12 @@ impl Replay {
             (None, None) => writeln!(out, "{indent}        verified: a replay gave the same events"),
         }
     }
+}
+
+/// The seed of the first failed test that the madsim adapter recorded, which names it `NAME seed=N`.
+fn madsim_seed(launcher: &Launcher, outcome: &Outcome) -> Option<u64> {
+    let mut failed = outcome.failed_tests(&launcher.checker().settings.options).filter(|_| !launcher.is_go());
+    failed.find_map(|test| test.name.rsplit_once(" seed=")?.1.parse().ok())
 }
 
 /// A directory that is removed on drop.

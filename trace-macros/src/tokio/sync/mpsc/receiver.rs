@@ -8,6 +8,7 @@ use ::tokio::sync::mpsc as original;
 use super::super::super::wait::{Wait, watch};
 use super::super::lock::check_may_block;
 use super::error::TryRecvError;
+use crate::provoke::Point;
 use crate::tracking::channel::{Item, ReceivingEnd};
 use crate::tracking::seen::Seen;
 
@@ -36,6 +37,8 @@ impl Receiving<'_> {
 }
 
 impl Wait for Receiving<'_> {
+    const POINT: Option<Point> = Some(Point::Channel);
+
     fn begins(&mut self, seen: Seen) {
         self.0.waits(seen);
     }

@@ -11,6 +11,7 @@ use super::super::lock::check_may_block;
 use super::super::senders::{senders, watch_closed};
 use super::error::{SendError, SendTimeoutError, TrySendError};
 use super::permit::{OwnedPermit, Permit, PermitIterator, Reserving};
+use crate::provoke::{self, Point};
 use crate::tracking::channel::{Item, SendingEnd, WeakSendingEnd};
 use crate::tracking::seen::Seen;
 
@@ -24,6 +25,8 @@ pub(super) struct Sending<E> {
 }
 
 impl<E: Borrow<SendingEnd>> Wait for Sending<E> {
+    const POINT: Option<Point> = Some(Point::Channel);
+
     fn begins(&mut self, seen: Seen) {
         self.end.borrow().waits_with(seen, self.item);
     }
@@ -63,6 +66,7 @@ impl<T> UnboundedSender<T> {
     #[track_caller]
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         let seen = Seen::here();
+        provoke::delay(seen, Point::Channel);
         let (item, sending) = sending(&self.end, seen, value);
         sending.ends_with(seen, self.inner.send(item))
     }
