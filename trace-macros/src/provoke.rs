@@ -15,7 +15,7 @@ pub(crate) use self::pause::Pause;
 pub(crate) use self::plan::Point;
 use self::plan::{Arrival, Plan};
 use crate::recording::arg::{in_registry, source_line};
-use crate::recording::context::scope;
+use crate::recording::context::{scope, task};
 use crate::recording::site::Site;
 use crate::tracking::seen::Seen;
 
@@ -73,6 +73,8 @@ fn consult(seen: Seen, point: Point) -> Option<Duration> {
     // Only tried, because a forked child may inherit it locked.
     let locked = (0..ATTEMPTS).find_map(|_| plan.try_lock().inspect_err(|_| std::thread::yield_now()).ok());
     let chosen = locked?.arrive(&arrival).filter(|_| !has_virtual_clock())?;
+    // The census tells a delayed thread from a blocked one.
+    task::start_census();
     let (subject, ms) = (point.subject(), chosen.duration_ns as f64 / 1e6);
     let detail = format!("{subject} at {} is delayed by {ms} ms", source_line(file, line));
     seen.record(&DELAY, &(detail, point.name(), chosen.duration_ns, chosen.rule, chosen.nth));
