@@ -2,7 +2,7 @@
 //!
 //! Each run delays a few points of each test, so that the program still makes progress. A point is preferred if it ends
 //! a window between two critical sections, sends a request, belongs to a predicted finding, has seldom been tried, or
-//! led to new lines and lock orders before. A predicted finding first gets a few runs of its own, with directed rules.
+//! led to new lines and lock orders before. In Rust, a predicted finding first gets a few runs with directed rules.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::BuildHasher;
@@ -107,7 +107,9 @@ impl Steering {
         }
         let predictions = report.findings.iter().filter(|finding| finding.class == Class::Predicted);
         self.predicted.extend(predictions.flat_map(|it| &it.witnesses).filter_map(|witness| witness.src.clone()));
-        for finding in report.findings.iter().filter(|finding| directed::is_prediction(finding)) {
+        // Go numbers arrivals differently, because it never delays a test's own goroutine.
+        let is_go = trace.sources().iter().any(|source| source.is_go());
+        for finding in report.findings.iter().filter(|finding| !is_go && directed::is_prediction(finding)) {
             let lines = finding.witnesses.iter().filter_map(|witness| witness.src.clone()).collect();
             if self.aimed_at.insert((finding.test.clone(), lines)) {
                 self.directed
