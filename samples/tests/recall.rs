@@ -115,7 +115,7 @@ fn luck_is_told_from_order() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// The first plan for a prediction makes the bug happen, and does no harm to the fixed program.
+/// The first plan for a prediction makes the bug happen, and causes no error or hang in the fixed program.
 #[test]
 fn what_is_predicted_is_provoked() {
     for kernel in LUCK {
@@ -135,6 +135,6 @@ fn what_is_predicted_is_provoked() {
             ["buggy", "fixed"].map(|variant| judge(&record(provoked.path(), kernel, variant), &Thresholds::default()));
         assert!(buggy.has_error, "{} with {rules:?}: {:#?}", kernel.name, buggy.said);
         assert_eq!(buggy.hang.is_empty(), kernel.expect == ["data-race"], "{}: {:#?}", kernel.name, buggy.said);
-        assert!(fixed.roots.is_empty() && fixed.hang.is_empty(), "{}, fixed: {:#?}", kernel.name, fixed.said);
+        assert!(!fixed.has_error && fixed.hang.is_empty(), "{}, fixed: {:#?}", kernel.name, fixed.said);
     }
 }
