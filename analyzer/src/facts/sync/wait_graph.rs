@@ -26,6 +26,7 @@ mod requests;
 mod schedule;
 mod signals;
 mod starved;
+mod timeouts;
 
 use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -274,7 +275,7 @@ impl WaitGraph {
         let mut moment = Moment {
             facts,
             now,
-            limited: limited(facts, &waits),
+            limited: timeouts::limited(facts, &waits),
             alone: polls::alone(trace, &waits),
             processes: Process::all(facts, now),
             stops: facts.stops(),
@@ -350,28 +351,6 @@ struct Moment<'f, 't> {
     cancelled: FxHashMap<EventId, Cancelled>,
 }
 
-/// Which sorts of waits have timed out at which lines: those that are open there will as well. Not every emitter says of a wait
-/// that it has a limit before it has ended by it. (Who has waited for a notify in vain waits at the same line for his lock, and
-/// for that without a limit.)
-fn limited<'t>(facts: &Facts<'t>, waits: &[Wait]) -> FxHashSet<(&'t str, Kind)> {
-    if waits.is_empty() {
-        return FxHashSet::default();
-    }
-    let ends = [Kind::LockAcquire, Kind::SemAcquire, Kind::CondWake, Kind::ChanSent, Kind::ChanReceived];
-    let timed_out = facts.trace().events_saying(&ends, "outcome").filter_map(|event| {
-        let (outcome, begin) = match event.body() {
-            Body::LockAcquire(body) => (body.outcome, Kind::LockWait),
-            Body::SemAcquire(body) => (body.outcome, Kind::SemWait),
-            Body::CondWake(body) => (body.outcome, Kind::CondWait),
-            Body::ChanSent(body) => (body.outcome, Kind::ChanSend),
-            Body::ChanReceived(body) => (body.outcome, Kind::ChanRecv),
-            _ => return None,
-        };
-        (outcome == Some("timeout")).then_some((event.src()?, begin))
-    });
-    timed_out.collect()
-}
-
 impl Moment<'_, '_> {
     /// Whom the waits of one task (cases of a select, mostly one) are for; and the root, if it is for nobody.
     fn blockers(&self, graph: &WaitGraph, cases: &[Wait]) -> (Vec<Blocker>, Root) {
@@ -392,30 +371,6 @@ impl Moment<'_, '_> {
             }
         }
         (all, of_all)
-    }
-
-    /// Whether the wait ends by itself.
-    fn is_limited(&self, wait: &Wait) -> bool {
-        let begin = self.facts.trace().event(wait.begin);
-        if wait.on == WaitOn::Poll {
-            return false;
-        }
-        matches!(wait.on, WaitOn::Sleep { .. } | WaitOn::Timer(_))
-            || self.says_limit(wait)
-            || begin.src().zip(begin.kind()).is_some_and(|place| self.limited.contains(&place))
-    }
-
-    /// Whether the wait itself says that it ends when its time is over.
-    fn says_limit(&self, wait: &Wait) -> bool {
-        let limit = match self.facts.trace().event(wait.begin).body() {
-            Body::LockWait(body) => body.limit,
-            Body::CondWait(body) => body.limit,
-            Body::ChanSend(body) => body.limit,
-            Body::ChanRecv(body) => body.limit,
-            Body::SemWait(body) => body.limit,
-            _ => None,
-        };
-        limit.is_some()
     }
 
     fn of_case(&self, graph: &WaitGraph, wait: &Wait) -> (Vec<Blocker>, Root) {

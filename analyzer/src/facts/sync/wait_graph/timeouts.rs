@@ -1,0 +1,55 @@
+//! Which waits end by themselves after a time.
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
+
+use super::Moment;
+use crate::facts::{Facts, Wait, WaitOn};
+
+/// Which sorts of waits have timed out at which lines: those that are open there will as well. Not every emitter says of a wait
+/// that it has a limit before it has ended by it. (Who has waited for a notify in vain waits at the same line for his lock, and
+/// for that without a limit.)
+pub(super) fn limited<'t>(facts: &Facts<'t>, waits: &[Wait]) -> FxHashSet<(&'t str, Kind)> {
+    if waits.is_empty() {
+        return FxHashSet::default();
+    }
+    let ends = [Kind::LockAcquire, Kind::SemAcquire, Kind::CondWake, Kind::ChanSent, Kind::ChanReceived];
+    let timed_out = facts.trace().events_saying(&ends, "outcome").filter_map(|event| {
+        let (outcome, begin) = match event.body() {
+            Body::LockAcquire(body) => (body.outcome, Kind::LockWait),
+            Body::SemAcquire(body) => (body.outcome, Kind::SemWait),
+            Body::CondWake(body) => (body.outcome, Kind::CondWait),
+            Body::ChanSent(body) => (body.outcome, Kind::ChanSend),
+            Body::ChanReceived(body) => (body.outcome, Kind::ChanRecv),
+            _ => return None,
+        };
+        (outcome == Some("timeout")).then_some((event.src()?, begin))
+    });
+    timed_out.collect()
+}
+
+impl Moment<'_, '_> {
+    /// Whether the wait ends by itself.
+    pub(super) fn is_limited(&self, wait: &Wait) -> bool {
+        let begin = self.facts.trace().event(wait.begin);
+        if wait.on == WaitOn::Poll {
+            return false;
+        }
+        matches!(wait.on, WaitOn::Sleep { .. } | WaitOn::Timer(_))
+            || self.says_limit(wait)
+            || begin.src().zip(begin.kind()).is_some_and(|place| self.limited.contains(&place))
+    }
+
+    /// Whether the wait itself says that it ends when its time is over.
+    pub(super) fn says_limit(&self, wait: &Wait) -> bool {
+        let limit = match self.facts.trace().event(wait.begin).body() {
+            Body::LockWait(body) => body.limit,
+            Body::CondWait(body) => body.limit,
+            Body::ChanSend(body) => body.limit,
+            Body::ChanRecv(body) => body.limit,
+            Body::SemWait(body) => body.limit,
+            _ => None,
+        };
+        limit.is_some()
+    }
+}
