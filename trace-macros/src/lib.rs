@@ -62,8 +62,6 @@ pub mod labrpc;
 mod macros;
 #[cfg(feature = "parking_lot")]
 pub mod parking_lot;
-#[cfg_attr(not(feature = "record"), path = "provoke_off.rs")]
-mod provoke;
 pub mod raft;
 mod recording;
 pub mod rpc;

@@ -15,6 +15,8 @@ pub(crate) mod lock;
 pub(crate) mod marks;
 #[cfg_attr(not(feature = "record"), path = "tracking/once_off.rs")]
 pub(crate) mod once;
+#[cfg_attr(not(feature = "record"), path = "tracking/provoke_off.rs")]
+pub(crate) mod provoke;
 #[cfg_attr(not(feature = "record"), path = "tracking/seen_off.rs")]
 pub(crate) mod seen;
 pub(crate) mod task;

@@ -27,11 +27,11 @@ use peerscope_format::vocabulary::Kind;
 #[allow(deprecated, reason = "whoever still uses it can")]
 pub use std::sync::atomic::{Ordering, compiler_fence, fence, spin_loop_hint};
 
-use crate::provoke::{self, Point};
 use crate::recording::arg::Arg;
 use crate::recording::context::task;
 use crate::recording::site::Site;
 use crate::tracking::identity::{Identity, Name, Sort, short_type_name};
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
 /// The call sites of a kind of access to one type, by its ordering; the first access of a variable says its name.

@@ -6,11 +6,11 @@ use std::sync::mpsc as std_mpsc;
 pub use std::sync::mpsc::{RecvError, RecvTimeoutError, SendError, TryRecvError, TrySendError};
 use std::time::Duration;
 
-use crate::provoke::{self, Point};
 use crate::recording::context::task::AtMost;
 use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, ends};
 use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::iterators::iterators;
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::{Line, Seen};
 
 /// As [`std::sync::mpsc::channel`]; the trace calls it after what goes through it: `channel<Job>`.

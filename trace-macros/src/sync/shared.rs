@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::provoke::{self, Point};
 use crate::recording::arg::Shown;
 use crate::recording::site::Site;
 use crate::tracking::identity::{Identity, Name, Sort, short_type_name};
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
 /// A plain shared variable, as other languages have it: any thread may read and write it at any time, with a lock or without,

@@ -2,9 +2,9 @@
 
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-use crate::provoke::{self, Point};
 use crate::tracking::group::Group;
 use crate::tracking::identity::Name;
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
 /// Waits for a number of tasks to say that they are done, as `sync.WaitGroup` of Go. There is none in [`std::sync`].

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use peerscope_format::vocabulary::Kind;
 
 use super::children::Children;
-use crate::provoke::{self, Point};
 use crate::recording::context::scope::Scope;
 use crate::recording::context::{scope, task};
 use crate::recording::site::Site;
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
 /// A spawned thread; what a handle knows of it.

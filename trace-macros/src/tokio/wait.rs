@@ -6,8 +6,8 @@ use std::task::{Context, Poll, ready};
 
 use pin_project_lite::pin_project;
 
-use crate::provoke::{Pause, Point};
 use crate::recording::context::task;
+use crate::tracking::provoke::{Pause, Point};
 use crate::tracking::seen::Seen;
 pub(super) use crate::tracking::task::awaited_at;
 

@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 
 use pin_project_lite::pin_project;
 
-use crate::provoke::Point;
+use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 pub(super) use crate::tracking::task::awaited_at;
 

@@ -8,11 +8,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::provoke::{self, Point};
 use crate::recording::context::task;
 use crate::recording::site::Site;
 use crate::tracking::identity::{Identity, Name, Sort};
 use crate::tracking::lock::{Lock, Mode};
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
 /// What one more notify that is being made adds to [`Condition::notifies`].

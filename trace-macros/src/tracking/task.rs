@@ -15,7 +15,6 @@ use std::task::{Context, Poll, Waker};
 use peerscope_format::vocabulary::Kind;
 
 use self::wake::Sleeper;
-use crate::provoke::{Pause, Point};
 use crate::recording::context::in_peer;
 use crate::recording::context::scope::{self, Scopes};
 use crate::recording::context::task::{self, Task};
@@ -23,6 +22,7 @@ use crate::recording::context::task::{self, Task};
 use crate::recording::recorder::census::runtimes::Counted;
 use crate::recording::recorder::recorder;
 use crate::recording::site::Site;
+use crate::tracking::provoke::{Pause, Point};
 use crate::tracking::seen::Seen;
 
 /// A task that was announced.

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use super::timer::Timer;
 use super::{RecvError, RecvTimeoutError, TryRecvError};
-use crate::provoke::{self, Point};
 use crate::recording::context::task::AtMost;
 use crate::tracking::channel::{Item, ReceivingEnd};
 use crate::tracking::iterators::iterators;
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::{Line, Seen};
 
 /// As [`crossbeam_channel::Receiver`].

@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use super::{SendError, SendTimeoutError, TrySendError};
-use crate::provoke::{self, Point};
 use crate::recording::context::task::AtMost;
 use crate::tracking::channel::{Item, SendingEnd};
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
 /// As [`crossbeam_channel::Sender`].

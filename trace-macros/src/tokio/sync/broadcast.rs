@@ -11,9 +11,9 @@ use self::error::{RecvError, SendError, TryRecvError};
 use super::super::wait::{Wait, watch};
 use super::lock::check_may_block;
 use super::senders::{senders, watch_closed};
-use crate::provoke::Point;
 use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, WeakSendingEnd, ends_of_subscribers};
 use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::broadcast::channel`](original::channel); the trace calls it after what goes through it: `broadcast<Event>`.

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
 use super::super::wait::Wait;
-use crate::provoke::Point;
 use crate::tracking::lock::{Held, Lock, Mode};
+use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 
 /// A lock that is to be taken.

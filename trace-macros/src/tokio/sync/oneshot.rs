@@ -14,10 +14,10 @@ pub use original::error;
 use super::super::wait::{awaited_at, only_yields};
 use super::lock::check_may_block;
 use super::senders::watch_closed;
-use crate::provoke::{self, Point};
 use crate::recording::context::task;
 use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, ends};
 use crate::tracking::identity::{Name, short_type_name};
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::{Line, Seen};
 
 /// As [`tokio::sync::oneshot::channel`](original::channel); the trace calls it after what goes through it: `oneshot<Answer>`.

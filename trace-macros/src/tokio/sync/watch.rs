@@ -18,10 +18,10 @@ pub use original::error;
 use self::value_lock::{Request, ValueLock};
 use super::super::wait::{Wait, watch};
 use super::senders::watch_closed;
-use crate::provoke::Point;
 use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, Told, ends_of_subscribers};
 use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::lock::{Held, Mode};
+use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::watch::channel`](original::channel); the trace calls it after what goes through it: `watch<Config>`.

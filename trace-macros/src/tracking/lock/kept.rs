@@ -7,9 +7,9 @@ use std::panic::Location;
 
 use super::shared_holds::{self, Place};
 use super::{Lock, Mode};
-use crate::provoke::{self, Point};
 use crate::recording::context::task;
 use crate::recording::recorder::{Hold, may_record};
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
 type Line = &'static Location<'static>;

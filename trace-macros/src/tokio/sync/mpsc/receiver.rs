@@ -8,8 +8,8 @@ use ::tokio::sync::mpsc as original;
 use super::super::super::wait::{Wait, watch};
 use super::super::lock::check_may_block;
 use super::error::TryRecvError;
-use crate::provoke::Point;
 use crate::tracking::channel::{Item, ReceivingEnd};
+use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 
 /// A task that wants to receive.

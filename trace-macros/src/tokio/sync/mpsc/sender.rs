@@ -11,8 +11,8 @@ use super::super::lock::check_may_block;
 use super::super::senders::{senders, watch_closed};
 use super::error::{SendError, SendTimeoutError, TrySendError};
 use super::permit::{OwnedPermit, Permit, PermitIterator, Reserving};
-use crate::provoke::{self, Point};
 use crate::tracking::channel::{Item, SendingEnd, WeakSendingEnd};
+use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
 senders!(Sender WeakSender UnboundedSender WeakUnboundedSender);
