@@ -4,7 +4,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
-use crate::detect::detector::{Detector, Explain, Thresholds};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{limits, stalls};
 use crate::detect::finding::{Finding, Outcome};
 use crate::detect::gaps;
@@ -32,7 +32,7 @@ waits for it sends nothing meanwhile.",
 Send each request in its own goroutine. Keep the election timer running in every role but leader, until the peer is killed.",
         trace: include_str!("examples/silent_peer.txt"),
     },
-    needs: &[],
+    needs: &[Need::Roles],
     judges_by: &[Kind::RpcSend, Kind::RpcRecv, Kind::Role, Kind::Fault],
     thresholds: &[],
     idle: |facts| (!facts.trace().can_say(Kind::RpcSend, "msg_term")).then_some("no Raft request is recorded"),
@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn followers_that_start_no_election() {
         let verdict = "error silent-peer: no election is started by peers 0 and 1 in 4 s without a leader
-            raft.go:11 task 3 of peer 1 gets no further than this
+            raft.go:11 task 3 gets no further than this
             test_test.go:9 the test fails";
         check(&format!("{}\n\n{verdict}", edited(r#""role":"leader""#, r#""role":"follower""#)));
     }

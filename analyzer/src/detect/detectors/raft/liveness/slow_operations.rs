@@ -3,7 +3,7 @@
 use peerscope_format::vocabulary::Kind;
 
 use crate::describe::Words;
-use crate::detect::detector::{Detector, Explain, Thresholds};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::limits;
 use crate::detect::finding::{Finding, Outcome};
 use crate::detect::gaps;
@@ -28,7 +28,7 @@ Start only appends, and the entry leaves with the next heartbeat, 100 ms later:
 Trigger each step from the previous one, with a condition variable or a channel, instead of a periodic loop.",
         trace: include_str!("examples/slow_operations.txt"),
     },
-    needs: &[],
+    needs: &[Need::Roles],
     judges_by: KINDS,
     thresholds: &[],
     idle: |facts| {

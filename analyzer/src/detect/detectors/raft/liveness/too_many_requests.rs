@@ -6,7 +6,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
-use crate::detect::detector::{Detector, Explain, Thresholds};
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::limits;
 use crate::detect::finding::{Finding, Outcome};
 use crate::detect::gaps;
@@ -30,7 +30,7 @@ nextIndex never advances, so each heartbeat carries the whole log:
 After a successful reply, set nextIndex to prevLogIndex + len(entries) + 1. Send about ten heartbeats a second.",
         trace: include_str!("examples/too_many_requests.txt"),
     },
-    needs: &[],
+    needs: &[Need::Roles],
     judges_by: KINDS,
     thresholds: &[],
     idle: |facts| {

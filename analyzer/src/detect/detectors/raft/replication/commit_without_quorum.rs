@@ -335,7 +335,7 @@ mod tests {
         };
         commits(
             "",
-            "error commit-without-quorum: peer 0 commits entry 1 of term 1, which 1 of 3 voters have
+            "error commit-without-quorum: peer 0 commits entry 1 of term 1, which 1 of 3 voters have persisted
                log.append peer 0 appends entry 1 of term 1, and does not persist it before the commit
                log.append peer 1 appends entry 1 of term 1
                commit peer 0 commits up to index 1 in term 1",
