@@ -66,10 +66,10 @@ pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witnes
     const MAX_WAITS: usize = 3;
     let trace = facts.trace();
     // A test that is stopped has no failing event, and its last one may be long ago.
-    let stopped = trace
-        .source(failure.source())
-        .stopped_ns()
-        .filter(|_| !matches!(failure.kind(), Some(Kind::TestEnd | Kind::Log)));
+    let source = trace.source(failure.source());
+    let census = source.header.census().map(|census| source.run_ns(census.at_ns));
+    let stopped =
+        source.stopped_ns().max(census).filter(|_| !matches!(failure.kind(), Some(Kind::TestEnd | Kind::Log)));
     let graph = if stopped.is_some() { facts.wait_graph().clone() } else { WaitGraph::at(facts, failure.id()) };
     let lasted = |wait: &Wait| {
         let begin = trace.event(wait.begin);

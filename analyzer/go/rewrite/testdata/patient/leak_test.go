@@ -58,6 +58,11 @@ func TestHungOnDrainedTimer(t *testing.T) {
 	<-timer.C
 }
 
+func TestHungOnGlobal(t *testing.T) {
+	time.AfterFunc(time.Hour, func() {})
+	<-sharedJobs
+}
+
 func TestWatchdog(t *testing.T) {
 	go heartbeat()
 	go func() { <-sharedJobs }()
