@@ -23,18 +23,12 @@ mod guides {
     mod recorder {}
     #[doc = include_str!("../../docs/guide/hangs.md")]
     mod hangs {}
-    #[doc = include_str!("../../docs/guide/instrumenting.md")]
-    mod instrumenting {}
+    #[doc = include_str!("../../docs/guide/rust.md")]
+    mod rust {}
     #[doc = include_str!("../../docs/guide/raft.md")]
     mod raft {}
-    #[doc = include_str!("../../docs/guide/madsim.md")]
-    mod madsim {}
-    #[doc = include_str!("../../docs/guide/talent-plan.md")]
-    mod talent_plan {}
+    #[doc = include_str!("../../docs/guide/rust-labs.md")]
+    mod rust_labs {}
     #[doc = include_str!("../../docs/guide/reports.md")]
     mod reports {}
-    #[doc = include_str!("../../docs/guide/tests.md")]
-    mod tests {}
-    #[doc = include_str!("../../docs/guide/third-party-crates.md")]
-    mod third_party_crates {}
 }

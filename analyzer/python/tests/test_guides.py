@@ -8,8 +8,9 @@ import pytest
 from conftest import ROOT
 
 pytestmark = pytest.mark.usefixtures("workspace")
-COOKBOOK = ROOT / "docs/guide/cookbook.md"
-SETUP, *RECIPES = COOKBOOK.read_text(encoding="utf-8").split("\n## ")
+PAGE = ROOT / "docs/guide/scripting.md"
+GUIDE, COOKBOOK = PAGE.read_text(encoding="utf-8").split("\n## Cookbook\n")
+SETUP, *RECIPES = COOKBOOK.split("\n### ")
 
 
 def blocks(text: str, language: str) -> list[str]:
@@ -33,7 +34,7 @@ def test_recipe_prints_its_output(recipe: str, capfd: pytest.CaptureFixture[str]
     output = capfd.readouterr().out.rstrip() + "\n"
     if os.environ.get("PEERSCOPE_DOCS") == "update":
         old, recipe = recipe, f"{recipe.split('```text')[0]}```text\n{output}```\n"
-        COOKBOOK.write_text(COOKBOOK.read_text(encoding="utf-8").replace(old, recipe), encoding="utf-8")
+        PAGE.write_text(PAGE.read_text(encoding="utf-8").replace(old, recipe), encoding="utf-8")
     # Borders and padding depend on the version of DuckDB.
     expected, actual = (re.findall(r"[!-~]+", text) for text in (blocks(recipe, "text")[0], output))
     assert actual and actual == expected
@@ -47,7 +48,6 @@ def test_plot_has_a_line_per_peer(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_scripting_guide_runs_and_quotes_the_examples() -> None:
-    guide = (ROOT / "docs/guide/scripting.md").read_text(encoding="utf-8")
-    assert run_examples(guide)["rpcs"].shape == (52, 2)
-    assert Path("atomic_commit.sql").read_text() in blocks(guide, "sql")
-    assert Path("votes_first.py").read_text() in blocks(guide, "python")
+    assert run_examples(GUIDE)["rpcs"].shape == (52, 2)
+    assert Path("atomic_commit.sql").read_text() in blocks(GUIDE, "sql")
+    assert Path("votes_first.py").read_text() in blocks(GUIDE, "python")

@@ -145,7 +145,7 @@ fn the_tables_page_is_current() {
     let links: Vec<_> = tables::all().iter().map(|table| link(table.name)).collect();
     let mut page = format!(
         "# Tables\n\n\
-         [`peerscope export`](../guide/tables.md), the Python package and `peerscope_analyzer::tables` provide these tables:\n\
+         [`peerscope export`](../guide/scripting.md#command-line), the Python package and `peerscope_analyzer::tables` provide these tables:\n\
          {}.\n\n\
          Rows are ordered by `event`, and findings as in the report. A value that was not recorded is null. Select columns by\n\
          name, because new ones may be added.\n\n\
@@ -157,7 +157,7 @@ fn the_tables_page_is_current() {
          | json | JSON text; a nested value in JSON Lines |\n\
          | bool | `true` or `false` |\n\n\
          ## Common columns\n\n\
-         Every table starts with these columns. With [many runs](../guide/tables.md#many-runs), `run` (text) precedes them.\n{}",
+         Every table starts with these columns. With [many runs](../guide/scripting.md#many-runs), `run` (text) precedes them.\n{}",
         links.join(", "),
         columns(tables::common_columns()),
     );
