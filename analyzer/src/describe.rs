@@ -5,6 +5,7 @@ pub(crate) mod raft;
 use peerscope_format::vocabulary::Body;
 
 use crate::facts::{Facts, Wait, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId, PeerId, RpcId, TaskId, Trace};
 use crate::text::enumerate;
 
@@ -22,7 +23,7 @@ impl Words<'_> {
     pub(crate) fn peers(self, peers: &[PeerId]) -> String {
         const MOST: usize = 12;
         let mut peers = peers.to_vec();
-        peers.sort_by_key(|peer| self.0.peers().id(*peer));
+        peers.order_by_key(|peer| self.0.peers().id(*peer));
         let mut names: Vec<_> = peers.iter().map(|peer| self.0.peers().name(*peer).into_owned()).collect();
         if names.windows(2).any(|pair| pair[0] == pair[1]) {
             names = peers.iter().map(|peer| self.full_name(*peer)).collect();

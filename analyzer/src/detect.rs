@@ -23,6 +23,7 @@ use self::linker::{Linked, Raised};
 use self::registry::DETECTORS;
 use self::suppress::Allowed;
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::parallel;
 
 /// What all detectors together say of a trace.
@@ -87,7 +88,7 @@ pub fn run_unless(
 /// stopped.
 fn prepare(facts: &Facts<'_>, detectors: &[&Detector], is_stopped: &(dyn Fn() -> bool + Sync)) -> Option<()> {
     let mut needs: Vec<Need> = detectors.iter().flat_map(|detector| detector.needs).copied().collect();
-    needs.sort_unstable();
+    needs.order();
     needs.dedup();
     let compute = |need: &Need| match need {
         Need::Order => drop(facts.order()),
@@ -115,6 +116,6 @@ fn side_by_side<T: Sync, R: Send>(
         queue.take_while(|_| !is_stopped()).map(|(place, item)| (place, work(item))).collect::<Vec<_>>()
     });
     let mut done: Vec<_> = parts.into_iter().flatten().collect();
-    done.sort_by_key(|(place, _)| *place);
+    done.order_by_key(|(place, _)| *place);
     (done.len() == items.len()).then(|| done.into_iter().map(|(_, result)| result).collect())
 }

@@ -25,6 +25,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use self::extent::Extents;
 use crate::diagnose::finding::{Finding, Object, Severity, TEST_FAILED};
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{ClusterId, EventId, PeerId, TestId, Trace};
 
 const TASK_PANICKED: &str = "task-panicked";
@@ -61,13 +62,13 @@ pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -
     noise::remove(facts, &mut raised, family);
     hang::blame_workers(facts, &mut raised);
     for Raised { finding, .. } in &mut raised {
-        finding.peers.sort_unstable();
+        finding.peers.order();
         finding.peers.dedup();
     }
     // Findings are large: sort by a cached key first, which moves each only once.
-    raised.sort_by_cached_key(|raised| raised.finding.deed);
+    raised.order_by_cached_key(|raised| raised.finding.deed);
     for tied in raised.chunk_by_mut(|one, other| one.finding.deed == other.finding.deed) {
-        tied.sort_by(|one, other| key(one).cmp(&key(other)));
+        tied.order_by(|one, other| key(one).cmp(&key(other)));
     }
     let extents = Extents::new(facts, raised.len());
     let mut causes = links::causes(facts, &extents, &raised);
@@ -95,7 +96,7 @@ fn failures_first(trace: &Trace, linked: Vec<Linked>) -> Vec<Linked> {
         new_places[old] = new;
     }
     let mut linked: Vec<_> = new_places.iter().copied().zip(linked).collect();
-    linked.sort_by_cached_key(|(place, _)| *place);
+    linked.order_by_cached_key(|(place, _)| *place);
     linked.iter_mut().flat_map(|(_, it)| &mut it.caused_by).for_each(|cause| *cause = new_places[*cause]);
     linked.into_iter().map(|(_, it)| it).collect()
 }
@@ -163,7 +164,7 @@ fn group(
         let mut caused_by: Vec<usize> = causes[place].iter().map(|&cause| group_of[cause]).collect();
         // A failed test has a few causes, the best first.
         if detector != TEST_FAILED {
-            caused_by.sort_unstable();
+            caused_by.order();
         }
         let mut seen = FxHashSet::default();
         caused_by.retain(|cause| seen.insert(*cause));

@@ -18,6 +18,7 @@ pub mod packed;
 mod present;
 mod scopes;
 mod seen;
+pub(crate) mod sorting;
 mod stacks;
 mod table;
 mod tables;

@@ -40,6 +40,7 @@ use crate::detect::detector::{Detector, Thresholds};
 use crate::detect::finding::{Class, Severity};
 use crate::detect::registry;
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{Accuracy, Source, Trace};
 use crate::read::{Problem, Progress};
 pub use crate::text::duration;
@@ -429,7 +430,7 @@ impl Report {
             clean.contains(&name) || is_idle(idle, name)
         };
         both.retain(|name| good(&self.clean, &self.idle, name) && good(clean, idle, name));
-        both.sort_unstable();
+        both.order();
         both.dedup();
         self.idle.retain(|(name, _)| is_idle(idle, name));
         self.clean = both;

@@ -9,6 +9,7 @@ use crate::facts::{
     Blocker, Cancelled, Cycle, Facts, Misdirected, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn, doubts,
     queued_in,
 };
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, SourceId, TaskId};
 
 /// The hold by which the task of `wait` blocks itself at the end of the trace.
@@ -258,7 +259,7 @@ pub(crate) fn finish(facts: &Facts<'_>, finding: &mut Finding) {
     finding.order_witnesses();
     finding.term = facts.trace().event(finding.deed).term();
     finding.peers = finding.witnesses.iter().filter_map(|witness| facts.trace().event(witness.event).peer()).collect();
-    finding.peers.sort_unstable();
+    finding.peers.order();
     finding.peers.dedup();
 }
 

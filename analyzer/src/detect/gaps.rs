@@ -12,6 +12,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::finding::Gap;
 use crate::describe::Words;
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerId, RpcId, Source};
 
 /// What of the words for a cut-off trace all detectors share.
@@ -67,7 +68,7 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
 /// A gap for `peers` (in any order, with doubles), if there are some: `peers 0 and 1` and what `say` makes of whether it is
 /// one peer.
 pub(crate) fn of_peers(facts: &Facts<'_>, mut peers: Vec<PeerId>, say: impl Fn(bool) -> String) -> Option<Gap> {
-    peers.sort_unstable();
+    peers.order();
     peers.dedup();
     let one = peers.len() == 1;
     (!peers.is_empty()).then(|| {
@@ -228,7 +229,7 @@ fn doubled(facts: &Facts<'_>) -> Option<Gap> {
     for rpc in &doubled {
         let sends = senders.get(rpc).map_or(&[][..], |sends| sends);
         let mut peers: Vec<_> = sends.iter().filter_map(|send| trace.event(*send).peer()).collect();
-        peers.sort_unstable();
+        peers.order();
         peers.dedup();
         let by = if peers.is_empty() { String::new() } else { format!(" ({})", Words(trace).peers(&peers)) };
         if named.len() < MOST_DOUBLED {
@@ -240,7 +241,7 @@ fn doubled(facts: &Facts<'_>) -> Option<Gap> {
     if doubled.len() > named.len() {
         named.push(format!("{} more duplicates", doubled.len() - named.len()));
     }
-    all.sort_unstable();
+    all.order();
     all.dedup();
     Some(Gap::of(all, named.join(", ")).advise("ids must be unique in the whole run"))
 }

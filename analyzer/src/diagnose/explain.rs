@@ -12,6 +12,7 @@ use super::{Family, Raised, TASK_PANICKED, steps};
 use crate::diagnose::finding::{Class, Object, Severity, TEST_FAILED};
 use crate::facts::trace::panics;
 use crate::facts::{Facts, PeerStates, STATE_KINDS};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerId, TestId};
 
 /// How many failures of one run get the analyses that take linear time each.
@@ -122,7 +123,7 @@ fn link(
         .filter(|(chain, _)| !chain.contains(&target))
         .map(|(chain, place)| (chain.into_iter().min(), place))
         .collect();
-    chains.sort_unstable();
+    chains.order();
     let mut chosen: Vec<usize> = Vec::new();
     for (_, place) in chains {
         let is_new = chosen.iter().all(|other| raised[*other].detector != raised[place].detector);

@@ -7,6 +7,7 @@ use super::Raised;
 use crate::describe::Words;
 use crate::diagnose::finding::{Object, Witness};
 use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, TaskId, TestId};
 use crate::text::{duration, enumerate};
 
@@ -86,7 +87,7 @@ pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witnes
         is_ours && !is_ordinary && lasted(wait) >= LONG_NS / 4
     };
     let mut starts = Vec::from_iter(graph.stuck().iter().filter(is_notable));
-    starts.sort_by_key(|stuck| (!graph.is_proven(stuck.wait.task), stuck.via.is_none(), stuck.wait.begin));
+    starts.order_by_key(|stuck| (!graph.is_proven(stuck.wait.task), stuck.via.is_none(), stuck.wait.begin));
     let mut lines = FxHashSet::default();
     let starts = starts.into_iter().filter(|stuck| lines.insert(trace.event(stuck.wait.begin).src())).take(MAX_CHAINS);
     let waits = starts.flat_map(|stuck| graph.chain(stuck.wait.task).into_iter().take(MAX_WAITS));

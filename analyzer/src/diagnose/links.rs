@@ -11,6 +11,7 @@ use super::extent::Extents;
 use crate::diagnose::finding::{Finding, Object, Severity};
 use crate::facts::Facts;
 use crate::model::EventId;
+use crate::model::sorting::CompactSort;
 
 /// How many findings of one detector count as causes through one object. A bug that recurs would otherwise link every pair of
 /// occurrences.
@@ -62,11 +63,11 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
         if causes[place].iter().any(is_write) {
             causes[place].retain(|cause| !elections.contains(cause));
         }
-        causes[place].sort_unstable();
+        causes[place].order();
         causes[place].dedup();
     }
     // Only an edge from a later event to an earlier one can close a cycle.
-    backward.sort_unstable();
+    backward.order();
     backward.dedup();
     for edges in backward.chunk_by(|one, other| one.0 == other.0) {
         let actor = edges[0].0;

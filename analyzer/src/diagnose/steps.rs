@@ -12,6 +12,7 @@ use super::symptom::Symptom;
 use crate::describe::Words;
 use crate::diagnose::finding::{CAUSE_UNKNOWN, Finding, Witness};
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, PeerId};
 
 /// The topic of the log events that follow a panic, one for each caller.
@@ -80,7 +81,7 @@ fn add(finding: &mut Finding, witnesses: impl IntoIterator<Item = Witness>) {
             finding.witnesses.push(witness);
         }
     }
-    finding.witnesses.sort_by_key(|witness| witness.event);
+    finding.witnesses.order_by_key(|witness| witness.event);
 }
 
 /// Adds the path to a `test-failed` finding without a cause.

@@ -8,6 +8,7 @@ use rustc_hash::FxHashMap;
 
 use crate::detect::finding::Severity;
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, LineId, PeerId, TestId};
 use crate::report::Report;
 use crate::report::escape::clip;
@@ -102,7 +103,7 @@ impl Corpus {
             let events = rpc.replies.iter().chain(&rpc.return_).chain(rpc.used);
             methods.extend(events.filter_map(|event| Some((*event, rpc.method?))));
         }
-        methods.sort_unstable();
+        methods.order();
         let mut methods = methods.into_iter().peekable();
         let mut scan = Scan { corpus: self, tests: BTreeMap::new(), key: String::new(), state: State::default() };
         scan.tests.entry(None).or_default();

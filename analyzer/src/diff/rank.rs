@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::behaviors::{Behavior, Class, Corpus, Sample, Test};
 use super::{Comparison, Difference, Frequency, Options};
+use crate::model::sorting::{CollectTree, CompactSort};
 
 /// The accepted probability that the exact test calls any behavior of two equivalent sets significant.
 const ALPHA: f64 = 0.01;
@@ -53,7 +54,7 @@ pub(super) fn compare(corpus: &Corpus, options: Options) -> Comparison {
     }
     result.differ = options.known_to_fail || candidates.iter().any(|it| it.difference.significant);
     // Of the behaviors of one event, prefer a transition, which has the higher id, to the plain action.
-    candidates.sort_by_key(|it| {
+    candidates.order_by_key(|it| {
         (!it.is_relevant, Reverse(it.grade), it.position, corpus.behaviors[it.id].class, Reverse(it.id))
     });
     // One incident must not fill the screen, so its further symptoms go to the end.
@@ -130,7 +131,7 @@ impl<'c> Sides<'c> {
             test.samples.iter().filter(move |(id, _)| corpus.behaviors[**id].class == class).map(|(_, samples)| samples)
         };
         let new_failures = of_class(Class::Failure).filter(|samples| !samples.iter().any(|it| corpus.is_good(it.run)));
-        let failing: BTreeSet<_> = new_failures.flatten().map(|sample| sample.run).collect();
+        let failing: BTreeSet<_> = new_failures.flatten().map(|sample| sample.run).collect_tree();
         let fails = !failing.is_empty();
         let (good, bad) = test.runs.iter().partition(|run| corpus.is_good(**run));
         let common: Vec<_> = of_class(Class::Action).filter(|samples| samples.len() == test.runs.len()).collect();
@@ -139,11 +140,12 @@ impl<'c> Sides<'c> {
         let lengths = test.runs.iter().enumerate().map(|(index, run)| {
             let mut ratios: Vec<_> =
                 routine.iter().map(|it| f64::from(it[index].count) / f64::from(it[0].count)).collect();
-            ratios.sort_by(f64::total_cmp);
+            ratios.order_by(f64::total_cmp);
             (*run, ratios.get(ratios.len() / 2).copied().unwrap_or(1.0))
         });
         // Behaviors that occur in the same runs are one comparison.
-        let patterns: BTreeSet<Vec<_>> = test.samples.values().map(|it| it.iter().map(|it| it.run).collect()).collect();
+        let patterns: BTreeSet<Vec<_>> =
+            test.samples.values().map(|it| it.iter().map(|it| it.run).collect()).collect_tree();
         Sides {
             corpus,
             name,

@@ -9,6 +9,7 @@ use peerscope_format::vocabulary::Kind;
 
 use super::plan::{Point, Rule, test_name};
 use crate::detect::finding::Class;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, Trace};
 use crate::report::FindingNote;
 
@@ -43,7 +44,7 @@ pub(super) fn plans(trace: &Trace, finding: &FindingNote) -> Vec<Vec<Rule>> {
         }
     }
     let mut steps = Vec::from_iter(steps.into_values().map(|(_, event, point)| (event, point)));
-    steps.sort_unstable();
+    steps.order();
     let [(first, _), .., (last, _)] = steps[..] else { return Vec::new() };
     // Long enough for the last task to get there, with two significant digits.
     let gap = trace.event(last).ts().saturating_sub(trace.event(first).ts());

@@ -13,6 +13,7 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use super::directed;
 use super::plan::{Delay, Point, Rule};
 use crate::detect::finding::{Class, TEST_FAILED};
+use crate::model::sorting::CollectTree;
 use crate::model::{Event, Trace, granted};
 use crate::report::Report;
 
@@ -118,7 +119,7 @@ impl Steering {
         }
         for (name, observed) in observe(trace) {
             let delayed = delays.iter().map(|delay| &delay.exact).filter(|rule| rule.test == name);
-            let delayed: BTreeSet<_> = delayed.filter_map(|rule| Some((rule.at.clone()?, rule.point))).collect();
+            let delayed: BTreeSet<_> = delayed.filter_map(|rule| Some((rule.at.clone()?, rule.point))).collect_tree();
             let has_failed = report.findings.iter().any(|it| it.detector == TEST_FAILED && it.test == name);
             let test = self.tests.entry(name).or_default();
             test.restraint = if has_failed { (test.restraint + 3).min(5) } else { test.restraint.saturating_sub(1) };

@@ -4,6 +4,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 
 use super::markup::Markup;
 use crate::facts::{Facts, Link, PeerStates};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId};
 
 /// The number of colors in the style sheet, which the attribute `data-c` selects.
@@ -125,7 +126,7 @@ impl Legend {
     }
 
     pub(super) fn write(mut self, out: &mut Markup, note: &str) {
-        self.0.sort();
+        self.0.order();
         out.nest("p.caption", |out| {
             for (shape, color, text) in &self.0 {
                 out.nest("span.key", |out| {

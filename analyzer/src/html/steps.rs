@@ -6,6 +6,7 @@ use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend};
 
 use super::lanes::Lanes;
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, Trace};
 use crate::report::{FindingNote, WitnessNote};
 use crate::words::names;
@@ -45,7 +46,7 @@ pub(super) fn steps<'a>(facts: &'a Facts<'_>, finding: &'a FindingNote, lanes: &
         }
     }
     steps.extend(context.into_iter().map(|id| Step { event: trace.event(id), witness: None }));
-    steps.sort_by_key(|step| step.event.id());
+    steps.order_by_key(|step| step.event.id());
     steps
 }
 

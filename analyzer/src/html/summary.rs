@@ -7,6 +7,7 @@ use super::markup::Markup;
 use super::timeline::Extent;
 use super::{LIST_BYTES, Page, Run, TESTS_BYTES, bands};
 use crate::detect::finding::{Severity, TEST_FAILED};
+use crate::model::sorting::{CollectTree, CompactSort};
 use crate::report::text::coverage::inapplicable;
 use crate::report::verdicts::{self, Verdict};
 use crate::report::{Invocation, Options, Report, TraceNote, ci, duration};
@@ -48,7 +49,7 @@ pub(super) fn tests(run: &Run<'_, '_>, options: &Options) -> Vec<(Test, Extent)>
         let mut verdict = result.recorded.map_or(Verdict::Unknown, |(verdict, _)| verdict);
         let mut notes = Vec::from_iter(result.recorded.map(|(_, ns)| duration::format(ns)));
         let findings = || result.findings.iter().map(|index| &report.findings[*index]);
-        let failures: BTreeSet<_> = findings().filter(|it| options.fails_on(it)).map(|it| it.detector).collect();
+        let failures: BTreeSet<_> = findings().filter(|it| options.fails_on(it)).map(|it| it.detector).collect_tree();
         if !failures.is_empty() {
             let prefix = if verdict == Verdict::Passed { "its assertions passed, but found" } else { "found" };
             let names: Vec<_> = failures.into_iter().filter(|name| *name != TEST_FAILED).collect();
@@ -121,7 +122,7 @@ fn describe(trace: &TraceNote) -> String {
 /// The tests with their timelines, the worst first.
 pub(super) fn write_tests(out: &mut Markup, page: &Page, with_files: bool) {
     let mut tests: Vec<_> = page.tests.iter().enumerate().collect();
-    tests.sort_by_key(|(_, test)| Reverse(test.verdict));
+    tests.order_by_key(|(_, test)| Reverse(test.verdict));
     out.element("section.card", &[("id", &"tests")], |out| {
         out.leaf("h2", if page.tests.iter().any(|test| test.verdict.is_some()) { "Tests" } else { "Timeline" });
         let mut written = 0;

@@ -19,6 +19,7 @@ use self::fit::{Fitted, Link, Span, Unsteady, fit};
 use self::settle::settle;
 use super::clocks::moment;
 use super::runs::enumerate;
+use crate::model::sorting::CollectTree;
 use crate::model::{Accuracy, Correction, Dense, Draft, EventId, Source, SourceId, Trace};
 use crate::text::duration::ms;
 
@@ -35,7 +36,8 @@ pub(super) fn align(draft: &mut Draft, runs: &[Range<u32>]) -> Vec<String> {
     let spans = spans(draft.trace(), runs, &clocks, count);
     let links = links(draft, runs, &clocks, &spans);
     // Only those are fitted that any message tells of.
-    let mut numbers: BTreeMap<usize, usize> = links.keys().flat_map(|(one, other)| [(*one, 0), (*other, 0)]).collect();
+    let mut numbers: BTreeMap<usize, usize> =
+        links.keys().flat_map(|(one, other)| [(*one, 0), (*other, 0)]).collect_tree();
     numbers.values_mut().enumerate().for_each(|(number, place)| *place = number);
     let (mut fitted, mut notes) = (Vec::new(), Vec::new());
     if numbers.len() > MOST_CLOCKS {

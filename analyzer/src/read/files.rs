@@ -4,6 +4,7 @@ use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
 use super::{Error, content};
+use crate::model::sorting::CompactSort;
 
 /// The extensions of the files that a folder contributes. Logs and captured output must be named explicitly.
 pub(super) const EXTENSIONS: &[&str] = &["pscope", "jsonl", "ndjson"];
@@ -74,7 +75,7 @@ pub(super) fn in_folder(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBu
         let known: Vec<_> = extensions.iter().map(|extension| format!(".{extension}")).collect();
         return Err(failed(format!("contains no trace file ({}); pass logs by name", known.join(", "))));
     }
-    files.sort();
+    files.order();
     Ok(files)
 }
 

@@ -9,6 +9,7 @@ use rustc_hash::FxHashMap;
 
 use super::clocks::moment;
 use super::{Problem, ProblemKind};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId, SourceId, Trace};
 
 /// Which files are of one run.
@@ -79,7 +80,7 @@ pub(super) fn number(trace: &mut Trace, together: &Together) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut later: FxHashMap<(SourceId, PeerId), u64> = FxHashMap::default();
     for (peer, mut lives) in lives(trace) {
-        lives.sort_by_key(|life| (life.start.is_none(), life.start.unwrap_or(life.first)));
+        lives.order_by_key(|life| (life.start.is_none(), life.start.unwrap_or(life.first)));
         let (mut next, mut before): (u64, Option<&Life>) = (0, None);
         let starts = lives.partition_point(|life| life.start.is_some());
         for life in &lives[..starts] {

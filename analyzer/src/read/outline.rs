@@ -20,6 +20,7 @@ use super::decode::corrupt;
 use super::progress::Progress;
 use super::scan::Scan;
 use super::{ProblemKind, Reading, Unread};
+use crate::model::sorting::CompactSort;
 use crate::parallel;
 
 /// A run from afar.
@@ -143,7 +144,7 @@ impl Walk<'_> {
             done.extend(chunks);
             density.add_all(counts);
         }
-        done.sort_by_key(|chunk| (chunk.file, chunk.place));
+        done.order_by_key(|chunk| (chunk.file, chunk.place));
         (done, density)
     }
 }

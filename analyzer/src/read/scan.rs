@@ -13,6 +13,7 @@ use super::interleave::Interleave;
 use super::merge::{merge, settle};
 use super::progress::{Progress, Stage};
 use super::{Problem, ProblemKind, Reading, Unread, gaps, lives, runs};
+use crate::model::sorting::CompactSort;
 use crate::model::{Correction, Draft, Order, Source, SourceId};
 
 /// Events taken in so far.
@@ -93,7 +94,7 @@ impl Scan {
         // One writer's chunks follow one another; those of several overlap, and are opened in the order of their begins.
         let mut numbered: Vec<(u32, EventChunk)> = (0..).zip(chunks).collect();
         if !one_writer {
-            numbered.sort_by_key(|(_, chunk)| chunk.base_ticks);
+            numbered.order_by_key(|(_, chunk)| chunk.base_ticks);
         }
         self.draft.reserve(numbered.iter().map(|(_, chunk)| chunk.payload.len()).sum());
         let mut begins: Vec<(u32, Option<u64>)> = Vec::with_capacity(numbered.len());
@@ -121,7 +122,7 @@ impl Scan {
             return;
         }
         self.runs.push(first..self.draft.len() as u32);
-        broken.sort_by_key(|problem| problem.offset);
+        broken.order_by_key(|problem| problem.offset);
         self.problems.extend(broken.into_iter().map(|problem| of_file(source, problem)));
         if !ended {
             let detail = match stopped.filter(|stopped| stopped.why != StopReason::Observed) {

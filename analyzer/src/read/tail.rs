@@ -7,6 +7,7 @@
 //! A thread stamps an event, and commits it a moment later. What others wrote meanwhile is later and may be seen earlier. So
 //! events are held back until they are a little old, and then come in one order; what is later still is handed on late.
 
+use crate::model::sorting::CompactSort;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 
@@ -276,7 +277,7 @@ impl Tail {
 impl Tail {
     /// The records among the definitions that are due, as a chunk: others refer to what they introduce.
     fn take_kept(&mut self, is_due: impl Fn(u64) -> bool) -> Option<EventChunk> {
-        self.kept.sort_by_key(|(ticks, _)| *ticks);
+        self.kept.order_by_key(|(ticks, _)| *ticks);
         let due = self.kept.partition_point(|(ticks, _)| is_due(*ticks));
         let base_ticks = self.kept.get(..due)?.first()?.0;
         let (mut payload, mut before) = (Vec::new(), base_ticks);

@@ -7,6 +7,7 @@ use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
 
 use crate::facts::Facts;
 use crate::model::packed::{Packed, Packer};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, Edge, Edges, Event, EventId, LockId, Trace, for_each_group, granted};
 
 /// By line, in the order of their events: the needs of all events that have some beside the one before them.
@@ -130,7 +131,7 @@ impl Needs {
             sources.of_events().chain(acquires).filter_map(|need| Some((trace.event(need.event).line()?.index(), need)))
         };
         let starts = for_each_group(trace.line_count(), all, |needs| {
-            needs.sort_by_key(|need| need.event);
+            needs.order_by_key(|need| need.event);
             rows.extend(needs.iter().map(|need| [need.event.0.into(), need.code()]));
         });
         Needs { starts, rows: rows.finish() }

@@ -13,6 +13,7 @@ use crate::detect::registry::DETECTORS;
 use crate::detect::{self, Verdict};
 use crate::facts::Facts;
 use crate::facts::trace::stops::killed_processes;
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId, Source, TestId, Trace};
 use crate::read::{Problem, ProblemKind, Progress};
 
@@ -55,7 +56,7 @@ pub(super) fn findings(trace: &Trace, options: &Options, findings: Vec<Linked>) 
 
 fn ids(trace: &Trace, peers: &[PeerId]) -> Vec<String> {
     let mut ids: Vec<_> = peers.iter().map(|peer| trace.peers().id(*peer)).collect();
-    ids.sort_unstable();
+    ids.order();
     ids.iter().map(ToString::to_string).collect()
 }
 

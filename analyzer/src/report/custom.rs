@@ -17,6 +17,7 @@ use crate::detect::finding::{Class, Finding, Nature, Severity, TEST_FAILED, Witn
 use crate::detect::linker::Linked;
 use crate::detect::registry;
 use crate::detect::suppress::Allowed;
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, Trace};
 use crate::read::Problem;
 
@@ -102,7 +103,7 @@ impl Report {
             let findings = invariant.violations.iter().map(|violation| finding(trace, invariant, violation));
             let mut findings: Vec<_> = findings.filter(|it| !allowed.silences(trace, detector, it)).collect();
             self.suppressed += (invariant.violations.len() - findings.len()) as u64;
-            findings.sort_by(|one, other| (one.deed, &one.title).cmp(&(other.deed, &other.title)));
+            findings.order_by(|one, other| (one.deed, &one.title).cmp(&(other.deed, &other.title)));
             for (number, finding) in (1..).zip(findings) {
                 linked.push(Linked {
                     id: format!("{detector}/{number}"),
@@ -113,7 +114,7 @@ impl Report {
                 });
             }
         }
-        linked.sort_by_key(|linked| linked.finding.deed);
+        linked.order_by_key(|linked| linked.finding.deed);
         let added = build::findings(trace, options, linked);
         link_failed_tests(trace, &added, &mut self.findings);
         self.findings.splice(..0, added);
@@ -179,7 +180,7 @@ fn finding(trace: &Trace, invariant: &Invariant, violation: &Violation) -> Findi
         finding.peers.extend(event.peer());
     }
     finding.order_witnesses();
-    finding.peers.sort_unstable();
+    finding.peers.order();
     finding.peers.dedup();
     finding.term = trace.event(last).term();
     finding

@@ -11,6 +11,7 @@ use super::panics::{self, PanicNote};
 use super::style::{Ink, Pen, Style};
 use super::{ClockNote, TraceNote, build};
 use crate::facts::{Facts, Hold, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, PeerId, TaskId, Trace};
 use crate::read::Problem;
 use crate::text::count;
@@ -72,7 +73,7 @@ impl Info {
             unix_start = unix_start.or(Some(event.ts()).filter(|ts| is_unix_time(*ts)));
         }
         let mut kinds: Vec<_> = kinds.into_iter().map(|(kind, count)| (kind.to_owned(), count)).collect();
-        kinds.sort_by(|one, other| other.1.cmp(&one.1).then_with(|| one.0.cmp(&other.0)));
+        kinds.order_by(|one, other| other.1.cmp(&one.1).then_with(|| one.0.cmp(&other.0)));
         Info {
             traces: build::traces(trace, problems),
             headers: trace.sources().iter().map(|source| header(&source.header)).collect(),
@@ -326,7 +327,7 @@ fn locks(trace: &Trace, facts: &Facts<'_>) -> Vec<LockInfo> {
     let peers = trace.peers();
     let mut locks: Vec<_> = trace.locks().ids().collect();
     // Peer by peer, then what belongs to none.
-    locks.sort_by_key(|lock| {
+    locks.order_by_key(|lock| {
         let owner = facts.holds().owner(*lock);
         let owner = owner.map(|peer| (peers.scope(peer), peers.id(peer)));
         (owner.is_none(), owner, trace.locks().name(*lock), *lock)

@@ -7,6 +7,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use super::{GapNote, Options, Report, template};
 use crate::detect::gaps::LOST;
 use crate::detect::registry::DETECTORS;
+use crate::model::sorting::{CollectTree, CompactSort};
 use crate::model::{EventId, Trace};
 
 /// The topic of accesses that come from a report of Go's race detector.
@@ -40,7 +41,7 @@ pub(super) fn complete(
     check: impl FnOnce(&Options) -> Option<Report>,
 ) -> Option<Report> {
     let mut gaps: Vec<_> = recorded_gaps(trace).collect();
-    gaps.sort_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING));
+    gaps.order_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING));
     let mut options = options.clone();
     let wrong: Vec<_> = gaps.iter().filter_map(|gap| gap.why.strip_prefix(WRONG_MAPPING)).collect();
     let has_wrong_mapping = !wrong.is_empty();
@@ -84,5 +85,5 @@ fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = GapNote> {
         _ => None,
     });
     let note = |why| GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() };
-    texts.collect::<BTreeSet<_>>().into_iter().map(note)
+    texts.collect_tree::<BTreeSet<_>>().into_iter().map(note)
 }

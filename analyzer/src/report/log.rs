@@ -19,6 +19,7 @@ use super::style::{Ink, Pen, Style};
 use super::template;
 use crate::describe::Words;
 use crate::facts::Guesses;
+use crate::model::sorting::{CollectTree, CompactSort};
 use crate::model::{Accuracy, Dense, Event, EventId, PeerId, Table, TaskId, Trace};
 use crate::text::duration::timestamp;
 use crate::text::wrap;
@@ -145,8 +146,8 @@ pub fn misses(trace: &Trace, options: &Options) -> Vec<String> {
         miss("task", &options.tasks, &there, all);
     }
     if !options.topics.is_empty() {
-        let there: BTreeSet<&str> = trace.events().filter_map(Event::topic).collect();
-        let there: BTreeSet<String> = there.into_iter().map(str::to_owned).collect();
+        let there: BTreeSet<&str> = trace.events().filter_map(Event::topic).collect_tree();
+        let there: BTreeSet<String> = there.into_iter().map(str::to_owned).collect_tree();
         miss("event with topic", &options.topics, &there, there.iter().cloned().collect());
     }
     if let Some(term) = options.term
@@ -164,7 +165,7 @@ pub fn misses(trace: &Trace, options: &Options) -> Vec<String> {
 /// All ids and names of a table, and each row in words, in the order of ids.
 fn all_names<I: Dense, S: Copy + Eq + Hash>(table: &Table<I, S>) -> (BTreeSet<String>, Vec<String>) {
     let mut rows: Vec<I> = table.ids().collect();
-    rows.sort_by_key(|row| table.id(*row));
+    rows.order_by_key(|row| table.id(*row));
     let mut there = BTreeSet::new();
     let mut all: Vec<String> = Vec::new();
     for row in rows {
@@ -181,7 +182,7 @@ fn all_names<I: Dense, S: Copy + Eq + Hash>(table: &Table<I, S>) -> (BTreeSet<St
 /// The peers in the order of their columns: those of one test or cluster beside each other, by their ids.
 pub fn by_column(trace: &Trace, peers: impl IntoIterator<Item = PeerId>) -> Vec<PeerId> {
     let mut peers: Vec<PeerId> = peers.into_iter().collect();
-    peers.sort_by_key(|peer| (trace.peers().scope(*peer), trace.peers().id(*peer)));
+    peers.order_by_key(|peer| (trace.peers().scope(*peer), trace.peers().id(*peer)));
     peers
 }
 
@@ -357,7 +358,7 @@ impl Page {
     /// The columns of the peers of `trace`.
     fn places(&mut self, selected: Filtered<'_>) -> BTreeMap<PeerId, usize> {
         let trace = selected.trace;
-        let peers: BTreeSet<PeerId> = selected.events().filter_map(Event::peer).collect();
+        let peers: BTreeSet<PeerId> = selected.events().filter_map(Event::peer).collect_tree();
         let place = |peer: PeerId| {
             let next = self.columns.len();
             let place = *self.peers.entry(Words(trace).full_name(peer)).or_insert(next);

@@ -16,6 +16,7 @@ use self::wire::{Slice, Track, Writer};
 use super::{Report, ci, log};
 use crate::describe::Words;
 use crate::facts::{Facts, Mode};
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, PeerId, SourceId, TaskId, TestId, Trace};
 
 const MESSAGE_KINDS: &[Kind] =
@@ -111,7 +112,7 @@ impl Export<'_, '_> {
     /// Messages share one track per peer, because a lab has a task for each RPC and arrows between those are unreadable.
     fn events(&mut self, facts: &Facts<'_>) -> io::Result<()> {
         let mut flows = deliveries(facts);
-        flows.sort_unstable();
+        flows.order();
         let incoming: FxHashMap<_, _> = flows.iter().map(|(_, receive)| *receive).zip(1..).collect();
         let mut outgoing = flows.iter().map(|(send, _)| *send).zip(1..).peekable();
         let mut tracks = FxHashMap::default();

@@ -27,6 +27,7 @@ use crate::describe::Words;
 use crate::detect::chains;
 use crate::detect::gaps::filtered;
 use crate::facts::{Facts, Hold, Outlook, Root, Stuck, WAITING_KINDS, WaitGraph};
+use crate::model::sorting::{CollectTree, CompactSort};
 use crate::model::{Dense, Event, EventId, PeerId, Source, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
 use crate::text::duration::{self, timestamp};
@@ -216,9 +217,9 @@ impl StuckReport {
             note.reason = hidden.remove(&task).filter(|_| note.outlook == Outlook::Hung);
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }
-        waiting.sort_by_key(|(_, note)| (note.since_ts, note.event));
+        waiting.order_by_key(|(_, note)| (note.since_ts, note.event));
         // Who holds a lock matters most, then who has been silent longest.
-        running.sort_by_key(|note| (note.holds.is_empty(), note.since_ts, note.event));
+        running.order_by_key(|note| (note.holds.is_empty(), note.since_ts, note.event));
         let blocks = blocks(&facts, graph, &waiting, from_slots);
         let circles = graph.cycles().iter();
         let circles = circles.map(|cycle| cycle.steps.iter().map(|step| words.waiter(&step.wait)).collect()).collect();
@@ -275,7 +276,8 @@ impl StuckReport {
         if self.dumps.is_empty() || !self.waiting.is_empty() {
             pen.line(ink, format_args!("{waiting}, {} not waiting, {when}", self.running.len()))?;
         }
-        let places = |tasks: &[usize]| tasks.iter().map(|task| self.waiting[*task].place()).collect::<BTreeSet<_>>();
+        let places =
+            |tasks: &[usize]| tasks.iter().map(|task| self.waiting[*task].place()).collect_tree::<BTreeSet<_>>();
         let blocks = fold(&self.blocks, |block| (places(&block.circle), places(&block.behind)));
         for &(block, others) in blocks.iter().take(MAX_BLOCKS) {
             pen.end()?;

@@ -14,6 +14,7 @@ use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::gaps::{CUT_OFF, STOPPED};
 use crate::detect::registry;
 use crate::diagnose::finding::CAUSE_UNKNOWN;
+use crate::model::sorting::CollectTree;
 use crate::text::count;
 
 /// Where lines of running text are broken.
@@ -133,8 +134,11 @@ fn files(pen: &mut Pen<'_>, report: &Report, groups: &[Group], verbose: bool) ->
         let events = count(report.traces.iter().map(|trace| trace.events).sum(), "event");
         pen.line(Ink::Faint, format_args!("{} files  {events}", report.traces.len()))?;
     }
-    let cited: BTreeSet<_> =
-        groups.iter().flat_map(|group| &report.findings[group.shown].witnesses).map(|witness| witness.trace).collect();
+    let cited: BTreeSet<_> = groups
+        .iter()
+        .flat_map(|group| &report.findings[group.shown].witnesses)
+        .map(|witness| witness.trace)
+        .collect_tree();
     for (number, trace) in report.traces.iter().enumerate().filter(|(number, _)| !is_brief || cited.contains(number)) {
         let number = if several { format!("[{number}] ") } else { String::new() };
         let sizes = [count(trace.events, "event"), count(trace.peers, "peer"), count(trace.tasks, "task")];

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::Report;
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, TestId, Trace};
 
 /// The result of a test, from best to worst.
@@ -68,6 +69,6 @@ pub fn of_tests(trace: &Trace, report: &Report) -> Vec<TestResult> {
             tests[id.index()].findings.push(index);
         }
     }
-    tests.sort_by_key(|test| begins.get(&test.id));
+    tests.order_by_key(|test| begins.get(&test.id));
     tests
 }

@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use super::{Clock, Counter, Wish};
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::query::Query;
 use crate::report::duration;
 use crate::tables::network::messages;
@@ -83,7 +84,7 @@ fn distributions<'a>(samples: impl Iterator<Item = Sample<'a>>) -> Vec<Distribut
         }
     });
     let mut all: Vec<_> = all.collect();
-    all.sort_by_key(|row| Reverse(row.total_ns));
+    all.order_by_key(|row| Reverse(row.total_ns));
     all
 }
 
@@ -137,7 +138,7 @@ impl Summary {
             write_table(out, &header.concat(), rows.iter().map(|row| row.cells(failed.is_some())))?;
         }
         let mut kinds: Vec<_> = self.kinds.iter().collect();
-        kinds.sort_by_key(|(_, count)| Reverse(**count));
+        kinds.order_by_key(|(_, count)| Reverse(**count));
         write_table(
             out,
             &["Events", "count"],

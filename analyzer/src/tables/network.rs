@@ -4,6 +4,7 @@ use rustc_hash::FxHashMap;
 
 use super::declare::{Json, elapsed, table};
 use crate::facts::{Guesses, Rpc, Rpcs};
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, Trace};
 use crate::report::log::fields::{Field, Fields};
 use crate::value::{Id, Term, ValueRef};
@@ -47,7 +48,7 @@ table! {
 
 fn rpcs<'a>(rpcs: &'a Rpcs<'_>) -> impl Iterator<Item = (EventId, Rpc<'a>)> {
     let mut order: Vec<_> = rpcs.first_steps().collect();
-    order.sort_by_key(|(first, _)| *first);
+    order.order_by_key(|(first, _)| *first);
     order.into_iter().map(|(first, id)| (first, rpcs.get(id)))
 }
 

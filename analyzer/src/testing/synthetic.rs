@@ -4,6 +4,7 @@ mod cluster;
 mod raft;
 mod tasks;
 
+use crate::model::sorting::CompactSort;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
@@ -76,7 +77,7 @@ pub fn recorded(events: u64) -> Image {
     }
     chunks.extend(tasks.into_values().filter_map(|mut task| task.close()));
     // Chunks are numbered when they are taken.
-    chunks.sort_by_key(|chunk| chunk.base_ticks);
+    chunks.order_by_key(|chunk| chunk.base_ticks);
     image.header.one_writer = false;
     Image { chunks, ..image }
 }

@@ -7,6 +7,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::describe::Words;
 use crate::detect::finding::Gap;
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, PeerId, SourceId, Trace};
 use crate::text::enumerate;
 
@@ -53,7 +54,7 @@ fn gap(trace: &Trace, kinds: &[Kind], peers: &[PeerId], filter: &str) -> Option<
 fn peers_in(trace: &Trace, source: SourceId) -> Vec<PeerId> {
     let of_source = trace.base_scopes().iter().filter(|scope| scope.source == source);
     let mut peers: Vec<PeerId> = of_source.filter_map(|scope| scope.peer).collect();
-    peers.sort_unstable();
+    peers.order();
     peers.dedup();
     peers
 }

@@ -5,6 +5,7 @@ use peerscope_format::vocabulary::{Kind, RpcReply};
 
 use super::exchanges::is_prevote;
 use crate::facts::trace::lives::Lives;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, PeerId, Trace};
 
 /// A vote that a peer gave.
@@ -137,9 +138,9 @@ impl Ballots {
         }
         unreadable.sort_unstable();
         unreadable.dedup();
-        all.sort_by_key(|ballot| (ballot.voter, ballot.term));
+        all.order_by_key(|ballot| (ballot.voter, ballot.term));
         let mut by_candidate: Vec<u32> = (0..all.len() as u32).collect();
-        by_candidate.sort_by_key(|place| (all[*place as usize].candidate, all[*place as usize].term));
+        by_candidate.order_by_key(|place| (all[*place as usize].candidate, all[*place as usize].term));
         cleared.sort_unstable();
         Ballots { all, by_candidate, unreadable, cleared }
     }

@@ -5,6 +5,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::facts::Losses;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, PeerId, PeerScope, Trace};
 
 /// Who votes: a quorum has a majority of each set. There are several while a joint configuration is in force.
@@ -25,7 +26,7 @@ impl Config {
             set
         });
         let mut sets: Vec<_> = sets.filter(|set| !set.is_empty()).collect();
-        sets.sort();
+        sets.order();
         sets.dedup();
         (!sets.is_empty()).then_some(Config { sets })
     }

@@ -6,6 +6,7 @@ use rustc_hash::FxHashMap;
 
 use super::steps::{Section, last_of_section, last_of_step};
 use crate::facts::{Advanced, Entry, Facts, Log, Mark, Rewrite, Slot, clusters};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId};
 
 /// A peer's word that all up to an index is committed.
@@ -69,7 +70,7 @@ impl Commitments {
             }
         }
         found.farthest = farthest.into_values().collect();
-        found.farthest.sort_by_key(|commitment| (commitment.cluster, commitment.term));
+        found.farthest.order_by_key(|commitment| (commitment.cluster, commitment.term));
         for place in 1..found.farthest.len() {
             let [before, now] = [place - 1, place].map(|place| found.farthest[place]);
             if before.cluster == now.cluster && before.at.index >= now.at.index {

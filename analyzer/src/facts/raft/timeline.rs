@@ -5,6 +5,7 @@ use rustc_hash::FxHashMap;
 
 use super::logs::Lowest;
 use crate::facts::{Facts, PeerState, PeerStates, STATE_KINDS, Voted, clusters};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, Event, EventId, PeerId, PeerScope, TestId, Trace};
 
 /// A query replays fewer than this many events and log entries per peer.
@@ -108,7 +109,7 @@ impl<'t> Timeline<'t> {
             }
         }
         for group in timeline.groups.iter_mut().filter(|group| !group.peers.is_empty()) {
-            group.peers.sort_by_key(|peer| trace.peers().id(*peer));
+            group.peers.order_by_key(|peer| trace.peers().id(*peer));
             group.divergences = facts.logs().divergences(&group.peers);
             group.term_decreases = facts.logs().term_decreases(&group.peers);
         }

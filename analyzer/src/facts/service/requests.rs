@@ -9,6 +9,7 @@ use rustc_hash::FxHashMap;
 use super::replicas::{Applied, Replica, Replicas, Write, replica};
 use super::steps::{self, fingerprint};
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, Trace};
 
 /// How many `go` statements may lie between a clerk and its RPC, or between a handler and its `Start`.
@@ -134,7 +135,7 @@ pub(super) fn follow<'t>(facts: &Facts<'t>, replicas: &Replicas<'t>) -> Vec<Requ
             requests[*request].applied.push(position);
         }
     }
-    requests.sort_by_key(|request| request.call);
+    requests.order_by_key(|request| request.call);
     requests
 }
 
@@ -142,7 +143,7 @@ fn calls(trace: &Trace) -> Vec<Request<'_>> {
     let mut events: Vec<_> = trace.events_of(&[Kind::OpCall, Kind::OpReturn]).map(|event| (event, None)).collect();
     let controller = steps::all(trace).filter(|step| matches!(step.name, "call" | "return"));
     events.extend(controller.map(|step| (step.event, step.get::<&str>("op"))));
-    events.sort_by_key(|(event, _)| event.id());
+    events.order_by_key(|(event, _)| event.id());
     let (mut requests, mut open) = (Vec::new(), FxHashMap::default());
     for (event, op) in events {
         let is_call = op.is_some() || event.kind() == Some(Kind::OpCall);

@@ -6,6 +6,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::comparison::Divergence;
 use super::replicas::{Replica, Replicas, Restore, Write, replica};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerScope, Trace};
 
 /// A replica that continued after a snapshot without some of the state that the snapshot stands for.
@@ -105,7 +106,7 @@ pub(super) fn omissions<'t>(
             });
         }
     }
-    found.sort_by_key(|omission| omission.event);
+    found.order_by_key(|omission| omission.event);
     let mut seen = FxHashSet::default();
     found.retain(|omission| !omission.missing.is_empty() && seen.insert(omission.replica));
     found

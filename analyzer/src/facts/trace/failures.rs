@@ -7,6 +7,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 
 use super::panics::{last_panic, message};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, Trace};
 
 /// A failed test.
@@ -61,7 +62,7 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
     if failures.is_empty() {
         failures.extend(timed_out(trace));
     }
-    failures.sort_by_key(|failure| failure.event);
+    failures.order_by_key(|failure| failure.event);
     failures
 }
 

@@ -6,6 +6,7 @@ use peerscope_format::vocabulary::{Body, Kind, TaskJoined};
 use rustc_hash::FxHashMap;
 
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, Trace};
 
 /// A panic that ended a task.
@@ -65,7 +66,7 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
     }
     let stops = facts.stops();
     panics.retain(|panic| !stops.before(trace.event(panic.deed())).is_some_and(|stop| stop.by_force));
-    panics.sort_by_key(Panic::deed);
+    panics.order_by_key(Panic::deed);
     panics
 }
 

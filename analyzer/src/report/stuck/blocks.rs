@@ -9,6 +9,7 @@ use super::TaskNote;
 use crate::describe::Words;
 use crate::detect::finding::Severity;
 use crate::facts::{Facts, Outlook, Root, WaitGraph};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, PeerId, TaskId, Trace};
 use crate::report::style::Ink;
 
@@ -78,7 +79,7 @@ pub(super) fn blocks(
     for (number, cycle) in graph.cycles().iter().enumerate() {
         let mut peers: Vec<PeerId> =
             cycle.steps.iter().filter_map(|step| facts.trace().event(step.wait.begin).peer()).collect();
-        peers.sort_unstable();
+        peers.order();
         peers.dedup();
         let of = if peers.is_empty() { String::new() } else { format!(" of {}", words.peers(&peers)) };
         let title = match cycle.steps.len() {

@@ -11,6 +11,7 @@ use peerscope_import::go::GOROUTINE_TOPIC;
 
 use super::TaskNote;
 use crate::facts::Outlook;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, Trace};
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};
@@ -106,7 +107,7 @@ impl Dump {
         let minutes =
             |members: &[usize]| members.iter().map(|index| self.notes[*index].for_ns / MINUTE_NS).max().unwrap_or(0);
         let mut groups: Vec<_> = self.groups.iter().collect();
-        groups.sort_by_cached_key(|((priority, ..), members)| (*priority, Reverse((minutes(members), members.len()))));
+        groups.order_by_cached_key(|((priority, ..), members)| (*priority, Reverse((minutes(members), members.len()))));
         let (mut lines, mut hidden) = (0, 0);
         for ((priority, src, state), members) in groups {
             // Lock waiters must leave space for the holder, which is blocked on something else.
@@ -136,7 +137,7 @@ impl Dump {
         members.iter().for_each(|index| *counts.entry(&self.notes[*index].hop).or_default() += 1);
         counts.remove("");
         let mut counts = Vec::from_iter(counts);
-        counts.sort_by_key(|(_, waiters)| Reverse(*waiters));
+        counts.order_by_key(|(_, waiters)| Reverse(*waiters));
         let mut parts: Vec<_> =
             counts.iter().take(MAX_OBJECTS).map(|(object, waiters)| format!("{object} ({waiters})")).collect();
         parts.extend((counts.len() > MAX_OBJECTS).then(|| format!("{} more", counts.len() - MAX_OBJECTS)));

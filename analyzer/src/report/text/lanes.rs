@@ -2,6 +2,7 @@
 
 use std::io;
 
+use crate::model::sorting::CompactSort;
 use crate::report::WitnessNote;
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};
@@ -21,7 +22,7 @@ impl<'r> Lanes<'r> {
     pub(super) fn new(witnesses: &'r [WitnessNote]) -> Lanes<'r> {
         let mut peers: Vec<(&str, usize)> =
             witnesses.iter().filter_map(|witness| Some((witness.peer.as_deref()?, witness.colour))).collect();
-        peers.sort_by_key(|(_, colour)| *colour);
+        peers.order_by_key(|(_, colour)| *colour);
         peers.dedup();
         if !(2..=MOST).contains(&peers.len()) {
             peers.clear();

@@ -10,6 +10,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Blocker, Cycle, Facts, WaitOn};
+use crate::model::sorting::{CollectTree, CompactSort};
 use crate::model::{LockId, PeerId};
 use crate::text::enumerate;
 
@@ -104,7 +105,7 @@ fn hops(facts: &Facts<'_>, cycle: &Cycle) -> Vec<Hop> {
 
 fn peers(hops: &[Hop]) -> Vec<PeerId> {
     let mut peers: Vec<_> = hops.iter().flat_map(|hop| [hop.caller, hop.callee]).flatten().collect();
-    peers.sort_unstable();
+    peers.order();
     peers.dedup();
     peers
 }
@@ -122,7 +123,7 @@ fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
             "{names} wait for each other: each holds its lock `{lock}` while its {method} waits for the other's handler"
         );
     }
-    let names: BTreeSet<_> = peers.iter().map(|peer| facts.trace().peers().name(*peer)).collect();
+    let names: BTreeSet<_> = peers.iter().map(|peer| facts.trace().peers().name(*peer)).collect_tree();
     let namesakes = names.len() < peers.len();
     let parts: Vec<_> = hops
         .iter()

@@ -13,6 +13,7 @@ use crate::detect::gaps::{self, filtered, missing_parts};
 use crate::facts::{Facts, PeerCoverage};
 use crate::linearizability::Budget;
 use crate::model::Dense;
+use crate::model::sorting::CompactSort;
 
 const STEPS: Threshold = Threshold {
     name: "not-linearizable.steps",
@@ -76,7 +77,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let bytes = usize::try_from(thresholds.value(&MEMORY)).unwrap_or(usize::MAX).saturating_mul(1 << 20);
     let (mut unknown, mut before, mut held_before) = (Vec::new(), Vec::new(), None);
     // Small ones first: what they leave is for the others.
-    objects.sort_by_key(|object| object.operations.len());
+    objects.order_by_key(|object| object.operations.len());
     for (object, left) in objects.iter().zip((1..=objects.len() as u64).rev()) {
         let mut budget = Budget { steps: steps / left, bytes };
         steps -= budget.steps;

@@ -19,6 +19,7 @@ use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::members::{Group, voters};
+use crate::model::sorting::CollectTree;
 use crate::model::{EventId, PeerId, TaskId, Trace, VariableId};
 
 const TASKS: Threshold = Threshold {
@@ -166,7 +167,7 @@ fn judge(
     let sender = trace.event(same[0].event);
     let none = BTreeSet::new();
     let group = members.get(&(sender.test(), sender.cluster())).unwrap_or(&none);
-    let asked: BTreeSet<PeerId> = requests.iter().map(|request| request.to).collect();
+    let asked: BTreeSet<PeerId> = requests.iter().map(|request| request.to).collect_tree();
     let left_out = group.iter().copied().filter(|peer| Some(*peer) != sender.peer() && !asked.contains(peer));
     let left_out: Vec<PeerId> = left_out.collect();
     let is_nobody = !group.is_empty() && !group.contains(to) && facts.coverage().peer(*to).events == 0;

@@ -14,6 +14,7 @@ use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Wait, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId, PeerId, RpcId, TaskId};
 
 const REQUESTS: Threshold = Threshold {
@@ -140,7 +141,7 @@ fn waiting_requests(
             }
         }
     }
-    handled.values_mut().for_each(|handled| handled.sort_unstable());
+    handled.values_mut().for_each(|handled| handled.order());
     for wait in facts.waits().on_locks() {
         let WaitOn::Lock(lock) = wait.on else { continue };
         let Some((of_lock, handled)) = requests.get_mut(&lock).zip(handled.get(&wait.task)) else { continue };

@@ -7,6 +7,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::finding::{Finding, Object};
 use crate::facts::{Facts, Hold, Mode, Wait, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId, TaskId};
 use crate::text::duration;
 
@@ -107,7 +108,7 @@ impl Waiters {
             latest
         });
         let latest_ends = latest_ends.collect();
-        ends.sort_unstable();
+        ends.order();
         Waiters { waits, latest_ends, ends }
     }
 
@@ -168,7 +169,7 @@ pub(crate) fn finish<T>(facts: &Facts<'_>, finding: &mut Finding, cases: &[Kept<
     }
     finding.order_witnesses();
     finding.peers = cases.iter().filter_map(|case| trace.event(case.begin).peer()).collect();
-    finding.peers.sort_unstable();
+    finding.peers.order();
     finding.peers.dedup();
     finding.term = trace.event(worst.begin).term();
     finding.acts = cases.iter().map(|case| Object::Hold(case.hold.acquire)).collect();

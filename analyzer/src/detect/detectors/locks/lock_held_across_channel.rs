@@ -17,6 +17,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Wait, WaitOn};
+use crate::model::sorting::CollectTree;
 use crate::model::{ChannelId, Event, EventId, LineId, TaskId, granted};
 use crate::text::enumerate;
 
@@ -192,7 +193,7 @@ impl<'f, 't> Ends<'f, 't> {
     fn meet(&self, encounters: &mut Encounters<'_, '_>, case: &Case) -> Option<Encounter> {
         let deeds = self.of.get(&case.channel)?;
         let partners = deeds.iter().filter(|deed| deed.task != case.wait.task && deed.sends != Some(case.sends));
-        let partners: BTreeSet<TaskId> = partners.map(|deed| deed.task).collect();
+        let partners: BTreeSet<TaskId> = partners.map(|deed| deed.task).collect_tree();
         let requests = encounters.requests(&case.hold);
         let requests: Option<Vec<&[EventId]>> =
             partners.iter().map(|task| requests.get(task).map(|requests| &requests[..])).collect();

@@ -24,6 +24,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Certainty, Facts, Rpc, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, LockId, PeerId, RpcId};
 
 /// The declaration.
@@ -138,7 +139,7 @@ fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
         |case: &Kept<Call>| case.what.certainty == Certainty::Certain || case.queue.blocks && !facts.coverage().cut_off;
     let proved = cases.iter().any(sure);
     cases.retain(|case| sure(case) == proved);
-    cases.sort_by_key(|case| case.begin);
+    cases.order_by_key(|case| case.begin);
     let deed = cases.first()?.begin;
     let worst = worst(&cases)?;
     let lock = words.lock(facts, worst.hold.lock, trace.event(worst.begin).peer());

@@ -13,6 +13,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Stuck, WAITING_KINDS};
+use crate::model::sorting::CollectTree;
 use crate::model::{EventId, TaskId};
 
 /// The declaration.
@@ -75,7 +76,7 @@ fn cycles<'f>(facts: &'f Facts<'_>, kept: &BTreeMap<EventId, Vec<&'f Stuck>>) ->
         let parent = facts.trace().lifetime(child.wait.task).parent.filter(|parent| *parent != holder.wait.task)?;
         Some((parent, Step { child, acquire, holder }))
     });
-    let mut by_parent: BTreeMap<TaskId, Step<'f>> = steps.collect();
+    let mut by_parent: BTreeMap<TaskId, Step<'f>> = steps.collect_tree();
     let mut cycles = Vec::new();
     while let Some(mut task) = by_parent.keys().next().copied() {
         let (mut parents, mut path) = (Vec::new(), Vec::new());

@@ -13,6 +13,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Mode, Outlook, Wait, WaitOn, doubts, wanted as wanted_mode};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId};
 
 /// The declaration.
@@ -69,7 +70,7 @@ fn kept(facts: &Facts<'_>) -> Vec<Hold> {
     let ended = |hold: &Hold| hold.task.and_then(|task| trace.lifetime(task).end).is_some_and(|end| end > hold.acquire);
     let mut kept: Vec<Hold> =
         trace.locks().ids().filter_map(|lock| holds.still_held(lock).filter(ended).last()).collect();
-    kept.sort_by_key(|hold| hold.acquire);
+    kept.order_by_key(|hold| hold.acquire);
     kept
 }
 

@@ -14,6 +14,7 @@ use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Outlook};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId};
 use crate::reorder::{Firm, Ignored, Meeting, NEAR, Reorder, windows};
 use crate::text::enumerate;
@@ -89,7 +90,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let reorder = Reorder::new(facts);
     let mut search = Search { facts, orders: &orders, firm: reorder.firm(false), reorder, found: Vec::new(), reported };
     // Short cycles first, since their fix often covers the long ones; then those whose requests came closest to meeting.
-    circles.sort_by_cached_key(|cycle| {
+    circles.order_by_cached_key(|cycle| {
         let requests = || cycle.iter().map(|place| orders.patterns[*place].example().0);
         (cycle.len(), requests().max().zip(requests().min()).map(|(last, first)| last - first))
     });
@@ -149,7 +150,7 @@ impl<'t> Search<'_, 't> {
             return true;
         }
         let mut locks: Vec<LockId> = patterns.iter().map(|pattern| pattern.wants.0).collect();
-        locks.sort_unstable();
+        locks.order();
         *work = work.saturating_sub(1 + self.found.len());
         if *work == 0 {
             return false;

@@ -18,6 +18,7 @@ use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Wait, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{LockId, TaskId};
 use crate::text::duration;
 
@@ -123,7 +124,7 @@ fn queues(facts: &Facts<'_>, thresholds: &Thresholds) -> BTreeMap<LockId, Vec<Wa
     }
     let mut queues: BTreeMap<LockId, Vec<Waiter>> = BTreeMap::new();
     for ((lock, task), mut waits) in waiters {
-        waits.sort_by_key(|(ns, wait)| (*ns, wait.begin));
+        waits.order_by_key(|(ns, wait)| (*ns, wait.begin));
         let waiter = Waiter { task, waits, life_ns: life_ns(task) };
         if is_most(waiter.usual().0.saturating_mul(waiter.waits.len() as u64), waiter.life_ns) {
             queues.entry(lock).or_default().push(waiter);
@@ -180,7 +181,7 @@ fn tell(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
         hold.release.map(|release| ts(release).saturating_sub(ts(hold.acquire)))
     };
     let mut by_length: Vec<&Hold> = holds.iter().collect();
-    by_length.sort_by_key(|hold| (length(hold), hold.acquire));
+    by_length.order_by_key(|hold| (length(hold), hold.acquire));
     let usual = by_length[by_length.len() / 2];
     let lock = words.lock(facts, usual.lock, trace.event(usual.acquire).peer());
     let tasks: Vec<TaskId> = waiters.iter().map(|waiter| waiter.task).collect();
@@ -204,7 +205,7 @@ fn tell(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
     }
     finish(facts, &mut finding);
     finding.acts = holds.iter().map(|hold| Object::Hold(hold.acquire)).collect();
-    finding.acts.sort_unstable();
+    finding.acts.order();
     finding.acts.dedup();
     finding
 }

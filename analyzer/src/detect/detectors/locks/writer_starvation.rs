@@ -9,6 +9,7 @@ use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Mode, Policy, Wait, WaitOn, wanted};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId};
 use crate::text::duration;
 
@@ -60,7 +61,7 @@ impl Readers {
         let reads = facts.holds().of_lock(lock).filter(|hold| hold.mode == Mode::Shared);
         let (acquires, mut asked): (Vec<_>, Vec<_>) =
             reads.map(|hold| (hold.acquire, hold.wait.unwrap_or(hold.acquire))).unzip();
-        asked.sort_unstable();
+        asked.order();
         Readers { acquires, asked }
     }
 

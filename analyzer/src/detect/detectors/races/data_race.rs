@@ -19,6 +19,7 @@ use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, filtered, missing_parts};
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, LineId, TaskId, VariableId};
 use crate::text::enumerate;
 
@@ -230,7 +231,7 @@ impl Accesses {
         if access.writes {
             let others = self.reads.drain().filter(|(reader, _)| *reader != line);
             let mut reads: Vec<EventId> = others.map(|(_, read)| read).filter(races_with).collect();
-            reads.sort_unstable();
+            reads.order();
             reads.into_iter().for_each(races);
             self.write = Some((line, event));
         } else {

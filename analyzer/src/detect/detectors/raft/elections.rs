@@ -11,6 +11,7 @@ use crate::facts::raft::changes::Changes;
 use crate::facts::raft::exchanges::reply_content;
 use crate::facts::raft::steps::following;
 use crate::facts::{Claim, Facts, Role};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerId, RpcId};
 
 /// A claim with the election that it stands on.
@@ -108,7 +109,7 @@ impl<'f, 't> Past<'f, 't> {
             in_time && self.asked_as_candidate(claim.peer, facts.rpcs().get(*rpc).send)
         };
         let mut counted: Vec<_> = used.iter().filter(counts).copied().collect();
-        counted.sort_unstable();
+        counted.order();
         counted
     }
 
@@ -130,7 +131,7 @@ impl Past<'_, '_> {
         let votes = past.votes.get(&(claim.peer, term)).map_or(&[][..], |votes| votes);
         let in_time = |(_, vote): &&(PeerId, EventId)| !past.facts.order().before(claim.event, *vote);
         let mut votes: Vec<_> = votes.iter().filter(in_time).copied().collect();
-        votes.sort_by_key(|(_, event)| *event);
+        votes.order_by_key(|(_, event)| *event);
         let counted = past.counted(claim, candidacy.map(|(began, _)| began));
         Election { claim: *claim, candidacy, led, votes, counted }
     }

@@ -10,6 +10,7 @@ use crate::detect::finding::{Finding, Gap, Nature, Object};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Request, Round, Sender, number};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerId, PeerScope};
 
 /// The events from which rounds are built, and the state that they are compared with.
@@ -108,14 +109,14 @@ pub(crate) fn quorum<'r>(
 ) -> Option<Vec<&'r Round>> {
     let sets = voters(facts, sender.peer, at)?;
     let mut replies: Vec<_> = replies.collect();
-    replies.sort_by_key(|round| round.returned);
+    replies.order_by_key(|round| round.returned);
     let mut needed = Vec::new();
     for set in sets {
         let count = set.len() / 2 + 1 - usize::from(set.contains(&sender.peer));
         let members: Vec<_> = replies.iter().copied().filter(|round| set.binary_search(&round.to).is_ok()).collect();
         needed.extend_from_slice(members.get(..count)?);
     }
-    needed.sort_by_key(|round| round.returned);
+    needed.order_by_key(|round| round.returned);
     needed.dedup_by_key(|round| round.returned);
     (!needed.is_empty()).then_some(needed)
 }
@@ -150,7 +151,7 @@ pub(crate) fn leaderless<'f>(facts: &'f Facts<'_>) -> Vec<Leaderless<'f>> {
     let scope = |peer| facts.trace().peers().scope(peer);
     let claimed = facts.roles().claims().iter().map(|claim| (scope(claim.peer), claim.term));
     let mut led: Vec<_> = claimed.chain(facts.rounds().leaders.iter().map(|it| (scope(it.peer), it.term))).collect();
-    led.sort_unstable();
+    led.order();
     let mut runs: BTreeMap<(PeerScope, usize), Vec<&Sender>> = BTreeMap::new();
     for candidate in facts.rounds().candidates.iter().filter(|candidate| is_complete(facts, candidate.first)) {
         if let Err(next) = led.binary_search(&(scope(candidate.peer), candidate.term)) {

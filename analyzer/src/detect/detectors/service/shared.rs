@@ -8,6 +8,7 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::service::{self, Applied, Request, Step, Submission, Write};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, Trace};
 
 /// How many later responses a finding is linked to.
@@ -36,7 +37,7 @@ pub(super) fn first_of_each_test<T>(
 ) -> Outcome {
     let trace = facts.trace();
     let (mut cases, mut findings): (Vec<_>, Vec<Finding>) = (cases.collect(), Vec::new());
-    cases.sort_by_key(|(event, _)| *event);
+    cases.order_by_key(|(event, _)| *event);
     let mut positions = FxHashMap::default();
     for (event, case) in cases {
         let position = *positions.entry(trace.event(event).test()).or_insert(findings.len());

@@ -10,6 +10,7 @@ use crate::detect::finding::{Finding, Outcome};
 use crate::facts::Facts;
 use crate::facts::service::{Applied, Request, Submission, Write};
 use crate::model::EventId;
+use crate::model::sorting::CompactSort;
 
 /// The declaration.
 pub(crate) const DETECTOR: Detector = Detector {
@@ -91,7 +92,7 @@ fn misexecuted<'a, 't>(facts: &'a Facts<'t>) -> Vec<Case<'a, 't>> {
         .filter_map(|(request, applied)| Some((request, applied, request.execution(applied)?)))
         .filter(|(.., write)| write.how == "set" && write.key.is_some())
         .collect();
-    writes.sort_by_key(|(.., write)| write.event);
+    writes.order_by_key(|(.., write)| write.event);
     let (mut latest, mut extending, mut seen) = (FxHashMap::default(), FxHashSet::default(), FxHashSet::default());
     let mut cases = Vec::new();
     for (request, applied, write) in writes {

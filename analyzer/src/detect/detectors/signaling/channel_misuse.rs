@@ -15,6 +15,7 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::panics::{Panic, goes_on, survivors};
+use crate::model::sorting::CompactSort;
 use crate::model::{ChannelId, Event, EventId, SourceId, TaskId, Trace};
 
 /// The declaration.
@@ -111,7 +112,7 @@ impl Closes {
         let words = Words(facts.trace());
         let name = |channel: ChannelId| facts.trace().tables().channels.name(channel);
         let mut twice: Vec<_> = self.by_deed.keys().map(|channel| (*channel, &self.by_channel[channel])).collect();
-        twice.sort_unstable();
+        twice.order();
         let found = twice.into_iter().filter_map(|(channel, closes)| {
             let [first, second, ..] = closes[..] else { return None };
             // Where that ends nobody, a channel may be closed as often as one likes.
@@ -204,7 +205,7 @@ fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
         }
     }
     let mut last: Vec<_> = last.into_iter().collect();
-    last.sort_unstable();
+    last.order();
     let mut found: Vec<Finding> = Vec::new();
     let mut told: Option<ChannelId> = None;
     for ((channel, task), send) in last {

@@ -10,6 +10,7 @@ use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, TaskId, Trace, VariableId};
 use crate::text::duration;
 
@@ -72,7 +73,7 @@ fn goes_on(trace: &Trace, watch: &Watch) -> bool {
 /// By task and source line: the last read there, of all tasks that watch.
 fn last_looks<'t>(trace: &'t Trace, polls: &[Watch]) -> FxHashMap<(TaskId, &'t str), EventId> {
     let mut tasks: Vec<TaskId> = polls.iter().map(|watch| watch.task).collect();
-    tasks.sort_unstable();
+    tasks.order();
     tasks.dedup();
     let reads = tasks.into_iter().flat_map(|task| trace.task_events(task).iter().map(move |event| (task, event)));
     let reads = reads.filter(|(_, event)| trace.event(*event).kind() == Some(Kind::VarRead));

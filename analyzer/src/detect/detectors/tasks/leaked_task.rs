@@ -15,6 +15,7 @@ use crate::detect::gaps::{self, missing_parts};
 use crate::facts::sync::wait_graph::{flag, objects};
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Facts, Root, Stuck, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, TestId, Trace};
 use crate::text::enumerate;
 
@@ -241,7 +242,7 @@ impl Used {
         // Of many who wait each is another who has not ended: the first tells.
         let mut gone: Vec<TaskId> =
             others().all(|other| trace.lifetime(*other).end.is_some()).then(|| others().copied().collect())?;
-        gone.sort_unstable();
+        gone.order();
         Some(gone)
     }
 }

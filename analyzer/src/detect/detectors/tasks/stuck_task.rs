@@ -9,6 +9,7 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Certainty, Cycle, Facts, Root, Stuck, WAITING_KINDS, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, TaskId};
 use crate::text::enumerate;
 
@@ -71,7 +72,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
     }
     let process = |stuck: &&Stuck| facts.trace().tasks().scope(stuck.wait.task);
-    asleep.sort_by_key(process);
+    asleep.order_by_key(process);
     let of_processes = asleep.chunk_by(|one, other| process(one) == process(other));
     outcome.findings.extend(of_processes.map(|asleep| standstill(facts, asleep)));
     outcome.gaps.extend(cut_waits(facts, &cut_short));
@@ -207,7 +208,7 @@ fn cut_waits(facts: &Facts<'_>, stuck: &[&Stuck]) -> Option<Gap> {
     let first = stuck.first()?;
     let trace = facts.trace();
     let mut peers: Vec<_> = stuck.iter().filter_map(|stuck| trace.event(stuck.wait.begin).peer()).collect();
-    peers.sort_unstable();
+    peers.order();
     peers.dedup();
     let who = match stuck.len() - 1 {
         0 => "a task waits".to_owned(),

@@ -14,6 +14,7 @@ use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Blocker, Facts, Root, Wait, WaitOn, blocked_thread};
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, Trace};
 
 const ROUNDS: Threshold = Threshold {
@@ -153,7 +154,7 @@ fn ready_at_end(trace: &Trace) -> Vec<Ready> {
     // A waker may be called when its task has long ended.
     let lives = |task: TaskId| trace.lifetime(task).end.is_none();
     ready.retain(|ready| ready.thread != ready.task && !trace.lifetime(ready.task).daemon && lives(ready.task));
-    ready.sort_by_key(|ready| ready.since);
+    ready.order_by_key(|ready| ready.since);
     ready
 }
 

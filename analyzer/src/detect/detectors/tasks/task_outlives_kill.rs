@@ -13,6 +13,7 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::stops::Stop;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, Trace};
 use crate::text::duration;
 
@@ -79,7 +80,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     }
     let mut outliving: Vec<_> =
         sleeps.into_iter().filter(|(_, (_, sleeps))| comes_round(trace, sleeps, least)).collect();
-    outliving.sort_by_key(|(task, _)| *task);
+    outliving.order_by_key(|(task, _)| *task);
     let findings = outliving.iter().map(|(task, (stop, sleeps))| judge(facts, *task, *stop, sleeps)).collect();
     Outcome::new(findings, missing_parts(facts))
 }

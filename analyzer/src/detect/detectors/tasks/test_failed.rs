@@ -13,6 +13,7 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILE
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::failures::Failure;
 use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS};
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, PeerId, TestId, Trace};
 use crate::text::duration;
 
@@ -97,7 +98,7 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
         }
         None => finding.witness(failure.event, "the test fails"),
     }
-    finding.witnesses.sort_by_key(|witness| witness.event);
+    finding.witnesses.order_by_key(|witness| witness.event);
     finding.suffers.push((Object::Panic(failure.event), failure.event));
     finding
 }

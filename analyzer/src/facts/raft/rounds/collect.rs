@@ -7,6 +7,7 @@ use rustc_hash::FxHashMap;
 use super::message::{Arguments, Results, mentions};
 use super::{Index, Link, Reply, Request, Round, Rounds, Sender};
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, MessageId, PeerId, Trace};
 
 struct Collector<'t> {
@@ -71,10 +72,10 @@ pub(super) fn collect(facts: &Facts<'_>) -> Rounds {
     for (senders, incomplete) in
         [(&mut rounds.leaders, &mut rounds.incomplete_appends), (&mut rounds.candidates, &mut rounds.incomplete_votes)]
     {
-        senders.sort_by_key(|sender| (sender.term, sender.first));
+        senders.order_by_key(|sender| (sender.term, sender.first));
         for sender in senders {
-            sender.links.sort_by_key(|link| link.to);
-            sender.links.iter_mut().for_each(|link| link.rounds.sort_by_key(|round| round.returned));
+            sender.links.order_by_key(|link| link.to);
+            sender.links.iter_mut().for_each(|link| link.rounds.order_by_key(|round| round.returned));
             incomplete.extend((!records_replies).then_some(sender.peer));
         }
         incomplete.sort_unstable();

@@ -10,6 +10,7 @@ use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::{Arguments, Results};
 use crate::facts::trace::lives::{Lives, Turn};
 use crate::facts::{Facts, canonical_role};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, Event, EventId, LineId, MessageId, PeerId, RpcId};
 
 const KINDS: [Kind; 15] = [
@@ -114,7 +115,7 @@ impl<'t, V: FnMut(&Step<'t>)> Replay<'t, V> {
 
     fn finish(mut self) {
         let mut open: Vec<_> = self.handlers.into_values().map(|(step, _)| step).filter(is_call).collect();
-        open.sort_by_key(|step| step.begin);
+        open.order_by_key(|step| step.begin);
         let last = self.peers.into_iter().flat_map(|peer| peer.replied.into_iter().chain(peer.own.map(|own| own.1)));
         last.chain(open).for_each(|step| (self.visit)(&Step { is_complete: false, ..step }));
     }

@@ -5,6 +5,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::starved::pool_of;
 use super::{Blocker, Cancelled, Misdirected, Moment, Outlook, Root, WaitGraph, signals};
 use crate::facts::{Wait, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, SourceId, TaskId, Trace};
 
 /// The causes of hangs that are not plain cycles.
@@ -64,12 +65,12 @@ impl WaitGraph {
         let polls =
             self.stuck.iter().map(|stuck| stuck.wait).filter(|wait| wait.on == WaitOn::Poll && is_hung(wait.task));
         let mut jobs: Vec<_> = polls.filter_map(|wait| Some((queued_in(facts.trace(), &wait)?, wait))).collect();
-        jobs.sort_by_key(|(pool, wait)| (*pool, wait.begin));
+        jobs.order_by_key(|(pool, wait)| (*pool, wait.begin));
         let pools = jobs.chunk_by(|one, other| one.0 == other.0);
         causes.queued = pools.map(|jobs| jobs.iter().map(|(_, wait)| *wait).collect()).collect();
         let awaited = hung.iter().map(|wait| wait.on).filter(|on| !matches!(on, WaitOn::Join(_) | WaitOn::Group(_)));
         let is_only_hang = awaited.collect::<FxHashSet<_>>().len() == 1;
-        hung.sort_by_key(|wait| (wait.on, wait.begin));
+        hung.order_by_key(|wait| (wait.on, wait.begin));
         for queue in hung.chunk_by(|one, other| one.on == other.on) {
             let (first, victim) = (queue[0], queue[queue.len() - 1]);
             let holds = match first.on {

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use super::{Blocker, Cycle, End, Moment, Root, Step, WaitGraph};
+use crate::model::sorting::CompactSort;
 
 impl WaitGraph {
     /// Finds the cycles among the helpless, and says of each of these what its chain ends in.
@@ -14,7 +15,7 @@ impl WaitGraph {
             let start = knot.iter().copied().min_by_key(|place| self.stuck[*place].wait.begin);
             found.extend(start.and_then(|start| self.shortest_cycle(start, knot, &next)).map(|cycle| (cycle, knot)));
         }
-        found.sort_by_key(|(cycle, _)| cycle.steps[0].wait.begin);
+        found.order_by_key(|(cycle, _)| cycle.steps[0].wait.begin);
         for (number, (cycle, knot)) in found.into_iter().enumerate() {
             knot.iter().for_each(|place| self.stuck[*place].root = Root::Cycle(number));
             self.lead_into(&cycle, knot, &next);

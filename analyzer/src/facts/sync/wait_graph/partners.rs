@@ -12,6 +12,7 @@ use super::polls::back_from;
 use super::{Moment, Root, WaitGraph, flag};
 use crate::facts::{Wait, WaitOn};
 use crate::model::EventId;
+use crate::model::sorting::CompactSort;
 
 /// How many events before a wait are searched for its context.
 const CONTEXT: usize = 64;
@@ -70,7 +71,7 @@ impl Partners {
         found.retain_mut(|knot| {
             let is_cycle = knot.len() > 1 && knot.iter().any(|node| *node >= count);
             knot.retain(|node| *node < count);
-            knot.sort_by_key(|place| graph.stuck[*place].wait.begin);
+            knot.order_by_key(|place| graph.stuck[*place].wait.begin);
             let wait = |place: &usize| &graph.stuck[*place].wait;
             // Workers that feed their own queue all wait on one object.
             let has_two_objects = || knot.iter().any(|place| wait(place).on != wait(&knot[0]).on);

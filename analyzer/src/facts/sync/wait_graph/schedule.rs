@@ -8,6 +8,7 @@ use super::polls::{back_from, blocked_thread};
 use super::processes::LONG_NS;
 use super::{Moment, flag};
 use crate::facts::{Wait, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId};
 
 /// The async tasks at one moment.
@@ -119,7 +120,7 @@ impl Schedule {
         }
         waits.retain(|wait| !ignored.contains(&wait.begin));
         waits.extend(schedule.stalled.iter().map(|(_, wait)| *wait).filter(|wait| wait.on == WaitOn::Poll));
-        waits.sort_by_key(|wait| wait.task);
+        waits.order_by_key(|wait| wait.task);
         schedule
     }
 

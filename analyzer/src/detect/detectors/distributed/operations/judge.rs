@@ -9,6 +9,7 @@ use crate::linearizability::models::{
     KeyValue, KeyValueOperation, Lock, LockOperation, Queue, QueueOperation, Register, RegisterOperation, Text,
 };
 use crate::linearizability::{Budget, Call, Model, Verdict, explain};
+use crate::model::sorting::CompactSort;
 
 /// A value as text, since emitters write 4 and "4" for the same; `None` is null.
 type Content = Option<Rc<str>>;
@@ -108,7 +109,7 @@ fn search<M: Model>(
 /// Counts anew the clocks by which anybody asked: a search that knows one clock is faster and says more.
 fn leave_out_silent_clocks<O>(history: &mut [Call<O>]) {
     let mut clocks: Vec<usize> = history.iter().map(|call| call.clock).collect();
-    clocks.sort_unstable();
+    clocks.order();
     clocks.dedup();
     for call in history {
         call.clock = clocks.partition_point(|clock| *clock < call.clock);

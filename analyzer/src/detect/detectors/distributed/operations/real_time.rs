@@ -6,6 +6,7 @@ use std::ops::Bound;
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, Event, EventId, Trace};
 
 /// When the calls and returns of clients were.
@@ -36,7 +37,7 @@ impl<'t> RealTime<'t> {
             events[time.clock(event)].push((time.shown(event), event.id()));
         }
         for (clock, mut events) in events.into_iter().enumerate() {
-            events.sort_unstable();
+            events.order();
             for same in events.chunk_by(|one, other| one.0 == other.0) {
                 // Of several files no line stands before another.
                 let source = |(_, event): &(u64, EventId)| trace.event(*event).source();

@@ -16,6 +16,7 @@ use crate::facts::raft::quorums::{Minority, Quorum, Quorums};
 use crate::facts::raft::steps::last_input;
 use crate::facts::{Claim, Facts};
 use crate::model::PeerId;
+use crate::model::sorting::CompactSort;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -103,7 +104,7 @@ fn voters(facts: &Facts<'_>, claim: &Claim) -> Vec<PeerId> {
     if facts.ballots().of(claim.peer, claim.term).is_empty() {
         voters.push(claim.peer);
     }
-    voters.sort_unstable();
+    voters.order();
     voters.dedup();
     voters
 }

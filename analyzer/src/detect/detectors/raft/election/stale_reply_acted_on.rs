@@ -19,6 +19,7 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::raft::exchanges::{REPLICATION, is_consensus, is_named};
 use crate::facts::{Facts, Rpc};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, Event, EventId, PeerId, SourceId};
 
 /// The declaration.
@@ -312,7 +313,7 @@ fn uses_unnamed(facts: &Facts<'_>) -> Option<Gap> {
     let uses = trace.events_of(&[Kind::ReplyUsed]).filter(unnamed);
     let peers: Vec<_> = uses.map(|event| event.peer()).collect();
     let mut named: Vec<_> = peers.iter().flatten().copied().collect();
-    named.sort_unstable();
+    named.order();
     named.dedup();
     let count = peers.len();
     let name = if count == 1 { "names" } else { "name" };

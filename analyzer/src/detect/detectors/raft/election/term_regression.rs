@@ -18,6 +18,7 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::raft::changes;
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, LineId, PeerId, Scope, Trace};
 
 /// The declaration.
@@ -204,7 +205,7 @@ fn in_order(trace: &Trace) -> Vec<RangeInclusive<EventId>> {
         (*first, *last) = (seen.first.min(*first), seen.last.max(*last));
     }
     let mut spans: Vec<_> = spans.into_iter().collect();
-    spans.sort_unstable();
+    spans.order();
     let all = (EventId(u32::MAX), EventId(0));
     // Replace each term's span with the first event of any higher term and the last event of any lower term.
     for terms in spans.chunk_by_mut(|((one, _), _), ((other, _), _)| one == other) {

@@ -19,6 +19,7 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::raft::changes::Changes;
 use crate::facts::{Claim, Facts};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId, PeerScope, RpcId};
 use crate::text::enumerate;
 
@@ -112,7 +113,7 @@ fn tell(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
         format!("{} {} claim to lead term {term}", words.peers(&peers), if peers.len() == 2 { "both" } else { "all" });
     let mut finding = Finding::new(Class::Happened, Nature::Violation, claims[1].event, title, fix(facts, &elections));
     let mut story = story(facts, past.changes, &elections);
-    story.sort();
+    story.order();
     story.dedup_by_key(|(_, event)| *event);
     let mut told: Vec<EventId> = Vec::new();
     for (part, event) in story {
@@ -131,7 +132,7 @@ fn tell(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
     finding.order_witnesses();
     finding.suffers = elections.iter().flat_map(|election| election.stands_on(facts)).collect();
     finding.acts = vec![Object::Election(trace.peers().scope(claims[0].peer), term)];
-    finding.suffers.sort_unstable();
+    finding.suffers.order();
     finding.suffers.dedup();
     finding.peers = peers;
     finding.term = Some(term);
@@ -279,7 +280,7 @@ fn members_unseen(facts: &Facts<'_>) -> Option<Gap> {
         };
         let members = ids.iter().flat_map(|ids| ids.iter()).filter_map(|id| trace.peer_of(event, id));
         peers.extend(members.filter(|peer| facts.coverage().peer(*peer).events == 0));
-        peers.sort_unstable();
+        peers.order();
         peers.dedup();
     }
     let gap = gaps::of_peers(facts, peers, |one| {
@@ -294,7 +295,7 @@ fn strange_roles(facts: &Facts<'_>) -> Option<Gap> {
     const MOST: usize = 4;
     let strange = facts.roles().unknown_words();
     let mut names: Vec<_> = strange.iter().map(|(_, word, _)| format!("{word:?}")).collect();
-    names.sort_unstable();
+    names.order();
     names.dedup();
     let roles = if names.len() == 1 { "role" } else { "roles" };
     if names.len() > MOST {

@@ -13,6 +13,7 @@ use crate::detect::detectors::raft::stalls::{self, Streak};
 use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::raft::rounds::Round;
 use crate::facts::{Advanced, Facts, Mark};
+use crate::model::sorting::CollectTree;
 use crate::model::{EventId, PeerId, PeerScope};
 
 const ROUNDS: Threshold = Threshold {
@@ -73,7 +74,7 @@ fn backlog<'r>(facts: &Facts<'_>, peer: PeerId) -> Option<Backlog<'r>> {
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let mut backlogs: BTreeMap<_, _> =
-        trace.peers().ids().filter_map(|peer| Some((peer, backlog(facts, peer)?))).collect();
+        trace.peers().ids().filter_map(|peer| Some((peer, backlog(facts, peer)?))).collect_tree();
     for leader in &facts.rounds().leaders {
         for (link, peer) in leader.links.iter().flat_map(|link| [(link, leader.peer), (link, link.to)]) {
             let Some(backlog) = backlogs.get_mut(&peer) else { continue };

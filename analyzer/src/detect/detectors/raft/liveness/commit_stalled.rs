@@ -11,6 +11,7 @@ use crate::detect::detectors::raft::stalls::{self, Streak};
 use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender, number};
 use crate::facts::{Facts, Mark, Role};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerId, PeerScope};
 
 const ROUNDS: Threshold = Threshold {
@@ -107,7 +108,7 @@ fn commit_steps(facts: &Facts<'_>, leader: &Sender) -> Vec<Mark> {
     let appends =
         leader.rounds().filter(|round| round.request == Request::Append || round.leader_commit.get() > Some(0));
     steps.extend(appends.filter_map(|round| Some(Mark { index: round.leader_commit.get()?, event: round.sent })));
-    steps.sort_by_key(|mark| mark.event);
+    steps.order_by_key(|mark| mark.event);
     steps.dedup_by(|next, kept| next.index <= kept.index);
     steps.shrink_to_fit();
     steps

@@ -22,6 +22,7 @@ use crate::detect::finding::{Class, Finding, Gap, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::members::{Group, members};
 use crate::facts::{Facts, Rpc, WaitOn};
+use crate::model::sorting::CollectTree;
 use crate::model::{Event, EventId, PeerId, TestId};
 
 const TERMS: Threshold = Threshold {
@@ -244,7 +245,7 @@ impl Faults {
 /// Whether a majority voted, and nobody got one.
 fn is_split(votes: &Votes, members: usize) -> bool {
     let majority = members / 2 + 1;
-    let voters: BTreeSet<PeerId> = votes.iter().map(|(voter, ..)| *voter).collect();
+    let voters: BTreeSet<PeerId> = votes.iter().map(|(voter, ..)| *voter).collect_tree();
     let mut won: BTreeMap<PeerId, BTreeSet<PeerId>> = BTreeMap::new();
     for (voter, candidate, _) in votes {
         won.entry(*candidate).or_default().insert(*voter);
@@ -255,7 +256,7 @@ fn is_split(votes: &Votes, members: usize) -> bool {
 fn judge(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -> Option<Finding> {
     let (first, last) = row.first().zip(row.last()).filter(|_| row.len() >= least)?;
     let words = Words(facts.trace());
-    let candidates: BTreeSet<PeerId> = row.iter().flat_map(|(_, votes)| votes.iter().map(|vote| vote.1)).collect();
+    let candidates: BTreeSet<PeerId> = row.iter().flat_map(|(_, votes)| votes.iter().map(|vote| vote.1)).collect_tree();
     let candidates = words.peers(&candidates.into_iter().collect::<Vec<_>>());
     let title = format!(
         "terms {} to {} have no leader: {} consecutive split votes among {candidates}",

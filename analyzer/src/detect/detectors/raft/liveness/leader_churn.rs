@@ -15,6 +15,7 @@ use crate::detect::finding::{Class, Finding, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender};
 use crate::facts::{Claim, Facts};
 use crate::model::PeerScope;
+use crate::model::sorting::{CollectTree, CompactSort};
 use crate::text::duration;
 
 const LEADERS: Threshold = Threshold {
@@ -75,7 +76,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let leaders: FxHashMap<_, _> = rounds.leaders.iter().map(|it| ((it.peer, it.term), it)).collect();
     let faults = trace.events_of(&[Kind::Fault, Kind::PeerStart, Kind::PeerStop]);
     let faults = faults.chain(rounds.transfers.iter().map(|event| trace.event(*event)));
-    let faults: BTreeSet<_> = faults.map(|event| (event.test(), event.id())).collect();
+    let faults: BTreeSet<_> = faults.map(|event| (event.test(), event.id())).collect_tree();
     let mut clusters: BTreeMap<PeerScope, (Vec<&Claim>, Vec<&Sender>)> = BTreeMap::new();
     facts.roles().claims().iter().for_each(|claim| clusters.entry(scope(claim.peer)).or_default().0.push(claim));
     for candidate in rounds.candidates.iter().filter(|candidate| candidate.rounds().next().is_some()) {
@@ -83,7 +84,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     }
     let mut findings = Vec::new();
     for (cluster, (mut claims, candidates)) in clusters {
-        claims.sort_by_key(|claim| claim.term);
+        claims.order_by_key(|claim| claim.term);
         let leader = |claim: &Claim| leaders.get(&(claim.peer, claim.term)).copied();
         let length = |claim: &Claim| leader(claim).map_or(0, |leader| leader.rounds().count());
         let is_calm = |from, to| {

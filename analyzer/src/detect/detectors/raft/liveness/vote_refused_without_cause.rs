@@ -12,6 +12,7 @@ use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Round, number};
 use crate::model::EventId;
+use crate::model::sorting::CompactSort;
 
 const TERMS: Threshold = Threshold {
     name: "vote-refused-without-cause.terms",
@@ -60,7 +61,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         let voters = candidate.rounds().filter(|round| round.reply == Reply::Accepted).map(|round| round.to);
         votes.extend(voters.chain([candidate.peer]).map(|peer| ((peer, Some(candidate.term)), EventId(0))));
     }
-    votes.sort_unstable();
+    votes.order();
     // Only earlier votes count: a peer may become a candidate just before it increments its term.
     let has_voted = |round: &Round, term| {
         let first = votes.get(votes.partition_point(|(key, _)| *key < (round.to, term)));

@@ -22,6 +22,7 @@ use crate::facts::raft::histories::committed_log;
 use crate::facts::raft::quorums::{Quorum, Quorums};
 use crate::facts::raft::steps::{Section, last_of_section};
 use crate::facts::{Advance, Advanced, Entry, Facts, clusters};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId};
 
 /// The declaration.
@@ -101,7 +102,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let copies = copies(facts, &advance, &entry);
         let is_durable = |copy: &&Entry| disks.may_have(facts, &advance, copy);
         let mut having: Vec<_> = copies.iter().chain([&entry]).filter(is_durable).map(|copy| copy.peer).collect();
-        having.sort_unstable();
+        having.order();
         having.dedup();
         match quorums.judge(config, term, event, &having) {
             Quorum::Missing(minority) => {

@@ -16,6 +16,7 @@ use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::{Advance, Advanced, Digest, Facts, Mark, Slot, clusters};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, PeerId};
 
 /// The declaration.
@@ -121,7 +122,7 @@ fn first_applied(facts: &Facts<'_>, clusters: &[u32]) -> FxHashMap<u32, Applied>
         applied.entry(clusters[advance.peer.index()]).or_default().push(advance.to);
     }
     for of_cluster in applied.values_mut() {
-        of_cluster.sort_unstable();
+        of_cluster.order();
         of_cluster.dedup_by_key(|mark| mark.index);
     }
     applied

@@ -12,6 +12,7 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::steps::following;
 use crate::facts::{Facts, Voted};
+use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, PeerId};
 
 /// The declaration.
@@ -114,7 +115,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     // A peer whose task has moved on has finished reading, even if its state never changes again.
     let mut pending: Vec<_> = walk.reads.iter().map(|(peer, read)| (*peer, *read)).collect();
-    pending.sort_by_key(|(peer, _)| *peer);
+    pending.order_by_key(|(peer, _)| *peer);
     for (peer, read) in pending.into_iter().filter(|(_, read)| !read.is_empty) {
         let moves_on = |event: &Event<'_>| {
             matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv | Kind::TaskSpawn | Kind::TestEnd))
