@@ -23,6 +23,14 @@ def run_examples(text: str) -> dict:
     return scope
 
 
+def without_borders(output: str) -> str:
+    """Removes the borders and the row of column types from a DuckDB table."""
+    if "│" not in output:
+        return output
+    names, _types, *rows = (line for line in output.splitlines() if line.startswith("│"))
+    return "".join(row.replace("│", "")[1:].rstrip() + "\n" for row in (names, *rows))
+
+
 def test_ten_recipes_have_at_most_five_lines() -> None:
     lengths = [len(code.splitlines()) for recipe in RECIPES for code in blocks(recipe, "python")]
     assert len(lengths) == 10 and max(lengths) <= 5
@@ -31,11 +39,11 @@ def test_ten_recipes_have_at_most_five_lines() -> None:
 @pytest.mark.parametrize("recipe", RECIPES[:-1], ids=lambda recipe: recipe.splitlines()[0])
 def test_recipe_prints_its_output(recipe: str, capfd: pytest.CaptureFixture[str]) -> None:
     run_examples(SETUP + recipe)
-    output = capfd.readouterr().out.rstrip() + "\n"
+    output = without_borders(capfd.readouterr().out.rstrip() + "\n")
     if os.environ.get("PEERSCOPE_DOCS") == "update":
         old, recipe = recipe, f"{recipe.split('```text')[0]}```text\n{output}```\n"
         PAGE.write_text(PAGE.read_text(encoding="utf-8").replace(old, recipe), encoding="utf-8")
-    # Borders and padding depend on the version of DuckDB.
+    # Padding depends on the version of DuckDB.
     expected, actual = (re.findall(r"[!-~]+", text) for text in (blocks(recipe, "text")[0], output))
     assert actual and actual == expected
 
