@@ -27,6 +27,8 @@ mod guides {
     mod rust {}
     #[doc = include_str!("../../docs/guide/raft.md")]
     mod raft {}
+    #[doc = include_str!("../../docs/guide/rust-labs.md")]
+    mod rust_labs {}
     #[doc = include_str!("../../docs/guide/reports.md")]
     mod reports {}
 }
