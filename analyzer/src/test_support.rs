@@ -5,6 +5,13 @@ pub(crate) mod program;
 pub(crate) mod raft;
 pub(crate) mod script;
 
+use proptest::test_runner::{Config as ProptestConfig, RngSeed};
+
+/// The configuration of every property test. `PROPTEST_RNG_SEED` selects another seed.
+pub(crate) fn seeded() -> ProptestConfig {
+    ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() }
+}
+
 /// Whether seeded campaigns run at their full size, as in `.ci/long`.
 pub(crate) fn is_thorough() -> bool {
     std::env::var_os("PEERSCOPE_TEST_THOROUGH").is_some()

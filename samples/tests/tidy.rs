@@ -284,3 +284,17 @@ fn every_detector_and_every_sample_has_its_file() {
         assert!(text.contains(sample.lecture), "{} does not say when the lecture shows it", sample.name);
     }
 }
+
+#[test]
+fn every_property_test_is_seeded() {
+    let mut blocks = 0;
+    for (name, text) in sources() {
+        for block in text.split("proptest! {").skip(1) {
+            let config = block.trim_start().strip_prefix("#![proptest_config(").and_then(|it| it.split(")]").next());
+            let is_seeded = |config: &str| ["seeded(", "cases(", "RngSeed::Fixed"].iter().any(|it| config.contains(it));
+            assert!(config.is_some_and(|it| is_seeded(it) && !it.contains("with_cases")), "{name} has no seed");
+            blocks += 1;
+        }
+    }
+    assert!(blocks > 30, "found only {blocks} blocks");
+}

@@ -25,6 +25,8 @@ mod data;
 mod export;
 mod input;
 mod render;
+#[cfg(test)]
+mod test_support;
 mod time;
 mod ui;
 

@@ -2,6 +2,7 @@
 
 use std::io::BufRead;
 
+use proptest::test_runner::{Config as ProptestConfig, RngSeed};
 use serde_json::Value;
 
 use crate::format::Format;
@@ -20,4 +21,9 @@ pub(crate) fn import_with(format: &Format, text: &str, rules: &[Rule]) -> (Vec<V
     let events = (&mut reader).lines().skip(1).map(|line| serde_json::from_str(&line.unwrap()).unwrap());
     let events = events.filter(|event: &Value| event["kind"] != "process.end").collect();
     (events, reader.finish())
+}
+
+/// The configuration of every property test. `PROPTEST_RNG_SEED` selects another seed.
+pub(crate) fn seeded() -> ProptestConfig {
+    ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() }
 }

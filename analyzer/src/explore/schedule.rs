@@ -369,6 +369,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
         #[test]
         fn what_is_written_is_read(seed: u64, is_simulated: bool, rules in prop::collection::vec(rule(), 1..4)) {
             let sources = |_: &str| Some(SOURCE.to_owned());

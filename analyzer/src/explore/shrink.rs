@@ -41,6 +41,8 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
         #[test]
         fn finds_exactly_the_needed_items(needed in prop::collection::btree_set(0..40u8, 1..5)) {
             let found = minimize((0..40).collect(), |part| Some(needed.iter().all(|item| part.contains(item))));

@@ -386,6 +386,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
         #[test]
         fn rows_come_out_as_they_went_in(one in column(), other in column()) {
             let plain: Vec<[u64; 3]> = one.iter().zip(&other).map(|(one, other)| [*one, *other, one ^ other]).collect();
@@ -404,7 +406,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+        #![proptest_config(crate::test_support::seeded())]
 
         #[test]
         fn a_sorted_range_is_searched_like_a_slice(before in column(), mut sorted in column(), after in column()) {

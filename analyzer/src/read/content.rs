@@ -167,7 +167,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+        #![proptest_config(crate::test_support::seeded())]
 
         #[test]
         fn every_encoding_gives_the_same_text(text in "\u{feff}?[ -~]{3}.*") {

@@ -82,6 +82,8 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
         #[test]
         fn chunks_come_as_if_they_had_been_sorted(
             mut chunks in prop::collection::vec(prop::collection::vec((0_u64..40, 0_u32..3), 0..20), 0..8)

@@ -274,6 +274,8 @@ mod tests {
     const EVENTS: u32 = 120;
 
     proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
         #[test]
         fn whoever_settles_moves_just_what_a_merge_would(
             pairs in prop::collection::vec((0..EVENTS, 1..EVENTS, any::<bool>()), 0..30)

@@ -419,6 +419,8 @@ mod tests {
     use super::*;
 
     proptest::proptest! {
+        #![proptest_config(proptest::test_runner::Config { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+
         #[test]
         fn skipping_agrees_with_decoding(bytes in proptest::collection::vec(proptest::prop_oneof![0..10_u8, 0..=255_u8], 0..24)) {
             use Encoding::{Any, Bool, F64, I64, Text, TextRef, U64};

@@ -154,10 +154,6 @@ fn a_time_beyond_all_clocks_is_an_error_and_no_panic() {
     assert_eq!(events.iter().map(|event| event.head.ts).collect::<Vec<_>>(), [u64::MAX, u64::MAX]);
 }
 
-fn config(cases: u32) -> ProptestConfig {
-    ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() }
-}
-
 /// Where to write what over a file.
 fn splices() -> impl Strategy<Value = Vec<(prop::sample::Index, Vec<u8>)>> {
     vec((any::<prop::sample::Index>(), vec(any::<u8>(), 1..40)), 1..6)
@@ -172,7 +168,7 @@ fn splice(file: &mut [u8], first: usize, splices: &[(prop::sample::Index, Vec<u8
 }
 
 proptest! {
-    #![proptest_config(config(256))]
+    #![proptest_config(crate::common::seeded(256))]
 
     #[test]
     fn random_bytes_are_no_trace(bytes in vec(any::<u8>(), 0..8192)) {
@@ -264,7 +260,7 @@ mod json {
     }
 
     proptest! {
-        #![proptest_config(config(256))]
+        #![proptest_config(crate::common::seeded(256))]
 
         #[test]
         fn random_lines_never_break_the_reader(bytes in vec(prop_oneof![any::<u8>(), prop::sample::select(b"{}[]\",:\\\nnu0e-.".to_vec())], 0..2000)) {

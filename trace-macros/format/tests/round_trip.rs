@@ -10,10 +10,6 @@ use peerscope_format::value::Value;
 use peerscope_format::wire::{EventHead, Image, ImageBuilder};
 use proptest::prelude::*;
 
-fn config(cases: u32) -> ProptestConfig {
-    ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() }
-}
-
 fn through_a_file(image: &Image) -> Image {
     let mut file = Vec::new();
     image.write_to(&mut file).expect("memory takes all");
@@ -29,7 +25,7 @@ fn whole(image: &Image) -> Vec<Event> {
 }
 
 proptest! {
-    #![proptest_config(config(16))]
+    #![proptest_config(crate::common::seeded(16))]
 
     #[test]
     fn the_native_file_keeps_every_event(written in any_events(), choices in proptest::collection::vec(any::<u8>(), 1..50)) {
@@ -40,7 +36,7 @@ proptest! {
 
 #[cfg(feature = "json")]
 proptest! {
-    #![proptest_config(config(16))]
+    #![proptest_config(crate::common::seeded(16))]
 
     #[test]
     fn json_lines_keep_the_meaning_and_have_one_form(written in any_events(), choices in proptest::collection::vec(any::<u8>(), 1..50)) {

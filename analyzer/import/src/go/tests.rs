@@ -23,7 +23,7 @@ fn select(events: &[Value], key: &str, value: &str, fields: [&str; 2]) -> Value 
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+    #![proptest_config(crate::test_support::seeded())]
 
     #[test]
     fn each_goroutine_has_the_users_line_and_only_a_reliable_address(

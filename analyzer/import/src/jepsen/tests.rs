@@ -1,7 +1,6 @@
 //! Tests of the history importers.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 
 use super::{FORMAT, LOG};
@@ -69,7 +68,7 @@ fn a_register_starts_at_zero_only_if_that_is_its_first_value() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #![proptest_config(crate::test_support::seeded())]
 
     #[test]
     fn values_survive_any_whitespace(number: i64, text in "[!-+.-~é]{0,12}", space in "[ ,\t\n]{1,3}") {

@@ -1,7 +1,6 @@
 //! Tests of the print logs and rules.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 
 use super::{FORMAT, guess};
@@ -35,7 +34,7 @@ fn in_each_format(message: &str) -> [(&'static str, String); 7] {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #![proptest_config(crate::test_support::seeded())]
 
     #[test]
     fn text_is_kept_and_only_rules_make_events(peer in 0..99u64, term: u64, tail in "[a-zé界{}:\" ]{0,20}x") {

@@ -1,7 +1,6 @@
 //! Tests of the server log importers.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 use super::{etcd, etcd_trace, hashicorp, tikv};
 use crate::Format;
@@ -83,7 +82,7 @@ fn a_trace_starts_in_the_term_on_disk_and_votes_before_replying() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #![proptest_config(crate::test_support::seeded())]
 
     #[test]
     fn two_leaders_keep_their_term_whatever_the_clocks(id in 1..u64::MAX, term: u64, hours in [10..24, 10..24]) {

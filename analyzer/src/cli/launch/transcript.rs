@@ -128,6 +128,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+
         #[test]
         fn json_and_text_output_agree(
             lines in prop::collection::vec("(--- (PASS|FAIL): Test|ok  \t|FAIL\t|panic: |# )?[ab/\t (é]{0,6}", 0..12),

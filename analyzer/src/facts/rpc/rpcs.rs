@@ -404,6 +404,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
         #[test]
         fn rpcs_come_out_as_they_went_in(all in prop::collection::vec(said(), 0..200)) {
             let mut texts = Texts::default();

@@ -85,6 +85,8 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
         #[test]
         fn the_hull_says_all_that_its_messages_say(
             pairs in prop::collection::vec((0_u64..1_000_000, 0_u64..1_000_000), 1..60),

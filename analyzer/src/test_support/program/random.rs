@@ -156,9 +156,7 @@ fn programs_of(phrase: impl Strategy<Value = Vec<Deed>>) -> impl Strategy<Value 
 
 /// A seeded property test with up to `full` cases.
 pub(crate) fn cases(full: u32) -> ProptestConfig {
-    let default = ProptestConfig::default();
-    let cases = crate::test_support::campaign_size(full);
-    ProptestConfig { cases, rng_seed: proptest::test_runner::RngSeed::Fixed(1), failure_persistence: None, ..default }
+    ProptestConfig { cases: crate::test_support::campaign_size(full), ..crate::test_support::seeded() }
 }
 
 /// Whom a run lets go on, one number a step; when they are used up, the first who can.

@@ -293,3 +293,9 @@ fn any_text() -> BoxedStrategy<String> {
     ]
     .boxed()
 }
+
+/// The configuration of every property test. `PROPTEST_RNG_SEED` selects another seed.
+pub(crate) fn seeded(cases: u32) -> ProptestConfig {
+    let rng_seed = proptest::test_runner::RngSeed::Fixed(1);
+    ProptestConfig { cases, rng_seed, failure_persistence: None, ..ProptestConfig::default() }
+}

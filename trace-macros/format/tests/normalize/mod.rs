@@ -2,7 +2,6 @@
 
 use peerscope_format::json::{MAX_LINE, is_trace, read};
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use serde_json::{Map, Value, json};
 
 use crate::common;
@@ -72,7 +71,7 @@ fn framed(events: &[Value], framing: usize) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Default::default() })]
+    #![proptest_config(crate::common::seeded(256))]
 
     #[test]
     fn any_spelling_in_any_framing_reads_like_the_clean_file(choices in proptest::collection::vec(0..3_usize, 1..200)) {

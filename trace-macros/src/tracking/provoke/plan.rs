@@ -226,6 +226,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(proptest::test_runner::Config { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+
         #[test]
         fn what_is_written_is_read(
             seed: u64, duration_ns in 1..u64::MAX, file in "[^\t\n]*", line: u32, test in of("[^\t\n]*"), nth: Option<u64>,

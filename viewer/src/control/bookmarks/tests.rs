@@ -158,6 +158,8 @@ fn a_full_or_locked_file_is_left_unchanged() {
 }
 
 proptest! {
+    #![proptest_config(crate::test_support::seeded())]
+
     #[test]
     fn any_note_comes_back_harmless(note in any::<String>(), what in any::<Option<String>>(), at in any::<i64>()) {
         let folder = tempfile::tempdir().expect("a folder");

@@ -461,7 +461,7 @@ fn any_command() -> impl Strategy<Value = Command> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(64) })]
+    #![proptest_config(ProptestConfig { cases: 64, ..crate::test_support::seeded() })]
 
     #[test]
     fn no_sequence_of_commands_loses_the_trace(commands in proptest::collection::vec(any_command(), 1..80)) {

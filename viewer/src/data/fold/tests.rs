@@ -301,6 +301,8 @@ fn severities() -> impl Strategy<Value = Severity> {
 }
 
 proptest! {
+    #![proptest_config(crate::test_support::seeded())]
+
     #[test]
     fn the_tree_says_what_a_plain_walk_says(blocks in any_blocks(), view in views(), all in any::<bool>(),
                                             marks in prop::collection::vec((any::<prop::sample::Index>(), severities()), 0..6)) {

@@ -78,6 +78,8 @@ fn groups_change_their_places_and_an_order_that_is_the_scenes_is_none() {
 }
 
 proptest! {
+    #![proptest_config(crate::test_support::seeded())]
+
     #[test]
     fn lanes_are_a_set(changes in proptest::collection::vec((0_usize..300, any::<bool>()), 0..60)) {
         let (mut lanes, mut set) = (Lanes::default(), BTreeSet::new());

@@ -56,6 +56,8 @@ fn spans() -> impl Strategy<Value = Span> {
 }
 
 proptest! {
+    #![proptest_config(crate::test_support::seeded())]
+
     #[test]
     fn pixels_and_time_are_inverse(begin in -1_000_000_000_000_i64..1_000_000_000_000, length in 10_000_i64..1_000_000_000_000,
                                    width in 50_f32..4_000.0, share in 0_f32..1.0) {

@@ -185,7 +185,7 @@ mod tests {
     use crate::testing::trace_from_jsonl;
 
     proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+        #![proptest_config(crate::test_support::seeded())]
 
         #[test]
         fn a_queue_has_the_waits_that_overlap_the_hold(

@@ -125,6 +125,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
         #[test]
         fn holds_come_out_as_they_went_in(holds in prop::collection::vec(hold(), 0..EVENTS as usize)) {
             let lines = (0..EVENTS).map(|event| format!("{{\"ts\":{event},\"task\":{},\"kind\":\"log\"}}\n", event % 7));

@@ -161,6 +161,8 @@ mod tests {
     use crate::testing::trace_from_jsonl;
 
     proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
         #[test]
         fn waits_come_out_as_they_went_in(
             waits in prop::collection::vec((any::<u32>(), any::<[Option<u16>; 2]>()), 0..150)

@@ -127,6 +127,8 @@ fn assert_whole(trace: &Trace, facts: &Facts<'_>, scene: &Scene) {
 }
 
 proptest! {
+    #![proptest_config(crate::test_support::seeded())]
+
     #[test]
     fn no_trace_is_too_strange(lines in prop::collection::vec(line(), 0..40)) {
         let (trace, problems) = trace_and_problems(&[&lines.concat()]);
