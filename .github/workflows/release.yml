@@ -30,9 +30,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The Linux binaries need the runner's glibc or a later one.
-        os: [ubuntu-22.04, ubuntu-22.04-arm, macos-15, macos-15-intel, windows-2025]
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
     runs-on: ${{ matrix.os }}
+    env:
+      BUILD: cargo build --release --locked -p peerscope-analyzer -p peerscope-viewer
     steps:
       - run: git config --global core.autocrlf false
       - uses: actions/checkout@v5
@@ -40,9 +41,22 @@ jobs:
         with:
           python-version: "3.13"
       - run: rustup update --no-self-update stable
-      - name: Build, test and archive the programs
+      # A binary needs the glibc that it was linked against, or a later one.
+      - name: Build and test the programs on Ubuntu 22.04
+        if: runner.os == 'Linux'
         run: |
-          cargo build --release --locked -p peerscope-analyzer -p peerscope-viewer
+          docker run --rm -v "$PWD:/src" -v "$(rustc --print sysroot):/rust:ro" -w /src -e BUILD ubuntu:22.04 bash -ec '
+            apt-get update
+            apt-get install --yes --no-install-recommends ca-certificates gcc libc6-dev pkg-config
+            export PATH="/rust/bin:$PATH"
+            bash -ec "$BUILD"
+            .ci/smoke target/release
+            chown -R --reference=. target'
+      - name: Build the programs
+        if: runner.os != 'Linux'
+        run: bash -ec "$BUILD"
+      - name: Archive and test the programs
+        run: |
           name=peerscope-$(rustc --print host-tuple)
           mkdir dist "$name"
           cp README.md LICENSE-* "$name"
