@@ -3,11 +3,11 @@
 //! Readers need to seek, so anything but a plain file is held in memory.
 
 use std::fs::File;
-use std::io::{self, Cursor, Read, Seek};
+use std::io::{self, BufRead, BufReader, Cursor, Read, Seek};
 use std::path::Path;
 use std::sync::OnceLock;
 
-use flate2::read::MultiGzDecoder;
+use flate2::bufread::GzDecoder;
 
 /// What importers read from.
 pub(super) trait Content: Read + Seek {}
@@ -101,9 +101,36 @@ fn too_large(what: &str, remedy: &str) -> io::Error {
     io::Error::other(format!("{what} exceeds {} MiB; {remedy} first", MAX_IN_MEMORY >> 20))
 }
 
+/// Decompresses the members of a gzip file, and skips the zeros that tapes, `dd` and preallocation leave after them.
+struct Members<R>(Option<GzDecoder<BufReader<R>>>);
+
+impl<R: Read> Members<R> {
+    fn new(input: R) -> Self {
+        Members(Some(GzDecoder::new(BufReader::new(input))))
+    }
+}
+
+impl<R: Read> Read for Members<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while let Some(member) = &mut self.0 {
+            let length = member.read(buffer)?;
+            if length > 0 || buffer.is_empty() {
+                return Ok(length);
+            }
+            let input = member.get_mut();
+            while let zeros @ 1.. = input.fill_buf()?.iter().take_while(|byte| **byte == 0).count() {
+                input.consume(zeros);
+            }
+            let has_more = !input.fill_buf()?.is_empty();
+            self.0 = self.0.take().filter(|_| has_more).map(|member| GzDecoder::new(member.into_inner()));
+        }
+        Ok(0)
+    }
+}
+
 /// Measures the data before storing it, so that refusing a file takes no memory.
 fn decompress(mut content: Box<dyn Content>, limit: u64) -> io::Result<Opened> {
-    let mut measured = MultiGzDecoder::new(&mut content).take(limit + 1);
+    let mut measured = Members::new(&mut content).take(limit + 1);
     let result = io::copy(&mut measured, &mut io::sink());
     let size = limit + 1 - measured.limit();
     let is_truncated = match result {
@@ -116,7 +143,7 @@ fn decompress(mut content: Box<dyn Content>, limit: u64) -> io::Result<Opened> {
     let mut bytes = Vec::new();
     bytes.try_reserve_exact(size as usize)?;
     // The same reads as before yield the same bytes before a truncation.
-    io::copy(&mut MultiGzDecoder::new(content).take(size), &mut Cursor::new(&mut bytes))?;
+    io::copy(&mut Members::new(content).take(size), &mut Cursor::new(&mut bytes))?;
     Opened::peek(Box::new(Cursor::new(bytes)), is_truncated)
 }
 
@@ -170,10 +197,11 @@ mod tests {
         #![proptest_config(crate::test_support::seeded())]
 
         #[test]
-        fn every_encoding_gives_the_same_text(text in "\u{feff}?[ -~]{3}.*") {
+        fn every_encoding_gives_the_same_text(text in "\u{feff}?[ -~]{3}.*", zeros in 0..20_000_usize) {
             let utf16 = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect();
             for bytes in [text.clone().into_bytes(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
-                for file in [gzip(&bytes), [gzip(&bytes[..1]), gzip(&bytes[1..])].concat(), bytes] {
+                let members = [gzip(&bytes[..1]), gzip(&bytes[1..]), Vec::new()];
+                for file in [gzip(&bytes), members.concat(), members.join(&vec![0; zeros][..]), bytes] {
                     prop_assert_eq!(decode(&file, 1000), Ok((text.clone().into_bytes(), false)));
                 }
             }
