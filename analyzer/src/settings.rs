@@ -286,8 +286,11 @@ fn go(value: &Spanned<DeValue<'_>>) -> Result<Vec<(String, String)>, Wrong> {
 fn rules(value: &Spanned<DeValue<'_>>) -> Result<Vec<Rule>, Wrong> {
     const EXPECTED: &str = "invalid `rule`: expected tables that each start with [[rule]]";
     let Some(all) = value.get_ref().as_array() else { return wrong(value.span(), EXPECTED) };
+    let mut budget = peerscope_import::RuleBudget::default();
     let rule = |value| match to_json(value)? {
-        serde_json::Value::Object(table) => Rule::new(table).or_else(|error| wrong(value.span(), error.to_string())),
+        serde_json::Value::Object(table) => {
+            budget.compile(table).or_else(|error| wrong(value.span(), error.to_string()))
+        }
         _ => wrong(value.span(), EXPECTED),
     };
     all.iter().map(rule).collect()

@@ -62,8 +62,10 @@ impl Parser for Rows {
     fn line(&mut self, line: &str, out: &mut Output) {
         let Some((_, [process, kind, name, rest])) = ROW.captures(line).map(|found| found.extract()) else { return };
         // The value of a failed operation may be free text.
-        let value = edn::parse(rest).or_else(|| matches!(kind, "fail" | "info").then(|| rest.trim().into()));
-        let map = value.map(|value| json!({"process": edn::parse(process), "type": kind, "f": name, "value": value}));
+        let value =
+            edn::parse(rest).or_else(|why| matches!(kind, "fail" | "info").then(|| rest.trim().into()).ok_or(why));
+        let map =
+            value.map(|value| json!({"process": edn::parse(process).ok(), "type": kind, "f": name, "value": value}));
         self.0.push(map, out.line(), out);
     }
 

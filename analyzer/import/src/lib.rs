@@ -19,7 +19,7 @@ mod time;
 pub use format::Format;
 pub use output::Summary;
 pub use reader::{MAX_LINE, Reader};
-pub use rules::{Rule, RuleError};
+pub use rules::{Rule, RuleBudget, RuleError};
 
 /// All formats. The first that recognizes a file reads it, so specific formats precede the print logs.
 pub const FORMATS: &[Format] = &[

@@ -11,6 +11,8 @@ use crate::time;
 const MAX_NOTES: usize = 20;
 /// How much output may wait for the first timestamp, which the header needs.
 const MAX_UNTIMED: usize = 1 << 20;
+/// How much output may wait for the name of its test.
+const MAX_HELD: usize = 8 << 20;
 
 /// The result of an import, besides its events.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -40,6 +42,10 @@ pub(crate) struct Output {
     pub(crate) rules: Vec<Rule>,
     /// The program's exit status, if the lines so far show that it ended. A later timestamp clears it.
     pub(crate) exit: Option<u8>,
+    /// How the run was stopped from outside. Its exit status then does not show that it was complete.
+    pub(crate) interruption: Option<String>,
+    /// Where in `bytes` the events begin that wait for the name of their test.
+    held: Option<usize>,
     /// Serialized events that the reader has not taken yet.
     bytes: Vec<u8>,
     /// `None` once it is written.
@@ -55,6 +61,8 @@ impl Output {
         Self {
             rules: rules.to_vec(),
             exit: None,
+            interruption: None,
+            held: None,
             bytes: Vec::new(),
             header: Some(json!({"peerscope": 1, "unit": "ns", "meta": {"imported": format}})),
             origin: None,
@@ -83,6 +91,27 @@ impl Output {
         fields.entry("line").or_insert(self.line().into());
         write_line(&mut self.bytes, &event);
         self.summary.events += 1;
+    }
+
+    /// Keeps the following events back until [`Self::release`], because their test is not known yet.
+    pub(crate) fn hold(&mut self) {
+        self.held = Some(self.bytes.len());
+    }
+
+    /// Assigns the held events to `test`, except those that name a test or end one.
+    pub(crate) fn release(&mut self, test: Option<&str>) {
+        let (Some(start), Some(test)) = (self.held.take(), test) else { return };
+        let held = self.bytes.split_off(start);
+        for line in held.split_inclusive(|byte| *byte == b'\n') {
+            let Ok(mut event) = serde_json::from_slice::<Value>(line) else {
+                self.bytes.extend(line);
+                continue;
+            };
+            if event["test"].is_null() && event["kind"] != "test.end" {
+                event["test"] = test.into();
+            }
+            write_line(&mut self.bytes, &event);
+        }
     }
 
     /// Adds to [`Summary::notes`].
@@ -124,7 +153,7 @@ impl Output {
 
     /// Moves the output that is ready to `buffer`.
     pub(crate) fn drain(&mut self, buffer: &mut Vec<u8>, at_end: bool) {
-        if let Some(status) = self.exit.take_if(|_| at_end) {
+        if let Some(status) = self.exit.take_if(|_| at_end && self.interruption.is_none()) {
             self.event(json!({"kind": "process.end", "how": format!("exit {status}")}));
         }
         let ready = at_end || self.origin.is_some() || self.bytes.len() > MAX_UNTIMED;
@@ -134,7 +163,8 @@ impl Output {
             }
             write_line(buffer, &header);
         }
-        if self.header.is_none() {
+        self.held.take_if(|_| at_end || self.bytes.len() > MAX_HELD);
+        if self.header.is_none() && self.held.is_none() {
             buffer.append(&mut self.bytes);
         }
     }

@@ -9,6 +9,7 @@ mod fields;
 pub(crate) mod go_log;
 mod guess;
 mod harness;
+mod rust_tests;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tracing_json;
@@ -19,15 +20,18 @@ use std::borrow::Cow;
 use serde_json::{Map, Value};
 
 use self::harness::Harness;
+use self::rust_tests::RustTests;
 use crate::format::{Format, Parser};
 use crate::output::Output;
-use crate::time;
+use crate::{prefix, time};
 
 /// Lines without a known prefix.
 pub(crate) const FORMAT: Format = Format {
     name: "test-output",
-    description: "output of `go test` and `cargo test`",
-    recognizes: |head| head.lines().any(harness::is_marker),
+    description: "output of `go test`, `cargo test` and nextest",
+    recognizes: |head| {
+        head.lines().map(prefix::strip).any(|line| harness::is_marker(line) || rust_tests::is_marker(line))
+    },
     parser,
 };
 
@@ -97,6 +101,23 @@ fn location(word: &str) -> Option<String> {
     ((file.ends_with(".go") || file.ends_with(".rs")) && line.parse::<u32>().is_ok()).then(|| word.to_owned())
 }
 
+/// How the run was stopped from outside, if the line says so. A terminal echoes Ctrl-C as `^C`.
+fn interruption(line: &str) -> Option<String> {
+    let text = line.trim().trim_start_matches("^C");
+    let how = match text {
+        "signal: interrupt" | "signal: terminated" | "signal: killed" | "signal: hangup" => text,
+        _ if line.trim_start().starts_with("^C") || line.trim_end().ends_with("^C") => "Ctrl-C",
+        "exit status 0xc000013a" => "Ctrl-C",
+        "##[error]The operation was canceled." => "the CI job was canceled",
+        _ if text.starts_with("process didn't exit") && text.contains("SIGINT") => "SIGINT",
+        _ => {
+            let rest = ["Cancelling due to ", "Canceling due to "].iter().find_map(|it| text.strip_prefix(it))?;
+            ["interrupt", "signal"].into_iter().find(|cause| rest.starts_with(cause))?
+        }
+    };
+    Some(format!("the run was interrupted ({how})"))
+}
+
 /// Converts the lines of a print log.
 #[derive(Default)]
 pub(crate) struct PrintLog {
@@ -104,6 +125,8 @@ pub(crate) struct PrintLog {
     pub(crate) test: Option<String>,
     embedded: bool,
     harness: Harness,
+    rust_tests: RustTests,
+    has_started: bool,
     /// How many lines each rule matched.
     matches: Vec<u64>,
     /// The latest timestamp, and what is added to it because the clock restarted.
@@ -117,6 +140,19 @@ impl PrintLog {
     /// A parser for program output inside another format, which sets the time and the test itself.
     pub(crate) fn embedded() -> Self {
         Self { embedded: true, ..Self::default() }
+    }
+
+    /// Updates the current test, and returns the part of the line that the program printed.
+    fn printed<'a>(&mut self, raw: &'a str, out: &mut Output) -> &'a str {
+        if !std::mem::replace(&mut self.has_started, true) {
+            out.hold();
+        }
+        let line = prefix::strip(raw).trim_start_matches("^C");
+        match self.rust_tests.line(line, &mut self.test, out) {
+            Some(rest) => rest,
+            None if self.harness.line(line, &mut self.test, out) => "",
+            None => raw,
+        }
     }
 
     fn advance(&mut self, time: u64, out: &mut Output) {
@@ -166,7 +202,16 @@ impl PrintLog {
 
 impl Parser for PrintLog {
     fn line(&mut self, line: &str, out: &mut Output) {
-        let line = if self.embedded { line } else { self.harness.line(line, &mut self.test, out) }.trim();
+        // Text copied from a web page has no-break spaces.
+        let plain = if line.contains('\u{a0}') { line.replace('\u{a0}', " ").into() } else { Cow::from(line) };
+        if out.interruption.is_none()
+            && let Some(how) = interruption(if self.embedded { &plain } else { prefix::strip(&plain) })
+        {
+            out.gap(format!("line {}: {how}; later events are unknown", out.line()));
+            out.interruption = Some(how);
+        }
+        let printed = if self.embedded { &plain } else { self.printed(&plain, out) };
+        let line = if printed.len() == plain.len() { line } else { printed }.trim();
         if line.is_empty() {
             return;
         }
@@ -178,7 +223,16 @@ impl Parser for PrintLog {
             out.lose("invalid JSON log record; kept as text");
         }
         // Between two tests, the peers of both print under the same ids.
-        let mut events = if self.harness.is_between_tests() { Vec::new() } else { self.events(line, &record, out) };
+        let is_between_tests = self.harness.is_between_tests() && !self.rust_tests.is_in_test();
+        let mut events = if is_between_tests { Vec::new() } else { self.events(line, &record, out) };
+        if self.rust_tests.is_ambiguous() {
+            let count = events.len();
+            events
+                .retain(|event| event["kind"] == "log" || event.contains_key("test") || event.contains_key("cluster"));
+            if events.len() < count {
+                out.skip("output of parallel tests is not checked; run them with `--test-threads=1`");
+            }
+        }
         if events.is_empty() {
             self.text_lines += 1;
             events.push(record.to_log_event());
@@ -195,6 +249,7 @@ impl Parser for PrintLog {
 
     fn finish(&mut self, out: &mut Output) {
         self.harness.flush(out);
+        self.rust_tests.finish(out);
         for (index, count) in self.matches.iter().enumerate() {
             let rule = format!("rule {} ({})", index + 1, out.rules[index]);
             match count {

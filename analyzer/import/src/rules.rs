@@ -4,11 +4,56 @@ use std::fmt;
 
 use peerscope_format::value::FieldType;
 use peerscope_format::vocabulary::Kind;
-use regex::Regex;
+use regex::{Regex, RegexBuilder};
 use serde_json::{Map, Value};
 
 /// The fields that a rule can set on an event of any kind.
 const COMMON: &[&str] = &["peer", "term", "test", "cluster", "inc", "task", "src", "level", "topic", "restored"];
+
+/// The limits on compiled patterns, in bytes: the least that one counts as, the most for one, and the most for all.
+const MIN_SIZE: usize = 16 << 10;
+const MAX_SIZE: usize = 10 << 20;
+const MAX_TOTAL_SIZE: usize = 32 << 20;
+
+/// Limits the total size of a set of rules, which bounds their memory and the time per byte of a log.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct RuleBudget {
+    pub(crate) remaining: usize,
+}
+
+impl Default for RuleBudget {
+    fn default() -> Self {
+        Self { remaining: MAX_TOTAL_SIZE }
+    }
+}
+
+impl RuleBudget {
+    /// Like [`Rule::new`], but also fails if the rules so far are too large together.
+    pub fn compile(&mut self, table: Map<String, Value>) -> Result<Rule, RuleError> {
+        Rule::within(table, self)
+    }
+
+    /// `regex` does not report a pattern's size, so this charges the smallest limit that it fits.
+    fn regex(&mut self, pattern: &str) -> Result<Regex, RuleError> {
+        let mut size = MIN_SIZE;
+        while size <= self.remaining {
+            match RegexBuilder::new(pattern).size_limit(size).dfa_size_limit((8 * size).min(2 << 20)).build() {
+                Ok(regex) => {
+                    self.remaining -= size;
+                    return Ok(regex);
+                }
+                Err(regex::Error::CompiledTooBig(_)) if size < MAX_SIZE => size = (2 * size).min(MAX_SIZE),
+                Err(error) => return Err(RuleError(format!("invalid `pattern`: {error}"))),
+            }
+        }
+        Err(RuleError(format!(
+            "the rules together exceed {} MiB when compiled; use fewer rules or smaller repetition counts, \
+             or write `[0-9A-Za-z_]` for `\\w`",
+            MAX_TOTAL_SIZE >> 20
+        )))
+    }
+}
 
 /// A regular expression and the event that each matching line stands for.
 #[derive(Clone, Debug)]
@@ -43,11 +88,15 @@ impl Rule {
     ///
     /// # Errors
     /// If the pattern is invalid, or the fields do not fit the event's `kind`.
-    pub fn new(mut table: Map<String, Value>) -> Result<Self, RuleError> {
+    pub fn new(table: Map<String, Value>) -> Result<Self, RuleError> {
+        RuleBudget::default().compile(table)
+    }
+
+    fn within(mut table: Map<String, Value>, budget: &mut RuleBudget) -> Result<Self, RuleError> {
         let Some(Value::String(pattern)) = table.remove("pattern") else {
             return Err(RuleError("missing `pattern`: expected a regular expression in single quotes".into()));
         };
-        let pattern = Regex::new(&pattern).map_err(|error| RuleError(format!("invalid `pattern`: {error}")))?;
+        let pattern = budget.regex(&pattern)?;
         let name = table.get("kind").and_then(Value::as_str);
         let Some(kind) = name.and_then(Kind::from_name) else {
             let problem = name.map_or("missing `kind`".into(), |name| format!("invalid `kind` `{name}`"));

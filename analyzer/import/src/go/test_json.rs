@@ -89,10 +89,10 @@ impl Parser for TestJson {
                 package.flush(name, &mut self.log, out);
                 package.reports.finish(out);
                 if !name.is_empty() {
-                    return package.end_test(name, action == "fail", out);
+                    return package.end_test(name, action, out);
                 }
                 let why = match text("FailedBuild") {
-                    "" => format!("package {} failed", text("Package")),
+                    "" => out.interruption.clone().unwrap_or_else(|| format!("package {} failed", text("Package"))),
                     build => format!("{build} does not build"),
                 };
                 std::mem::take(package).end((action == "fail").then_some(&why), out);
@@ -132,12 +132,13 @@ impl Package {
         {
             test.message = Some((src.into(), message.into()));
         }
-        if !["=== ", "--- PASS", "--- FAIL"].iter().any(|start| line.trim_start().starts_with(start)) {
+        if !["=== ", "--- PASS", "--- SKIP", "--- FAIL"].iter().any(|start| line.trim_start().starts_with(start)) {
             log.line(&line, out);
         }
     }
 
-    fn end_test(&mut self, name: &str, failed: bool, out: &mut Output) {
+    fn end_test(&mut self, name: &str, action: &str, out: &mut Output) {
+        let failed = action == "fail";
         let test = self.running.remove(name).unwrap_or_else(|| Test { id: name.into(), ..Test::default() });
         self.has_failed_test |= failed;
         if let Some(parent) = name.rsplit_once('/').and_then(|(parent, _)| self.running.get_mut(parent)) {
@@ -146,7 +147,7 @@ impl Package {
         let (src, why) = test.message.filter(|_| failed).unzip();
         let is_reported = failed && why.is_none() && (self.reports.dumps.has_failed || test.has_failed_subtest);
         if !is_reported {
-            let verdict = if failed { "fail" } else { "pass" };
+            let verdict = if action == "bench" { "pass" } else { action };
             out.event(
                 json!({"kind": "test.end", "test": test.id, "name": name, "verdict": verdict, "why": why, "src": src}),
             );
@@ -164,7 +165,7 @@ impl Package {
 
     fn end_unfinished(self, out: &mut Output) {
         for (name, test) in self.running.iter().filter(|_| !self.reports.dumps.has_failed) {
-            let why = "the output ends before the test does";
+            let why = out.interruption.as_deref().unwrap_or("the output ends before the test does");
             out.event(json!({"kind": "test.end", "test": test.id, "name": name, "verdict": "fail", "why": why}));
         }
     }

@@ -7,6 +7,12 @@ use crate::reader::MAX_LINE;
 
 const MAX_DEPTH: usize = 32;
 
+/// Why a text is not an operation.
+pub(super) const INVALID: &str = "invalid operation: expected an EDN map with `:process`, `:type` and `:f`";
+const TOO_DEEP: &str = "invalid operation: nested more than 32 levels deep";
+
+pub(super) type Parsed = Result<Value, &'static str>;
+
 /// Finds maps regardless of line breaks, and of a vector or list around them.
 #[derive(Default)]
 pub(super) struct Splitter {
@@ -19,8 +25,8 @@ pub(super) struct Splitter {
 }
 
 impl Splitter {
-    /// Passes each map that ends in this line to `found`, with its first line. An invalid map is `None`.
-    pub(super) fn line(&mut self, line: &str, number: u64, mut found: impl FnMut(Option<Value>, u64)) {
+    /// Passes each map that ends in this line to `found`, with its first line.
+    pub(super) fn line(&mut self, line: &str, number: u64, mut found: impl FnMut(Parsed, u64)) {
         let mut is_escaped = false;
         for (at, c) in line.char_indices() {
             match c {
@@ -32,7 +38,7 @@ impl Splitter {
                 '#' if self.depth == 0 && line[at..].starts_with("#_") => self.is_discarded = true,
                 '{' if self.depth == 0 => (self.depth, self.first_line) = (1, number),
                 '{' => self.depth += 1,
-                '}' if self.depth == 0 => found(None, number),
+                '}' if self.depth == 0 => found(Err(INVALID), number),
                 '}' if self.depth == 1 => {
                     self.push(c);
                     if !std::mem::take(&mut self.is_discarded) {
@@ -63,8 +69,50 @@ impl Splitter {
 }
 
 /// Parses the first value in `text`. Keywords become strings without the colon, and tags are dropped.
-pub(super) fn parse(text: &str) -> Option<Value> {
-    to_json(&edn::read_string(text).ok()?, MAX_DEPTH)
+pub(super) fn parse(text: &str) -> Parsed {
+    // The parser's time grows faster than the depth.
+    if is_too_deep(text) {
+        return Err(TOO_DEEP);
+    }
+    to_json(&edn::read_string(text).map_err(|_| INVALID)?, MAX_DEPTH).ok_or(TOO_DEEP)
+}
+
+/// Whether the first value has too many levels. A tag or a `#_` is a level, like a collection.
+fn is_too_deep(text: &str) -> bool {
+    let is_separator = |c: &char| c.is_whitespace() || "()[]{}\",;".contains(*c);
+    let (mut chars, mut levels) = (text.chars().peekable(), Vec::new());
+    while let Some(c) = chars.next() {
+        let mut ends_value = false;
+        match c {
+            '(' | '[' | '{' => levels.push('('),
+            ')' | ']' | '}' => ends_value = levels.pop().is_some(),
+            ';' => _ = chars.find(|c| *c == '\n'),
+            '"' => {
+                while let Some(c) = chars.next().filter(|c| *c != '"') {
+                    chars.next_if(|_| c == '\\');
+                }
+                ends_value = true;
+            }
+            '#' if chars.peek() == Some(&'{') => {}
+            '#' if chars.next_if_eq(&'_').is_some() => levels.push('_'),
+            _ if is_separator(&c) => {}
+            _ => {
+                ends_value = c != '#' || chars.peek() == Some(&'#');
+                levels.extend((!ends_value).then_some('#'));
+                chars.next_if(|_| c == '\\');
+                while chars.next_if(|c| !is_separator(c)).is_some() {}
+            }
+        }
+        if ends_value {
+            while levels.pop_if(|level| *level == '#').is_some() {}
+            if levels.pop_if(|level| *level == '_').is_none() && levels.is_empty() {
+                return false;
+            }
+        } else if levels.len() > MAX_DEPTH {
+            return true;
+        }
+    }
+    false
 }
 
 fn to_json(value: &Edn<'_>, depth: usize) -> Option<Value> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use super::edn::{INVALID, Parsed};
 use super::workload::{self, Entry, Type};
 use crate::output::Output;
 
@@ -29,12 +30,14 @@ fn entry(mut map: Value, line: u64) -> Option<Entry> {
 }
 
 impl History {
-    pub(super) fn push(&mut self, map: Option<Value>, line: u64, out: &mut Output) {
-        if let Some(entry) = map.and_then(|map| entry(map, line)) {
-            return self.entries.push(entry);
+    pub(super) fn push(&mut self, map: Parsed, line: u64, out: &mut Output) {
+        match map.and_then(|map| entry(map, line).ok_or(INVALID)) {
+            Ok(entry) => self.entries.push(entry),
+            Err(reason) => {
+                self.is_damaged = true;
+                out.skip(reason);
+            }
         }
-        self.is_damaged = true;
-        out.skip("invalid operation: expected an EDN map with `:process`, `:type` and `:f`");
     }
 
     /// Orders the entries and returns their model, or the reason why they cannot be checked.

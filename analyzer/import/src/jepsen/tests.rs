@@ -67,8 +67,29 @@ fn a_register_starts_at_zero_only_if_that_is_its_first_value() {
     assert!(!is_zeroed(&(completed("read", "nil") + &zero)));
 }
 
+#[test]
+fn a_cas_may_have_its_key_in_front() {
+    let history = |cas| import(&FORMAT, &(completed("write", "[7 1]") + &completed("cas", cas)));
+    assert_eq!(history("[7 1 2]"), history("[7 [1 2]]"));
+    assert_eq!(column(&history("[7 1 2]").0, "args"), json!([1, [1, 2]]));
+}
+
+#[test]
+fn the_depth_is_limited_before_the_parse() {
+    // These are unclosed, so the parser would call them invalid.
+    for level in ["{:a ", "[", "(", "#{", "#a ", "#_ ", "#a #_ [] ", "[\\] \"]\" ;]\n"] {
+        assert!(super::edn::parse(&level.repeat(99)).unwrap_err().contains("nested"), "{level}");
+    }
+}
+
 proptest! {
     #![proptest_config(crate::test_support::seeded())]
+
+    #[test]
+    fn only_nesting_counts_as_depth(depth in 1..60_usize, item in r#""[(\[{#]{0,40}"|#a 1|#_ x|\[\]|#\{1\}"#) {
+        let text = format!("{}{}{}", "[".repeat(depth), format!("{item} ").repeat(40), "]".repeat(depth));
+        prop_assert!(depth == 32 || super::edn::parse(&text).is_ok() == (depth < 32), "{text}");
+    }
 
     #[test]
     fn values_survive_any_whitespace(number: i64, text in "[!-+.-~é]{0,12}", space in "[ ,\t\n]{1,3}") {

@@ -59,6 +59,13 @@ pub(super) fn infer(entries: &mut [Entry]) -> Result<&'static str, String> {
         ("kv", &["get", "put", "append"]),
         ("lock", &["acquire", "release", "lock", "unlock"]),
     ];
+    // Some tests write the `cas` of a key as `[key old new]`.
+    for entry in entries.iter_mut().filter(|entry| entry.name == "cas") {
+        if let Some(items) = entry.value.as_array_mut().filter(|items| items.len() == 3) {
+            let values = items.split_off(1);
+            items.push(values.into());
+        }
+    }
     let valued = || entries.iter().filter(|entry| entry.has_value());
     let names: BTreeSet<&str> = valued().map(|entry| &*entry.name).collect();
     let model = MODELS.iter().find(|(_, known)| names.iter().all(|name| known.contains(name)));

@@ -1,4 +1,4 @@
-//! Finds the boundaries and verdicts of tests in the output of `go test` and `cargo test`.
+//! Finds the boundaries and verdicts of tests in the output of `go test`.
 
 use std::collections::HashMap;
 
@@ -6,10 +6,9 @@ use serde_json::{Value, json};
 
 use super::{location, word};
 use crate::output::Output;
-use crate::prefix;
 
 /// Longer names are not those of tests. Every event repeats the name of its test.
-const MAX_NAME: usize = 300;
+pub(super) const MAX_NAME: usize = 300;
 
 enum Marker<'a> {
     Run(&'a str),
@@ -18,28 +17,26 @@ enum Marker<'a> {
     /// The lab tester's `Test (2A): initial election ...`, the only boundary without `-v`.
     Banner(&'a str),
     BannerPassed,
-    GoEnd(&'a str, bool),
-    /// `test NAME ... `, followed by the verdict or by the test's first output.
-    Cargo(&'a str, &'a str),
+    /// The name and the verdict.
+    End(&'a str, &'static str),
     SuiteEnd(bool),
 }
 
 fn marker(line: &str) -> Option<Marker<'_>> {
     let (first, rest) = word(line);
     let (second, rest) = word(rest);
-    let (third, rest) = word(rest);
+    let (third, _) = word(rest);
     Some(match (first, second, third) {
         _ if second.len().max(third.len()) > MAX_NAME => return None,
         ("===", "RUN", name) => Marker::Run(name),
-        ("===", "CONT" | "NAME", name) | ("----", name, "stdout") => Marker::Resume(name),
-        ("---", "PASS:" | "SKIP:" | "FAIL:", name) => Marker::GoEnd(name, second != "FAIL:"),
+        ("===", "CONT" | "NAME", name) => Marker::Resume(name),
+        ("---", "PASS:", name) => Marker::End(name, "pass"),
+        ("---", "SKIP:", name) => Marker::End(name, "skip"),
+        ("---", "FAIL:", name) => Marker::End(name, "fail"),
         ("...", "Passed", _) => Marker::BannerPassed,
         ("Test" | "Test:", ..) if line.len() < MAX_NAME && line.contains(':') => {
             Marker::Banner(line.trim().strip_suffix("...")?.trim_end())
         }
-        ("test", "result:", "ok." | "FAILED.") => Marker::SuiteEnd(third == "ok."),
-        ("test", name, "...") => Marker::Cargo(name, rest.trim()),
-        ("error:", "test", "failed,") => Marker::SuiteEnd(false),
         ("ok" | "FAIL", _, time)
             if matches!(time, "[build" | "(cached)") || time.strip_suffix('s')?.parse::<f64>().is_ok() =>
         {
@@ -50,7 +47,34 @@ fn marker(line: &str) -> Option<Marker<'_>> {
 }
 
 pub(super) fn is_marker(line: &str) -> bool {
-    marker(prefix::strip(line)).is_some()
+    marker(line).is_some()
+}
+
+/// How often each test has begun. Every run needs its own scope.
+#[derive(Default)]
+pub(super) struct Runs(HashMap<String, u64>);
+
+impl Runs {
+    /// The scope of the latest run of a test.
+    pub(super) fn scope(&self, name: &str) -> String {
+        match self.0.get(name) {
+            Some(run @ 2..) => format!("{name}#{run}"),
+            _ => name.to_owned(),
+        }
+    }
+
+    /// The scope that [`Self::begin`] will return.
+    pub(super) fn next_scope(&self, name: &str) -> String {
+        self.0.get(name).map_or_else(|| name.to_owned(), |run| format!("{name}#{}", run + 1))
+    }
+
+    /// Writes `test.begin`, and returns the new scope.
+    pub(super) fn begin(&mut self, name: &str, out: &mut Output) -> String {
+        *self.0.entry(name.to_owned()).or_default() += 1;
+        let scope = self.scope(name);
+        out.event(json!({"kind": "test.begin", "test": scope, "name": name}));
+        scope
+    }
 }
 
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -66,8 +90,7 @@ enum State {
 #[derive(Default)]
 pub(super) struct Harness {
     state: State,
-    /// How often each test has begun. Every run needs its own scope.
-    runs: HashMap<String, u64>,
+    runs: Runs,
     /// The latest message that could explain a failure.
     reason: Option<String>,
     /// A failure whose message may be on the next line.
@@ -81,9 +104,8 @@ impl Harness {
         self.state == State::BetweenTests
     }
 
-    /// Updates `test`, and returns the part of the line that the program printed.
-    pub(super) fn line<'a>(&mut self, raw: &'a str, test: &mut Option<String>, out: &mut Output) -> &'a str {
-        let line = prefix::strip(raw);
+    /// Updates `test`, and returns whether the line is the harness's and not the program's.
+    pub(super) fn line(&mut self, line: &str, test: &mut Option<String>, out: &mut Output) -> bool {
         let is_assertion = line.starts_with([' ', '\t']) && location(word(line).0).is_some();
         if is_assertion || ["panic: ", "fatal error: ", "Fatal: ", "apply error: "].iter().any(|&s| line.contains(s)) {
             self.reason = Some(line.trim().to_owned());
@@ -97,39 +119,36 @@ impl Harness {
             Some(_) => out.exit = None,
             None => {}
         }
+        if !matches!(marker, None | Some(Marker::Banner(_) | Marker::SuiteEnd(true))) {
+            out.release(None);
+        }
         match marker {
             Some(Marker::Run(name)) => self.begin(name, State::Running, test, out),
-            Some(Marker::Resume(name)) => (*test, self.state) = (Some(self.scope(name)), State::Running),
-            Some(Marker::Banner(name)) if self.state != State::Running => self.begin(name, State::InBanner, test, out),
+            Some(Marker::Resume(name)) => (*test, self.state) = (Some(self.runs.scope(name)), State::Running),
+            Some(Marker::Banner(name)) if self.state != State::Running => {
+                // A lab test starts its peers before it prints its banner.
+                out.release(Some(&self.runs.next_scope(name)));
+                self.begin(name, State::InBanner, test, out);
+            }
             Some(Marker::BannerPassed) if self.state == State::InBanner => {
-                self.end(test.clone(), None, true, out);
+                self.end(test.clone(), None, "pass", out);
                 self.state = State::BetweenTests;
             }
-            Some(Marker::GoEnd(name, passed)) => {
-                let scope = if self.runs.contains_key(name) { Some(self.scope(name)) } else { test.clone() };
+            Some(Marker::End(name, verdict)) => {
+                let scope = if self.runs.0.contains_key(name) { Some(self.runs.scope(name)) } else { test.clone() };
                 let next = if self.state == State::Idle { State::Idle } else { State::BetweenTests };
-                self.end(scope, Some(name), passed, out);
+                self.end(scope, Some(name), verdict, out);
                 self.state = next;
             }
-            Some(Marker::Cargo(_, rest)) if rest.starts_with("ignored") => {}
-            Some(Marker::Cargo(name, rest)) => {
-                self.begin(name, State::Running, test, out);
-                if !matches!(rest, "ok" | "FAILED") {
-                    return rest;
-                }
-                self.end(test.clone(), Some(name), rest == "ok", out);
-            }
             Some(Marker::SuiteEnd(false)) if !self.failed => {
+                self.reason = out.interruption.clone().or(self.reason.take());
                 self.reason.get_or_insert_with(|| line.replace('\t', " "));
-                self.end(test.clone(), None, false, out);
+                self.end(test.clone().filter(|_| !self.is_between_tests()), None, "fail", out);
             }
             Some(Marker::SuiteEnd(true)) => {}
-            None if self.state == State::Running && matches!(line.trim(), "ok" | "FAILED") => {
-                self.end(test.clone(), None, line.trim() == "ok", out);
-            }
-            _ => return raw,
+            _ => return false,
         }
-        ""
+        true
     }
 
     /// Writes the pending failure, if any.
@@ -140,24 +159,15 @@ impl Harness {
         }
     }
 
-    fn scope(&self, name: &str) -> String {
-        match self.runs.get(name) {
-            Some(run @ 2..) => format!("{name}#{run}"),
-            _ => name.to_owned(),
-        }
-    }
-
     fn begin(&mut self, name: &str, state: State, test: &mut Option<String>, out: &mut Output) {
-        *self.runs.entry(name.to_owned()).or_default() += 1;
-        (*test, self.state, self.reason) = (Some(self.scope(name)), state, None);
-        out.event(json!({"kind": "test.begin", "test": test, "name": name}));
+        (*test, self.state, self.reason) = (Some(self.runs.begin(name, out)), state, None);
     }
 
-    fn end(&mut self, scope: Option<String>, name: Option<&str>, passed: bool, out: &mut Output) {
-        let (name, verdict) = (name.or(scope.as_deref()), if passed { "pass" } else { "fail" });
+    fn end(&mut self, scope: Option<String>, name: Option<&str>, verdict: &str, out: &mut Output) {
+        let name = name.or(scope.as_deref());
         let event = json!({"kind": "test.end", "test": scope, "name": name, "verdict": verdict, "line": out.line()});
         self.state = State::Idle;
-        if passed {
+        if verdict != "fail" {
             out.event(event);
         } else {
             (self.pending, self.failed) = (Some(event), true);

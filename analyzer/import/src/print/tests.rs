@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::{FORMAT, guess};
-use crate::rules::{Rule, RuleError};
+use crate::rules::{Rule, RuleBudget, RuleError};
 use crate::test_support::{import, import_with};
 use crate::{MAX_LINE, detect, time};
 
@@ -184,4 +184,45 @@ fn an_overlong_line_is_skipped_and_reported() {
 fn carriage_returns_alone_end_lines() {
     let (events, _) = import(&FORMAT, "10:00:00 a\r[10:00:01][INFO] b\r");
     assert_eq!(columns(&events, &["line", "msg"]), json!([[1, "a"], [2, "[INFO] b"]]));
+}
+
+#[test]
+fn lines_before_the_first_banner_belong_to_its_test() {
+    let banner = "Test (2A): a ...\n10:00:01 S1 leads T2\n";
+    for (before, test) in [("", json!("Test (2A): a")), ("  ... Passed --\n", Value::Null)] {
+        let (mut events, _) =
+            import_with(&FORMAT, &format!("10:00:00 S0 leads T1\n{before}{banner}"), &[leader_rule()]);
+        events.retain(|event| event["kind"] == "role");
+        assert_eq!(columns(&events, &["test"]), json!([[test], ["Test (2A): a"]]));
+    }
+}
+
+#[test]
+fn an_interrupted_log_says_so() {
+    let record = |action, test, output| json!({"Action": action, "Package": "lab", "Test": test, "Output": output});
+    let json = [record("run", "A", ""), record("output", "A", "signal: interrupt\n"), record("fail", "", "")];
+    for (text, failures) in [
+        ("Test: a ...\n^Csignal: interrupt\nFAIL\tlab\t4.1s", 1),
+        ("=== RUN   A\n    a.go:1: note\nsignal: killed\nFAIL\tlab\t4.1s", 1),
+        (&json.map(|record| record.to_string()).join("\n"), 1),
+        ("Cancelling due to interrupt: 1 test still running\nSIGINT [ 1.8s] lab a\nerror: test run failed", 1),
+        ("running 1 test\ntest a ... ^C", 0),
+        ("10:00:00 up\n^C", 0),
+    ] {
+        let (mut events, summary) = import(detect(text.as_bytes(), &[]).unwrap(), text);
+        assert!(summary.gaps[0].contains("the run was interrupted"), "{text}: {summary:?}");
+        events.retain(|event| event["verdict"] == "fail");
+        assert_eq!(events.len(), failures, "{text}");
+        assert!(events.iter().all(|event| event["why"].as_str().unwrap().contains("interrupted")), "{events:?}");
+    }
+}
+
+#[test]
+fn rules_share_one_budget() {
+    let table = |pattern: &str| json!({"pattern": pattern, "kind": "role"}).as_object().unwrap().clone();
+    let accepted = |pattern| {
+        let mut budget = RuleBudget { remaining: 1 << 20 };
+        (0..99).position(|_| budget.compile(table(pattern)).is_err_and(|it| it.to_string().contains("together")))
+    };
+    assert_eq!([accepted("a"), accepted("[ab]{9000}")].map(|count| count.unwrap() > 8), [true, false]);
 }
