@@ -386,6 +386,19 @@ impl Report {
         self.gaps.is_empty() && self.traces.iter().all(|trace| trace.problems.is_empty())
     }
 
+    /// Whether the input has no event that a detector could check.
+    #[doc(hidden)]
+    pub fn checked_nothing(&self) -> bool {
+        self.findings.is_empty() && !self.has_clean_detector() && self.unseen.contains(&unseen::CHECKABLE_EVENTS)
+    }
+
+    /// Ignores `leaked-task` where there is no task to leak.
+    pub(crate) fn has_clean_detector(&self) -> bool {
+        let has_tasks = self.traces.iter().any(|trace| trace.tasks > 0);
+        let can_leak = has_tasks && !self.unseen.contains(&unseen::CHECKABLE_EVENTS);
+        self.clean.iter().any(|name| can_leak || *name != "leaked-task")
+    }
+
     /// Adds the report of another run. Findings are numbered on, and only what is clean in both stays clean.
     pub fn append(&mut self, mut other: Report) {
         let first = self.traces.len();

@@ -21,6 +21,9 @@ pub(crate) const CUT_OFF: &str = "the trace is truncated; later events are unkno
 /// Replaces [`CUT_OFF`] if a supervisor has recorded that it ended the run.
 pub(crate) const STOPPED: &str = "the run was stopped; later events are unknown";
 
+/// Replaces [`CUT_OFF`] for an imported log.
+pub(crate) const LOG_ENDS: &str = "anything after the log's last line, which shows no exit";
+
 /// The end of the gap for peers with `lost` events.
 pub(crate) const LOST: &str = "were lost while recording";
 
@@ -55,7 +58,7 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
         let was_stopped = |source: &Source| source.header.stopped().is_some_and(|it| it.why != StopReason::Observed);
         let are_logs = facts.trace().sources().iter().all(|source| source.header.meta("imported").is_some());
         gaps.push(Gap::everywhere(if are_logs {
-            "anything after the log's last line, which shows no exit"
+            LOG_ENDS
         } else if facts.trace().sources().iter().any(was_stopped) {
             STOPPED
         } else {

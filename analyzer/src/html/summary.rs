@@ -82,7 +82,7 @@ pub(super) fn header(out: &mut Markup, report: &Report, invocation: &Invocation,
         false if invocation.strict => ("error", "check failed: incomplete"),
         false => ("warning", "check incomplete"),
         true if report.worst() == Some(Severity::Warning) => ("warning", "check passed with warnings"),
-        true if report.clean.is_empty() && report.findings.is_empty() => ("warning", "no detector applies"),
+        true if !report.has_clean_detector() && report.findings.is_empty() => ("warning", "no detector applies"),
         true => ("ok", "check passed"),
     };
     bands::definitions(out);

@@ -38,7 +38,7 @@ pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) 
         findings: self::findings(trace, options, findings),
         gaps,
         clean,
-        unseen: unseen::unseen(facts.coverage(), &idle),
+        unseen: unseen::unseen(facts.coverage(), &idle).into_iter().chain(unseen::checkable_events(trace)).collect(),
         idle,
         told_elsewhere,
         skipped: DETECTORS.iter().filter(|detector| options.skips(detector)).map(|detector| detector.name).collect(),

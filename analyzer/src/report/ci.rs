@@ -34,6 +34,7 @@ pub struct Invocation {
     /// One error message for each input that could not be read.
     pub unreadable: Vec<String>,
     pub(super) passed_tests: BTreeSet<String>,
+    pub(super) skipped_tests: BTreeSet<String>,
 }
 
 impl Invocation {
@@ -42,14 +43,15 @@ impl Invocation {
         Invocation { options, ..Invocation::default() }
     }
 
-    /// Records the tests that passed in `trace`, which JUnit output lists.
+    /// Records the tests that passed or were skipped in `trace`, which JUnit output lists.
     pub fn add_passed_tests(&mut self, trace: &Trace) {
         for end in trace.events_of(&[Kind::TestEnd]) {
             if let Body::TestEnd(body) = end.body()
-                && body.verdict == Some("pass")
+                && let Some(verdict @ ("pass" | "skip")) = body.verdict
             {
                 let name = end.test().map(|test| trace.tests().name(test).into_owned());
-                self.passed_tests.extend(name.or(body.name.map(str::to_owned)));
+                let tests = if verdict == "pass" { &mut self.passed_tests } else { &mut self.skipped_tests };
+                tests.extend(name.or(body.name.map(str::to_owned)));
             }
         }
     }

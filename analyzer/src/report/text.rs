@@ -11,7 +11,7 @@ use super::escape::{clip, quoted};
 use super::style::{Ink, Pen, Style};
 use super::{Detail, Format, Group, Report};
 use crate::detect::finding::{Severity, TEST_FAILED};
-use crate::detect::gaps::{CUT_OFF, STOPPED};
+use crate::detect::gaps::{CUT_OFF, LOG_ENDS, STOPPED};
 use crate::detect::registry;
 use crate::diagnose::finding::CAUSE_UNKNOWN;
 use crate::model::sorting::CollectTree;
@@ -76,6 +76,7 @@ pub(super) fn group(report: &Report, group: &Group, out: &mut dyn Write, style: 
 
 fn verdict(pen: &mut Pen<'_>, report: &Report, groups: &[Group]) -> io::Result<()> {
     let worst = report.worst().or(has_no_events(report).then_some(Severity::Error));
+    let worst = worst.or((!report.has_clean_detector()).then_some(Severity::Warning));
     pen.line(worst.map_or(Ink::Good, Ink::Of), headline(report, groups))
 }
 
@@ -102,12 +103,18 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
             let label = if is_only_bug && has_proven_error(report, bug) { "root cause" } else { "first" };
             format!("{}; {label}: {}{at}{unknown}", parts.join(", "), first.detector)
         }
+        None if report.checked_nothing() => "nothing was checked: no detector can use these events".to_owned(),
         None if report.gaps.iter().any(|gap| gap.why == CUT_OFF) => {
             "no findings up to where the trace is truncated".to_owned()
         }
         None if report.gaps.iter().any(|gap| gap.why == STOPPED) => {
             "no findings up to where the run was stopped".to_owned()
         }
+        None if report.gaps.iter().any(|gap| gap.why == LOG_ENDS) => "no findings up to where the log ends".to_owned(),
+        None if !report.has_clean_detector() && report.suppressed == 0 => match report.is_complete() {
+            true => "nothing was checked: no selected detector applies".to_owned(),
+            false => "inconclusive: no detector could complete its check".to_owned(),
+        },
         None => format!("no findings; {} clean", count(report.clean.len(), "detector")),
     };
     if groups.is_empty() && !report.gaps.is_empty() {

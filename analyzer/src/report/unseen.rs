@@ -1,9 +1,10 @@
 //! What a run has none of, in a reader's words: why most detectors had nothing to look at.
 
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::vocabulary::{Body, Kind};
 
 use crate::detect::registry;
 use crate::facts::Coverage;
+use crate::model::Trace;
 
 /// What detectors judge, and the events that show it.
 const THINGS: &[(&str, &[Kind])] = &[
@@ -34,4 +35,22 @@ pub(super) fn unseen(coverage: &Coverage, idle: &[(&'static str, &'static str)])
     let is_unseen = |kinds: &[Kind]| kinds.iter().all(|kind| !coverage.writes(*kind));
     let is_judged = |kinds: &[Kind]| kinds.iter().any(|kind| judged.contains(kind));
     THINGS.iter().filter(|(_, kinds)| is_unseen(kinds) && is_judged(kinds)).map(|(thing, _)| *thing).collect()
+}
+
+/// Among the unseen things if the trace has only text, bookkeeping, unknown kinds, or operations without a model.
+pub(super) const CHECKABLE_EVENTS: &str = "checkable events";
+
+/// [`CHECKABLE_EVENTS`], if the trace has none.
+pub(super) fn checkable_events(trace: &Trace) -> Option<&'static str> {
+    let is_imported = trace.sources().iter().all(|source| source.header.meta("imported").is_some());
+    let has_some = trace.events().any(|event| match event.kind() {
+        None | Some(Kind::Log | Kind::Lost | Kind::ProcessEnd | Kind::TestBegin | Kind::TestPhase) => false,
+        Some(Kind::OpCall | Kind::OpReturn) => {
+            matches!(event.body(), Body::OpCall(call) if call.model != Some("unsupported"))
+        }
+        // A dump only lists its goroutines.
+        Some(Kind::TaskBegin) => !is_imported,
+        Some(_) => true,
+    });
+    (!has_some).then_some(CHECKABLE_EVENTS)
 }

@@ -114,3 +114,37 @@ fn junit_lists_passing_tests_and_fails_flaky_ones() {
     assert!(xml.contains(r#"classname="peerscope.tests" name="Good"></testcase>"#), "{xml}");
     assert_eq!(cases_with(&xml, "failure"), ["Bad", "Flaky"]);
 }
+
+#[test]
+fn junit_skips_the_tests_that_were_skipped() {
+    let folder = Folder::new();
+    for log in [
+        "=== RUN   Slow\n--- SKIP: Slow (0.0s)\n",
+        r#"{"Action":"skip","Package":"lab","Test":"Slow"}"#,
+        "test Slow ... ignored\n",
+    ] {
+        let xml = peerscope(&["check", &folder.file("test.log", log), "--format", "junit"]).out;
+        assert!(cases_with(&xml, "skipped").contains(&"Slow".to_owned()), "{log}{xml}");
+    }
+}
+
+#[test]
+fn every_sarif_step_has_a_location() {
+    let folder = Folder::new();
+    let sarif = json(&peerscope(&["check", &folder.file("t.jsonl", TWO_LEADERS), "--format", "sarif"]).out);
+    let results = sarif["runs"][0]["results"].as_array().unwrap();
+    let steps = results.iter().flat_map(|it| it["codeFlows"][0]["threadFlows"][0]["locations"].as_array().unwrap());
+    let files: Vec<_> = steps.map(|step| &step["location"]["physicalLocation"]["artifactLocation"]["uri"]).collect();
+    assert!(files.iter().all(|file| file.is_string()) && files.contains(&&json!("t.jsonl")), "{files:?}");
+}
+
+#[test]
+fn github_gets_at_most_ten_errors() {
+    let folder = Folder::new();
+    for failures in [10, 14] {
+        let log: String = (0..failures).map(|test| format!("test t{test} ... FAILED\n")).collect();
+        let out = peerscope(&["check", &folder.file("test.log", log), "--all", "--format", "github"]).out;
+        assert_eq!(out.lines().filter(|line| line.starts_with("::error ")).count(), 10, "{out}");
+        assert_eq!(out.contains("::5 more") && out.contains("`t13`"), failures == 14, "{out}");
+    }
+}

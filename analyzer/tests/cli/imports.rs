@@ -95,10 +95,7 @@ fn a_damaged_tracing_record_is_read_or_reported() {
         (":3,", ":NaN,", "line 2: invalid JSON"),
     ] {
         let out = run("check", &[&format!("{first}\n{}\ntest result: ok.\n", second.replace(from, to))]).out;
-        assert!(
-            out.contains(expected) && (expected == "1 error" || out.contains("; 0 detectors clean")),
-            "{to}: {out}"
-        );
+        assert!(out.contains(expected) && (expected == "1 error" || out.starts_with("inconclusive")), "{to}: {out}");
     }
     assert!(run("check", &[&format!("[{first},{second}]")]).err.contains("one record per line"));
 }
@@ -170,5 +167,29 @@ fn a_link_after_a_dump_is_not_a_frame() {
 #[test]
 fn a_hash_names_no_peer() {
     let out = run("check", &["[INFO  lab] stored S7Qx+abcdEFGHijk\n[INFO  lab] S1 voted\n"]).out;
+    assert!(out.contains(" 1 peer,"), "{out}");
+}
+
+#[test]
+fn input_without_checkable_events_never_leads_with_no_findings() {
+    let history = |op: &str| ["invoke", "ok"].map(|kind| format!("{{:process 0 :type :{kind} {op}}}\n")).concat();
+    for text in [
+        "2026/01/02 10:00:01 server 0 applies entry 7\n",
+        "goroutine 2 [select]:\nlab.tick()\n\traft.go:4 +0x1\n",
+        "{\"ts\":1,\"kind\":\"mine\"}\n{\"ts\":2,\"kind\":\"process.end\",\"how\":\"exit 0\"}\n",
+        &history(":f :txn :value [[:r 1 nil]]"),
+        &history(":value 1"),
+    ] {
+        let out = run("check", &[text]).out;
+        assert!(out.starts_with("nothing was checked"), "{text}{out}");
+    }
+    let register = history(":f :write :value 1");
+    assert!(run("check", &[&register]).out.starts_with("no findings"));
+    assert!(run("check --only double-vote", &[&register]).out.starts_with("nothing was checked"));
+}
+
+#[test]
+fn lines_before_a_banner_add_no_peers() {
+    let out = run("check", &["10:00:00 S0 starts\nTest (3A): election ...\n10:00:01 S0 leads\n"]).out;
     assert!(out.contains(" 1 peer,"), "{out}");
 }

@@ -1,4 +1,4 @@
-//! GitHub Actions workflow commands: one annotation for each finding and coverage gap.
+//! GitHub Actions workflow commands: one annotation for each finding and coverage gap, up to GitHub's limit.
 
 use std::io::{self, Write};
 
@@ -11,34 +11,55 @@ use crate::text::count;
 pub(crate) const FORMAT: Format =
     Format { name: "github", write: |report, out, _| write(report, out, &Invocation::default()) };
 
+/// GitHub shows this many annotations of each severity per step, and silently drops the rest.
+const MAX_ANNOTATIONS: usize = 10;
+/// How many of the rest the last annotation lists.
+const MAX_LISTED: usize = 40;
+
+struct Annotation<'r> {
+    severity: Severity,
+    location: Option<(String, usize)>,
+    title: &'r str,
+    message: String,
+}
+
 pub(crate) fn write(report: &Report, out: &mut dyn Write, invocation: &Invocation) -> io::Result<()> {
     let mut paths = Paths::new(&invocation.options);
     let (groups, gaps) = (invocation.groups(report), gaps(report));
+    let mut all = Vec::new();
     for group in &groups {
         let finding = &report.findings[group.shown];
         let (severity, location) = (invocation.severity(report, group), paths.of_finding(finding));
-        annotate(out, severity, location, finding.detector, &details(report, group)?)?;
+        all.push(Annotation { severity, location, title: finding.detector, message: details(report, group)? });
     }
-    for error in &invocation.unreadable {
-        annotate(out, Severity::Error, None, "unreadable trace", &line(error))?;
+    let general = |severity, title, message| Annotation { severity, location: None, title, message };
+    all.extend(invocation.unreadable.iter().map(|error| general(Severity::Error, "unreadable trace", line(error))));
+    all.extend(gaps.iter().map(|gap| general(invocation.gap_severity(), "coverage gap", gap.clone())));
+    for severity in [Severity::Error, Severity::Warning, Severity::Info] {
+        let mut shown: Vec<_> = all.iter().filter(|annotation| annotation.severity == severity).collect();
+        let rest = if shown.len() > MAX_ANNOTATIONS { shown.split_off(MAX_ANNOTATIONS - 1) } else { Vec::new() };
+        shown.iter().try_for_each(|annotation| annotate(out, annotation))?;
+        if !rest.is_empty() {
+            let listed: Vec<_> = rest.iter().take(MAX_LISTED).map(|annotation| summary(annotation)).collect();
+            let message =
+                format!("{} more; run `peerscope check --verbose` for all:\n{}", rest.len(), listed.join("\n"));
+            annotate(out, &general(severity, "more annotations", message))?;
+        }
     }
-    for gap in &gaps {
-        annotate(out, invocation.gap_severity(), None, "coverage gap", gap)?;
-    }
-    let (findings, gaps) = (count(groups.len(), "finding"), count(gaps.len(), "coverage gap"));
+    let findings = if report.checked_nothing() { "nothing was checked".into() } else { count(groups.len(), "finding") };
+    let gaps = count(gaps.len(), "coverage gap");
     writeln!(out, "peerscope: {findings}, {gaps}, {} clean", count(report.clean.len(), "detector"))
 }
 
-fn annotate(
-    out: &mut dyn Write,
-    severity: Severity,
-    location: Option<(String, usize)>,
-    title: &str,
-    message: &str,
-) -> io::Result<()> {
-    let command = if severity == Severity::Info { "notice" } else { severity.name() };
-    let location = location.map_or_else(String::new, |(file, line)| format!("file={},line={line},", property(&file)));
-    writeln!(out, "::{command} {location}title={}::{}", property(title), data(message))
+fn summary(annotation: &Annotation<'_>) -> String {
+    line(&annotation.message.lines().take(2).map(str::trim).collect::<Vec<_>>().join(" "))
+}
+
+fn annotate(out: &mut dyn Write, annotation: &Annotation<'_>) -> io::Result<()> {
+    let Annotation { severity, location, title, message } = annotation;
+    let command = if *severity == Severity::Info { "notice" } else { severity.name() };
+    let location = location.as_ref().map(|(file, line)| format!("file={},line={line},", property(file)));
+    writeln!(out, "::{command} {}title={}::{}", location.unwrap_or_default(), property(title), data(message))
 }
 
 fn data(text: &str) -> String {

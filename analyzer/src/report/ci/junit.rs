@@ -67,6 +67,9 @@ fn cases<'r>(report: &'r Report, invocation: &'r Invocation) -> io::Result<Cases
     for test in &invocation.passed_tests {
         cases.record(("tests", test), Outcome::Passed, "");
     }
+    for test in invocation.skipped_tests.difference(&invocation.passed_tests) {
+        cases.record(("tests", test), Outcome::Skipped, "the test was skipped");
+    }
     for name in &report.clean {
         cases.record(detector(name), Outcome::Passed, "");
     }

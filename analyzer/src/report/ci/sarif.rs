@@ -64,29 +64,33 @@ fn result(report: &Report, group: &Group, severity: Severity, paths: &mut Paths)
     for (label, value) in [("Test", test), ("Note", note), ("Caused by", &causes.join(", ")), ("Fix", &finding.fix)] {
         text.extend((!value.is_empty()).then(|| format!("\n{label}: {}", line(value))));
     }
-    // GitHub requires a location, so the trace file stands in for an unknown source line.
     let trace = trace_of(report, group);
-    let place = paths.of_finding(finding).or_else(|| {
-        let path = Path::new(trace?);
-        Some((paths.relative(path).or_else(|| Some(path.file_name()?.to_str()?.to_owned()))?, 1))
-    });
+    let place = paths.of_finding(finding).unwrap_or_else(|| in_trace(report, finding.witnesses.last(), paths));
     let mut result = json!({
         "ruleId": finding.detector,
         "level": level(severity),
         "message": message(&text),
-        "locations": Vec::from_iter(place.map(location)),
+        "locations": [location(place)],
         "occurrenceCount": group.count,
         "properties": {"id": finding.id, "class": finding.class.name(), "peers": group.peers, "trace": trace},
     });
     if !finding.witnesses.is_empty() {
-        let steps: Vec<_> = finding.witnesses.iter().map(|witness| step(witness, paths)).collect();
+        let steps: Vec<_> = finding.witnesses.iter().map(|witness| step(report, witness, paths)).collect();
         result["codeFlows"] = json!([{"threadFlows": [{"locations": steps}]}]);
     }
     result
 }
 
-fn step(witness: &WitnessNote, paths: &mut Paths) -> Value {
-    let mut location = witness.src.as_deref().and_then(|src| paths.of_src(src)).map_or_else(|| json!({}), location);
+/// GitHub requires a location for every result and step, so the trace file stands in for an unknown source line.
+fn in_trace(report: &Report, witness: Option<&WitnessNote>, paths: &Paths) -> (String, usize) {
+    let path = report.traces.get(witness.map_or(0, |witness| witness.trace)).map(|trace| Path::new(&trace.path));
+    let file = path.and_then(|path| paths.relative(path).or_else(|| Some(path.file_name()?.to_str()?.to_owned())));
+    (file.unwrap_or_else(|| "trace".to_owned()), 1)
+}
+
+fn step(report: &Report, witness: &WitnessNote, paths: &mut Paths) -> Value {
+    let place = witness.src.as_deref().and_then(|src| paths.of_src(src));
+    let mut location = location(place.unwrap_or_else(|| in_trace(report, Some(witness), paths)));
     location["message"] = message(&line(&witness.text));
     json!({"location": location, "properties": {"event": witness.event, "ts": witness.ts, "peer": witness.peer}})
 }

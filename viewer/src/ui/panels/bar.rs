@@ -314,6 +314,7 @@ fn summary(report: &Report, bugs: &[Told]) -> String {
         return found.into_iter().chain(gaps).collect::<Vec<_>>().join(", ");
     }
     match gaps {
+        _ if report.checked_nothing() => "nothing was checked".into(),
         Some(gaps) => format!("no findings, {gaps}"),
         None if report.is_complete() => "clean".into(),
         None => "no findings, but the trace is incomplete".into(),
