@@ -6,7 +6,9 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process;
 
-use super::{Exit, Failure};
+use peerscope_analyzer::report::escape::quoted;
+
+use super::{Exit, Failure, input};
 
 const HELP: &str = "\
 All arguments are passed to peerscope-viewer, which must be next to this program or on the PATH. \
@@ -43,11 +45,26 @@ impl Args {
 const VIEWER: &str = "peerscope-viewer";
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let viewer = find().ok_or_else(|| {
-        let why = "the viewer is not installed; run `cargo install --path viewer` in the Peerscope repository";
-        Failure::Input(why.into())
-    })?;
+    let Some(viewer) = find() else {
+        input::say(&alternatives(&args.args));
+        return Ok(Exit::Unusable);
+    };
     become_viewer(&viewer, args.verbatim())
+}
+
+/// What to do without the viewer. Someone who installed the Python package has neither it nor the source.
+fn alternatives(args: &[OsString]) -> [String; 3] {
+    let traces: Vec<_> = args.iter().take_while(|arg| !arg.as_encoded_bytes().starts_with(b"-")).map(quoted).collect();
+    let traces = if traces.is_empty() { "TRACE".to_owned() } else { traces.join(" ") };
+    [
+        format!("the viewer is not installed: it is a separate program, {VIEWER}, and not part of the Python package"),
+        format!("for a report that opens in a browser, run `peerscope check {traces} --format html >report.html`"),
+        format!(
+            "to install the viewer, copy {VIEWER} from the release archive for your system to a directory on the PATH, \
+             or run `cargo install --locked --path viewer` in a clone of Peerscope (Rust {} or later)",
+            env!("CARGO_PKG_RUST_VERSION")
+        ),
+    ]
 }
 
 /// The viewer beside this program, else the first on the PATH.

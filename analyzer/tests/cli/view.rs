@@ -69,15 +69,16 @@ fn its_status_and_its_words_are_ours() {
 }
 
 #[test]
-fn without_a_viewer_one_line_says_how_to_get_it() {
+fn without_a_viewer_it_gives_the_html_command_and_how_to_install() {
     let place = Place::new();
     // What cannot be run is not the viewer.
     fs::create_dir(place.folder.path("bin/peerscope-viewer")).expect("a folder");
     place.folder.file("path/peerscope-viewer", "no program");
-    let run = place.view(&["run.pscope"]);
+    let run = place.view(&["my run.pscope", "b", "--at", "event:1"]);
     assert_eq!((run.status, run.out.as_str()), (2, ""));
-    assert_eq!(run.err.lines().count(), 1, "{}", run.err);
-    assert!(run.err.contains("`cargo install --path viewer`"), "{}", run.err);
+    assert!(run.err.contains("`peerscope check 'my run.pscope' b --format html >report.html`"), "{}", run.err);
+    assert!(run.err.contains("`cargo install --locked --path viewer`"), "{}", run.err);
+    assert!(place.view(&[]).err.contains("check TRACE --format html"));
 }
 
 #[test]
