@@ -1,7 +1,7 @@
 //! Detectors, their findings and root cause analysis.
 //!
 //! A detector is a pure function of the facts and its thresholds. It returns findings and coverage gaps, and is *clean*
-//! if it has neither. [`linker`] then determines which findings cause which.
+//! if it has neither. Diagnosis then determines which findings cause which.
 
 pub(crate) mod chains;
 pub(crate) mod detector;
@@ -10,6 +10,7 @@ pub mod detectors;
 pub mod finding;
 pub(crate) mod gaps;
 mod go_wording;
+#[doc(hidden)]
 pub mod linker;
 pub mod registry;
 pub(crate) mod suppress;
@@ -27,6 +28,7 @@ use crate::model::sorting::CompactSort;
 use crate::parallel;
 
 /// What all detectors together say of a trace.
+#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Verdict {
     /// The findings; causes stand before what they cause.
@@ -44,12 +46,14 @@ pub struct Verdict {
 }
 
 /// Runs the detectors that `selected` chooses, after all facts that they need, and links what they find.
+#[doc(hidden)]
 pub fn run(facts: &Facts<'_>, thresholds: &Thresholds, selected: impl Fn(&Detector) -> bool) -> Verdict {
     // Nobody stops it, so that there is a verdict.
     run_unless(facts, thresholds, selected, &|| false).unwrap_or_default()
 }
 
 /// As [`run`], unless `is_stopped` becomes true before it is done: it is asked before each fact and each detector.
+#[doc(hidden)]
 pub fn run_unless(
     facts: &Facts<'_>,
     thresholds: &Thresholds,

@@ -16,30 +16,45 @@ use std::sync::OnceLock;
 use peerscope_format::value::Value;
 use rustc_hash::{FxHashMap, FxHashSet};
 
+#[doc(hidden)]
 pub use self::raft::accounts::Accounts;
 use self::raft::advances::Advances;
+#[doc(hidden)]
 pub use self::raft::advances::{Advance, Mark, Step as Advanced};
+#[doc(hidden)]
 pub use self::raft::ballots::{Ballot, Ballots};
 pub(crate) use self::raft::ballots::{Voted, vote_term};
 use self::raft::changes::Changes;
+#[doc(hidden)]
 pub use self::raft::configs::{Config, Configs};
 use self::raft::histories::Commitments;
+#[doc(hidden)]
 pub use self::raft::logs::{Digest, Entry, Log, Logs, Rewrite, Slot};
+#[doc(hidden)]
 pub use self::raft::outages::{Outage, OutageKind, outages};
 pub(crate) use self::raft::roles::canonical_role;
+#[doc(hidden)]
 pub use self::raft::roles::{Claim, Role, Roles};
+#[doc(hidden)]
 pub use self::raft::rounds::is_plain_heartbeat;
 pub(crate) use self::raft::states::{Link, PeerState, PeerStates, STATE_KINDS};
+#[doc(hidden)]
 pub use self::rpc::guesses::Guesses;
+#[doc(hidden)]
 pub use self::rpc::rpcs::{Rpc, Rpcs};
 use self::state::invariants;
+#[doc(hidden)]
 pub use self::store::list::{List, Store};
 use self::sync::conditions::Notified;
 use self::sync::groups;
+#[doc(hidden)]
 pub use self::sync::holds::{Hold, Holds, Mode, Policy};
+#[doc(hidden)]
 pub use self::sync::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
 pub(crate) use self::sync::wait_graph::{Cancelled, Misdirected, Unpolled, blocked_thread, doubts, queued_in, wanted};
+#[doc(hidden)]
 pub use self::sync::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};
+#[doc(hidden)]
 pub use self::trace::coverage::{Coverage, PeerCoverage};
 use self::trace::losses::Losses;
 use self::trace::stops::Stops;
@@ -48,7 +63,7 @@ use crate::model::{ConditionId, EventId, GroupId, PeerId, PeerScope, TimerId, Tr
 use crate::order::Order;
 use crate::read::Problem;
 
-/// The facts of one trace. Shared by detectors, also between threads.
+/// A cache of the analyses of one trace. It can be shared between threads, and between checks and table scans.
 pub struct Facts<'t> {
     trace: &'t Trace,
     problems: &'t [Problem],
@@ -89,15 +104,17 @@ struct Cache<'t> {
 
 /// The key of a header's `meta` that says what makes a leader unique: `term`, as in Raft, or `term,peer` where a term
 /// may have several leaders by design, each of which needs a quorum that prefers the larger peer.
+#[doc(hidden)]
 pub const LEADER_ID: &str = "leader-id";
 
 impl<'t> Facts<'t> {
-    /// The facts of `trace`, none computed yet; `problems` are what reading it said.
+    /// Creates an empty cache for `trace`. `problems` are those returned when the trace was read.
     pub fn new(trace: &'t Trace, problems: &'t [Problem]) -> Self {
         Facts { trace, problems, cache: Cache::default() }
     }
 
     /// Computes what a picture of the trace shows (all but the order), on three threads.
+    #[doc(hidden)]
     pub fn compute_for_view(&self) {
         std::thread::scope(|scope| {
             // The holds take about as long as the waits with their RPCs; of the rest, each is computed by who is free first.
@@ -128,12 +145,12 @@ impl<'t> Facts<'t> {
         self.timeline();
     }
 
-    /// The trace itself.
+    /// Returns the trace.
     pub fn trace(&self) -> &'t Trace {
         self.trace
     }
 
-    /// What reading the trace said.
+    /// Returns the problems found when the trace was read.
     pub fn problems(&self) -> &'t [Problem] {
         self.problems
     }
@@ -200,22 +217,26 @@ impl<'t> Facts<'t> {
     }
 
     /// Happens-before.
+    #[doc(hidden)]
     pub fn order(&self) -> &Order<'t> {
         self.cache.order.get_or_init(|| Order::lazy(self.trace))
     }
 
     /// Who held which lock, from when to when; and whose the locks are.
+    #[doc(hidden)]
     pub fn holds(&self) -> &Holds<'t> {
         self.cache.holds.get_or_init(|| Holds::new(self.trace, self.losses()))
     }
 
     /// Who waited for what, from when to when.
+    #[doc(hidden)]
     pub fn waits(&self) -> &Waits<'t> {
         self.cache.waits.get_or_init(|| Waits::new(self.trace, self.losses(), self.rpcs()))
     }
 
     /// How sure it is that `wait` is one. In a circle it is: its task can do nothing else, whatever other calls from the
     /// same place did.
+    #[doc(hidden)]
     pub fn certainty(&self, wait: &Wait) -> Certainty {
         match self.waits().certainty(wait) {
             Certainty::Certain => Certainty::Certain,
@@ -225,11 +246,13 @@ impl<'t> Facts<'t> {
     }
 
     /// Who waits for whom at the end of the trace.
+    #[doc(hidden)]
     pub fn wait_graph(&self) -> &WaitGraph {
         self.cache.wait_graph.get_or_init(|| WaitGraph::at_end(self))
     }
 
     /// Who had which role, and who claimed to lead which term.
+    #[doc(hidden)]
     pub fn roles(&self) -> &Roles {
         self.cache.roles.get_or_init(|| Roles::new(self.trace))
     }
@@ -240,6 +263,7 @@ impl<'t> Facts<'t> {
     }
 
     /// Each RPC with its fate.
+    #[doc(hidden)]
     pub fn rpcs(&self) -> &Rpcs<'t> {
         self.cache.rpcs.get_or_init(|| Rpcs::new(self.trace))
     }
@@ -250,26 +274,31 @@ impl<'t> Facts<'t> {
     }
 
     /// What the trace does not show.
+    #[doc(hidden)]
     pub fn coverage(&self) -> &Coverage {
         self.cache.coverage.get_or_init(|| Coverage::new(self.trace, self.problems))
     }
 
     /// From which term on the trace shows all that a peer did.
+    #[doc(hidden)]
     pub fn accounts(&self) -> &Accounts {
         self.cache.accounts.get_or_init(|| Accounts::new(self.trace, self.coverage()))
     }
 
     /// Who votes, in whose view.
+    #[doc(hidden)]
     pub fn configs(&self) -> &Configs {
         self.cache.configs.get_or_init(|| Configs::new(self.trace, self.losses()))
     }
 
     /// Who voted for whom.
+    #[doc(hidden)]
     pub fn ballots(&self) -> &Ballots {
         self.cache.ballots.get_or_init(|| Ballots::new(self.trace))
     }
 
     /// Which entry stood where in whose log.
+    #[doc(hidden)]
     pub fn logs(&self) -> &Logs {
         self.cache
             .logs
@@ -282,6 +311,7 @@ impl<'t> Facts<'t> {
     }
 
     /// The steps of commit and apply indexes and of snapshots, in the trace's order.
+    #[doc(hidden)]
     pub fn advances(&self) -> &[Advance] {
         self.steps().expanded()
     }
@@ -303,6 +333,7 @@ impl<'t> Facts<'t> {
 
     /// Whether `one` certainly came before `other`: by happens-before, or since one peer wrote them in two
     /// incarnations.
+    #[doc(hidden)]
     pub fn precedes(&self, one: EventId, other: EventId) -> bool {
         let [from, to] = [one, other].map(|event| self.trace.event(event));
         let restarted = from.incarnation() < to.incarnation() && from.peer().is_some() && from.peer() == to.peer();
@@ -310,6 +341,7 @@ impl<'t> Facts<'t> {
     }
 
     /// Whether a term may have several leaders by design, as the trace's [`LEADER_ID`] says.
+    #[doc(hidden)]
     pub fn has_many_leaders(&self) -> bool {
         let mut said = self.trace.sources().iter().filter_map(|source| source.header.meta(LEADER_ID));
         said.any(|said| matches!(said, Value::Text(text) if text.contains(',')))

@@ -1,23 +1,61 @@
-//! Analyzes Peerscope traces. Reports violated invariants and blocked tasks, each with the events that show it.
+//! Finds Raft and concurrency bugs in Peerscope traces, and reports each with the events that prove it.
 //!
-//! ```text
-//! files --read--> Trace (model) --> Facts (each computed once) --> detectors --> findings --> report
+//! This crate provides the `peerscope` command, which is all that most users need. Use the library to check a trace in a
+//! test, to add your own invariants, or to analyze events. The crate `peerscope` records the traces.
+//!
+//! # Example: a vote that was not persisted
+//!
+//! Peer 2 votes in term 3, restarts, and votes again in the same term. [`read::read`] loads a trace from files; this
+//! one is inline.
+//!
+//! ```
+//! use peerscope_analyzer::report::{self, Options, Style};
+//! use peerscope_analyzer::testing::trace_from_jsonl;
+//!
+//! let trace = trace_from_jsonl(r#"
+//!     {"ts":1000,"peer":2,"inc":0,"term":3,"kind":"vote","for":2,"src":"raft.rs:70"}
+//!     {"ts":2000,"peer":2,"inc":1,"kind":"peer.start","how":"restarted"}
+//!     {"ts":3000,"peer":2,"inc":1,"term":3,"kind":"vote","for":1,"src":"raft.rs:83"}
+//!     {"ts":4000,"kind":"process.end","how":"exit 0"}
+//! "#);
+//! let options = Options::default();
+//! let report = report::check(&trace, &[], &options);
+//! assert!(report.fails(&options));
+//!
+//! let finding = report.findings.iter().find(|finding| finding.detector == "double-vote").unwrap();
+//! assert_eq!(finding.title, "peer 2 votes for itself and for peer 1 in term 3, across a restart");
+//! report.write_text(&mut std::io::stdout(), Style::Plain)?;
+//! # Ok::<(), std::io::Error>(())
 //! ```
 //!
-//! - [`read`]: merges trace files into one [`model::Trace`] and reports damaged input as [`read::Problem`]s.
-//! - [`model`]: the ordered events of a run, with tables of peers, tasks and locks.
-//! - [`order`](mod@order): the happens-before relation.
-//! - [`facts`]: analyses that detectors share, such as lock holds, waits, roles, RPCs and coverage.
-//! - [`cluster`]: the roles, indexes and logs of a Raft cluster at any event.
-//! - [`detect`]: detectors, their findings and root cause analysis.
-//! - [`diff`]: what failing runs do that passing runs do not.
-//! - [`linearizability`]: a linearizability checker that also works without traces.
-//! - [`report`]: text and JSON output. Start with [`report::check`].
-//! - [`tables`]: a run as typed rows and columns, for scripts.
-//! - [`query`], [`statistics`]: event filters and duration statistics, shared with the viewer.
-//! - [`settings`]: project configuration from `peerscope.toml`.
-//! - [`testing`]: trace fixtures, and a guard that runs the detectors on a test.
-//! - [`vocabulary`], [`value`]: event kinds and field values.
+//! The finding's witnesses point to `raft.rs:70` and `raft.rs:83`. To fix the bug, persist `votedFor` before replying,
+//! and restore it after a restart.
+//!
+//! # Where to start
+//!
+//! | To | Use |
+//! |---|---|
+//! | Check every run of a Rust test | `checked()` in [`testing`], with the `testing` feature |
+//! | Check trace files | [`read::read`], then [`report::check`] |
+//! | Report violations of your own rules | [`report::custom`] |
+//! | Iterate over events | [`model::Trace`]; [`vocabulary`] and [`value`] describe their fields |
+//! | Get a run as rows and columns | [`tables`] |
+//! | Check a client history, with or without a trace | [`linearizability`] |
+//! | List the detectors and their thresholds | [`detect::registry`] |
+//! | Apply a project's `peerscope.toml` | [`settings`] |
+//!
+//! # Terms
+//!
+//! - A **peer** is a node of the traced system, and an **incarnation** is its lifetime from one start to the next stop.
+//! - A **task** is a thread, goroutine or async task.
+//! - A **detector** checks for one kind of bug and reports **findings**. A **witness** is an event that supports one.
+//! - A **coverage gap** is something that a detector could not check because the trace lacks the data.
+//!
+//! # Features
+//!
+//! - `cli` (default): the `peerscope` command. Disable it if you need only the library.
+//! - `testing`: the `checked()` guard. It links the recorder.
+//! - `embedded-cli`: `run_command`, which runs the command inside another program.
 
 // `cli` is also a module of the binary, so it refers to this library by name.
 #[cfg(feature = "embedded-cli")]
@@ -25,23 +63,28 @@ extern crate self as peerscope_analyzer;
 
 #[cfg(feature = "embedded-cli")]
 mod cli;
+#[doc(hidden)]
 pub mod cluster;
 mod describe;
 pub mod detect;
 mod diagnose;
+#[doc(hidden)]
 pub mod diff;
 #[doc(hidden)]
 pub mod explore;
 pub mod facts;
+#[doc(hidden)]
 pub mod html;
 pub mod linearizability;
 pub mod model;
+#[doc(hidden)]
 pub mod order;
 mod parallel;
 pub mod read;
 pub(crate) mod reorder;
 pub mod report;
 pub mod settings;
+#[doc(hidden)]
 pub mod statistics;
 pub mod tables;
 #[cfg(test)]
@@ -51,6 +94,7 @@ mod text;
 #[doc(hidden)]
 pub mod words;
 
+#[doc(hidden)]
 pub use self::words::query;
 
 // Kinds of events, and a typed body of each ([`model::Event::body`]): part of what the model says.

@@ -47,87 +47,89 @@ use std::hash::Hash;
 use self::plan::Plan;
 use self::search::{Outcome, Search};
 
-/// A sequential object: what its operations do to its state, one after the other.
+/// The sequential specification of an object: how each operation changes its state.
 pub trait Model {
-    /// What the object holds between two operations. It is compared and hashed often.
+    /// The object's state between operations. It is compared and hashed often.
     type State: Clone + Eq + Hash;
-    /// What a client asked for, with what it was told, as far as that is known. Equal operations can stand for each other.
+    /// A request together with its response, if that is known. Equal operations must be interchangeable.
     type Operation: Eq + Hash;
 
-    /// What it holds at first.
+    /// Returns the initial state.
     fn initial(&self) -> Self::State;
 
-    /// The state after `operation`; `None` if in `state` the client would have been told something else.
+    /// Returns the state after `operation`, or `None` if its response is impossible in `state`.
     fn step(&self, state: &Self::State, operation: &Self::Operation) -> Option<Self::State>;
 
-    /// What `operation` does to the object, whatever that holds. To know it saves much of the search.
+    /// Classifies the effect of `operation` in any state. A precise role prunes much of the search.
     fn role(&self, _operation: &Self::Operation) -> Role {
         Role::Changes
     }
 
-    /// Whether `shown`, which changes nothing, can take effect in `state`. This is asked more often than all else; models whose steps
-    /// cost something answer it without one.
+    /// Returns whether the read-only operation `shown` is valid in `state`. This is the most frequent call, so override it if
+    /// [`Model::step`] is expensive.
     fn shows(&self, state: &Self::State, shown: &Self::Operation) -> bool {
         self.step(state, shown).is_some()
     }
 
-    /// The state after `operation`, if that is always the same whenever it changes anything: what was written.
+    /// Returns the state after `operation` if that is the same whenever it changes anything, such as the value of a write.
     fn leaves(&self, _operation: &Self::Operation) -> Option<Self::State> {
         None
     }
 
-    /// Whether operations that extend it can make of `state` one in which `shown` can take effect. To say yes is never wrong.
+    /// Returns whether [extending](Role::Extends) operations can turn `state` into one in which `shown` is valid. Returning
+    /// `true` is always correct.
     fn may_become(&self, _state: &Self::State, _shown: &Self::Operation) -> bool {
         true
     }
 
-    /// About how many bytes `state` takes, for the [`Budget`].
+    /// Returns the approximate size of `state` in bytes, for the [`Budget`].
     fn size(&self, _state: &Self::State) -> usize {
         size_of::<Self::State>()
     }
 }
 
-/// What an operation does to an object.
+/// The effect of an operation on an object's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// Anything.
+    /// Any effect.
     Changes,
-    /// It can always take effect, and what is there afterwards does not depend on what was there before: a write.
+    /// Always valid, and the new state does not depend on the old one: a write.
     Replaces,
-    /// It can always take effect, and what was there is still to be seen afterwards: an append.
+    /// Always valid, and the old state remains visible in the new one: an append.
     Extends,
-    /// Wherever it can take effect, it changes nothing: a read.
+    /// Never changes the state: a read.
     Shows,
 }
 
-/// One operation of a client: what it was, and when.
+/// One client operation, with the times of its call and return.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call<O> {
-    /// What was asked for, and what the answer was.
+    /// The request and its response.
     pub operation: O,
-    /// The clock that the times are from, counted from 0.
+    /// The index of the clock that measured the times, starting at 0.
     pub clock: usize,
-    /// When the client asked. Whoever returned earlier by the same clock came before; at the same time, in no order.
+    /// The time of the call. Operations that returned earlier on the same clock precede it; equal times are concurrent.
     pub called: u64,
-    /// When it had the answer. `None`: nobody knows whether it happened, and it may do so at any later time, or never.
+    /// The time of the return. `None` means that the outcome is unknown: the operation may take effect at any later time, or
+    /// never.
     pub returned: Option<u64>,
-    /// What else came before it: all that had returned by these times of other clocks.
+    /// Times on other clocks. Operations that had returned by those times also precede this one.
     pub after: Vec<(usize, u64)>,
 }
 
 impl<O> Call<O> {
-    /// An operation in a history that knows one clock.
+    /// Creates an operation for a history with a single clock.
     pub fn new(operation: O, called: u64, returned: Option<u64>) -> Self {
         Call { operation, clock: 0, called, returned, after: Vec::new() }
     }
 }
 
-/// How long to search at most. It counts what is done, so that the verdict does not depend on the machine.
+/// Limits on the search. They count work, not time, so the verdict is the same on every machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
-    /// How often to try an operation in a state.
+    /// The maximum number of attempts to apply an operation to a state.
     pub steps: u64,
-    /// How many bytes to remember points and states in.
+    /// The maximum memory for visited nodes and states, in bytes.
     pub bytes: usize,
 }
 
@@ -141,42 +143,42 @@ impl Default for Budget {
 /// Whether a history is linearizable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is: in this order the operations can have taken effect, each by its place in the history. Those with unknown outcome that
-    /// are missing in it never need have.
+    /// The history is linearizable in this order, given as indexes into it. Omitted operations have an unknown outcome and need
+    /// not have taken effect.
     Linearizable(Vec<usize>),
-    /// It is not; [`explain`] says why.
+    /// The history is not linearizable; [`explain`] gives the reason.
     Impossible,
-    /// The [`Budget`] was used up before that was known.
+    /// The [`Budget`] ran out before the search finished.
     Unknown,
 }
 
-/// Why a history is not linearizable. Operations are called by their places in it.
+/// Why a history is not linearizable. Operations are identified by their indexes in the history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation<S> {
-    /// The operation that cannot be placed: all that had returned before it fits into an order.
+    /// The first operation that cannot be linearized. All operations that returned before it can.
     pub operation: usize,
-    /// That order, in which operations still under way may be missing: the longest linearizable prefix of the history. Empty if finding
-    /// it took too long, and with several clocks, where there is no such `before`: then `operation` is the last of the `core`.
+    /// The longest linearizable prefix, in linearization order. Operations still in progress may be omitted.
+    ///
+    /// It is empty if the search ran out of budget, or if the history has several clocks. `operation` is then the last of
+    /// `core`.
     pub prefix: Vec<usize>,
-    /// As few operations as contradict each other, in the order of their returns, whatever the others did and the object held before.
-    /// The last is `operation`.
+    /// A minimal set of operations that contradict each other regardless of the other operations and the earlier state, in
+    /// order of return. The last is `operation`.
     pub core: Vec<usize>,
-    /// What the object can have held when `operation` returned, if the others were told the truth. Empty where `prefix` is.
+    /// The states that were possible when `operation` returned, given the other responses. Empty if `prefix` is.
     pub states: Vec<S>,
 }
 
-/// Whether `history` is linearizable: the operations on one object, in any order. What the search costs is taken from `budget`.
+/// Checks whether `history`, the operations on one object in any order, is linearizable. The work is deducted from `budget`.
 pub fn check<M: Model>(model: &M, history: &[Call<M::Operation>], budget: &mut Budget) -> Verdict {
     search(model, &Plan::of_all(model, history), budget).0
 }
 
-/// Why `history` is not linearizable.
-///
-/// What the search costs is taken from `budget`; to explain what it found takes at most as much again as that held.
+/// Explains why `history` is not linearizable. The search is deducted from `budget`; building the explanation costs at most the
+/// initial budget again.
 ///
 /// # Errors
-///
-/// What [`check`] says, if that is anything but [`Verdict::Impossible`]: there is nothing to explain.
+/// Returns the verdict of [`check`] if it is not [`Verdict::Impossible`].
 pub fn explain<M: Model>(
     model: &M,
     history: &[Call<M::Operation>],

@@ -1,7 +1,7 @@
-//! The events of a run in a total order consistent with happens-before, and tables of the objects they refer to.
+//! The events of a run, and tables of the objects that they refer to. Start with [`Trace::events`].
 //!
-//! [`Trace`] is columnar and uses about 6 bytes per event (see [`packed`]) plus the event's fields, which are decoded
-//! on demand ([`Event::body`]). This module does no I/O.
+//! [`Trace`] is columnar and uses about 6 bytes per event plus the event's fields, which are decoded on demand
+//! ([`Event::body`]). This module does no I/O.
 
 mod build;
 mod clock;
@@ -14,6 +14,7 @@ mod grouped;
 mod id;
 mod lines;
 mod naming;
+#[doc(hidden)]
 pub mod packed;
 mod present;
 mod scopes;
@@ -60,10 +61,10 @@ pub use self::table::Table;
 pub use self::tables::{PeerScope, Tables, Task};
 use self::tasks::Tasks;
 
-/// The events of one run, of one or several files, in one order.
+/// The events of one run, merged from one or more files.
 ///
-/// The order is a linear extension of happens-before: what happened before an event stands before it. (The reader says
-/// so if the files contradict that; see [`crate::read`].)
+/// They are stored in a linear extension of happens-before: a cause always precedes its effects. If the files contradict that,
+/// [`crate::read`] reports a problem.
 #[derive(Debug)]
 pub struct Trace {
     sources: Vec<Source>,
@@ -85,20 +86,21 @@ pub struct Trace {
     is_corrected: bool,
 }
 
-/// A file that events come from.
+/// A file that contributed events to a trace.
 #[derive(Debug)]
 pub struct Source {
-    /// What reports call it: its path as it was given.
+    /// The path as it was given, which reports show.
     pub name: String,
-    /// What the file says about its run.
+    /// The file's metadata.
     pub header: TraceHeader,
-    /// When its recording began, in ns since that of the earliest file of its machine: those have a clock in common.
+    /// When recording began, in ns since the start of the earliest file from the same machine, whose clock it shares.
     pub begin_ns: u64,
     /// What turns the time of its machine into that of the run.
+    #[doc(hidden)]
     pub clock: Correction,
-    /// How many events of it are in the trace.
+    /// The number of its events in the trace.
     pub events: u32,
-    /// Events that its recorder could not keep.
+    /// The number of events that its recorder dropped.
     pub lost_events: u64,
     pub(crate) strings: Strings,
 }
@@ -119,7 +121,7 @@ impl Source {
         Some(self.run_ns(self.header.stopped()?.at_ns))
     }
 
-    /// The time of the run, in ns, when so many ns had passed since the file began.
+    /// Converts a time in ns since the start of this file to the time of the run.
     pub fn run_ns(&self, own_ns: u64) -> u64 {
         self.clock.apply(own_ns.saturating_add(self.begin_ns))
     }
@@ -135,6 +137,7 @@ struct SourceShape {
 }
 
 /// Whose events are: what stands at their heads. Each may be unknown.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Scope {
     /// The file.
@@ -158,21 +161,21 @@ pub struct Scope {
 }
 
 impl Trace {
-    /// How many events there are.
+    /// Returns the number of events.
     #[inline]
     pub fn len(&self) -> usize {
         self.columns.len()
     }
 
-    /// Whether there is no event.
+    /// Returns whether the trace has no events.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The event with this id.
+    /// Returns the event with this id.
     ///
     /// # Panics
-    /// [`Event`]'s methods panic if `id` is of another, longer trace.
+    /// The methods of [`Event`] panic if `id` comes from another, longer trace.
     #[inline]
     pub fn event(&self, id: EventId) -> Event<'_> {
         Event::new(self, id)
@@ -184,6 +187,7 @@ impl Trace {
     }
 
     /// When its events were, in ns, in the trace's order.
+    #[doc(hidden)]
     pub fn times(&self) -> impl Iterator<Item = u64> {
         (0..self.len().div_ceil(BLOCK)).flat_map(|block| {
             let mut times = [0; BLOCK];
@@ -200,7 +204,7 @@ impl Trace {
         })
     }
 
-    /// The events of these kinds in the trace's order: much faster than a look at all of them.
+    /// Returns the events of these kinds in order. This is much faster than filtering all events.
     pub fn events_of(&self, kinds: &[Kind]) -> EventsOf<'_> {
         let is_wanted = |shape: &SourceShape| shape.resolved.kind.is_some_and(|kind| kinds.contains(&kind));
         EventsOf::new(self, self.shapes.iter().map(is_wanted).collect())
@@ -208,6 +212,7 @@ impl Trace {
 
     /// The events of these kinds that can say `field`: of a lock's acquisitions, say, only those that may have failed say an
     /// `outcome`. Hardly any event of the others is looked at.
+    #[doc(hidden)]
     pub fn events_saying(&self, kinds: &[Kind], field: &str) -> EventsOf<'_> {
         let is_wanted = |shape: &SourceShape| {
             let mut fields = shape.resolved.shape.fields.iter();
@@ -216,7 +221,7 @@ impl Trace {
         EventsOf::new(self, self.shapes.iter().map(is_wanted).collect())
     }
 
-    /// How many events there are of these kinds.
+    /// Returns the number of events of these kinds.
     pub fn count_of(&self, kinds: &[Kind]) -> usize {
         let all = self.shapes.iter().zip(&self.present.counts);
         let wanted = all.filter(|(shape, _)| shape.resolved.kind.is_some_and(|kind| kinds.contains(&kind)));
@@ -224,12 +229,14 @@ impl Trace {
     }
 
     /// Whether an event of this kind may say `field`: its emitter knows of it.
+    #[doc(hidden)]
     pub fn can_say(&self, kind: Kind, field: &str) -> bool {
         let mut of_kind = self.shapes.iter().filter(|shape| shape.resolved.kind == Some(kind));
         of_kind.any(|shape| shape.resolved.shape.fields.iter().any(|one| &*one.name == field))
     }
 
     /// Adds to what the programs said of themselves: `key` is `value` for all that did not say.
+    #[doc(hidden)]
     pub fn assume(&mut self, key: &str, value: &Value) {
         for source in &mut self.sources {
             if source.header.meta(key).is_none() {
@@ -239,6 +246,7 @@ impl Trace {
     }
 
     /// Notes that the recorded processes were still running when this machine's monotonic clock showed `monotonic_ns`.
+    #[doc(hidden)]
     pub fn observe(&mut self, monotonic_ns: u64) {
         for Source { header, .. } in &mut self.sources {
             if let Some(at_ns) = header.elapsed_ns(monotonic_ns) {
@@ -257,7 +265,7 @@ impl Trace {
         &self.sources[id.index()]
     }
 
-    /// The tables of what events name: `trace.tables().locks`, `.rpcs`, ...
+    /// Returns the tables of all objects that events refer to, such as locks and RPCs.
     pub fn tables(&self) -> &Tables {
         &self.tables
     }
@@ -277,7 +285,7 @@ impl Trace {
         &self.tables.peers
     }
 
-    /// The tasks' names; see also [`Trace::lifetime`].
+    /// Returns the table of tasks.
     pub fn tasks(&self) -> &Table<TaskId, SourceId> {
         &self.tables.tasks
     }
@@ -288,12 +296,14 @@ impl Trace {
     }
 
     /// When a task began and ended, its parent and its peer.
+    #[doc(hidden)]
     #[inline]
     pub fn lifetime(&self, task: TaskId) -> Task {
         self.tasks.get_or_init(|| Tasks::new(self)).get(task)
     }
 
     /// As [`Trace::lifetime`], by reference. The first call builds a table with 68 bytes per task.
+    #[doc(hidden)]
     pub fn task(&self, task: TaskId) -> &Task {
         &self.tasks.get_or_init(|| Tasks::new(self)).expanded()[task.index()]
     }
@@ -304,36 +314,38 @@ impl Trace {
     }
 
     /// How many lines there are.
+    #[doc(hidden)]
     pub fn line_count(&self) -> usize {
         self.line_count
     }
 
     /// The events of `line` in program order. The first who asks for any line's waits until those of all are sorted.
+    #[doc(hidden)]
     pub fn line_events(&self, line: LineId) -> EventList<'_> {
         self.lines.get_or_init(|| lines::of_trace(self)).of(line.index())
     }
 
-    /// The event that follows `event` in its line (its task's next one).
+    /// Returns the next event after `event` in program order.
     pub fn next_in_line(&self, event: EventId) -> Option<EventId> {
         self.line_events(self.event(event).line()?).after(event).first()
     }
 
-    /// The event before `event` in its line.
+    /// Returns the event before `event` in program order.
     pub fn previous_in_line(&self, event: EventId) -> Option<EventId> {
         self.line_events(self.event(event).line()?).before(event).last()
     }
 
-    /// The peer that `id` names in a field of `event` (`to`, `for`, ...): one of the event's test and cluster.
+    /// Resolves a peer id from a field of `event`, such as `to` or `for`, within the event's test and cluster.
     pub fn peer_of(&self, event: Event<'_>, id: Id<'_>) -> Option<PeerId> {
         self.tables.peers.get(PeerScope { test: event.test(), cluster: event.cluster() }, id)
     }
 
-    /// The task that `id` names in a field of `event`.
+    /// Resolves a task id from a field of `event`.
     pub fn task_of(&self, event: Event<'_>, id: Id<'_>) -> Option<TaskId> {
         self.tables.tasks.get(event.source(), id)
     }
 
-    /// The lock that `id` names in a field of `event`.
+    /// Resolves a lock id from a field of `event`.
     pub fn lock_of(&self, event: Event<'_>, id: Id<'_>) -> Option<LockId> {
         self.tables.locks.get(event.source(), id)
     }
@@ -355,6 +367,7 @@ impl Trace {
 
     /// Which events of other lines the events from `first` on are known to follow: each with one of those right before it, which
     /// is given first; in the order of those that follow.
+    #[doc(hidden)]
     pub fn follows_from(&self, first: EventId) -> impl Iterator<Item = (EventId, EventId)> {
         self.edges.from(first).map(|edge| (edge.giver, edge.taker))
     }
@@ -362,6 +375,7 @@ impl Trace {
     /// How `event` came about: the last event of another line that is known to have happened before it, behind the event of its own line
     /// that learned of it. `None` if there is none, or none among the last 10,000 events of its line. That somebody had a lock
     /// which was free again says little: it counts only if there is nothing else.
+    #[doc(hidden)]
     pub fn learned_from(&self, event: EventId) -> Option<(EventId, EventId)> {
         let mut line = std::iter::successors(Some(event), |event| self.previous_in_line(*event)).take(10_000);
         let heard = |taker: EventId| {
@@ -376,6 +390,7 @@ impl Trace {
 
     /// What `event` led to: the first event of another line that learned of it, or of what followed it on its own line, which is given first.
     /// `None` if there is none, or none soon. Locks count as in [`Trace::learned_from`].
+    #[doc(hidden)]
     pub fn told_to(&self, event: EventId) -> Option<(EventId, EventId)> {
         let line = self.event(event).line()?;
         let later = self.edges.from(event).take(200_000).filter(|edge| edge.giver >= event);
@@ -391,17 +406,17 @@ impl Trace {
         !takes_lock || self.previous_in_line(edge.taker).is_some_and(|before| before < edge.giver)
     }
 
-    /// Whether any event names a term.
+    /// Returns whether any event carries a term.
     pub fn has_terms(&self) -> bool {
         *self.has_terms.get_or_init(|| self.base_scopes().iter().any(|scope| scope.term.is_some()))
     }
 
-    /// All terms that events name.
+    /// Returns all terms that events carry.
     pub fn terms(&self) -> BTreeSet<u64> {
         self.base_scopes().iter().filter_map(|scope| Some(scope.term?.0)).collect()
     }
 
-    /// Whether events can have a simulated time beside the real one: the program ran under a simulator.
+    /// Returns whether the program ran under a simulator, so that events can carry a simulated time.
     pub fn is_simulated(&self) -> bool {
         let has_field = |shape: &SourceShape| shape.resolved.shape.fields.iter().any(|field| &*field.name == "sim");
         self.columns.is_simulated() || self.shapes.iter().any(has_field)

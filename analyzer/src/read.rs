@@ -49,14 +49,14 @@ use self::scan::Scan;
 pub use self::slots::slots;
 use crate::model::Trace;
 
-/// What was read.
+/// A trace with the diagnostics from reading it.
 #[derive(Debug)]
 pub struct Reading {
     /// The events of all files.
     pub trace: Trace,
-    /// What keeps them from being whole.
+    /// Damaged or missing data.
     pub problems: Vec<Problem>,
-    /// What is worth a word to whoever called, and costs nothing.
+    /// Notes for the user that do not affect the analysis.
     pub notes: Vec<String>,
 }
 
@@ -78,18 +78,18 @@ impl Unread {
     }
 }
 
-/// Reads files and folders of files as one run.
+/// Reads files and directories as one run.
 ///
 /// # Errors
-/// If a path cannot be read or is no trace at all; damage within a trace is a [`Problem`].
+/// If a path is unreadable or is not a trace. Damage within a trace is returned as a [`Problem`].
 pub fn read(paths: &[PathBuf]) -> Result<(Trace, Vec<Problem>), Error> {
     open(paths).map(|Reading { trace, problems, .. }| (trace, problems))
 }
 
-/// Reads files and folders of files as one run, each file once. What a folder has beside traces is a [`Problem`].
+/// As [`read`], and also returns notes. Each file is read once. A file in a directory that is not a trace is a [`Problem`].
 ///
 /// # Errors
-/// If a file that was named cannot be read or is no trace at all, or if no file of a folder is.
+/// If a named file is unreadable or is not a trace, or a directory contains no trace.
 pub fn open(paths: &[PathBuf]) -> Result<Reading, Error> {
     open_watched(paths, &Progress::new())
 }
@@ -98,6 +98,7 @@ pub fn open(paths: &[PathBuf]) -> Result<Reading, Error> {
 ///
 /// # Errors
 /// As [`open`], and if somebody stopped it ([`Progress::is_stopped`]).
+#[doc(hidden)]
 pub fn open_watched(paths: &[PathBuf], progress: &Progress) -> Result<Reading, Error> {
     open_with(paths, &[], progress, None)
 }
@@ -107,6 +108,7 @@ pub fn open_watched(paths: &[PathBuf], progress: &Progress) -> Result<Reading, E
 ///
 /// # Errors
 /// As [`open_watched`].
+#[doc(hidden)]
 pub fn open_outlined(
     paths: &[PathBuf],
     progress: &Progress,
@@ -119,6 +121,7 @@ pub fn open_outlined(
 ///
 /// # Errors
 /// As [`open_watched`].
+#[doc(hidden)]
 pub fn open_with(
     paths: &[PathBuf],
     rules: &[Rule],
@@ -191,6 +194,7 @@ pub fn open_with(
 ///
 /// # Errors
 /// If a folder cannot be listed, or has no trace file.
+#[doc(hidden)]
 pub fn files(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<String>), Error> {
     let (inputs, notes) = inputs(paths, files::EXTENSIONS)?;
     Ok((inputs.into_iter().map(|input| input.path).collect(), notes))
@@ -200,6 +204,7 @@ pub fn files(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<String>), Error> {
 ///
 /// # Errors
 /// If the file cannot be read or is no trace at all.
+#[doc(hidden)]
 pub fn image(path: &Path) -> Result<(Image, Vec<wire::Problem>), Error> {
     image_with(path, &[]).map(|(image, problems, _)| (image, problems))
 }
@@ -208,11 +213,13 @@ pub fn image(path: &Path) -> Result<(Image, Vec<wire::Problem>), Error> {
 ///
 /// # Errors
 /// As [`image`].
+#[doc(hidden)]
 pub fn image_with(path: &Path, rules: &[Rule]) -> Result<(Image, Vec<wire::Problem>, Vec<String>), Error> {
     import::import(path, rules, &Progress::new()).map(|file| (file.image, file.problems, file.notes))
 }
 
 /// The trace of images that are in memory already, each with its name.
+#[doc(hidden)]
 pub fn from_images(images: impl IntoIterator<Item = (String, Image)>) -> (Trace, Vec<Problem>) {
     let images: Vec<(String, Image)> = images.into_iter().collect();
     let starts: Vec<_> = images.iter().map(|(_, image)| clocks::moment(&image.header)).collect();

@@ -7,21 +7,30 @@
 mod build;
 pub(crate) mod ci;
 pub mod custom;
+#[doc(hidden)]
 pub mod escape;
 mod excerpt;
+#[doc(hidden)]
 pub mod explain;
 mod groups;
+#[doc(hidden)]
 pub mod info;
 #[doc(hidden)]
 pub mod instrumentation;
 mod json;
+#[doc(hidden)]
 pub mod log;
+#[doc(hidden)]
 pub mod moment;
 mod panics;
+#[doc(hidden)]
 pub mod perfetto;
+#[doc(hidden)]
 pub mod state;
+#[doc(hidden)]
 pub mod stuck;
 mod style;
+#[doc(hidden)]
 pub mod template;
 pub(crate) mod text;
 mod unseen;
@@ -43,32 +52,33 @@ use crate::facts::Facts;
 use crate::model::sorting::CompactSort;
 use crate::model::{Accuracy, Source, Trace};
 use crate::read::{Problem, Progress};
+#[doc(hidden)]
 pub use crate::text::duration;
 
-/// Among what is denied: all findings of severity warning.
+/// The entry of [`Options::deny`] that matches every warning.
 pub const WARNING: &str = "warning";
 
 /// What to check, and how.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Detectors or families to run; empty = all.
+    /// The detectors or families to run. If empty, all run.
     pub only: Vec<String>,
-    /// Detectors or families to leave out.
+    /// The detectors or families to skip.
     pub skip: Vec<String>,
-    /// What fails a check beside errors: [`WARNING`], or detectors all of whose findings do.
+    /// What fails a check in addition to errors: [`WARNING`], or any finding of a named detector.
     pub deny: Vec<String>,
-    /// The numbers that detectors compare with.
+    /// The detectors' thresholds.
     pub thresholds: Thresholds,
-    /// Whether predictions were asked for.
+    /// Whether to search more interleavings for possible bugs.
     pub predict: bool,
-    /// Whether texts give the simulated time, where events carry one.
+    /// Whether to show simulated time for events that carry it.
     pub simulated: bool,
-    /// The folder below which source lines are quoted; without one, none is.
+    /// The directory from which source lines are quoted. With `None`, no lines are quoted.
     pub source_root: Option<PathBuf>,
 }
 
 impl Options {
-    /// Whether that detector runs.
+    /// Returns whether these options enable the detector.
     pub fn selects(&self, detector: &Detector) -> bool {
         (self.only.is_empty() || self.only.iter().any(|name| detector.matches(name))) && !self.skips(detector)
     }
@@ -90,82 +100,85 @@ impl Options {
     }
 }
 
-/// Runs the detectors on `trace`; `problems` are what reading it said.
+/// Runs the detectors on `trace`. `problems` are those returned when it was read.
 pub fn check(trace: &Trace, problems: &[Problem], options: &Options) -> Report {
     check_facts(&Facts::new(trace, problems), options)
 }
 
-/// Runs the detectors on `facts`, which keep what that computes, and use what was computed before.
+/// As [`check`], reusing and extending the analyses cached in `facts`.
 pub fn check_facts(facts: &Facts<'_>, options: &Options) -> Report {
     // Nobody stops it, so that there is a report.
     check_facts_watched(facts, options, &Progress::new()).unwrap_or_default()
 }
 
 /// As [`check_facts`]; `None` if somebody stopped the read, or what follows it, by `progress` before this was done.
+#[doc(hidden)]
 pub fn check_facts_watched(facts: &Facts<'_>, options: &Options, progress: &Progress) -> Option<Report> {
     instrumentation::complete(facts.trace(), options, |options| build::report(facts, options, progress))
 }
 
 /// The line of a program that `src` ("file:line") names, without its indentation, if it stands below `root`.
+#[doc(hidden)]
 pub fn source_line(root: &Path, src: &str) -> Option<String> {
     excerpt::Excerpts::new(Some(root)).line(src)
 }
 
 /// The file that `src` ("file:line") names, and the line, by the rule of [`source_line`]: only what stands below `root`.
+#[doc(hidden)]
 pub fn source_place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
     excerpt::place(root, src)
 }
 
-/// What a check found.
+/// The result of a check.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
     /// The files.
     pub traces: Vec<TraceNote>,
     /// Every occurrence of every finding, causes before their consequences. [`Report::groups`] has one entry per bug.
     pub findings: Vec<FindingNote>,
-    /// Where detectors were blind.
+    /// The coverage gaps: what detectors could not check.
     pub gaps: Vec<GapNote>,
-    /// Detectors that found nothing and were blind nowhere.
+    /// The detectors with no findings and no coverage gaps.
     pub clean: Vec<&'static str>,
-    /// Detectors that had nothing to look at, and what was missing: neither clean nor blind.
+    /// The detectors that were not applicable, each with what the trace lacks.
     pub idle: Vec<(&'static str, &'static str)>,
-    /// What the trace shows nothing of, in a few words: most of what those detectors lack.
+    /// A short summary of what the trace lacks for the inapplicable detectors.
     pub unseen: Vec<&'static str>,
-    /// Detectors that have nothing to add to what others found: not clean.
+    /// The detectors whose findings another detector reported. They are not clean.
     pub told_elsewhere: Vec<&'static str>,
-    /// Detectors that were left out because somebody asked for that.
+    /// The detectors that the options disabled.
     pub skipped: Vec<&'static str>,
-    /// Findings that the program itself asked not to see.
+    /// The number of findings that the program suppressed with `allow!`.
     pub suppressed: u64,
-    /// Whether the text gives the simulated time, where events carry one.
+    /// Whether text output shows simulated time for events that carry it.
     pub simulated: bool,
 }
 
-/// A file.
+/// A summary of one trace file.
 #[derive(Clone, Debug, Default)]
 pub struct TraceNote {
     /// Its path as it was given.
     pub path: String,
-    /// How many events it has.
+    /// The number of events.
     pub events: usize,
-    /// How many peers wrote them.
+    /// The number of peers.
     pub peers: usize,
-    /// How many tasks it names.
+    /// The number of tasks.
     pub tasks: usize,
-    /// What its times are to those of the run; `None` if they are the same.
+    /// How its clock was aligned with the run's, or `None` if it needed no correction.
     pub clock: Option<ClockNote>,
-    /// What keeps it from being whole.
+    /// Damaged or missing data.
     pub problems: Vec<ProblemNote>,
 }
 
-/// How the times of a file became times of the run.
+/// The correction that aligned a file's clock with the run's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClockNote {
-    /// What was added to them at the file's begin, in ns.
+    /// The offset added at the start of the file, in ns.
     pub offset_ns: i64,
-    /// What was added for each second since, in ns (parts per thousand million).
+    /// The additional offset per second, in ns (parts per billion).
     pub drift_ppb: i64,
-    /// How far they can be off, in ns; `None` if by any time.
+    /// The maximum error in ns, or `None` if unbounded.
     pub within_ns: Option<u64>,
 }
 
@@ -184,19 +197,19 @@ impl ClockNote {
     }
 }
 
-/// What keeps a file from being whole.
+/// Damaged or missing data in a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProblemNote {
-    /// The sort: `truncated`, `corrupt`, `lost`, ...
+    /// The kind of problem, such as `truncated`, `corrupt` or `lost`.
     pub what: &'static str,
     /// What exactly, and what it costs.
     pub detail: String,
 }
 
-/// A finding.
+/// A finding: one occurrence of a bug, with its evidence.
 #[derive(Clone, Debug)]
 pub struct FindingNote {
-    /// `detector/1`.
+    /// The id, such as `double-vote/1`.
     pub id: String,
     /// The detector's name.
     pub detector: &'static str,
@@ -206,9 +219,9 @@ pub struct FindingNote {
     pub severity: Severity,
     /// One sentence with the real names.
     pub title: String,
-    /// How often it came true.
+    /// How many times it occurred.
     pub count: usize,
-    /// The test in which it fell.
+    /// The test in which it occurred.
     pub test: Option<String>,
     /// The consensus group.
     pub cluster: Option<String>,
@@ -216,9 +229,9 @@ pub struct FindingNote {
     pub peers: Vec<String>,
     /// The term that it concerns.
     pub term: Option<u64>,
-    /// What the test did then.
+    /// The test's phase at that time.
     pub phase: Option<String>,
-    /// When, in ns since the trace's start.
+    /// The time in ns since the start of the trace.
     pub ts: u64,
     /// The simulated time in ns, under a simulator.
     pub sim: Option<u64>,
@@ -228,16 +241,16 @@ pub struct FindingNote {
     pub caused_by: Vec<String>,
     /// What to change.
     pub fix: String,
-    /// Of a prediction, the run that shows it: all events up to these, in the run's order.
+    /// For a prediction, the interleaving that triggers the bug: all events up to these, in trace order.
     pub schedule: Vec<u32>,
 }
 
-/// An event of a proof.
+/// A witness: an event that is evidence for a finding.
 #[derive(Clone, Debug)]
 pub struct WitnessNote {
-    /// The file, as a place in [`Report::traces`].
+    /// The file, as an index into [`Report::traces`].
     pub trace: usize,
-    /// The event's place in the run's order.
+    /// The event's position in the run.
     pub event: u32,
     /// When, in ns since the trace's start.
     pub ts: u64,
@@ -249,11 +262,11 @@ pub struct WitnessNote {
     pub task: Option<String>,
     /// The event's kind.
     pub kind: String,
-    /// What happened there, in words.
+    /// A description of the event.
     pub text: String,
-    /// "file:line".
+    /// The source location, as `file:line`.
     pub src: Option<String>,
-    /// That line, if it could and might be read.
+    /// The text of that line, if it is readable and under [`Options::source_root`].
     pub excerpt: Option<String>,
     /// The lines in the setters and wrappers that `src` called, outermost first, each with its excerpt.
     pub(crate) via: Vec<(String, Option<String>)>,
@@ -265,18 +278,18 @@ pub struct WitnessNote {
     pub(crate) run: usize,
 }
 
-/// Where a detector was blind.
+/// A coverage gap: something that a detector could not check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GapNote {
-    /// The detector's name, or what could not be done at all.
+    /// The detector's name, or the step that could not run.
     pub detector: &'static str,
-    /// Why: a clause that names the peers.
+    /// The reason, as a clause that names the peers.
     pub why: String,
     /// What whoever instruments the program can do about it; may be empty.
     pub advice: &'static str,
-    /// For which peers, by their ids; empty = all.
+    /// The ids of the affected peers. If empty, all are affected.
     pub peers: Vec<String>,
-    /// In which files, as places in [`Report::traces`]; empty = all.
+    /// The affected files, as indexes into [`Report::traces`]. If empty, all are affected.
     pub traces: Vec<usize>,
 }
 
@@ -290,15 +303,15 @@ pub struct Detail {
     pub verbose: bool,
 }
 
-/// A form in which a report can be written; one row in [`FORMATS`], one file in this folder.
+/// An output format; see [`FORMATS`].
 pub struct Format {
-    /// What `--format` calls it.
+    /// The name for `--format`.
     pub name: &'static str,
-    /// Writes the report in this form.
+    /// Writes a report in this format.
     pub write: fn(&Report, &mut dyn Write, Style) -> io::Result<()>,
 }
 
-/// All forms of a report; the first is what is written unless somebody asks for another.
+/// All output formats. The first is the default.
 pub const FORMATS: &[Format] = &[text::FORMAT, json::FORMAT, ci::sarif::FORMAT, ci::junit::FORMAT, ci::github::FORMAT];
 
 impl Format {
@@ -333,40 +346,39 @@ impl Format {
 }
 
 impl Report {
-    /// The severity of the loudest finding.
+    /// Returns the highest severity of any finding.
     pub fn worst(&self) -> Option<Severity> {
         self.findings.iter().map(|finding| finding.severity).min()
     }
 
-    /// Whether it should fail whoever asked: by an error, or by what `options` deny.
+    /// Returns whether the report has an error, or a finding that `options` deny.
     pub fn fails(&self, options: &Options) -> bool {
         self.first_failure(options).is_some()
     }
 
-    /// The first finding by which it [fails](Report::fails).
+    /// Returns the first finding that makes the check [fail](Report::fails).
     pub fn first_failure(&self, options: &Options) -> Option<&FindingNote> {
         self.findings.iter().find(|finding| options.fails_on(finding))
     }
 
-    /// Writes for people what matters of it: findings worse than suspicions, with all that led to them and came of them, and how to look
-    /// closer. What a test that fails has to say; the text form ([`FORMATS`]) has the rest.
+    /// Writes the short report of a failed test: errors and warnings with their causes and consequences, and how to
+    /// investigate. [`Report::write_text`] writes the full report.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing fails.
     pub fn write_story(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
         text::story(self, out, style)
     }
 
-    /// Writes one finding for people, by its place in [`Report::findings`]: with its witnesses and what to change, without what
-    /// it led to.
+    /// Writes one finding, given by its index in [`Report::findings`], with its witnesses and fix but without its consequences.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing fails.
     pub fn write_finding(&self, place: usize, out: &mut dyn Write, style: Style) -> io::Result<()> {
         text::one(self, place, out, style)
     }
 
-    /// The reasons why something was not checked, each once, with the detectors that it kept from looking.
+    /// Returns each distinct reason for a coverage gap, with the detectors that it affects.
     pub fn not_checked(&self) -> Vec<(&GapNote, Vec<&'static str>)> {
         let mut reasons: Vec<(&GapNote, Vec<&'static str>)> = Vec::new();
         for gap in &self.gaps {
@@ -381,7 +393,7 @@ impl Report {
         reasons
     }
 
-    /// Whether everything could be looked at: no gap, and nothing missing from the files.
+    /// Returns whether there are no coverage gaps and no data is missing from the files.
     pub fn is_complete(&self) -> bool {
         self.gaps.is_empty() && self.traces.iter().all(|trace| trace.problems.is_empty())
     }
@@ -399,7 +411,7 @@ impl Report {
         self.clean.iter().any(|name| can_leak || *name != "leaked-task")
     }
 
-    /// Adds the report of another run. Findings are numbered on, and only what is clean in both stays clean.
+    /// Adds the report of another run and renumbers its findings. A detector stays clean only if it is clean in both.
     pub fn append(&mut self, mut other: Report) {
         let first = self.traces.len();
         let numbers = |detector: &str| self.findings.iter().filter(|finding| finding.detector == detector).count();
@@ -452,15 +464,15 @@ impl Report {
     /// Writes the text report: the verdict, each root cause with its consequences, then the coverage gaps.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing fails.
     pub fn write_text(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
         text::write(self, out, style, Detail::default())
     }
 
-    /// Writes it for programs, in one line.
+    /// Writes the report as one line of JSON.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing fails.
     pub fn write_json(&self, out: &mut dyn Write) -> io::Result<()> {
         json::check(self, out, Detail::default())
     }

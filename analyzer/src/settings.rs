@@ -44,10 +44,10 @@ pub const FILE: &str = "peerscope.toml";
 /// Nobody writes more; what is larger is another file.
 const MAX_BYTES: u64 = 1 << 20;
 
-/// What a project asks of its checks; by default nothing.
+/// A project's settings. The default is empty.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
-    /// The file that says so.
+    /// The file that they were read from.
     pub path: Option<PathBuf>,
     /// What to check, and how.
     pub options: Options,
@@ -57,7 +57,7 @@ pub struct Settings {
     rules: Vec<Rule>,
 }
 
-/// Why settings cannot be used.
+/// An unreadable or invalid settings file.
 #[derive(Debug)]
 pub struct Error {
     path: PathBuf,
@@ -79,10 +79,10 @@ impl fmt::Display for Error {
 impl std::error::Error for Error {}
 
 impl Settings {
-    /// What the `peerscope.toml` says that stands in `folder` or nearest above it; the default if there is none.
+    /// Reads the `peerscope.toml` in `folder` or its nearest ancestor. Returns the default if there is none.
     ///
     /// # Errors
-    /// If there is one that cannot be read, or that says what nobody understands.
+    /// If the file is unreadable or invalid.
     pub fn nearest(folder: &Path) -> Result<Settings, Error> {
         match folder.ancestors().map(|folder| folder.join(FILE)).find(|path| path.is_file()) {
             Some(path) => Settings::read(&path),
@@ -90,7 +90,7 @@ impl Settings {
         }
     }
 
-    /// What the file at `path` says.
+    /// Reads the settings file at `path`.
     ///
     /// # Errors
     /// As [`Settings::nearest`].
@@ -105,8 +105,8 @@ impl Settings {
         Ok(settings)
     }
 
-    /// What holds if somebody asks for `options` by hand: those go before the file's, whose lists they add to. A detector that
-    /// they name alone runs, whatever the file leaves out.
+    /// Merges explicit `options` with these settings. They override the file's values and extend its lists. A detector in
+    /// [`Options::only`] runs even if the file skips it.
     pub fn under(mut self, mut options: Options) -> Settings {
         let mut file = std::mem::take(&mut self.options);
         // Naming a detector or family overrides the file's skip of it, or of the family that contains it.
@@ -126,7 +126,7 @@ impl Settings {
         self
     }
 
-    /// What whoever reads a report should know of a file that he may have forgotten.
+    /// Returns notes that remind the reader of a report which settings were applied.
     pub fn notes(&self) -> Vec<String> {
         self.path.iter().map(|path| format!("using settings from {}", path.display())).collect()
     }
@@ -151,7 +151,7 @@ impl Settings {
         Ok(reading)
     }
 
-    /// Adds to `trace` what its program did not say of itself: what kind of Raft it runs.
+    /// Adds the configured Raft variant to `trace`, unless the program recorded its own.
     pub fn complete(&self, trace: &mut Trace) {
         if let Some(leader_id) = self.leader_id {
             trace.assume(LEADER_ID, &Value::Text(leader_id.into()));

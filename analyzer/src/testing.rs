@@ -17,6 +17,7 @@ mod checked;
 pub mod synthetic;
 #[doc(hidden)]
 pub mod vector_clocks;
+#[doc(hidden)]
 pub mod verdict;
 
 use peerscope_format::json;

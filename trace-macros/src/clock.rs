@@ -1,4 +1,4 @@
-//! Simulated time: under a simulator every event carries the simulation's time beside the real one.
+//! Simulated time. Under a simulator, every event can carry the simulation's time as well as the real time.
 
 use std::cell::Cell;
 use std::io::Write as _;
@@ -13,30 +13,36 @@ static CLOCK: RwLock<Option<Arc<Clock>>> = RwLock::new(None);
 /// Whether there is one: all that is looked at where nothing is simulated.
 static SIMULATED: AtomicBool = AtomicBool::new(false);
 
-/// From here on events carry, beside the real time, what `clock` says: the time since the simulation began. Where it says
-/// `None` (outside of the simulation), they carry none. A later call takes the place of an earlier one.
+/// Adds the simulated time to all later events. `clock` returns the time since the simulation began, or `None` outside the
+/// simulation. A later call replaces the clock.
 ///
-/// `peerscope log --sim` and `check --sim` show it; in JSON Lines it is the field `sim`. What costs time is only its change.
+/// `peerscope log --sim` and `check --sim` show this time; in JSON Lines it is the field `sim`. It adds overhead only when it
+/// changes.
 ///
-/// With [turmoil](https://docs.rs/turmoil), whose clock knows by itself whether it runs:
+/// With [turmoil](https://docs.rs/turmoil), whose clock returns `None` outside the simulation:
+///
 /// ```ignore
 /// peerscope::clock::simulated(turmoil::sim_elapsed);
 /// ```
-/// With tokio's paused time, within the runtime:
+///
+/// With tokio's paused time, inside the runtime:
+///
 /// ```ignore
 /// let start = tokio::time::Instant::now();
 /// peerscope::clock::simulated(move || Some(start.elapsed()));
 /// ```
-/// With a simulator of one's own that counts nanoseconds:
+///
+/// With your own simulator that counts nanoseconds:
+///
 /// ```
 /// # use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 /// static NOW: AtomicU64 = AtomicU64::new(0);
 /// peerscope::clock::simulated(|| Some(std::time::Duration::from_nanos(NOW.load(Relaxed))));
 /// ```
 ///
-/// The clock is asked once an event, on the thread of the event, before its record begins. It may take locks, but none that
-/// the program holds while it emits events. What it emits itself carries the time before. If it panics, it is asked no more,
-/// and that is said on stderr.
+/// `clock` is called once per event, on the event's thread, before the record begins. It may acquire locks, but none that the
+/// program holds while it emits events. Events that it emits itself carry the previous time. If it panics, it is disabled, with
+/// a warning on stderr.
 pub fn simulated(clock: impl Fn() -> Option<Duration> + Send + Sync + 'static) {
     *CLOCK.write().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(clock));
     SIMULATED.store(true, Ordering::Release);

@@ -1,22 +1,45 @@
 //! Structured debug logging for distributed, concurrent programs.
 //!
 //! This crate records typed events, such as role changes, votes, RPCs and lock operations, in a trace file that
-//! survives a deadlock, a panic and `kill -9`. Run `peerscope check` on the file to find bugs.
+//! survives a deadlock, a panic and `kill -9`. The `peerscope` command, from the crate `peerscope-analyzer`, finds the
+//! bugs in that file.
+//!
+//! # Example: a peer votes twice
+//!
+//! This `RequestVote` handler forgets to check whether it has already voted in the current term. The macros record its
+//! term and votes, and the [`Mutex`](sync::Mutex) records each wait, acquisition and release.
 //!
 //! ```
-//! use peerscope::sync::Mutex;                  // instead of std::sync::Mutex
-//! use peerscope::thread;                       // instead of std::thread
-//! use peerscope::{Peer, dprintf, role, term};
+//! use peerscope::sync::Mutex; // instead of std::sync::Mutex
+//! use peerscope::{Peer, dprintf, term, vote};
 //!
-//! let peer = Peer::new(0);                     // the peer that events belong to
-//! let _in = peer.enter();                      // applies to this thread and those it spawns
-//! let state = Mutex::new(0_u64);               // waits and holds are recorded, with their lines
-//! let mut current_term = state.lock().unwrap();
-//! *current_term += 1;
-//! term!(peer, *current_term);
-//! role!(peer, "candidate");
-//! dprintf!(peer, vote, "requesting {count} votes", count = 2);
+//! let peer = Peer::builder(0).members(0..3).start();
+//! let _in = peer.enter(); // this thread's events now belong to peer 0
+//! let voted_for = Mutex::new(None);
+//! term!(peer, 1_u64);
+//!
+//! let request_vote = |candidate: u64| {
+//!     let mut voted_for = voted_for.lock().unwrap();
+//!     *voted_for = Some(candidate); // bug: it may already be set
+//!     vote!(peer, candidate);
+//!     dprintf!(peer, vote, "granted the vote to {candidate}");
+//!     true
+//! };
+//! assert!(request_vote(1) && request_vote(2));
 //! ```
+//!
+//! Record a run and check it:
+//!
+//! ```text
+//! $ PEERSCOPE_TRACE=run.pscope cargo run
+//! $ peerscope check run.pscope
+//! ...
+//!   peer 0 votes for peer 1 and for peer 2 in term 1
+//! ...
+//! ```
+//!
+//! The finding, `double-vote`, lists both votes with their source lines. To fix it, grant the vote only if `voted_for` is
+//! `None` or the same candidate. To run the check in every `cargo test`, use `peerscope_analyzer::testing::checked`.
 //!
 //! Recording is off until you set `PEERSCOPE_TRACE` to a file path (`%p` expands to the process id, `%n` to the program
 //! name) or call [`Builder::start`]. `PEERSCOPE` filters events by topic, level and peer; see [`Builder::filter`].
@@ -109,11 +132,11 @@ pub use crate::recording::test_hooks as __beside;
 pub use crate::tracking::marks::mark_daemon;
 pub use crate::watchdog::{Watchdog, watchdog};
 
-/// Sets up the usual: the recorder, if the environment asks for it, and a global `tracing` subscriber that takes in foreign
-/// events. Programs with a subscriber of their own add [`layer`] to it instead.
+/// Starts the recorder if the environment enables it, and installs a global subscriber that records `tracing` events. If you
+/// have your own subscriber, add [`layer`] to it instead.
 ///
 /// # Errors
-/// If a global subscriber is set already; the recorder works all the same.
+/// If a global subscriber is already set. The recorder still works.
 #[cfg(feature = "tracing")]
 pub fn init() -> Result<(), tracing::subscriber::SetGlobalDefaultError> {
     tracing::subscriber::set_global_default(interop::layer::subscriber())

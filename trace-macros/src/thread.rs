@@ -24,7 +24,7 @@ pub use self::scope::{Scope, scope};
 #[allow(deprecated, reason = "whoever still uses it can")]
 pub use self::sleep::{sleep, sleep_ms};
 
-/// As [`std::thread::spawn`]; the new thread works in the name of this one's peer and test.
+/// As [`std::thread::spawn`]. The new thread inherits the current peer and test.
 #[track_caller]
 pub fn spawn<F, T>(run: F) -> JoinHandle<T>
 where

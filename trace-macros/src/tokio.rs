@@ -5,7 +5,7 @@
 //! use std::sync::Arc;
 //!
 //! use peerscope::tokio;                        // one more line in each module that names the crate tokio
-//! use tokio::sync::Mutex;                      // stays as it is, and means the tracked one now
+//! use tokio::sync::Mutex;                      // unchanged, but now the tracked mutex
 //!
 //! # fn main() {
 //! let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();

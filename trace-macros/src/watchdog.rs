@@ -50,7 +50,7 @@ pub fn watchdog(after: Duration) -> Watchdog {
     Watchdog { reports, stop: Some(stop), thread }
 }
 
-/// A watchdog that is at work, see [`watchdog`]; it stops when this is dropped.
+/// A running [`watchdog`]. Dropping it stops the watchdog.
 #[derive(Debug)]
 #[must_use = "the watchdog stops when this is dropped"]
 pub struct Watchdog {
@@ -60,7 +60,7 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// How many reports it has written.
+    /// Returns the number of reports printed so far.
     pub fn reports(&self) -> u64 {
         self.reports.load(Ordering::Acquire)
     }

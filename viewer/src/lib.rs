@@ -1,7 +1,19 @@
 //! The Peerscope viewer: the peers, terms, RPCs, locks and findings of a trace on one timeline.
 //!
-//! This crate is an application: run `peerscope-viewer TRACE`, and press `?` for the keyboard shortcuts. To analyze traces
-//! from your own code, use [`peerscope_analyzer`].
+//! This crate is an application and has no supported library interface. To analyze traces from your own code, use
+//! [`peerscope_analyzer`].
+//!
+//! # Example: two leaders in one term
+//!
+//! ```text
+//! peerscope-samples run raft-stale-votes -o votes.pscope
+//! peerscope-viewer votes.pscope
+//! ```
+//!
+//! Select the finding `stale-reply-acted-on` to see its witnesses on the timeline: peer 0 requests a vote in term 1, and
+//! counts the reply in term 2. Press `?` for the keyboard shortcuts.
+//!
+//! # Source layout
 //!
 //! The source is grouped by stage. Each module imports only those listed before it.
 //!

@@ -1,9 +1,34 @@
-//! Converts files that Peerscope did not write into its JSON Lines format.
+//! Converts logs, goroutine dumps and client histories to Peerscope's JSON Lines format.
 //!
-//! [`detect`] chooses one of [`FORMATS`] by content, and [`Reader`] streams the converted file. Importers only
-//! translate: the JSON Lines reader normalizes and validates their output like any other trace.
+//! You rarely need this crate directly: `peerscope check FILE` and `peerscope_analyzer::read` import these files
+//! automatically.
+//!
+//! # Example: a Go program that deadlocked
+//!
+//! [`detect`] chooses one of [`FORMATS`] by content, and [`Reader`] streams the converted file. Here, the only goroutine
+//! sends on a channel that has no receiver:
+//!
+//! ```
+//! use std::io::Read;
+//!
+//! let dump = "fatal error: all goroutines are asleep - deadlock!
+//!
+//! goroutine 1 [chan send]:
+//! main.main()
+//! \t/src/main.go:5 +0x28
+//! ";
+//! let format = peerscope_import::detect(dump.as_bytes(), &[]).unwrap();
+//! let mut events = String::new();
+//! peerscope_import::Reader::new(format, dump.as_bytes(), &[]).read_to_string(&mut events)?;
+//! assert!(events.contains("main.go:5"));
+//! # Ok::<(), std::io::Error>(())
+//! ```
+//!
+//! `peerscope check` on the dump reports the blocked send at `main.go:5`. Importers only translate: the JSON Lines reader
+//! normalizes and validates their output like any other trace.
 
 mod format;
+#[doc(hidden)]
 pub mod go;
 mod jepsen;
 mod output;

@@ -5,42 +5,47 @@ use peerscope_format::vocabulary::Kind;
 use super::finding::Outcome;
 use crate::facts::Facts;
 
-/// What a detector is.
+/// A detector: a check for one kind of bug.
 pub struct Detector {
-    /// The defect's name: "found `self-deadlock`" is a sentence.
+    /// The name of the bug, such as `self-deadlock`.
     pub name: &'static str,
-    /// One line for lists.
+    /// A one-line description.
     pub summary: &'static str,
     /// The full explanation.
     pub explain: Explain,
     /// The facts that it reads; they are computed before it runs.
+    #[doc(hidden)]
     pub needs: &'static [Need],
     /// The kinds of events that it judges by: where the recorder's filter left some out, it is blind.
+    #[doc(hidden)]
     pub judges_by: &'static [Kind],
-    /// The numbers that it compares with.
+    /// The detector's thresholds.
     pub thresholds: &'static [Threshold],
     /// What is missing, if there is nothing to look at in the trace: a clause like `no request is sent`.
+    #[doc(hidden)]
     pub idle: fn(&Facts<'_>) -> Option<&'static str>,
     /// Scans the facts.
+    #[doc(hidden)]
     pub run: fn(&Facts<'_>, &Thresholds) -> Outcome,
 }
 
-/// A detector's explanation; a student who never met the defect understands it.
+/// A detector's explanation, as printed by `peerscope explain`.
 pub struct Explain {
-    /// The defect.
+    /// What the bug is.
     pub what_it_is: &'static str,
-    /// What it leads to.
+    /// Its consequences.
     pub why_it_matters: &'static str,
-    /// How it comes about.
+    /// A typical way in which it arises.
     pub example: &'static str,
-    /// What to change.
+    /// How to fix it.
     pub how_to_fix: &'static str,
-    /// A trace in which it happens, and the verdict on it: a fixture as [`crate::testing::verdict`] reads them.
+    /// An example trace in JSON Lines, followed by the expected findings.
     pub trace: &'static str,
 }
 
 /// A fact that detectors share; each is computed once, in this order: who takes longest comes first, and who stands on others
 /// last, so that no core waits for another.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Need {
     /// Who held which lock from when to when.
@@ -65,19 +70,19 @@ pub enum Need {
     WaitGraph,
 }
 
-/// A number that a detector compares with.
+/// A configurable limit of a detector.
 pub struct Threshold {
-    /// Its name: that of the detector, a dot, and what it counts.
+    /// The name, in the form `detector.quantity`.
     pub name: &'static str,
-    /// What it counts, in which unit: a clause like `how many requests show that it handles none`.
+    /// What it counts, and in which unit.
     pub what: &'static str,
-    /// Its value unless the user says otherwise.
+    /// The default value.
     pub default: u64,
-    /// Why this value.
+    /// The reason for the default.
     pub reason: &'static str,
 }
 
-/// The thresholds' values in one run.
+/// The threshold values for one check.
 #[derive(Clone, Debug, Default)]
 pub struct Thresholds {
     overrides: Vec<(&'static str, u64)>,
@@ -85,7 +90,7 @@ pub struct Thresholds {
 }
 
 impl Thresholds {
-    /// As `check --predict` has them: predictions may take as long as all else together, and longer.
+    /// The values of `check --predict`, with which predictions can take longer than the rest of the check.
     pub fn predicting() -> Self {
         Thresholds { is_predicting: true, ..Thresholds::default() }
     }

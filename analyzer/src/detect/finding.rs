@@ -1,4 +1,4 @@
-//! What a detector returns: findings with their witnesses, and coverage gaps.
+//! The classification of findings: evidence, nature and severity.
 
 pub(crate) use crate::diagnose::finding::TEST_FAILED;
 pub use crate::diagnose::finding::{Class, Finding, Gap, Nature, Object, Outcome, Severity, Witness};

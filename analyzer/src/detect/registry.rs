@@ -1,4 +1,4 @@
-//! The detectors: data plus a function each, in one slice that the CLI, the documentation, the tests and the viewer read.
+//! The list of all detectors, with lookup by name.
 
 pub use super::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use super::detectors;
@@ -150,7 +150,7 @@ pub fn find(name: &str) -> Option<&'static Detector> {
     DETECTORS.iter().find(|detector| detector.name == name)
 }
 
-/// What to say of a name that no detector has.
+/// Returns the error message for an unknown detector name.
 pub fn unknown(name: &str) -> String {
     let alike = |detector: &Detector| (strsim::normalized_damerau_levenshtein(name, detector.name), detector.name);
     match DETECTORS.iter().map(alike).max_by(|one, other| one.0.total_cmp(&other.0)) {

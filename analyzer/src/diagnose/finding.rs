@@ -11,14 +11,14 @@ pub(crate) const TEST_FAILED: &str = "test-failed";
 /// How the fix of a failed test begins if no finding explains it.
 pub(crate) const CAUSE_UNKNOWN: &str = "cause unknown";
 
-/// How sure a finding is, and of what.
+/// How strong the evidence for a finding is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
-    /// The trace shows it.
+    /// The bug occurred in this trace.
     Happened,
-    /// Sound: some reordering of this trace shows it.
+    /// The bug occurs in a feasible reordering of this trace.
     Predicted,
-    /// The trace makes it likely, and proves it not.
+    /// The trace suggests the bug but does not prove it.
     Suspected,
 }
 
@@ -33,23 +33,23 @@ impl Class {
     }
 }
 
-/// What a finding is about.
+/// Whether a finding is a violation or a risky pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Nature {
-    /// Safety or liveness is broken.
+    /// A safety or liveness property is violated.
     Violation,
-    /// Nothing need be broken yet; programs that do this break sooner or later.
+    /// A risky pattern, which may not have caused a failure yet.
     Habit,
 }
 
-/// How loud a finding is; derived, no detector picks its own.
+/// The severity of a finding, derived from its [`Class`] and [`Nature`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
-    /// A violation that happened.
+    /// A violation that occurred.
     Error,
-    /// One that can happen, or a hazardous habit that was seen.
+    /// A predicted violation, or a risky pattern that occurred.
     Warning,
-    /// A suspicion.
+    /// A possible, unconfirmed bug.
     Info,
 }
 
@@ -74,6 +74,7 @@ impl Severity {
 }
 
 /// Something that one finding does harm with and another suffers from: the joint of a causal chain.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Object {
     /// A hold of a lock, by its acquire.
@@ -115,6 +116,7 @@ impl Object {
 }
 
 /// One event of the proof, and what it means to the story.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Witness {
     /// The event.
@@ -131,6 +133,7 @@ impl Witness {
 }
 
 /// One thing that is wrong, with its proof. Test, phase and time of a finding are those of its deed.
+#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Finding {
     /// How sure it is.
@@ -204,6 +207,7 @@ impl Finding {
 }
 
 /// Where a detector could not look, and why: absence of evidence is no evidence of absence.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
     /// Why not: a clause that names the peers, in the same words for all detectors that it keeps from judging.
@@ -232,6 +236,7 @@ impl Gap {
 }
 
 /// What a detector's run gives. No findings and no gaps = clean, or idle where there was nothing to look at.
+#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
     /// What it found.

@@ -1,4 +1,4 @@
-//! Sequential objects: one file each.
+//! Built-in models: register, key-value store, lock and queue.
 
 mod key_value;
 mod lock;

@@ -2,6 +2,7 @@
 //! the run is worked out when somebody asks.
 
 /// What turns the times of a file's clock into times of the run, and how sure that is.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Correction {
     /// When the file's clock showed this, its drift had done nothing yet.
@@ -13,6 +14,7 @@ pub struct Correction {
 }
 
 /// How far the times of a file can be off from those of the run.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Accuracy {
     /// Not at all: its clock is the one to which all others are compared.

@@ -6,7 +6,7 @@ use peerscope_format::vocabulary::{Body, Common, Kind, Typed};
 
 use super::{ClusterId, EventId, LineId, PeerId, Scope, SourceId, SourceShape, TaskId, TestId, Trace};
 
-/// A view of one event; as cheap to copy as a reference. Its own fields stay encoded until [`Event::body`] is asked for.
+/// A view of one event, as cheap to copy as a reference. Its fields are decoded on demand by [`Event::body`].
 #[derive(Clone, Copy)]
 pub struct Event<'t> {
     trace: &'t Trace,
@@ -55,7 +55,7 @@ impl<'t> Event<'t> {
         &self.trace.shapes[self.shape_row() as usize]
     }
 
-    /// Its place in the trace's order.
+    /// Returns the event's position in the trace.
     #[inline]
     pub fn id(self) -> EventId {
         self.id
@@ -67,26 +67,27 @@ impl<'t> Event<'t> {
         self.trace
     }
 
-    /// When, in ns since the run's start. Where files come from several machines, their clocks are brought into agreement first;
-    /// [`Source::clock`](super::Source::clock) says how far that can be off. Order is [`EventId`]'s matter: clocks of several
-    /// tasks may disagree with it.
+    /// Returns the time in ns since the start of the run. The clocks of different machines are aligned first, which is
+    /// approximate. To order events, compare their [`EventId`]s, not their times.
     #[inline]
     pub fn ts(self) -> u64 {
         let ns = self.trace.columns.ts(self.id);
         if self.trace.is_corrected { self.trace.source(self.source()).clock.apply(ns) } else { ns }
     }
 
-    /// When, in ns since the start of its file, as that says it.
+    /// Returns the time as recorded, in ns since the start of the event's file.
     pub fn own_ts(self) -> u64 {
         self.trace.columns.ts(self.id).saturating_sub(self.trace.source(self.source()).begin_ns)
     }
 
     /// Its file, test, peer, task and term. The first call builds a table of all scopes, at least one per task; [`Event::head`] does not.
+    #[doc(hidden)]
     pub fn scope(self) -> &'t Scope {
         &self.trace.scopes.expanded()[self.scope_row() as usize]
     }
 
     /// As [`Event::scope`], by value.
+    #[doc(hidden)]
     #[inline]
     pub fn head(self) -> Scope {
         self.trace.scopes.get(self.scope_row())
@@ -121,13 +122,13 @@ impl<'t> Event<'t> {
         self.base().cluster
     }
 
-    /// The peer that wrote it.
+    /// The peer that recorded it.
     #[inline]
     pub fn peer(self) -> Option<PeerId> {
         self.base().peer
     }
 
-    /// The incarnation of that peer, from 0; unknown counts as the first.
+    /// The incarnation of that peer, starting at 0, which is also the default.
     #[inline]
     pub fn incarnation(self) -> u64 {
         self.base().incarnation
@@ -139,25 +140,26 @@ impl<'t> Event<'t> {
         self.base().term
     }
 
-    /// The task that wrote it.
+    /// The task that recorded it.
     #[inline(always)]
     pub fn task(self) -> Option<TaskId> {
         self.trace.scopes.task(self.scope_row())
     }
 
     /// The sequence of events in program order that it stands in.
+    #[doc(hidden)]
     #[inline(always)]
     pub fn line(self) -> Option<LineId> {
         self.trace.scopes.line(self.scope_row())
     }
 
-    /// Its kind, where the vocabulary knows it.
+    /// Its kind, or `None` for a custom or unknown kind.
     #[inline(always)]
     pub fn kind(self) -> Option<Kind> {
         self.shape().resolved.kind
     }
 
-    /// Its kind's name, known or not.
+    /// The name of its kind, including custom and unknown kinds.
     pub fn kind_name(self) -> &'t str {
         &self.shape().resolved.shape.kind
     }
@@ -175,29 +177,30 @@ impl<'t> Event<'t> {
         T::from_value(self.record().fields().find(|(other, ..)| *other == name)?.2)
     }
 
-    /// Its own fields, typed; decoded anew at each call.
+    /// Decodes the fields of its kind. The result is not cached.
     #[inline]
     pub fn body(self) -> Body<'t> {
         self.record().body()
     }
 
-    /// The same, if it is of that kind: `event.typed::<LockAcquire>()`. Much faster where many events are looked at.
+    /// Decodes the fields if the event has this kind: `event.typed::<LockAcquire>()`. Much faster than [`Event::body`] in a
+    /// scan.
     #[inline]
     pub fn typed<T: Typed<'t>>(self) -> Option<T> {
         if self.kind() == Some(T::KIND) { self.record().typed() } else { None }
     }
 
-    /// "file:line" of the call that wrote it.
+    /// The source location that recorded it, as `file:line`.
     pub fn src(self) -> Option<&'t str> {
         self.record().common(Common::Src)
     }
 
-    /// `error warn info debug trace`.
+    /// Its level: `error`, `warn`, `info`, `debug` or `trace`.
     pub fn level(self) -> Option<&'t str> {
         self.record().common(Common::Level)
     }
 
-    /// Its topic: as written, else that of its kind.
+    /// Its topic, which defaults to that of its kind.
     pub fn topic(self) -> Option<&'t str> {
         self.record().common(Common::Topic).or_else(|| self.kind().map(Kind::topic))
     }
@@ -213,7 +216,7 @@ impl<'t> Event<'t> {
         self.record().common(Common::Sim).or_else(|| self.trace.columns.simulated(self.id))
     }
 
-    /// Whether it is state read back from disk after a restart, not a new deed.
+    /// Whether it describes state restored from disk after a restart, rather than a new operation.
     #[inline]
     pub fn restored(self) -> bool {
         self.shape().may_restore && self.record().common(Common::Restored).unwrap_or(false)

@@ -4,7 +4,7 @@ use super::packed::BLOCK;
 use super::present;
 use super::{Event, EventId, Trace};
 
-/// The events of a trace, from either end; see [`Trace::events`]. From the front, heads are read a block at a time.
+/// A double-ended iterator over the events of a trace; see [`Trace::events`].
 #[derive(Clone)]
 pub struct Events<'t> {
     trace: &'t Trace,
@@ -62,7 +62,7 @@ impl DoubleEndedIterator for Events<'_> {
 
 impl ExactSizeIterator for Events<'_> {}
 
-/// The events of some kinds; see [`Trace::events_of`].
+/// An iterator over the events of selected kinds; see [`Trace::events_of`].
 #[derive(Clone)]
 pub struct EventsOf<'t> {
     trace: &'t Trace,

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 /// Values in groups that are numbered from 0; within a group they keep the order in which they came.
+#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Grouped<T> {
     /// Where in `values` each group begins; one entry more than there are groups.

@@ -2,11 +2,11 @@
 
 use std::marker::PhantomData;
 
-/// A typed id that is a place in a table.
+/// A typed index into a table.
 pub trait Dense: Copy + Ord {
     /// The id of the row at `index`.
     fn from_index(index: usize) -> Self;
-    /// The place of its row, from 0.
+    /// The index of its row, starting at 0.
     fn index(self) -> usize;
 }
 
@@ -85,11 +85,11 @@ macro_rules! ids {
 }
 
 ids! {
-    /// An event: its place in the trace's order, which is a linear extension of happens-before.
+    /// An event: its position in the trace's order, which is a linear extension of happens-before.
     EventId
     /// A file that events come from.
     SourceId
-    /// A test that runs.
+    /// A test.
     TestId
     /// A consensus group.
     ClusterId
@@ -97,7 +97,7 @@ ids! {
     PeerId
     /// A thread or async task.
     TaskId
-    /// A sequence of events in program order: a task's, or those that a peer's incarnation wrote without a task.
+    /// A sequence of events in program order: those of a task, or those that an incarnation recorded without one.
     LineId
     /// A mutex or read-write lock.
     LockId

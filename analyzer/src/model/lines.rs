@@ -31,7 +31,7 @@ impl EventLists {
     }
 }
 
-/// Events in the trace's order, as a slice has them; packed.
+/// A compact list of events, in trace order.
 #[derive(Clone, Copy)]
 pub struct EventList<'t> {
     events: &'t Packed<1>,
@@ -49,42 +49,42 @@ impl Default for EventList<'_> {
 }
 
 impl<'t> EventList<'t> {
-    /// How many there are.
+    /// Returns the number of events.
     pub fn len(self) -> usize {
         self.end - self.begin
     }
 
-    /// Whether there is none.
+    /// Returns whether the list is empty.
     pub fn is_empty(self) -> bool {
         self.begin == self.end
     }
 
-    /// The one at `index`, if there are so many.
+    /// Returns the event at `index`, or `None` if that is out of bounds.
     pub fn get(self, index: usize) -> Option<EventId> {
         (index < self.len()).then(|| EventId(self.events.get(self.begin + index, 0) as u32))
     }
 
-    /// The first.
+    /// Returns the first event.
     pub fn first(self) -> Option<EventId> {
         self.get(0)
     }
 
-    /// The last.
+    /// Returns the last event.
     pub fn last(self) -> Option<EventId> {
         self.get(self.len().checked_sub(1)?)
     }
 
-    /// All of them in their order.
+    /// Iterates over the events in order.
     pub fn iter(self) -> impl DoubleEndedIterator<Item = EventId> + ExactSizeIterator + use<'t> {
         (self.begin..self.end).map(move |place| EventId(self.events.get(place, 0) as u32))
     }
 
-    /// Those that stand before `event`.
+    /// Returns the events before `event`.
     pub fn before(self, event: EventId) -> EventList<'t> {
         EventList { end: self.place(event), ..self }
     }
 
-    /// Those that stand behind `event`.
+    /// Returns the events after `event`.
     pub fn after(self, event: EventId) -> EventList<'t> {
         let is_last = event.0 == u32::MAX;
         EventList { begin: if is_last { self.end } else { self.place(EventId(event.0 + 1)) }, ..self }

@@ -9,8 +9,8 @@ use rustc_hash::FxHashMap;
 
 use super::id::Dense;
 
-/// Things of one sort. A thing is known by its scope (the file, or the test and cluster, in which its id is unique) and
-/// the id that the emitter gave it.
+/// The objects of one type, such as locks. Each is identified by its recorded id and the scope in which that id is unique: a
+/// file, or a test and cluster.
 #[derive(Clone, Debug)]
 pub struct Table<I, S> {
     rows: Vec<Row<S>>,
@@ -89,7 +89,7 @@ impl<I, S> Default for Table<I, S> {
 }
 
 impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
-    /// How many things there are.
+    /// Returns the number of objects.
     pub fn len(&self) -> usize {
         self.rows.len()
     }
@@ -99,12 +99,12 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
         self.rows.is_empty()
     }
 
-    /// All ids, in the order in which the things were first named.
+    /// Returns all ids, in order of first appearance.
     pub fn ids(&self) -> impl ExactSizeIterator<Item = I> + use<I, S> {
         (0..self.rows.len()).map(I::from_index)
     }
 
-    /// The thing that `id` names in `scope`, if any event did.
+    /// Returns the object with the recorded `id` in `scope`, if any event refers to it.
     #[inline]
     pub fn get(&self, scope: S, id: Id<'_>) -> Option<I> {
         let id = match id {
@@ -126,12 +126,12 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
         self.by_key.get(&(scope, id)).map(|place| I::from_index(*place as usize))
     }
 
-    /// The scope in which the thing's id is unique.
+    /// Returns the scope in which the object's id is unique.
     pub fn scope(&self, thing: I) -> S {
         self.rows[thing.index()].scope
     }
 
-    /// The id that the emitter gave it.
+    /// Returns the object's recorded id.
     pub fn id(&self, thing: I) -> Id<'_> {
         let id = self.rows[thing.index()].id;
         match id.checked_sub(LARGE).map_or(OwnedId::Number(id.into()), |large| self.large_ids[large as usize]) {
@@ -141,7 +141,7 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
         }
     }
 
-    /// What people call it: the name that the trace gives it, else its id.
+    /// Returns the object's recorded name, or else its id.
     pub fn name(&self, thing: I) -> Cow<'_, str> {
         match self.label(thing) {
             Id::Text(text) => Cow::Borrowed(text),

@@ -5,16 +5,17 @@ use super::{
     SemaphoreId, SourceId, Table, TaskId, TestId, TimerId, VariableId,
 };
 
-/// Where a peer's id is unique.
+/// The scope in which a peer's id is unique.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct PeerScope {
-    /// The test that runs.
+    /// The test.
     pub test: Option<TestId>,
     /// The consensus group.
     pub cluster: Option<ClusterId>,
 }
 
-/// All that events name. Ids of what lives in one process are unique in their file, those that travel within the run.
+/// All objects that events refer to. The ids of process-local objects are unique per file; those of messages are unique per
+/// run.
 #[derive(Clone, Debug, Default)]
 pub struct Tables {
     /// Tests.
@@ -50,6 +51,7 @@ pub struct Tables {
 }
 
 /// A task's life, as far as the trace knows it.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Task {
     /// Its events; `None` if it wrote none.

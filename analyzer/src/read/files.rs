@@ -99,11 +99,13 @@ fn identity(path: &Path) -> Option<Identity> {
 }
 
 /// Whether both paths lead to the same file, also through links.
+#[doc(hidden)]
 pub fn is_same_file(one: &Path, other: &Path) -> bool {
     identity(one).is_some_and(|one| identity(other) == Some(one))
 }
 
 /// Whether a process records into the file at this moment: it has locked it until it ends, however it ends.
+#[doc(hidden)]
 pub fn is_being_written(path: &Path) -> bool {
     File::open(path).is_ok_and(|file| is_locked(&file))
 }

@@ -13,6 +13,7 @@ use super::{Error, Unread, files};
 use crate::model::{Dense, Trace};
 
 /// A run that is followed: one native file, or a folder of them. Neither need be there yet.
+#[doc(hidden)]
 pub struct Follow {
     path: PathBuf,
     files: BTreeMap<PathBuf, Followed>,
@@ -30,6 +31,7 @@ struct Followed {
 }
 
 /// What there is to say about the writers of a run.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Writers {
     /// No file is there yet.

@@ -16,6 +16,7 @@ use super::{files, is_being_written};
 const UNUSED: u32 = 64;
 
 /// The files of a run that goes on, and how far each has been seen to be full.
+#[doc(hidden)]
 pub struct Growth {
     paths: Vec<PathBuf>,
     /// By native file, with the run that is in it.
@@ -23,6 +24,7 @@ pub struct Growth {
 }
 
 /// How far a run is.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Grown {
     /// Bytes of events that count by now, in all files together: if it is another number than before, there are new events.

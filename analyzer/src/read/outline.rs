@@ -24,6 +24,7 @@ use crate::model::sorting::CompactSort;
 use crate::parallel;
 
 /// A run from afar.
+#[doc(hidden)]
 #[derive(Debug)]
 pub struct Outline {
     /// The events of tests, of peers' lives, roles and terms, and of losses; and of each peer some that merely show when it

@@ -7,37 +7,37 @@ use peerscope_format::wire;
 
 use crate::model::SourceId;
 
-/// Something about a trace that keeps it from being whole; data, not a failure.
+/// Damaged or missing data in a trace that could still be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// The file; `None` if it is about several.
+    /// The affected file, or `None` if there are several.
     pub source: Option<SourceId>,
-    /// What sort it is.
+    /// The kind of problem.
     pub kind: ProblemKind,
-    /// Where, in bytes from the start of the file.
+    /// The byte offset in the file.
     pub offset: Option<u64>,
-    /// What exactly, and what it costs.
+    /// A description of the problem and its effect.
     pub detail: String,
 }
 
-/// The sorts of [`Problem`].
+/// The kind of a [`Problem`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum ProblemKind {
     /// A file ends too early.
     Truncated,
-    /// Bytes contradict their sum or the grammar.
+    /// The data fails its checksum or is malformed.
     Corrupt,
-    /// The recorder counted what it could not keep.
+    /// The recorder dropped events.
     Lost,
-    /// A value is not what the vocabulary says; it was kept as it is.
+    /// A value does not match the vocabulary, and was kept unchanged.
     Unexpected,
-    /// The program did not end by itself, or is still running.
+    /// The program was killed or is still running.
     CutOff,
-    /// Events wait for each other in a circle: no order fits all of them.
+    /// The causal edges form a cycle, so no order satisfies all of them.
     Contradictory,
-    /// A file of a folder is no trace, or cannot be read.
+    /// A file in a directory is unreadable or is not a trace.
     Unreadable,
-    /// Files look like several runs, not one.
+    /// The files appear to come from different runs.
     Unrelated,
 }
 
@@ -69,7 +69,7 @@ impl From<wire::ProblemKind> for ProblemKind {
     }
 }
 
-/// Why no trace could be had from a path.
+/// The reason why a path could not be read as a trace.
 #[derive(Debug)]
 pub struct Error {
     /// The path.

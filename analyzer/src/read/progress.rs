@@ -6,6 +6,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 
 /// How far a read is. One thread reads, others look on; they may see two of its numbers from a little apart.
+#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Progress {
     stage: AtomicU8,
@@ -15,6 +16,7 @@ pub struct Progress {
 }
 
 /// What a read does.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Stage {
     /// It reads the files, and takes in their events.

@@ -131,6 +131,7 @@ fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness, responsible
 }
 
 /// Omits the missing end of each Go process that its tester killed on purpose. Go's recorder has no buffer, so nothing is lost.
+#[doc(hidden)]
 pub fn unexpected_problems<'p>(trace: &Trace, problems: &'p [Problem]) -> Vec<&'p Problem> {
     let killed = killed_processes(trace);
     let is_whole = |source| killed.contains(&source) && trace.source(source).is_go();

@@ -202,6 +202,7 @@ impl<'r> From<&'r GapNote> for GapDto<'r> {
 ///
 /// # Errors
 /// If `out` refuses.
+#[doc(hidden)]
 pub fn write(out: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
     let mut serializer = Serializer::with_formatter(&mut *out, Harmless(CompactFormatter));
     value.serialize(&mut serializer).map_err(io::Error::from)?;

@@ -7,17 +7,17 @@ use super::escape::Escaped;
 use crate::detect::finding::Severity;
 use crate::text::wrap;
 
-/// Whether colours are written.
+/// Whether text output uses color.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Style {
-    /// Text alone.
+    /// No color.
     Plain,
-    /// With the colours of a terminal.
+    /// ANSI colors.
     Coloured,
 }
 
 impl Style {
-    /// Colours on a terminal, unless `NO_COLOR` is set to anything or the terminal is `dumb`.
+    /// Uses color on a terminal, unless `NO_COLOR` is set or the terminal is `dumb`.
     pub fn of(stream: &impl IsTerminal) -> Style {
         let forbidden = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
         let dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");

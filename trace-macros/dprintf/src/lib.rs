@@ -1,5 +1,8 @@
-//! The procedural macro that implements `peerscope::dprintf!`. It splits the template into constant text and values,
-//! and passes them to `peerscope::__dprintf!`. It uses only `proc_macro`, to keep build times short.
+//! The procedural macro behind `peerscope::dprintf!`. Do not depend on this crate directly: use the crate `peerscope`,
+//! whose documentation has the syntax and an example.
+//!
+//! The macro splits the template into constant text and values, and passes them to `peerscope::__dprintf!`. It uses only
+//! `proc_macro`, to keep build times short.
 
 mod template;
 
@@ -8,6 +11,7 @@ use proc_macro::{Delimiter, Group, Ident, Literal, Punct, Spacing, Span, TokenSt
 use crate::template::{Place, Template};
 
 /// `dprintf!(path_of_peerscope; [peer,] [topic,] "template", values...)`; see `peerscope::dprintf!`.
+#[doc(hidden)]
 #[proc_macro]
 pub fn dprintf(input: TokenStream) -> TokenStream {
     expand(input).unwrap_or_else(|Failure(span, message)| {

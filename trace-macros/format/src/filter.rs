@@ -1,10 +1,10 @@
 //! The `PEERSCOPE` event filter. The recorder applies it; the analyzer uses it to report coverage gaps.
 //!
 //! ```text
-//! filter := part (',' part)*                 blanks around a part do not count
-//! part   := LEVEL                            for all that is not named
-//!         | TOPIC ['=' LEVEL]                a topic: `vote`, `lock`, `raft::log`; without a level all of it
-//!         | 'peer.' ID ['=' LEVEL]           what of this peer is not named by topic; without a level all of it
+//! filter := part (',' part)*                 spaces around a part are ignored
+//! part   := LEVEL                            the default level
+//!         | TOPIC ['=' LEVEL]                a topic: `vote`, `lock`, `raft::log`; the default is every level
+//!         | 'peer.' ID ['=' LEVEL]           this peer's events of other topics; the default is every level
 //! LEVEL  := off | error | warn | info | debug | trace
 //! ```
 //!
@@ -15,7 +15,8 @@
 //! An event's topic defaults to the prefix of its kind (`lock` for `lock.wait`). For `tracing` and other loggers it is
 //! the target.
 //!
-//! Structural events ([`is_always_recorded`]) and panics ([`PANIC_TOPIC`]) are never filtered out.
+//! Roles, terms, votes and faults have the level `info`; log lines, RPCs and log changes `debug`; locks, channels, polls and
+//! sleeps `trace`. Panics and structural events (those that declare tests, peers, tasks and objects) are never filtered out.
 
 use std::fmt;
 
@@ -23,9 +24,11 @@ use crate::value::{Id, Value};
 use crate::vocabulary::Kind;
 
 /// Under what key a trace says with which filter it was recorded, if that left anything out.
+#[doc(hidden)]
 pub const FILTER_KEY: &str = "filter";
 
 /// The topic of the lines that tell of panics.
+#[doc(hidden)]
 pub const PANIC_TOPIC: &str = "panic";
 
 /// A filter from a hostile trace must not cost more than it says.
@@ -33,6 +36,7 @@ const MAX_PARTS: usize = 1000;
 
 /// How much detail; each level includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[doc(hidden)]
 pub enum Level {
     /// Nothing at all.
     Off,
@@ -81,6 +85,7 @@ impl Level {
 
 /// Whether events of this kind are recorded whatever a filter says: the frame of tests, peers and tasks in which all others
 /// stand, the names of objects, and what is said of the trace itself.
+#[doc(hidden)]
 pub fn is_always_recorded(kind: Kind) -> bool {
     use Kind::{
         Allow, Lost, PeerStart, PeerStop, ProcessEnd, TaskBegin, TaskEnd, TaskSpawn, TestBegin, TestEnd, TestPhase,
@@ -92,6 +97,7 @@ pub fn is_always_recorded(kind: Kind) -> bool {
 
 /// A filter.
 #[derive(Clone, Debug, PartialEq)]
+#[doc(hidden)]
 pub struct Filter {
     /// For what is neither of a named topic nor of a named peer.
     rest: Level,
@@ -108,6 +114,7 @@ impl Default for Filter {
 
 /// Whose events of one topic and level are recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum Wanted {
     /// Nobody's.
     Never,

@@ -2,7 +2,7 @@
 
 use crate::value::Value;
 
-/// The head of a trace. Only its presence is required; each field may be unknown.
+/// The header of a trace. Every field is optional.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TraceHeader {
     /// When the trace began, RFC 3339 in UTC.
@@ -15,22 +15,21 @@ pub struct TraceHeader {
     pub pid: Option<u64>,
     /// The clock of `ts`, `monotonic` or a simulator's.
     pub clock: Option<String>,
-    /// Whether one writer wrote all events, so that their order in the file is the order in which it saw them. Where it is
-    /// false, several threads wrote side by side, and only their edges and times tell the order between them.
+    /// Whether a single writer wrote all events, so that file order is the order in which it observed them. Otherwise, only
+    /// causal edges and times order the events of different threads.
     pub one_writer: bool,
-    /// Free key/values: `program`, `args`, `seed`, `test`, ...
+    /// Free-form metadata, such as `program`, `args`, `seed` and `test`.
     pub meta: Vec<(String, Value)>,
 }
 
-/// The key of `meta` under which an emitter that knows it says `all`: the trace shows every task of the process. Only then does
-/// it follow, where all of them wait, that nobody is left who could help.
+/// The `meta` key that an emitter sets to `all` if the trace shows every task of the process. Only then do blocked tasks prove
+/// that no other task can wake them.
 pub const TASKS_KEY: &str = "tasks";
 
-/// The free value that says when the trace began by the machine's monotonic clock, in ns: what runs can be asked how long
-/// it has run.
+/// The `meta` key for the start of the trace on the machine's monotonic clock, in ns. It gives the age of a running process.
 pub const MONOTONIC_START: &str = "monotonic_start";
 
-/// The free value that all traces of one run have in common, where somebody has given it a mark.
+/// The `meta` key for an id that all traces of one run share.
 pub const RUN: &str = "run";
 
 /// The `meta` key under which the JSON reader lists ambiguous input, as a map from kinds to messages. It is derived from
@@ -125,7 +124,7 @@ impl TraceHeader {
         }
     }
 
-    /// How long ago the trace began, in ns, if that clock shows `now`.
+    /// Returns the age of the trace in ns, given the current time `now` of the monotonic clock.
     pub fn elapsed_ns(&self, now: u64) -> Option<u64> {
         now.checked_sub(self.monotonic_start()?)
     }
@@ -135,7 +134,7 @@ impl TraceHeader {
         self.meta(TASKS_KEY).is_some_and(|tasks| *tasks == Value::from("all"))
     }
 
-    /// The free value under `key`; the last one, if it was set again.
+    /// Returns the last value of the metadata `key`.
     pub fn meta(&self, key: &str) -> Option<&Value> {
         self.meta.iter().rev().find(|(other, _)| other == key).map(|(_, value)| value)
     }

@@ -1,7 +1,4 @@
-//! Record layouts. What the records of one call site share is stored once, in a [`Shape`].
-//!
-//! A shape names the kind and lists its fields. Each field has an [`Encoding`] or is a constant, such as the source
-//! line. Absent fields take no space, and a reader can skip records of unknown kinds.
+//! Untyped access to the fields of a recorded event.
 
 use crate::corrupt::Corrupt;
 use crate::table::Strings;
@@ -11,6 +8,7 @@ use crate::varint::Cursor;
 use crate::vocabulary::{Body, Common, Kind, OwnFields, Typed};
 
 /// How the records of one call site look.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Shape {
     /// The kind's name; one that the vocabulary does not know is kept.
@@ -20,6 +18,7 @@ pub struct Shape {
 }
 
 /// A shape whose names have been looked up in the vocabulary, so that reading a record compares no strings.
+#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct ResolvedShape {
     /// The shape as it was written.
@@ -80,14 +79,14 @@ fn steps(fields: &[Field], slots: &[Slot]) -> Box<[Step]> {
     fields.iter().zip(slots).take(last).enumerate().filter_map(step).collect()
 }
 
-/// What a field of a shape is to the vocabulary.
+/// How a recorded field relates to the vocabulary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Slot {
-    /// The kind's own field with this number, see [`Kind::fields`].
+    /// The field with this index in [`Kind::fields`].
     Own(u8),
     /// A field that every event may have.
     Common(Common),
-    /// A field that the vocabulary does not know at this kind.
+    /// A field that the vocabulary does not define for this kind.
     Extra,
 }
 
@@ -131,7 +130,7 @@ impl ResolvedShape {
     }
 }
 
-/// One record's fields: its shape and the bytes that differ.
+/// The encoded fields of one event.
 #[derive(Clone, Copy, Debug)]
 pub struct Record<'a> {
     shape: &'a ResolvedShape,
@@ -141,16 +140,17 @@ pub struct Record<'a> {
 
 impl<'a> Record<'a> {
     /// A record whose `payload` has been walked by [`ResolvedShape::skip`].
+    #[doc(hidden)]
     pub fn new(shape: &'a ResolvedShape, payload: &'a [u8], strings: &'a Strings) -> Self {
         Record { shape, payload, strings }
     }
 
-    /// The kind, where the vocabulary knows it.
+    /// The kind, or `None` for a custom or unknown kind.
     pub fn kind(&self) -> Option<Kind> {
         self.shape.kind
     }
 
-    /// The kind's name, known or not.
+    /// The name of the kind, including custom and unknown kinds.
     pub fn kind_name(&self) -> &'a str {
         &self.shape.shape.kind
     }
@@ -165,14 +165,14 @@ impl<'a> Record<'a> {
         })
     }
 
-    /// The typed form of this record; [`Body::Unknown`] if the vocabulary does not know its kind.
+    /// Decodes the fields. A kind that is not in the vocabulary gives [`Body::Unknown`].
     #[inline]
     pub fn body(&self) -> Body<'a> {
         self.shape.kind.map_or(Body::Unknown, |kind| Body::read(kind, self))
     }
 
-    /// The typed form of this record, if it is of that kind: `record.typed::<LockAcquire>()`. Several times as fast as
-    /// [`Record::body`], above all where few of the fields are looked at.
+    /// Decodes the fields if the record has this kind: `record.typed::<LockAcquire>()`. Faster than [`Record::body`],
+    /// especially if few fields are used.
     #[inline]
     pub fn typed<T: Typed<'a>>(&self) -> Option<T> {
         (self.shape.kind == Some(T::KIND)).then(|| self.own())
@@ -238,6 +238,7 @@ impl<'a> OwnFields<'a> for Record<'a> {
 
 /// Whether `value` can be read as `expected`, null being an absent value: what a reader says about a field of the wrong
 /// type.
+#[doc(hidden)]
 pub fn fits(value: ValueRef<'_>, expected: FieldType) -> bool {
     use crate::value::{Entries, Id, IdSets, Ids, MapRef};
     if matches!(value, ValueRef::Null) {

@@ -1,13 +1,12 @@
-//! The values of fields: owned ([`Value`]) where one is built, borrowed from encoded bytes ([`ValueRef`]) where one is
-//! read; and the typed ids of the vocabulary.
+//! Field values, either owned ([`Value`]) or borrowed from a record ([`ValueRef`]), and the typed ids of the vocabulary.
 //!
-//! A value on the wire says its own type (the `any` of the grammar in [`crate::wire`]):
+//! In the native format, each value starts with a tag for its type:
 //!
 //! ```text
 //! any := 0 | 1 | 2                 null, false, true
 //!      | 3 varint                  unsigned integer
 //!      | 4 varint                  negative integer, zigzag
-//!      | 5 byte{8}                 64-bit float, little end first
+//!      | 5 byte{8}                 64-bit float, little-endian
 //!      | 6 text                    text := length:varint utf8{length}
 //!      | 7 varint                  text by its id in the string table
 //!      | 8 count:varint any{count}
@@ -25,21 +24,21 @@ use crate::corrupt::Corrupt;
 use crate::table::Strings;
 use crate::varint::{Cursor, Sink, put_u64, unzigzag, zigzag};
 
-/// Nested lists and maps deeper than this are refused: the reader recurses, and a hostile file must not end its stack.
+/// The maximum nesting depth of lists and maps. Deeper values are rejected, so that a file cannot overflow the reader's stack.
 pub const MAX_DEPTH: usize = 32;
 
 /// An owned value of a field.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
-    /// Nothing, said explicitly: `result: null` is not an absent result.
+    /// An explicit null: `result: null` differs from an absent result.
     Null,
-    /// A truth value.
+    /// A Boolean.
     Bool(bool),
-    /// A number >= 0.
+    /// A non-negative integer.
     U64(u64),
-    /// A number < 0.
+    /// A negative integer.
     I64(i64),
-    /// A number with a fraction.
+    /// A floating-point number.
     F64(f64),
     /// Text.
     Text(String),
@@ -51,6 +50,7 @@ pub enum Value {
 
 impl Value {
     /// Appends this value in its self-describing form.
+    #[doc(hidden)]
     pub fn encode(&self, sink: &mut impl Sink) {
         match self {
             Value::Null => sink.put(0),
@@ -87,7 +87,7 @@ impl Value {
         }
     }
 
-    /// How many lists and maps lie within each other.
+    /// Returns the nesting depth of lists and maps.
     pub fn depth(&self) -> usize {
         match self {
             Value::List(values) => 1 + values.iter().map(Value::depth).max().unwrap_or(0),
@@ -97,6 +97,7 @@ impl Value {
     }
 
     /// The self-describing form as bytes of its own.
+    #[doc(hidden)]
     pub fn to_bytes(&self) -> Box<[u8]> {
         let mut bytes = Vec::new();
         self.encode(&mut bytes);
@@ -135,15 +136,16 @@ impl From<Id<'_>> for Value {
 }
 
 /// Appends a length-prefixed text.
+#[doc(hidden)]
 pub fn put_text(sink: &mut impl Sink, text: &str) {
     put_u64(sink, text.len() as u64);
     sink.put_slice(text.as_bytes());
 }
 
-/// A value that is still in the bytes of its record.
+/// A value that borrows from the bytes of its record.
 #[derive(Clone, Copy, Debug)]
 pub enum ValueRef<'a> {
-    /// Nothing, said explicitly.
+    /// An explicit null.
     Null,
     /// A truth value.
     Bool(bool),
@@ -163,6 +165,7 @@ pub enum ValueRef<'a> {
 
 impl<'a> ValueRef<'a> {
     /// Reads one self-describing value.
+    #[doc(hidden)]
     #[inline]
     pub fn decode(cursor: &mut Cursor<'a>, strings: &'a Strings) -> Result<Self, Corrupt> {
         Ok(match cursor.byte()? {
@@ -183,7 +186,7 @@ impl<'a> ValueRef<'a> {
         })
     }
 
-    /// A copy that outlives the record.
+    /// Returns an owned copy.
     pub fn to_value(self) -> Value {
         match self {
             ValueRef::Null => Value::Null,
@@ -291,7 +294,7 @@ pub(crate) fn decode_f64(cursor: &mut Cursor<'_>) -> Result<f64, Corrupt> {
     Ok(f64::from_bits(u64::from_le_bytes(bytes)))
 }
 
-/// A list that is still encoded; it was walked once, so its values are known to be whole.
+/// An encoded list that has already been validated.
 #[derive(Clone, Copy, Debug)]
 pub struct ListRef<'a> {
     count: u64,
@@ -300,12 +303,12 @@ pub struct ListRef<'a> {
 }
 
 impl<'a> ListRef<'a> {
-    /// How many values there are.
+    /// Returns the number of values.
     pub fn len(&self) -> usize {
         self.count as usize
     }
 
-    /// Whether there is no value.
+    /// Returns whether the list is empty.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
@@ -317,7 +320,7 @@ impl<'a> ListRef<'a> {
     }
 }
 
-/// A map that is still encoded; it was walked once, so its values are known to be whole.
+/// An encoded map that has already been validated.
 #[derive(Clone, Copy, Debug)]
 pub struct MapRef<'a>(MapForm<'a>);
 

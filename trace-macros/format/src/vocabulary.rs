@@ -255,6 +255,7 @@ vocabulary! {
 }
 
 /// What an event says about what its task had begun to wait for.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Waiting {
     /// It begins a wait, and ends what was begun before unless both are cases of one select. Timers begin one only within a
@@ -283,13 +284,14 @@ impl Kind {
         Kind::ALL.iter().copied().find(|kind| kind.name() == name)
     }
 
-    /// The topic of events that name none: the kind's name up to its dot (`lock.wait` -> `lock`).
+    /// The default topic of this kind: its name up to the dot, so `lock` for `lock.wait`.
     pub const fn topic(self) -> &'static str {
         up_to_dot(self.name())
     }
 
     /// What an event of this kind says about the wait that its task has begun. Two rules go beyond a kind's own: `lock.release`
     /// right after `cond.wait` is implied by it and ends nothing, and `timer.set` outside a select talks.
+    #[doc(hidden)]
     #[inline]
     pub const fn waiting(self) -> Waiting {
         match self {
@@ -305,6 +307,7 @@ impl Kind {
     }
 
     /// Whether an event of this kind introduces an object that later ones only name: a trace keeps it as long as itself.
+    #[doc(hidden)]
     pub const fn introduces(self) -> bool {
         matches!(self, Kind::LockNew | Kind::SemNew | Kind::CondNew | Kind::ChanNew | Kind::GroupNew)
     }
@@ -346,15 +349,17 @@ const fn const_eq(one: &str, other: &str) -> bool {
     true
 }
 
-/// The typed form of one kind's own fields: the structs that [`Body`] is made of.
+/// The typed fields of one event kind. Implemented by the structs in [`Body`].
 pub trait Typed<'a>: Default {
     /// The kind.
     const KIND: Kind;
 
     /// Sets the field with this number (see [`Kind::fields`]) to an integer, or to none if that is not of its type.
+    #[doc(hidden)]
     fn set_number(&mut self, field: u8, number: u64);
 
     /// The same with any value.
+    #[doc(hidden)]
     fn set(&mut self, field: u8, value: ValueRef<'a>);
 }
 
@@ -364,7 +369,7 @@ pub(crate) trait OwnFields<'a> {
     fn own<T: Typed<'a>>(&self) -> T;
 }
 
-/// A field that an event of any kind may have beside those of the record's head (`ts peer test cluster inc term task`).
+/// A field that any event may have in addition to its envelope (`ts peer test cluster inc term task`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Common {
     /// Simulated time in ns.
@@ -380,7 +385,7 @@ pub enum Common {
 }
 
 impl Common {
-    /// All of them with their names and types.
+    /// All common fields, with their names and types.
     pub const ALL: &'static [(Common, FieldInfo)] = &[
         (Common::Sim, FieldInfo { name: "sim", ty: FieldType::Nanos }),
         (Common::Restored, FieldInfo { name: "restored", ty: FieldType::Flag }),

@@ -14,7 +14,7 @@ use tonic::{Code, Status, TimeoutExpired};
 
 use crate::{FROM, RPC, method};
 
-/// A channel, or another service below a client, whose calls are recorded.
+/// Wraps a client's channel, or any other service, and records its calls.
 #[derive(Clone, Debug)]
 pub struct Calls<S> {
     peer: Called<Peer>,
@@ -25,7 +25,7 @@ pub struct Calls<S> {
 }
 
 impl<S> Calls<S> {
-    /// Records what `peer` asks peer `to` through `inner`.
+    /// Records the calls that `peer` makes to the peer `to` through `inner`.
     #[track_caller]
     pub fn new(peer: &Peer, to: impl Into<PeerId>, inner: S) -> Self {
         let from = HeaderValue::try_from(peer.id().to_string()).ok();
@@ -99,7 +99,7 @@ fn is_timeout(error: &(dyn Error + 'static)) -> bool {
 }
 
 pin_project! {
-    /// The body of an answer, whose last word ends the call.
+    /// A response body. The call is recorded as returned when the body ends.
     #[derive(Debug)]
     pub struct Answer<B> {
         call: Option<Call>,

@@ -11,7 +11,7 @@ use tonic::server::NamedService;
 
 use crate::{FROM, RPC, method};
 
-/// A server whose handling of requests is recorded.
+/// Wraps a server and records the requests that it handles.
 #[derive(Clone, Debug)]
 pub struct Handles<S> {
     peer: Peer,
@@ -19,7 +19,7 @@ pub struct Handles<S> {
 }
 
 impl<S> Handles<S> {
-    /// Records what `peer` does for others in `inner`.
+    /// Records the requests that `inner` handles as those of `peer`.
     pub fn new(peer: &Peer, inner: S) -> Self {
         Handles { peer: peer.clone(), inner }
     }

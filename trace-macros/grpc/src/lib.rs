@@ -10,15 +10,26 @@
 //! # let runtime = peerscope::tokio::runtime::Runtime::new().unwrap();
 //! # let _entered = runtime.enter();
 //! let me = Peer::new(0);
-//! // The caller: around the channel that the generated client gets.
+//! // The client: wrap the channel that you pass to the generated client.
 //! let channel = Endpoint::from_static("http://[::1]:50051").connect_lazy();
 //! let client = VotesClient::new(Calls::new(&me, 1, channel));
-//! // The handler: around the generated server, before it is given to `add_service`; or as a layer of them all.
+//! // The server: wrap the generated server before `add_service`, or wrap all services in a layer.
 //! let service = Handles::new(&me, VotesServer);
 //! # drop((client, service));
 //! ```
 //!
 //! The call id and the caller are sent as the metadata `peerscope-rpc` and `peerscope-from`.
+//!
+//! # Example: a lock held across a call
+//! The `votes` program in this package is wrapped as above. With the argument `lock`, its candidate holds the state lock
+//! while it waits for the replies, so nothing else on that peer can use the state until they arrive:
+//!
+//! ```text
+//! PEERSCOPE_TRACE=votes.pscope cargo run --manifest-path trace-macros/grpc/Cargo.toml -- lock
+//! peerscope check votes.pscope
+//! ```
+//!
+//! The finding is `lock-held-across-rpc`. To fix it, copy the arguments, release the lock, and then make the call.
 //!
 //! # Recorded events
 //! - A call returns when its response is complete, with the outcome `ok`, `timeout` ([`tonic::Request::set_timeout`],

@@ -1,6 +1,28 @@
 //! A drop-in replacement for madsim 0.1 that records RPCs, faults and simulated time, with one test scope per seed.
 //!
 //! Depend on it under the name `madsim`. Each server is a peer, identified by its address.
+//!
+//! # Example: a vote that is lost in a crash
+//!
+//! This server keeps its vote only in memory, so it votes again in the same term after a restart:
+//!
+//! ```
+//! # use peerscope_madsim as madsim;
+//! use peerscope::{Current, term, vote};
+//!
+//! let runtime = madsim::Runtime::new_with_seed(1);
+//! let server = "0.0.1.0:1".parse().unwrap();
+//! for candidate in ["0.0.1.1:1", "0.0.1.2:1"] {
+//!     runtime.block_on(runtime.local_handle(server).spawn(async move {
+//!         term!(Current, 1_u64);
+//!         vote!(Current, candidate); // bug: not persisted
+//!     }));
+//!     runtime.handle().kill(server);
+//! }
+//! ```
+//!
+//! Run it with `PEERSCOPE_TRACE=run.pscope`, and `peerscope check --sim run.pscope` reports `double-vote`. To fix it,
+//! persist the vote before replying, and restore it after a restart.
 
 mod fields;
 pub mod net;

@@ -25,25 +25,25 @@ use self::timer::Timer;
 use crate::tracking::channel::ends;
 use crate::tracking::identity::{Name, short_type_name};
 
-/// As [`crossbeam_channel::unbounded`]; the trace calls it after what goes through it: `unbounded<Job>`.
+/// As [`crossbeam_channel::unbounded`], named in the trace after its item type: `unbounded<Job>`.
 #[track_caller]
 pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
     of(Name::Type(|| format!("unbounded<{}>", short_type_name::<T>())), None)
 }
 
-/// A channel with a name for people.
+/// Creates a channel with a name to show in reports.
 #[track_caller]
 pub fn named_unbounded<T>(name: &'static str) -> (Sender<T>, Receiver<T>) {
     of(Name::Given(name), None)
 }
 
-/// As [`crossbeam_channel::bounded`]; the trace calls it after what goes through it: `bounded<Job>`.
+/// As [`crossbeam_channel::bounded`], named in the trace after its item type: `bounded<Job>`.
 #[track_caller]
 pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     of(Name::Type(|| format!("bounded<{}>", short_type_name::<T>())), Some(capacity))
 }
 
-/// A bounded channel with a name for people.
+/// Creates a bounded channel with a name to show in reports.
 #[track_caller]
 pub fn named_bounded<T>(name: &'static str, capacity: usize) -> (Sender<T>, Receiver<T>) {
     of(Name::Given(name), Some(capacity))

@@ -2,12 +2,12 @@
 
 pub use crossbeam_channel::*;
 
-/// A channel with a name for people, which nobody asks for.
+/// Creates a channel. Without the `record` feature, the name is ignored.
 pub fn named_unbounded<T>(_: &'static str) -> (Sender<T>, Receiver<T>) {
     unbounded()
 }
 
-/// A bounded channel with a name for people, which nobody asks for.
+/// Creates a bounded channel. Without the `record` feature, the name is ignored.
 pub fn named_bounded<T>(_: &'static str, capacity: usize) -> (Sender<T>, Receiver<T>) {
     bounded(capacity)
 }

@@ -7,7 +7,7 @@ use crate::tracking::group::Group;
 use crate::tracking::identity::Name;
 use crate::tracking::seen::{Line, Seen};
 
-/// As [`crossbeam_utils::sync::WaitGroup`]: each clone, the first one included, is waited for until it is dropped or waits itself.
+/// As [`crossbeam_utils::sync::WaitGroup`]. Each clone, including the original, counts until it is dropped or calls `wait`.
 pub struct WaitGroup {
     // First, so that it has recorded its end before others can go on.
     share: Share,

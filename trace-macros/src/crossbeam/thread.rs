@@ -10,10 +10,10 @@ use crossbeam_utils::thread as original;
 use crate::thread::{Child, Children, Thread};
 use crate::tracking::seen::{Line, Seen};
 
-/// As [`crossbeam_utils::thread::scope`]. Each thread that has not ended when `run` has, is waited for and joined in the trace.
+/// As [`crossbeam_utils::thread::scope`]. Threads that are still running when `run` returns are recorded as joined.
 ///
 /// # Errors
-/// If a thread panicked that nobody had joined: with all that such threads panicked with.
+/// Returns the panic payloads of the threads that panicked and were not joined explicitly.
 #[track_caller]
 pub fn scope<'env, F, R>(run: F) -> std::thread::Result<R>
 where
@@ -74,7 +74,7 @@ pub struct ScopedThreadBuilder<'scope, 'env> {
 }
 
 impl<'scope, 'env> ScopedThreadBuilder<'scope, 'env> {
-    /// As [`crossbeam_utils::thread::ScopedThreadBuilder::name`]; the trace calls the task so.
+    /// As [`crossbeam_utils::thread::ScopedThreadBuilder::name`]. This is also the task's name in the trace.
     pub fn name(self, name: String) -> Self {
         ScopedThreadBuilder { name: Some(name), ..self }
     }
@@ -87,7 +87,7 @@ impl<'scope, 'env> ScopedThreadBuilder<'scope, 'env> {
     /// As [`crossbeam_utils::thread::ScopedThreadBuilder::spawn`].
     ///
     /// # Errors
-    /// If the operating system cannot start a thread; then no task began.
+    /// If the operating system cannot start a thread. No task is recorded in that case.
     #[track_caller]
     pub fn spawn<F, T>(self, run: F) -> io::Result<ScopedJoinHandle<'scope, T>>
     where
@@ -120,7 +120,7 @@ impl<T> ScopedJoinHandle<'_, T> {
     /// As [`crossbeam_utils::thread::ScopedJoinHandle::join`].
     ///
     /// # Errors
-    /// If the thread panicked: with what it panicked.
+    /// Returns the panic payload if the thread panicked.
     #[track_caller]
     pub fn join(self) -> std::thread::Result<T> {
         self.child.join(Seen::here(), || self.inner.join())

@@ -39,8 +39,8 @@ use crate::recording::globals::LAYER_EXISTS;
 use crate::recording::recorder::{Form, Recorder, append, append_if, recorder, started};
 use crate::recording::site::Pinning;
 
-/// The Layer for the user's own registry. It records foreign events up to `DEBUG`, in the name of the current task's peer;
-/// [`PeerscopeLayer::builder`] for more.
+/// Returns a layer that records `tracing` events up to `DEBUG` and attributes them to the current task's peer. See
+/// [`PeerscopeLayer::builder`] for options.
 ///
 /// ```
 /// use tracing_subscriber::layer::SubscriberExt as _;
@@ -65,7 +65,7 @@ where
     PeerscopeLayer::builder().boxed()
 }
 
-/// As [`layer`], for foreign events up to `level`.
+/// As [`layer`], for `tracing` events up to `level`.
 pub fn layer_up_to<S>(level: LevelFilter) -> Filtered<PeerscopeLayer, ForeignEvents, S>
 where
     S: Subscriber + for<'l> LookupSpan<'l>,
@@ -79,7 +79,7 @@ pub(crate) fn subscriber() -> impl Subscriber + Send + Sync {
     layer.with_filter(ForeignEvents { is_only_layer: true, ..filter }).with_subscriber(tracing_subscriber::registry())
 }
 
-/// What a Layer is to record, and in whose name.
+/// Configures which events a layer records, and which peer they belong to.
 #[derive(Clone, Debug)]
 pub struct LayerBuilder {
     level: LevelFilter,
@@ -88,15 +88,16 @@ pub struct LayerBuilder {
 }
 
 impl LayerBuilder {
-    /// Foreign events and spans up to `level`, and not up to `DEBUG`.
+    /// Records `tracing` events and spans up to `level`. The default is `DEBUG`.
     pub fn up_to(self, level: LevelFilter) -> Self {
         LayerBuilder { level, ..self }
     }
 
-    /// Foreign events within a span that has a field of this name belong to the peer whose id stands there: what the innermost
-    /// such span says, wherever it was entered. For crates that put the id of a node into an outer span only (openraft:
-    /// `id`). Events outside of such spans belong to the current task's peer. The span's own level must be one that is
-    /// recorded, [`LayerBuilder::up_to`]; `PEERSCOPE` may leave it out.
+    /// Takes an event's peer id from this field of the innermost span that has it, wherever that span was entered.
+    ///
+    /// Use it for crates that put the node's id only in an outer span, such as `id` in openraft. Events outside such spans
+    /// belong to the current task's peer. The span's level must be enabled by [`LayerBuilder::up_to`], but the `PEERSCOPE`
+    /// filter may omit it.
     ///
     /// ```
     /// use tracing_subscriber::layer::SubscriberExt as _;
@@ -108,8 +109,8 @@ impl LayerBuilder {
         LayerBuilder { peer_field: Some(name), ..self }
     }
 
-    /// What a simulated network says of its messages and hosts becomes events of the trace: who sent what to whom, and whether it arrived.
-    /// All that happens within the span of a host, our own events included, is in the name of the peer that is called so, as after
+    /// Converts the `tracing` events of a simulated network into message events: sender, receiver, content and delivery. All
+    /// events inside a host's span, including Peerscope's own, belong to the peer of that name, as with
     /// [`Peer::enter_as_host`](crate::Peer::enter_as_host).
     pub fn network(self, network: SimulatedNetwork) -> Self {
         LayerBuilder { network: Some(network), ..self }
@@ -149,8 +150,7 @@ impl LayerBuilder {
     }
 }
 
-/// Which events the Layer wants: foreign ones up to a level. A filter of the Layer's own, so that its `never` takes nothing
-/// away from other layers.
+/// The layer's filter: it accepts other crates' events up to a level. It is a per-layer filter, so other layers are unaffected.
 #[derive(Clone, Debug)]
 pub struct ForeignEvents {
     level: LevelFilter,
@@ -226,7 +226,7 @@ pub struct PeerscopeLayer {
 }
 
 impl PeerscopeLayer {
-    /// A Layer that is told more than [`layer`]'s.
+    /// Returns a builder for a layer with more options than [`layer`] has.
     pub fn builder() -> LayerBuilder {
         LayerBuilder { level: LevelFilter::DEBUG, peer_field: None, network: None }
     }

@@ -13,9 +13,8 @@ use crate::tracking::seen::Seen;
 /// What it waits with.
 type OriginalGuard<'a> = ::parking_lot::MutexGuard<'a, ()>;
 
-/// As [`parking_lot::Condvar`](::parking_lot::Condvar), tracked; it waits with the guards of [`Mutex`](super::Mutex).
-///
-/// What is recorded of a wait, and what is not, is as for [`sync::Condvar`](crate::sync::Condvar).
+/// As [`parking_lot::Condvar`](::parking_lot::Condvar), tracked. It takes guards of [`Mutex`](super::Mutex), and records the
+/// same events as [`sync::Condvar`](crate::sync::Condvar).
 pub struct Condvar {
     condition: Condition,
     inner: ::parking_lot::Condvar,
@@ -32,30 +31,30 @@ impl Condvar {
         Condvar::named("Condvar")
     }
 
-    /// A condition variable with a name for people.
+    /// Creates a condition variable with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str) -> Self {
         Condvar { condition: Condition::new(Name::Given(name)), inner: ::parking_lot::Condvar::new() }
     }
 
-    /// As the original's: whether somebody waited.
+    /// Wakes one waiting thread, and returns whether there was one.
     #[track_caller]
     pub fn notify_one(&self) -> bool {
         let _notifying = self.condition.notifies(Seen::here(), false);
         self.inner.notify_one()
     }
 
-    /// As the original's: how many waited.
+    /// Wakes all waiting threads, and returns their number.
     #[track_caller]
     pub fn notify_all(&self) -> usize {
         let _notifying = self.condition.notifies(Seen::here(), true);
         self.inner.notify_all()
     }
 
-    /// As the original's.
+    /// Blocks until notified, releasing the mutex while it waits.
     ///
     /// # Panics
-    /// If somebody else waits with another mutex.
+    /// If another thread is waiting with a different mutex.
     #[track_caller]
     pub fn wait<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>) {
         self.wait_by(guard, |inner, guard| {
@@ -64,7 +63,7 @@ impl Condvar {
         });
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     ///
     /// # Panics
     /// As [`Condvar::wait`].
@@ -74,7 +73,7 @@ impl Condvar {
         self.wait_by(guard, |inner, guard| inner.wait_until(guard, timeout))
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     ///
     /// # Panics
     /// As [`Condvar::wait`].
@@ -84,7 +83,7 @@ impl Condvar {
         self.wait_by(guard, |inner, guard| inner.wait_for(guard, timeout))
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     ///
     /// # Panics
     /// As [`Condvar::wait`].
@@ -99,7 +98,7 @@ impl Condvar {
         }
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     ///
     /// # Panics
     /// As [`Condvar::wait`].
@@ -121,7 +120,7 @@ impl Condvar {
         result
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     ///
     /// # Panics
     /// As [`Condvar::wait`].

@@ -25,7 +25,7 @@ macro_rules! lock {
                 Self::of(Name::Type(|| format!(concat!(stringify!($name), "<{}>"), short_type_name::<T>())), value)
             }
 
-            /// A lock with a name for people.
+            /// Creates a lock with a name to show in reports.
             #[track_caller]
             pub const fn named(name: &'static str, value: T) -> Self {
                 Self::of(Name::Given(name), value)
@@ -37,7 +37,7 @@ macro_rules! lock {
                 $name($make)
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             pub fn into_inner(self) -> T {
                 self.0.into_inner()
             }
@@ -68,7 +68,7 @@ macro_rules! lock {
 
         crate::forward::lock_traits!($name => 0);
 
-        #[doc = concat!("As [`", stringify!($name), "::new`], by the original's other name.")]
+        #[doc = concat!("As [`", stringify!($name), "::new`], for compatibility with `parking_lot`.")]
         #[track_caller]
         pub const fn $const_new<T>(value: T) -> $name<T> {
             $name::new(value)
@@ -107,7 +107,7 @@ lock!(
 
 /// What takes a re-entrant mutex, with the line that `lock_api` does not hand on.
 impl<T: ?Sized> ReentrantMutex<T> {
-    /// As the original's.
+    /// Same as in the original type.
     #[inline]
     #[track_caller]
     pub fn lock(&self) -> ReentrantMutexGuard<'_, T> {
@@ -115,7 +115,7 @@ impl<T: ?Sized> ReentrantMutex<T> {
         self.0.lock()
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     #[inline]
     #[track_caller]
     pub fn try_lock(&self) -> Option<ReentrantMutexGuard<'_, T>> {
@@ -123,14 +123,14 @@ impl<T: ?Sized> ReentrantMutex<T> {
         self.0.try_lock()
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     #[track_caller]
     pub fn try_lock_for(&self, timeout: Duration) -> Option<ReentrantMutexGuard<'_, T>> {
         let _said = Said::here();
         self.0.try_lock_for(timeout)
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     #[track_caller]
     pub fn try_lock_until(&self, timeout: Instant) -> Option<ReentrantMutexGuard<'_, T>> {
         let _said = Said::here();

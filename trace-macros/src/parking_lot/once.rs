@@ -13,27 +13,27 @@ pub struct Once {
 }
 
 impl Once {
-    /// As the original's.
+    /// Same as in the original type.
     #[track_caller]
     pub const fn new() -> Self {
         Once::named("Once")
     }
 
-    /// A once with a name for people.
+    /// Like `new`, with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str) -> Self {
         Once { initialisation: Initialisation::new(Name::Given(name)), inner: ::parking_lot::Once::new() }
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     pub fn state(&self) -> OnceState {
         self.inner.state()
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     ///
     /// # Panics
-    /// If `run` does, or did when it was called before.
+    /// If `run` panics, or an earlier call panicked.
     #[track_caller]
     pub fn call_once<F: FnOnce()>(&self, run: F) {
         let seen = Seen::here();
@@ -45,10 +45,10 @@ impl Once {
         });
     }
 
-    /// As the original's.
+    /// Same as in the original type.
     ///
     /// # Panics
-    /// If `run` does.
+    /// If `run` panics.
     #[track_caller]
     pub fn call_once_force<F: FnOnce(OnceState)>(&self, run: F) {
         let seen = Seen::here();

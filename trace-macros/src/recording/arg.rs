@@ -358,12 +358,12 @@ impl Arg for RpcId {
     }
 }
 
-/// A log entry as `log.append` lists them: the term in which a leader took it in, and what identifies its content.
+/// A log entry for [`log_append!`](crate::log_append): the term in which a leader created it, and a digest of its command.
 #[derive(Clone, Copy, Debug)]
 pub struct LogEntry<D> {
     /// The entry's term.
     pub term: u64,
-    /// A number, short text or list of bytes that is equal for equal contents.
+    /// A number, short string or list of bytes that is equal for equal commands.
     pub digest: D,
 }
 

@@ -55,10 +55,10 @@ use crate::recording::apart::Apart;
 use crate::recording::arg::{Layout, MAX_TEXT, TextId, cut};
 use crate::recording::site::Site;
 
-/// How large a trace may grow unless [`Builder::size_limit`] says otherwise, in bytes.
+/// The default of [`Builder::size_limit`], in bytes.
 pub const DEFAULT_SIZE_LIMIT: u64 = 1 << 30;
 
-/// The environment variable that says which events are recorded; see [`Builder::filter`].
+/// The environment variable that selects the events to record; see [`Builder::filter`].
 pub const FILTER_VARIABLE: &str = "PEERSCOPE";
 
 pub(crate) struct Recorder {
@@ -93,9 +93,8 @@ const UNDECIDED: u8 = 0;
 const OFF: u8 = 1;
 const ON: u8 = 2;
 
-/// Whether events are recorded.
-///
-/// The first call decides, by the environment variable [`TRACE_VARIABLE`], unless [`Builder::start`] came first.
+/// Returns whether events are being recorded. Unless [`Builder::start`] was called, the first call starts recording if
+/// [`TRACE_VARIABLE`] is set.
 #[inline]
 pub fn is_recording() -> bool {
     match STATE.now.load(Ordering::Relaxed) {
@@ -204,7 +203,7 @@ fn has_begun() {
     panics::record_all();
 }
 
-/// Where and how to record, for programs that do not leave it to the environment.
+/// Configures and starts recording from code, instead of through environment variables.
 ///
 /// ```no_run
 /// peerscope::Builder::new("run.pscope").meta("seed", 42_u64).start()?;
@@ -221,7 +220,7 @@ pub struct Builder {
 }
 
 impl Builder {
-    /// Will record into the file at `path`; if that is a folder, into a file of this process's own in it.
+    /// Records to the file `path`. If `path` is a directory, the process creates its own file there.
     pub fn new(path: impl Into<PathBuf>) -> Self {
         Builder::at(Place::Path(path.into()))
     }
@@ -230,53 +229,59 @@ impl Builder {
         Builder { place, size_limit: DEFAULT_SIZE_LIMIT, ring: None, shared: false, filter: None, meta: Vec::new() }
     }
 
-    /// The file will not grow beyond `bytes`; what comes after is counted as lost. The environment variable
-    /// [`LIMIT_VARIABLE`] (`64MiB`), if it is set, takes its place.
+    /// Limits the file to `bytes`. Events that do not fit are counted as lost.
+    ///
+    /// The environment variable [`LIMIT_VARIABLE`] overrides this, with a value such as `64MiB`.
     pub fn size_limit(mut self, bytes: u64) -> Self {
         self.size_limit = bytes;
         self
     }
 
-    /// Keeps the latest events only, about `bytes` of them: what a program that runs for weeks can leave switched on. The
-    /// oldest are overwritten and counted. What objects are called, and what each live task holds and waits for, stays
-    /// whole beside them, so that a report on a stuck program is right however long it ran before. (Of objects that the
-    /// program itself introduces by [`event!`](crate::event), nobody knows when they are gone: their names stay as long as those
-    /// that came before take less than a quarter of `bytes`; later ones go with their events.) The environment variable
-    /// [`RING_VARIABLE`] (`64MiB`), if it is set, takes its place.
+    /// Keeps only about the last `bytes` of events, so that recording can stay on for weeks. Older events are overwritten and
+    /// counted.
+    ///
+    /// Object names, and what each live task holds and waits for, are stored separately, so a hang is reported correctly
+    /// however long the program has run. Objects that you declare with [`event!`](crate::event) have no known lifetime: their
+    /// names are kept until such declarations fill a quarter of `bytes`, and later ones are overwritten like other events.
+    ///
+    /// The environment variable [`RING_VARIABLE`] overrides this, with a value such as `64MiB`.
     pub fn ring(mut self, bytes: u64) -> Self {
         self.ring = Some(bytes);
         self
     }
 
-    /// Everybody may read the file; otherwise only its owner may.
+    /// Makes the file readable by all users. By default, only its owner can read it.
     pub fn readable_by_all(mut self, shared: bool) -> Self {
         self.shared = shared;
         self
     }
 
-    /// Records only what `filter` lets pass: parts separated by commas, each a level for all, a topic (`vote`, `lock`,
-    /// `raft::log`) or a peer (`peer.2`) with or without `=LEVEL`, as in `vote,log=debug,lock=off,peer.2=trace`;
-    /// [`peerscope_format::filter`] says it all. The environment variable [`FILTER_VARIABLE`], if it is set, takes its
-    /// place, so that nobody need build again. What is wrong in it is said on stderr, and the good parts are used.
+    /// Records only the events that match `filter`, such as `vote,log=debug,lock=off,peer.2=trace`.
     ///
-    /// A call site that is left out costs about as much as one while nothing is recorded. The trace says what it was
-    /// recorded with, and `peerscope check` calls nothing clean that the filter has kept it from seeing.
+    /// Each comma-separated part is a default level, a topic (`vote`, `lock`, `raft::log`) or a peer (`peer.2`), the last two
+    /// with an optional `=LEVEL`. See [`peerscope_format::filter`] for the full syntax. The environment variable
+    /// [`FILTER_VARIABLE`] overrides this without a rebuild. Invalid parts are reported on stderr and ignored.
+    ///
+    /// A filtered call site costs about as much as it does with recording off. The trace stores the filter, and `peerscope
+    /// check` never reports a detector as clean if its events were filtered out.
     pub fn filter(mut self, filter: &str) -> Self {
         self.filter = Some(filter.to_owned());
         self
     }
 
-    /// Adds a free key/value that helps to run the same again: a seed, a configuration.
+    /// Adds metadata that helps to reproduce the run, such as a seed or a configuration.
     pub fn meta(mut self, key: &str, value: impl Into<Value>) -> Self {
         self.meta.push((key.to_owned(), value.into()));
         self
     }
 
-    /// Begins to record. In a forked child that has said nothing yet, it says where that one records, and adds `meta`; all else
-    /// is as in its parent.
+    /// Starts recording.
+    ///
+    /// In a forked child that has not recorded an event yet, this sets the child's path and adds its metadata. All other
+    /// options are inherited from the parent.
     ///
     /// # Errors
-    /// If the file cannot be created, or this process records already.
+    /// If the file cannot be created, or this process is already recording.
     pub fn start(self) -> io::Result<()> {
         let begun = alone(|| self.begin())
             .unwrap_or_else(|| Err(io::Error::other("this thread is already starting the recorder")));
@@ -472,7 +477,7 @@ impl Recorder {
     }
 }
 
-/// Adds a free key/value of the run to its trace: what helps to run the same again. Does nothing if nothing is recorded.
+/// Adds metadata that helps to reproduce the run, such as a seed. Does nothing if recording is off.
 pub fn meta(key: &str, value: impl Into<Value>) {
     if let Some(recorder) = recorder() {
         let value = value.into();

@@ -7,8 +7,7 @@ use super::Id;
 use crate::recording::context::peer::{Called, InScope, PeerId};
 use crate::{__event, rpc_return, rpc_send};
 
-/// A call that has been sent and has not returned. If it is let go of, it has returned as `cancelled`, or in a panic as
-/// `error`.
+/// An RPC that has been sent and has not returned. Dropping it records the outcome `cancelled`, or `error` during a panic.
 #[derive(Debug)]
 #[must_use = "a call that is dropped is recorded as cancelled"]
 pub struct Call<P: InScope> {
@@ -20,7 +19,7 @@ pub struct Call<P: InScope> {
     open: bool,
 }
 
-/// The caller sends a request; to be said before it goes out.
+/// Records a request. Call it before you send the request.
 #[track_caller]
 pub fn call<P: InScope>(peer: P, to: impl Into<PeerId>, method: &str) -> Call<P> {
     let to = to.into();
@@ -28,13 +27,14 @@ pub fn call<P: InScope>(peer: P, to: impl Into<PeerId>, method: &str) -> Call<P>
     begin(peer, caller, None, |peer, id| rpc_send!(peer, id, method, to.as_id()))
 }
 
-/// As [`call`], for a request with content: `send` says it, as `|peer, id| rpc_send!(peer, id, "AppendEntries", to, "count": 3)`.
+/// As [`call`], with extra fields. `send` records the event, as in `|peer, id| rpc_send!(peer, id, "AppendEntries", to,
+/// "count": 3)`.
 #[track_caller]
 pub fn call_with<P: InScope>(peer: P, send: impl FnOnce(&Called<&P>, Id)) -> Call<P> {
     begin(peer, Location::caller(), None, send)
 }
 
-/// As [`call`], where the message has no room for an id: a reader matches the two ends by link and content, if it can.
+/// As [`call`], for a message that cannot carry an id. The analyzer pairs the two ends by link and content where it can.
 #[track_caller]
 pub fn call_unmarked<P: InScope>(peer: P, to: impl Into<PeerId>, method: impl Into<Cow<'static, str>>) -> Call<P> {
     let (to, method) = (to.into(), method.into());
@@ -58,51 +58,52 @@ fn begin<P: InScope>(
 }
 
 impl<P: InScope> Call<P> {
-    /// What must ride in the message, unless the call is unmarked.
+    /// Returns the id to send in the message, unless the call is unmarked.
     pub fn id(&self) -> Id {
         self.id
     }
 
-    /// The caller has the answer.
+    /// Records that the caller received the reply.
     pub fn returned(self) {
         self.end("ok");
     }
 
-    /// As [`Call::returned`], for an answer with content: `end` says it, as `|peer, id| rpc_return!(peer, id, "ok", "granted": true)`.
+    /// As [`Call::returned`], with extra fields. `end` records the event, as in `|peer, id| rpc_return!(peer, id, "ok",
+    /// "granted": true)`.
     pub fn returned_with(mut self, end: impl FnOnce(&Called<&P>, Id)) {
         self.open = false;
         end(&Called::new(&self.peer, self.caller), self.id);
     }
 
-    /// The caller has waited long enough.
+    /// Records that the call timed out.
     pub fn timed_out(self) {
         self.end("timeout");
     }
 
-    /// The caller knows that there will be no answer: the network says so.
+    /// Records that the network reported the request or its reply as dropped.
     pub fn dropped(self) {
         self.end("dropped");
     }
 
-    /// The call failed, at this end or the other.
+    /// Records that the call failed at either end.
     pub fn failed(self) {
         self.end("error");
     }
 
-    /// Runs the transport's own call with the id, and records what became of it.
+    /// Runs the transport's call with this id, and records the outcome.
     ///
     /// # Errors
-    /// Those of the transport.
+    /// Returns the transport's error.
     pub fn run<T, E>(self, transport: impl FnOnce(Id) -> Result<T, E>) -> Result<T, E> {
         let result = transport(self.id);
         self.end(if result.is_ok() { "ok" } else { "error" });
         result
     }
 
-    /// Waits for the transport's own future, and records what became of it; `cancelled` if this is dropped first.
+    /// Awaits the transport's future and records the outcome, which is `cancelled` if this future is dropped first.
     ///
     /// # Errors
-    /// Those of the transport.
+    /// Returns the transport's error.
     pub async fn answered<T, E>(self, transport: impl Future<Output = Result<T, E>>) -> Result<T, E> {
         let result = transport.await;
         self.end(if result.is_ok() { "ok" } else { "error" });

@@ -7,7 +7,7 @@ use super::Id;
 use crate::recording::context::peer::{Called, InScope, PeerId};
 use crate::{__event, rpc_recv, rpc_reply};
 
-/// A request that is being handled. If it is let go of, there was no answer.
+/// A request that is being handled. Dropping it records no reply.
 #[derive(Debug)]
 #[must_use = "no reply is recorded unless you call `reply` or `reply_with`"]
 pub struct Handling<P: InScope> {
@@ -18,7 +18,7 @@ pub struct Handling<P: InScope> {
     caller: &'static Location<'static>,
 }
 
-/// The handler starts on the request with the id that came in its message; to be said before it takes its lock.
+/// Records the start of a handler, with the id from the request. Call it before the handler acquires any lock.
 #[track_caller]
 pub fn handle<P: InScope>(peer: P, id: impl Into<Id>, from: impl Into<PeerId>, method: &str) -> Handling<P> {
     let (id, from, caller) = (id.into(), from.into(), Location::caller());
@@ -26,7 +26,7 @@ pub fn handle<P: InScope>(peer: P, id: impl Into<Id>, from: impl Into<PeerId>, m
     Handling { peer, id, unmarked: None, caller }
 }
 
-/// As [`handle`], where the message has no room for an id.
+/// As [`handle`], for a message that cannot carry an id.
 #[track_caller]
 pub fn handle_unmarked<P: InScope>(
     peer: P,
@@ -39,7 +39,7 @@ pub fn handle_unmarked<P: InScope>(
 }
 
 impl<P: InScope> Handling<P> {
-    /// The handler answers; to be said before the answer goes out.
+    /// Records the reply. Call it before you send the reply.
     pub fn reply(self) {
         let peer = Called::new(&self.peer, self.caller);
         match &self.unmarked {
@@ -50,7 +50,8 @@ impl<P: InScope> Handling<P> {
         }
     }
 
-    /// As [`Handling::reply`], for an answer with content: `reply` says it, as `|peer, id| rpc_reply!(peer, id, "granted": true)`.
+    /// As [`Handling::reply`], with extra fields. `reply` records the event, as in `|peer, id| rpc_reply!(peer, id, "granted":
+    /// true)`.
     pub fn reply_with(self, reply: impl FnOnce(&Called<&P>, Id)) {
         reply(&Called::new(&self.peer, self.caller), self.id);
     }

@@ -10,10 +10,10 @@ use peerscope_format::varint::Sink;
 use crate::recording::arg::{Arg, Layout, RpcId};
 use crate::recording::globals::RPC_PREFIX;
 
-/// The id of an RPC or a message: a number that rides in it.
+/// The id of an RPC or a message, to be sent with it.
 ///
-/// Its last nine decimal digits count those of this process from 1; those before are the process's own, drawn at
-/// random, since several processes may make one run.
+/// The last nine decimal digits are a per-process counter that starts at 1. The leading digits are random for each process,
+/// because a run can span several.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Id(u64);
 
@@ -23,7 +23,7 @@ const OF_A_PROCESS: u64 = 1_000_000_000;
 const PROCESSES: u64 = 1_000_000;
 
 impl Id {
-    /// A new id.
+    /// Allocates an id.
     #[expect(clippy::new_without_default, reason = "each is another")]
     pub fn new() -> Self {
         static NEXT: AtomicU64 = AtomicU64::new(1);

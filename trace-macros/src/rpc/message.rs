@@ -7,7 +7,7 @@ use super::Id;
 use crate::__event;
 use crate::recording::context::peer::{Called, InScope, PeerId};
 
-/// A one-way message leaves; the id that this gives must ride in it.
+/// Records the sending of a one-way message, and returns the id to send with it.
 #[track_caller]
 pub fn send(peer: impl InScope, to: impl Into<PeerId>, method: &str) -> Id {
     let (id, to) = (Id::new(), to.into());
@@ -16,7 +16,7 @@ pub fn send(peer: impl InScope, to: impl Into<PeerId>, method: &str) -> Id {
     id
 }
 
-/// The message with this id arrives.
+/// Records the arrival of the message with this id.
 #[track_caller]
 pub fn arrived(peer: impl InScope, id: impl Into<Id>, from: impl Into<PeerId>, method: &str) {
     let (id, from) = (id.into(), from.into());
@@ -24,7 +24,7 @@ pub fn arrived(peer: impl InScope, id: impl Into<Id>, from: impl Into<PeerId>, m
     __event!((peer) MsgRecv "debug" DEBUG "msg" (id) "method" (method) "from" (from.as_id()));
 }
 
-/// The network loses the one-way message with this id; `why` in a word or two (`partition`, `full queue`).
+/// Records that the network lost a one-way message. `why` is a short reason, such as `partition` or `full queue`.
 #[track_caller]
 pub fn lost(network: impl InScope, id: impl Into<Id>, from: impl Into<PeerId>, to: impl Into<PeerId>, why: &str) {
     let (id, from, to) = (id.into(), from.into(), to.into());
@@ -32,8 +32,7 @@ pub fn lost(network: impl InScope, id: impl Into<Id>, from: impl Into<PeerId>, t
     __event!((network) MsgDrop "debug" DEBUG "msg" (id) "from" (from.as_id()) "to" (to.as_id()) "why" (why));
 }
 
-/// A simulated network drops the request or the reply of the RPC with this id. Its caller, who cannot know, says itself what
-/// becomes of the call.
+/// Records that a simulated network dropped the request or the reply of an RPC. The caller still records the call's outcome.
 #[track_caller]
 pub fn dropped(network: impl InScope, id: impl Into<Id>, from: impl Into<PeerId>, to: impl Into<PeerId>) {
     let (id, from, to) = (id.into(), from.into(), to.into());
@@ -41,7 +40,7 @@ pub fn dropped(network: impl InScope, id: impl Into<Id>, from: impl Into<PeerId>
     __event!((network) Fault "info" INFO "what" ("drop") "peers" ([from.as_id(), to.as_id()]) "detail" (id));
 }
 
-/// A simulated network holds the message with this id up for this long.
+/// Records that a simulated network delays a message by this duration.
 #[track_caller]
 pub fn delayed(
     network: impl InScope,

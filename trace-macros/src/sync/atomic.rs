@@ -183,13 +183,13 @@ macro_rules! atomics {
         }
 
         impl$(<$T>)? $atomic$(<$T>)? {
-            /// As the original's; the trace calls it after its type.
+            /// Same as in the original type, and named in the trace after its type.
             #[track_caller]
             pub const fn new(value: $value) -> Self {
                 Self::of(Name::Type(short_type_name::<Self>), value)
             }
 
-            /// A variable with a name for people.
+            /// Creates a variable with a name to show in reports.
             #[track_caller]
             pub const fn named(name: &'static str, value: $value) -> Self {
                 Self::of(Name::Given(name), value)
@@ -201,17 +201,17 @@ macro_rules! atomics {
                 $atomic { variable, inner: original::$atomic::new(value) }
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             pub fn get_mut(&mut self) -> &mut $value {
                 self.inner.get_mut()
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             pub fn into_inner(self) -> $value {
                 self.inner.into_inner()
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             #[inline]
             #[track_caller]
             pub fn load(&self, order: Ordering) -> $value {
@@ -221,7 +221,7 @@ macro_rules! atomics {
                 value
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             #[inline]
             #[track_caller]
             pub fn store(&self, value: $value, order: Ordering) {
@@ -230,7 +230,7 @@ macro_rules! atomics {
                 self.writes(seen, order, value);
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             #[inline]
             #[track_caller]
             pub fn swap(&self, value: $value, order: Ordering) -> $value {
@@ -238,10 +238,10 @@ macro_rules! atomics {
                 self.changes(seen, order, self.inner.swap(value, order), value)
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             ///
             /// # Errors
-            /// If it has another value than `current`: with that.
+            /// Returns the actual value if it differs from `current`.
             #[inline]
             #[track_caller]
             pub fn compare_exchange(
@@ -256,10 +256,10 @@ macro_rules! atomics {
                 self.tries(seen, result, new, success, failure)
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             ///
             /// # Errors
-            /// If it has another value than `current`, and for no reason at all: with the value that it has.
+            /// Returns the actual value if it differs from `current`, or on a spurious failure.
             #[inline]
             #[track_caller]
             pub fn compare_exchange_weak(
@@ -274,10 +274,10 @@ macro_rules! atomics {
                 self.tries(seen, result, new, success, failure)
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             ///
             /// # Errors
-            /// If `change` gives nothing: with the value that it has.
+            /// Returns the current value if `change` returns `None`.
             #[inline]
             #[track_caller]
             pub fn fetch_update(
@@ -302,7 +302,7 @@ macro_rules! atomics {
             }
 
             $(
-                /// As the original's.
+                /// Same as in the original type.
                 #[inline]
                 #[track_caller]
                 pub fn $operation(&self, value: $value, order: Ordering) -> $value {
@@ -414,7 +414,7 @@ atomics! {
 }
 
 impl AtomicBool {
-    /// As the original's.
+    /// Same as in the original type.
     #[track_caller]
     pub fn fetch_not(&self, order: Ordering) -> bool {
         self.fetch_xor(true, order)

@@ -8,8 +8,8 @@ use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Barrier`], tracked.
 ///
-/// In the trace it is a group that counts who is still missing: each arrival is a `group.done`; all but the last of a
-/// round wait; with the last the count begins anew (`group.add`), and all pass.
+/// It is recorded as a wait group that counts the missing threads. Each arrival is a `group.done`, and all but the last thread
+/// wait. The last resets the count (`group.add`), and all continue.
 pub struct Barrier {
     parties: Parties,
     inner: std::sync::Barrier,
@@ -22,7 +22,7 @@ impl Barrier {
         Barrier { parties: Parties::new(Name::Given("Barrier"), n), inner: std::sync::Barrier::new(n) }
     }
 
-    /// A barrier with a name for people.
+    /// Creates a barrier with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str, n: usize) -> Self {
         Barrier { parties: Parties::new(Name::Given(name), n), inner: std::sync::Barrier::new(n) }

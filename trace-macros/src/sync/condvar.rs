@@ -9,14 +9,14 @@ use crate::tracking::condition::Condition;
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
 
-/// As [`std::sync::Condvar`], tracked; it waits with the guards of [`Mutex`](super::Mutex).
+/// As [`std::sync::Condvar`], tracked. It takes guards of [`Mutex`](super::Mutex).
 ///
-/// `std` takes the lock again before it comes back, and nobody outside can see when it was woken. So `cond.wake` stands where
-/// the lock is held again, no `lock.wait` before it, and the time spent waiting for the lock counts as part of the wait. A
-/// waiter that was notified and does not get the lock is one with a `cond.notify` behind its `cond.wait`.
+/// `std` reacquires the lock before `wait` returns, so the moment of the wakeup is not observable. `cond.wake` is therefore
+/// recorded once the lock is held again, with no `lock.wait`, and the time spent waiting for the lock counts as part of the
+/// wait. A waiter that was notified but cannot get the lock has a `cond.notify` after its `cond.wait`.
 ///
-/// `waiters` of a notify are those that had begun to wait and not come back when it was about to be made. Whom a
-/// notify woke is named where it was the only one in the course of the wait.
+/// The `waiters` field of a notification counts the threads that were waiting just before it. A wakeup is linked to a
+/// notification only if there was exactly one during the wait.
 pub struct Condvar {
     condition: Condition,
     inner: std::sync::Condvar,
@@ -33,7 +33,7 @@ impl Condvar {
         Condvar { condition: Condition::new(Name::Given("Condvar")), inner: std::sync::Condvar::new() }
     }
 
-    /// A condition variable with a name for people.
+    /// Creates a condition variable with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str) -> Self {
         Condvar { condition: Condition::new(Name::Given(name)), inner: std::sync::Condvar::new() }
@@ -42,7 +42,7 @@ impl Condvar {
     /// As [`std::sync::Condvar::wait`].
     ///
     /// # Errors
-    /// If a holder of the mutex panicked; it is held all the same.
+    /// If a holder of the mutex panicked. The lock is still acquired.
     #[track_caller]
     pub fn wait<'a, T>(&self, guard: MutexGuard<'a, T>) -> LockResult<MutexGuard<'a, T>> {
         let (lock, inner) = guard.into_parts();
@@ -87,7 +87,7 @@ impl Condvar {
         result_of(result, |(inner, wait)| (MutexGuard::new(lock, inner), wait))
     }
 
-    /// As [`std::sync::Condvar::wait_timeout_ms`]: whether it was woken in time.
+    /// As [`std::sync::Condvar::wait_timeout_ms`]. Returns `false` if the wait timed out.
     ///
     /// # Errors
     /// As [`Condvar::wait`].

@@ -10,8 +10,7 @@ use crate::tracking::seen::Seen;
 
 /// As [`std::sync::LazyLock`], tracked.
 ///
-/// The right to make the value is a lock in the trace, which is held while its maker runs; whoever comes meanwhile waits for
-/// it.
+/// Initialization is recorded as a lock that is held while the initializer runs. Other threads wait for that lock.
 pub struct LazyLock<T, F = fn() -> T> {
     initialisation: Initialisation,
     value: OnceLock<T>,
@@ -28,13 +27,13 @@ impl<T, F> LazyLock<T, F> {
 }
 
 impl<T, F: FnOnce() -> T> LazyLock<T, F> {
-    /// As [`std::sync::LazyLock::new`]; the trace calls it after what it holds: `LazyLock<Config>`.
+    /// As [`std::sync::LazyLock::new`], named in the trace after the type it holds: `LazyLock<Config>`.
     #[track_caller]
     pub const fn new(init: F) -> Self {
         LazyLock::of(Name::Type(|| format!("LazyLock<{}>", short_type_name::<T>())), init)
     }
 
-    /// A value with a name for people.
+    /// Creates a value with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str, init: F) -> Self {
         LazyLock::of(Name::Given(name), init)
@@ -43,7 +42,7 @@ impl<T, F: FnOnce() -> T> LazyLock<T, F> {
     /// As [`std::sync::LazyLock::force`].
     ///
     /// # Panics
-    /// If the value's maker does, or did before.
+    /// If the initializer panics, or panicked earlier.
     #[inline]
     #[track_caller]
     pub fn force(this: &Self) -> &T {

@@ -13,25 +13,25 @@ use crate::tracking::iterators::iterators;
 use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::{Line, Seen};
 
-/// As [`std::sync::mpsc::channel`]; the trace calls it after what goes through it: `channel<Job>`.
+/// As [`std::sync::mpsc::channel`], named in the trace after its item type: `channel<Job>`.
 #[track_caller]
 pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
     unbounded(Name::Type(|| format!("channel<{}>", short_type_name::<T>())))
 }
 
-/// A channel with a name for people.
+/// Creates a channel with a name to show in reports.
 #[track_caller]
 pub fn named_channel<T>(name: &'static str) -> (Sender<T>, Receiver<T>) {
     unbounded(Name::Given(name))
 }
 
-/// As [`std::sync::mpsc::sync_channel`]; the trace calls it after what goes through it: `sync_channel<Job>`.
+/// As [`std::sync::mpsc::sync_channel`], named in the trace after its item type: `sync_channel<Job>`.
 #[track_caller]
 pub fn sync_channel<T>(bound: usize) -> (SyncSender<T>, Receiver<T>) {
     bounded(Name::Type(|| format!("sync_channel<{}>", short_type_name::<T>())), bound)
 }
 
-/// A bounded channel with a name for people.
+/// Creates a bounded channel with a name to show in reports.
 #[track_caller]
 pub fn named_sync_channel<T>(name: &'static str, bound: usize) -> (SyncSender<T>, Receiver<T>) {
     bounded(Name::Given(name), bound)
@@ -59,10 +59,10 @@ pub struct Sender<T> {
 }
 
 impl<T> Sender<T> {
-    /// As [`std::sync::mpsc::Sender::send`]. It never blocks, so its end is all that is recorded.
+    /// As [`std::sync::mpsc::Sender::send`]. It never blocks, so it records a single event.
     ///
     /// # Errors
-    /// If the receiver is gone: with the value.
+    /// Returns the value if the channel is disconnected.
     #[track_caller]
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         let seen = Seen::here();
@@ -112,7 +112,7 @@ impl<T> SyncSender<T> {
     /// As [`std::sync::mpsc::SyncSender::send`].
     ///
     /// # Errors
-    /// If the receiver is gone: with the value.
+    /// Returns the value if the channel is disconnected.
     #[track_caller]
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         let seen = Seen::here();
@@ -134,7 +134,7 @@ impl<T> SyncSender<T> {
     /// As [`std::sync::mpsc::SyncSender::try_send`].
     ///
     /// # Errors
-    /// If there is no room, or the receiver is gone: with the value.
+    /// Returns the value if the channel is full or disconnected.
     #[track_caller]
     pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {
         let seen = Seen::here();
@@ -184,7 +184,7 @@ impl<T> Receiver<T> {
     /// As [`std::sync::mpsc::Receiver::recv`].
     ///
     /// # Errors
-    /// If nothing is left and all senders are gone.
+    /// If the channel is empty and all senders were dropped.
     #[track_caller]
     pub fn recv(&self) -> Result<T, RecvError> {
         self.recv_as(Seen::here())
@@ -193,7 +193,7 @@ impl<T> Receiver<T> {
     /// As [`std::sync::mpsc::Receiver::try_recv`].
     ///
     /// # Errors
-    /// If nothing is there, or ever will be.
+    /// If the channel is empty or disconnected.
     #[track_caller]
     pub fn try_recv(&self) -> Result<T, TryRecvError> {
         self.try_recv_as(Seen::here())
@@ -202,7 +202,7 @@ impl<T> Receiver<T> {
     /// As [`std::sync::mpsc::Receiver::recv_timeout`].
     ///
     /// # Errors
-    /// If nothing came in time, or nothing is left and all senders are gone.
+    /// On timeout, or if the channel is empty and all senders were dropped.
     #[track_caller]
     pub fn recv_timeout(&self, timeout: Duration) -> Result<T, RecvTimeoutError> {
         let seen = Seen::here();

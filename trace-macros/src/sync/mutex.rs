@@ -12,21 +12,21 @@ use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Mutex`], tracked.
 ///
-/// A guard can be given to [`Condvar`](super::Condvar), not to that of `std`, which would let go unseen.
+/// Use its guards with this crate's [`Condvar`](super::Condvar). The one in `std` would release the lock without recording it.
 pub struct Mutex<T: ?Sized> {
     lock: Lock,
     inner: std::sync::Mutex<T>,
 }
 
 impl<T> Mutex<T> {
-    /// As [`std::sync::Mutex::new`]; the trace calls the lock after what it protects: `Mutex<State>`.
+    /// As [`std::sync::Mutex::new`], named in the trace after the type it protects: `Mutex<State>`.
     #[track_caller]
     pub const fn new(value: T) -> Self {
         let name = Name::Type(|| format!("Mutex<{}>", short_type_name::<T>()));
         Mutex { lock: Lock::mutex(name).protecting::<T>(), inner: std::sync::Mutex::new(value) }
     }
 
-    /// A mutex with a name for people.
+    /// Creates a mutex with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str, value: T) -> Self {
         Mutex { lock: Lock::mutex(Name::Given(name)).protecting::<T>(), inner: std::sync::Mutex::new(value) }
@@ -45,7 +45,7 @@ impl<T: ?Sized> Mutex<T> {
     /// As [`std::sync::Mutex::lock`].
     ///
     /// # Errors
-    /// If a holder panicked; the lock is held all the same.
+    /// If a holder panicked. The lock is still acquired.
     #[inline]
     #[track_caller]
     pub fn lock(&self) -> LockResult<MutexGuard<'_, T>> {

@@ -8,7 +8,7 @@ use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Once`], tracked.
 ///
-/// The right to make the call is a lock in the trace, which is held while the call runs; whoever comes meanwhile waits for it.
+/// The call is recorded as a lock that is held while the closure runs. Other threads wait for that lock.
 pub struct Once {
     initialisation: Initialisation,
     inner: std::sync::Once,
@@ -22,7 +22,7 @@ impl Once {
         Once { initialisation: Initialisation::new(Name::Given("Once")), inner: std::sync::Once::new() }
     }
 
-    /// A once with a name for people.
+    /// Like `new`, with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str) -> Self {
         Once { initialisation: Initialisation::new(Name::Given(name)), inner: std::sync::Once::new() }
@@ -31,7 +31,7 @@ impl Once {
     /// As [`std::sync::Once::call_once`].
     ///
     /// # Panics
-    /// If `run` does, or did when it was called before.
+    /// If `run` panics, or an earlier call panicked.
     #[track_caller]
     pub fn call_once<F: FnOnce()>(&self, run: F) {
         let seen = Seen::here();
@@ -46,7 +46,7 @@ impl Once {
     /// As [`std::sync::Once::call_once_force`].
     ///
     /// # Panics
-    /// If `run` does.
+    /// If `run` panics.
     #[track_caller]
     pub fn call_once_force<F: FnOnce(&OnceState)>(&self, run: F) {
         let seen = Seen::here();

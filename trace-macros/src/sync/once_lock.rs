@@ -8,22 +8,21 @@ use crate::tracking::seen::Seen;
 
 /// As [`std::sync::OnceLock`], tracked.
 ///
-/// The right to initialise it is a lock in the trace, which is held while the initialiser runs; whoever comes meanwhile waits
-/// for it.
+/// Initialization is recorded as a lock that is held while the initializer runs. Other threads wait for that lock.
 pub struct OnceLock<T> {
     initialisation: Initialisation,
     inner: std::sync::OnceLock<T>,
 }
 
 impl<T> OnceLock<T> {
-    /// As [`std::sync::OnceLock::new`]; the trace calls it after what it will hold: `OnceLock<Config>`.
+    /// As [`std::sync::OnceLock::new`], named in the trace after the type it holds: `OnceLock<Config>`.
     #[track_caller]
     pub const fn new() -> Self {
         let name = Name::Type(|| format!("OnceLock<{}>", short_type_name::<T>()));
         OnceLock { initialisation: Initialisation::new(name), inner: std::sync::OnceLock::new() }
     }
 
-    /// A cell with a name for people.
+    /// Creates a cell with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str) -> Self {
         OnceLock { initialisation: Initialisation::new(Name::Given(name)), inner: std::sync::OnceLock::new() }
@@ -60,7 +59,7 @@ impl<T> OnceLock<T> {
     /// As [`std::sync::OnceLock::set`].
     ///
     /// # Errors
-    /// If there is a value already: with the new one.
+    /// Returns the new value if one is already set.
     #[track_caller]
     pub fn set(&self, value: T) -> Result<(), T> {
         let mut value = Some(value);

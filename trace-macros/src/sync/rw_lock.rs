@@ -20,14 +20,14 @@ pub struct RwLock<T: ?Sized> {
 }
 
 impl<T> RwLock<T> {
-    /// As [`std::sync::RwLock::new`]; the trace calls the lock after what it protects: `RwLock<State>`.
+    /// As [`std::sync::RwLock::new`], named in the trace after the type it protects: `RwLock<State>`.
     #[track_caller]
     pub const fn new(value: T) -> Self {
         let name = Name::Type(|| format!("RwLock<{}>", short_type_name::<T>()));
         RwLock { lock: Lock::read_write(name, POLICY).protecting::<T>(), inner: std::sync::RwLock::new(value) }
     }
 
-    /// A read-write lock with a name for people.
+    /// Creates a read-write lock with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str, value: T) -> Self {
         RwLock {
@@ -49,7 +49,7 @@ impl<T: ?Sized> RwLock<T> {
     /// As [`std::sync::RwLock::read`].
     ///
     /// # Errors
-    /// If a writer panicked; the lock is held all the same.
+    /// If a writer panicked. The lock is still acquired.
     #[inline]
     #[track_caller]
     pub fn read(&self) -> LockResult<RwLockReadGuard<'_, T>> {
@@ -62,7 +62,7 @@ impl<T: ?Sized> RwLock<T> {
     /// As [`std::sync::RwLock::write`].
     ///
     /// # Errors
-    /// If a writer panicked; the lock is held all the same.
+    /// If a writer panicked. The lock is still acquired.
     #[inline]
     #[track_caller]
     pub fn write(&self) -> LockResult<RwLockWriteGuard<'_, T>> {

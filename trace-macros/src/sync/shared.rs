@@ -11,19 +11,18 @@ use crate::tracking::identity::{Identity, Name, Sort, short_type_name};
 use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
-/// A plain shared variable, as other languages have it: any thread may read and write it at any time, with a lock or without,
-/// and the trace tells who read which write. So a program in safe Rust can show a lost update or an unguarded read.
+/// A plain shared variable, as in Go: any thread can read or write it, with or without a lock. The trace records which write
+/// each read observed, so safe Rust can demonstrate a lost update or an unguarded read.
 ///
-/// It is safe all the same: each read and each write is a whole one. What makes it so is not recorded, and orders nothing in
-/// the trace: two accesses that no recorded lock or message orders are a race. No code of the program but its allocator runs
-/// meanwhile.
+/// Each access is atomic, so there is no undefined behavior. That internal synchronization is not recorded, and runs no user
+/// code except the allocator. Two accesses that no recorded lock or message orders count as a race.
 ///
 /// ```
 /// use peerscope::sync::Shared;
 ///
 /// let votes = Shared::named("votes", 0);
 /// votes.set(votes.get() + 1);    // two threads that do this may count one vote
-/// votes.update(|votes| votes + 1); // the same in other words: a read, and then a write
+/// votes.update(|votes| votes + 1); // equivalent: a read, then a write
 /// assert!(votes.with(|votes| *votes == 2));
 /// ```
 pub struct Shared<T> {
@@ -41,13 +40,13 @@ struct State<T> {
 }
 
 impl<T> Shared<T> {
-    /// A variable; the trace calls it after its type: `Shared<u64>`.
+    /// Creates a variable, named in the trace after its type: `Shared<u64>`.
     #[track_caller]
     pub const fn new(value: T) -> Self {
         Shared::of(Name::Type(|| format!("Shared<{}>", short_type_name::<T>())), value)
     }
 
-    /// A variable with a name for people.
+    /// Creates a variable with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str, value: T) -> Self {
         Shared::of(Name::Given(name), value)
@@ -75,7 +74,7 @@ impl<T> Shared<T> {
 }
 
 impl<T: fmt::Debug> Shared<T> {
-    /// Reads it.
+    /// Returns a clone of the value.
     #[track_caller]
     pub fn get(&self) -> T
     where
@@ -84,19 +83,19 @@ impl<T: fmt::Debug> Shared<T> {
         T::clone(&self.read(Seen::here()))
     }
 
-    /// Reads it without a clone: `look` sees the value as it was when this was called, whoever writes meanwhile.
+    /// Reads the value without cloning it. `look` sees the value as of this call, even if another thread writes concurrently.
     #[track_caller]
     pub fn with<R>(&self, look: impl FnOnce(&T) -> R) -> R {
         look(&self.read(Seen::here()))
     }
 
-    /// Writes it.
+    /// Replaces the value.
     #[track_caller]
     pub fn set(&self, value: T) {
         self.write(Seen::here(), value);
     }
 
-    /// Reads it, and then writes what `change` makes of it. What others write in between is lost.
+    /// Reads the value, then writes the result of `change`. This is not atomic: a write in between is lost.
     #[track_caller]
     pub fn update(&self, change: impl FnOnce(T) -> T)
     where

@@ -7,7 +7,7 @@ use crate::tracking::identity::Name;
 use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
-/// Waits for a number of tasks to say that they are done, as `sync.WaitGroup` of Go. There is none in [`std::sync`].
+/// Waits for a number of tasks to finish, like Go's `sync.WaitGroup`. [`std::sync`] has no equivalent.
 ///
 /// ```
 /// use std::sync::Arc;
@@ -40,13 +40,13 @@ struct Count {
 crate::forward::default!(WaitGroup);
 
 impl WaitGroup {
-    /// A group with nobody to wait for.
+    /// Creates a wait group with a count of zero.
     #[track_caller]
     pub const fn new() -> Self {
         WaitGroup::of(Name::Given("WaitGroup"))
     }
 
-    /// A group with a name for people.
+    /// Creates a group with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str) -> Self {
         WaitGroup::of(Name::Given(name))
@@ -58,10 +58,10 @@ impl WaitGroup {
         WaitGroup { group: Group::new(name, 0), count, zero: Condvar::new() }
     }
 
-    /// There are `n` more to wait for; fewer, if it is negative.
+    /// Adds `n`, which may be negative, to the count.
     ///
     /// # Panics
-    /// If the count falls below zero, which the trace then shows, or overflows.
+    /// If the count overflows or becomes negative. A negative count is recorded first.
     #[track_caller]
     pub fn add(&self, n: i64) {
         let seen = Seen::here();
@@ -85,7 +85,7 @@ impl WaitGroup {
         assert!(now >= 0, "negative WaitGroup counter");
     }
 
-    /// One of those that are waited for is done.
+    /// Decrements the count.
     ///
     /// # Panics
     /// As [`WaitGroup::add`].

@@ -22,7 +22,7 @@ impl Builder {
         Builder { inner: std::thread::Builder::new(), name: None }
     }
 
-    /// As [`std::thread::Builder::name`]; the trace calls the task so.
+    /// As [`std::thread::Builder::name`]. This is also the task's name in the trace.
     pub fn name(self, name: String) -> Self {
         Builder { inner: self.inner, name: Some(name) }
     }
@@ -35,7 +35,7 @@ impl Builder {
     /// As [`std::thread::Builder::spawn`].
     ///
     /// # Errors
-    /// If the operating system cannot start a thread; then no task began.
+    /// If the operating system cannot start a thread. No task is recorded in that case.
     #[track_caller]
     pub fn spawn<F, T>(self, run: F) -> io::Result<JoinHandle<T>>
     where
@@ -56,7 +56,7 @@ impl Builder {
     /// As [`std::thread::Builder::spawn_scoped`].
     ///
     /// # Errors
-    /// If the operating system cannot start a thread; then no task began.
+    /// If the operating system cannot start a thread. No task is recorded in that case.
     #[track_caller]
     pub fn spawn_scoped<'scope, 'env, F, T>(
         self,

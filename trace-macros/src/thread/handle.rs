@@ -6,7 +6,7 @@ use super::Thread;
 use super::child::Child;
 use crate::tracking::seen::Seen;
 
-/// As [`std::thread::JoinHandle`]: to wait for the thread's end.
+/// As [`std::thread::JoinHandle`], with recorded joins.
 pub struct JoinHandle<T> {
     pub(super) inner: std::thread::JoinHandle<T>,
     pub(super) child: Child,
@@ -16,7 +16,7 @@ impl<T> JoinHandle<T> {
     /// As [`std::thread::JoinHandle::join`].
     ///
     /// # Errors
-    /// If the thread panicked: with what it panicked.
+    /// Returns the panic payload if the thread panicked.
     #[track_caller]
     pub fn join(self) -> Result<T> {
         self.child.join(Seen::here(), || self.inner.join())
@@ -32,7 +32,7 @@ impl<T> JoinHandle<T> {
         self.inner.is_finished()
     }
 
-    /// The original handle; whoever joins it does so unseen.
+    /// Returns the `std` handle. Joining through it is not recorded.
     pub fn into_inner(self) -> std::thread::JoinHandle<T> {
         self.inner
     }
@@ -74,7 +74,7 @@ impl<T> ScopedJoinHandle<'_, T> {
     /// As [`std::thread::ScopedJoinHandle::join`].
     ///
     /// # Errors
-    /// If the thread panicked: with what it panicked.
+    /// Returns the panic payload if the thread panicked.
     #[track_caller]
     pub fn join(self) -> Result<T> {
         self.child.join(Seen::here(), || self.inner.join())

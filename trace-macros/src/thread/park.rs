@@ -17,8 +17,9 @@ use crate::recording::context::task::{self, AtMost};
 use crate::recording::site::Site;
 use crate::tracking::seen::Seen;
 
-/// As [`std::thread::Thread`], but that it is told to go on is recorded. Where another library wants the original, a reference to
-/// this is one, and `into` makes one of it.
+/// As [`std::thread::Thread`], except that `unpark` is recorded.
+///
+/// It dereferences to the `std` type, and converts to it with `into`.
 #[derive(Clone)]
 #[repr(transparent)]
 pub struct Thread(std::thread::Thread);
@@ -101,7 +102,7 @@ pub fn park() {
     end(seen, permit, false);
 }
 
-/// As [`std::thread::park_timeout`]. It is taken for timed out if so much time has gone by.
+/// As [`std::thread::park_timeout`]. The wait is recorded as timed out if the full duration has elapsed.
 #[track_caller]
 pub fn park_timeout(duration: Duration) {
     let seen = Seen::here();

@@ -13,7 +13,7 @@ use crate::tracking::seen::Line;
 #[repr(transparent)]
 pub struct Scope<'scope, 'env: 'scope>(std::thread::Scope<'scope, 'env>);
 
-/// As [`std::thread::scope`]. Each thread that has not ended when `run` has, is waited for and joined in the trace.
+/// As [`std::thread::scope`]. Threads that are still running when `run` returns are recorded as joined.
 #[track_caller]
 pub fn scope<'env, F, T>(run: F) -> T
 where

@@ -25,7 +25,7 @@ impl Handle {
     /// As [`Handle::current`](original::Handle::current).
     ///
     /// # Panics
-    /// Outside of a runtime.
+    /// If called outside a runtime.
     #[track_caller]
     pub fn current() -> Self {
         Handle(original::Handle::current())
@@ -34,7 +34,7 @@ impl Handle {
     /// As [`Handle::try_current`](original::Handle::try_current).
     ///
     /// # Errors
-    /// Outside of a runtime.
+    /// If called outside a runtime.
     pub fn try_current() -> Result<Self, TryCurrentError> {
         original::Handle::try_current().map(Handle)
     }
@@ -61,10 +61,10 @@ impl Handle {
         JoinHandle::new(self.0.spawn_blocking(|| run.run()), child)
     }
 
-    /// As [`Handle::block_on`](original::Handle::block_on): the future works as the thread that blocks on it.
+    /// As [`Handle::block_on`](original::Handle::block_on). The future's events belong to the calling thread.
     ///
     /// # Panics
-    /// In an async task, and if the future does.
+    /// If called from an async task, or if the future panics.
     #[track_caller]
     pub fn block_on<F: Future>(&self, future: F) -> F::Output {
         self.0.block_on(Main::new(future))
@@ -100,17 +100,17 @@ macro_rules! runtimes {
             #[cfg(feature = "record")]
             _in_census: Option<std::sync::Arc<original::Handle>>,
             inner: original::$runtime,
-            /// The same as the original's.
+            /// Same as in tokio.
             handle: Handle,
         }
 
         impl $runtime {
-            /// As the original's.
+            /// Same as in the original type.
             pub fn handle(&self) -> &Handle {
                 &self.handle
             }
 
-            /// As the original's; see [`Handle::spawn_blocking`].
+            /// Same as in tokio; see [`Handle::spawn_blocking`].
             #[track_caller]
             pub fn spawn_blocking<F, R>(&self, run: F) -> JoinHandle<R>
             where
@@ -120,22 +120,22 @@ macro_rules! runtimes {
                 self.handle.spawn_blocking(run)
             }
 
-            /// As the original's; see [`Handle::block_on`].
+            /// Same as in tokio; see [`Handle::block_on`].
             ///
             /// # Panics
-            /// In an async task, and if the future does.
+            /// If called from an async task, or if the future panics.
             #[track_caller]
             pub fn block_on<F: Future>(&self, future: F) -> F::Output {
                 let main = Main::new(future);
                 driving(&self.handle, || self.inner.block_on(main))
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             pub fn shutdown_timeout(self, timeout: Duration) {
                 self.inner.shutdown_timeout(timeout);
             }
 
-            /// As the original's.
+            /// Same as in the original type.
             pub fn shutdown_background(self) {
                 self.inner.shutdown_background();
             }
@@ -167,7 +167,7 @@ impl Runtime {
     /// As `Runtime::new`.
     ///
     /// # Errors
-    /// If the system has no threads left, or whatever else a runtime needs.
+    /// If the operating system cannot provide the runtime's resources.
     ///
     /// # Panics
     /// If tokio is built without its feature `rt-multi-thread`.
@@ -190,7 +190,7 @@ impl LocalRuntime {
     /// As [`LocalRuntime::new`](original::LocalRuntime::new).
     ///
     /// # Errors
-    /// If the system has not what a runtime needs.
+    /// If the operating system cannot provide the runtime's resources.
     pub fn new() -> io::Result<Self> {
         original::LocalRuntime::new().map(LocalRuntime::from)
     }

@@ -53,7 +53,7 @@ pub use rw_lock::{
 pub use semaphore::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 pub use set_once::SetOnce;
 
-/// Futures with a name of their own.
+/// Named future types.
 pub mod futures {
     pub use super::notify::{Notified, OwnedNotified};
 }

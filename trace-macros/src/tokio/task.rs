@@ -21,7 +21,7 @@ pub use local::{LocalSet, spawn_local};
 use self::child::Child;
 use super::run::{self, Blocking, Home};
 
-/// As [`tokio::spawn`]: the new task works in the name of the current one's peer and test.
+/// As [`tokio::spawn`]. The new task inherits the current peer and test.
 #[track_caller]
 pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
@@ -32,7 +32,7 @@ where
     JoinHandle::new(::tokio::spawn(future), child)
 }
 
-/// As [`tokio::task::spawn_blocking`]: the closure is a task, whatever thread runs it.
+/// As [`tokio::task::spawn_blocking`]. The closure is recorded as its own task, whichever thread runs it.
 #[track_caller]
 pub fn spawn_blocking<F, R>(run: F) -> JoinHandle<R>
 where

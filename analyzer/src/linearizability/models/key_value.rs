@@ -5,38 +5,39 @@ use std::rc::Rc;
 use super::Text;
 use crate::linearizability::{Model, Role};
 
-/// A store of texts under the keys 0, 1, ...; all are empty at first. Keys that no transaction joins are better checked one by one.
+/// A store of strings with the keys 0, 1, and so on, all initially empty. Check keys separately unless a transaction spans
+/// them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeyValue {
-    /// How many keys there are.
+    /// The number of keys.
     pub keys: usize,
 }
 
-/// What clients do to a store.
+/// An operation on a [`KeyValue`] store.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum KeyValueOperation {
-    /// Reads what stands under a key.
+    /// Reads the value of a key.
     Get {
         /// The key.
         key: usize,
-        /// What it read; `None`: that is not known.
+        /// The value that was read, or `None` if unknown.
         value: Option<Rc<str>>,
     },
-    /// Replaces it.
+    /// Replaces the value of a key.
     Put {
         /// The key.
         key: usize,
-        /// What it wrote.
+        /// The value that was written.
         value: Rc<str>,
     },
-    /// Appends to it.
+    /// Appends to the value of a key.
     Append {
         /// The key.
         key: usize,
-        /// What it appended.
+        /// The value that was appended.
         value: Rc<str>,
     },
-    /// Does all these, one after the other, at one moment.
+    /// Applies these operations in order, atomically.
     Transaction(Vec<KeyValueOperation>),
 }
 

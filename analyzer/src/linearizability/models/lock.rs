@@ -2,16 +2,16 @@
 
 use crate::linearizability::Model;
 
-/// A lock that is free at first. Who releases it does not matter.
+/// A lock that is initially free. Any client may release it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Lock;
 
-/// What clients do to a lock.
+/// An operation on a [`Lock`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum LockOperation {
-    /// Gets it.
+    /// Acquires the lock.
     Lock,
-    /// Releases it.
+    /// Releases the lock.
     Unlock,
 }
 

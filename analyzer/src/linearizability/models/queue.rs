@@ -4,7 +4,7 @@ use std::hash::Hash;
 
 use crate::linearizability::{Model, Role};
 
-/// A queue that is empty at first and takes any number of values.
+/// An unbounded FIFO queue that is initially empty.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Queue<V> {
     values: std::marker::PhantomData<V>,
@@ -17,20 +17,20 @@ impl<V> Queue<V> {
     }
 }
 
-/// What clients do to a queue.
+/// An operation on a [`Queue`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum QueueOperation<V> {
-    /// Puts a value at its end.
+    /// Adds a value at the back.
     Enqueue {
         /// The value.
         value: V,
     },
-    /// Takes the first value out.
+    /// Removes the value at the front.
     Dequeue {
-        /// What it took; `None`: there was nothing.
+        /// The value that was removed, or `None` if the queue was empty.
         value: Option<V>,
     },
-    /// The same, if it is not known what it took, or whether there was anything.
+    /// A dequeue whose result is unknown.
     DequeueSomething,
 }
 

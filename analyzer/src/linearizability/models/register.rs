@@ -4,33 +4,33 @@ use std::hash::Hash;
 
 use crate::linearizability::{Model, Role};
 
-/// A register that begins with `initial`.
+/// A register that holds one value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Register<V> {
-    /// What it holds until somebody writes.
+    /// The value before the first write.
     pub initial: V,
 }
 
-/// What clients do to a register.
+/// An operation on a [`Register`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RegisterOperation<V> {
-    /// Reads; `None`: what it read is not known.
+    /// Reads the value.
     Read {
-        /// What it read.
+        /// The value that was read, or `None` if unknown.
         value: Option<V>,
     },
-    /// Writes.
+    /// Writes a value.
     Write {
         /// What it wrote.
         value: V,
     },
-    /// Writes `new` if it holds `old`.
+    /// Writes `new` if the register holds `old`.
     CompareAndSet {
-        /// What it compared with.
+        /// The expected value.
         old: V,
-        /// What it wrote if that was there.
+        /// The replacement.
         new: V,
-        /// Whether it was, if that is known.
+        /// Whether the comparison succeeded, or `None` if unknown.
         done: Option<bool>,
     },
 }

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use rustc_hash::FxHasher;
 
-/// A text as the pieces that were appended, the last first. Texts are equal if they are of equal pieces.
+/// A string stored as a list of appended pieces. Two texts are equal if their pieces are equal.
 #[derive(Clone, Default)]
 pub struct Text(Option<Rc<Piece>>);
 
@@ -22,12 +22,12 @@ struct Piece {
 }
 
 impl Text {
-    /// The text of one piece.
+    /// Creates a text from one piece.
     pub fn new(text: &Rc<str>) -> Self {
         Text::default().append(text)
     }
 
-    /// The text with one more piece.
+    /// Returns this text with one more piece.
     pub fn append(&self, text: &Rc<str>) -> Text {
         if text.is_empty() {
             return self.clone();
@@ -44,17 +44,17 @@ impl Text {
         Text(Some(Rc::new(piece)))
     }
 
-    /// How long it is, in bytes.
+    /// Returns the length in bytes.
     pub fn len(&self) -> usize {
         self.0.as_ref().map_or(0, |last| last.len)
     }
 
-    /// Whether there is nothing in it.
+    /// Returns whether the text is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_none()
     }
 
-    /// Whether `whole` begins with it.
+    /// Returns whether this text is a prefix of `whole`.
     pub fn begins(&self, whole: &Rc<str>) -> bool {
         let bytes = whole.as_bytes();
         for piece in self.pieces() {

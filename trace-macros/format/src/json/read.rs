@@ -10,10 +10,10 @@ use super::scan::Line;
 use super::trouble::Troubles;
 use crate::wire::{Corrupt, Image, Problem, ProblemKind, ReadError};
 
-/// A line of more bytes than this is left out, so that an input without line ends cannot claim all memory.
+/// The maximum length of a line in bytes. Longer lines are skipped, which bounds memory use.
 pub const MAX_LINE: usize = 8 << 20;
 
-/// Reads a trace in JSON Lines as far as it goes; see [the rules](super).
+/// Reads the usable events of a JSON Lines trace, and returns them with any problems; see [the rules](super).
 ///
 /// # Errors
 /// If the input cannot be read, has an unsupported header, or has neither a header nor an event.

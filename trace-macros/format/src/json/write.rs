@@ -22,15 +22,15 @@ pub struct LineWriter<W: Write> {
 const COMMON: [Common; 4] = [Common::Src, Common::Level, Common::Topic, Common::Restored];
 
 impl<W: Write> LineWriter<W> {
-    /// Writes to `out`, one `write_all` a line; a file wants a `BufWriter` around it.
+    /// Creates a writer that calls `write_all` once per line. Wrap a file in a `BufWriter`.
     pub fn new(out: W) -> Self {
         LineWriter { out, line: Vec::new() }
     }
 
-    /// Writes the first line.
+    /// Writes the header, which must be the first line.
     ///
     /// # Errors
-    /// If the output refuses.
+    /// If writing fails.
     pub fn header(&mut self, header: &TraceHeader) -> io::Result<()> {
         let text = |value: &Option<String>| value.as_deref().map(Value::from);
         self.begin();
@@ -71,11 +71,11 @@ impl<W: Write> LineWriter<W> {
         self.end()
     }
 
-    /// Writes an event; `ts` is in ns since the trace's start. A `simulated` time in ns stands in it unless the record
-    /// itself says one.
+    /// Writes an event. `ts` is in ns since the start of the trace. The `simulated` time, in ns, is written unless the record
+    /// has its own.
     ///
     /// # Errors
-    /// If the output refuses.
+    /// If writing fails.
     pub fn event(
         &mut self,
         ts: u64,
@@ -122,7 +122,7 @@ impl<W: Write> LineWriter<W> {
         self.end()
     }
 
-    /// Ends writing and gives back the output.
+    /// Returns the underlying writer.
     pub fn into_inner(self) -> W {
         self.out
     }

@@ -3,6 +3,7 @@
 use super::Value;
 
 /// One field of a [`Shape`](crate::shape::Shape).
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Field {
     /// The field's name, as in JSON Lines.
@@ -14,6 +15,7 @@ pub struct Field {
 /// How the value of a field is written in each record.
 ///
 /// The tag in the comment is its number on the wire (see the grammar in [`crate::wire`]).
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Encoding {
     /// 0: not in the record; always this value, in the self-describing form of [`crate::value`].

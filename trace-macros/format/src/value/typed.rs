@@ -4,19 +4,19 @@ use std::fmt;
 
 use super::{ListRef, MapRef, ValueRef};
 
-/// An id: a number or a short text. 4 and "4" are the same id, so a text of plain digits becomes the number.
+/// An id: a number or a short string. A string of digits is converted to a number, so `4` and `"4"` are equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Id<'a> {
     /// A number >= 0.
     Number(u64),
-    /// A number < 0, as `-1` for "nobody".
+    /// A negative number, such as `-1` for "no peer".
     Negative(i64),
-    /// Any other text.
+    /// Any other string.
     Text(&'a str),
 }
 
 impl<'a> Id<'a> {
-    /// The id that `text` writes.
+    /// Parses an id.
     pub fn parse(text: &'a str) -> Self {
         let canonical = !text.is_empty()
             && text.len() <= 20
@@ -70,7 +70,7 @@ impl fmt::Display for Id<'_> {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Term(pub u64);
 
-/// The place of an entry in a replicated log, from 1.
+/// The index of an entry in a replicated log, starting at 1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct LogIndex(pub u64);
 
@@ -90,7 +90,7 @@ impl fmt::Display for LogIndex {
 pub struct Ids<'a>(ListRef<'a>);
 
 impl<'a> Ids<'a> {
-    /// The ids in order; what is no id is left out.
+    /// Iterates over the ids, skipping values that are not ids.
     pub fn iter(&self) -> impl Iterator<Item = Id<'a>> + use<'a> {
         self.0.iter().filter_map(Id::from_value)
     }
@@ -111,22 +111,22 @@ impl<'a> IdSets<'a> {
 #[derive(Clone, Copy, Debug)]
 pub struct Entries<'a>(ListRef<'a>);
 
-/// One entry of [`Entries`]: what is absent is unknown and matches anything.
+/// One entry of [`Entries`]. An absent field is unknown and matches any value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entry<'a> {
-    /// The term in which a leader took the entry in.
+    /// The term in which a leader created the entry.
     pub term: Option<Term>,
-    /// What identifies its content.
+    /// A value that identifies its command.
     pub digest: Option<Id<'a>>,
 }
 
 impl<'a> Entries<'a> {
-    /// How many entries there are.
+    /// Returns the number of entries.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there is no entry.
+    /// Returns whether the list is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -174,7 +174,7 @@ pub enum FieldType {
     Map,
 }
 
-/// A typed reading of a value; `None` where the value is of another type, or null: a typed field that is null is absent.
+/// Conversion from a field's value. It returns `None` for null and for a value of another type.
 pub trait FromValue<'a>: Sized {
     /// Reads `value` as `Self`.
     fn from_value(value: ValueRef<'a>) -> Option<Self>;

@@ -7,7 +7,7 @@ macro_rules! vocabulary {
         $(#[doc = $doc:literal])+
         $name:literal $kind:ident { $($field:ident $(= $field_name:literal)?: $ty:ident),* $(,)? }
     )+) => {
-        /// An event kind. The order is that of the vocabulary; nothing outside this process may rely on it.
+        /// An event kind. The order of the variants is not stable, so do not store their numbers.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Kind {
             $($(#[doc = $doc])+ $kind,)+
@@ -27,7 +27,7 @@ macro_rules! vocabulary {
                 match self { $(Kind::$kind => up_to_dot(concat!("peerscope::", $name)),)+ }
             }
 
-            /// What an event of this kind says.
+            /// The documentation of this kind.
             pub const fn doc(self) -> &'static str {
                 match self { $(Kind::$kind => concat!($($doc),+),)+ }
             }
@@ -91,7 +91,7 @@ macro_rules! vocabulary {
         #[derive(Clone, Copy, Debug)]
         pub enum Body<'a> {
             $($(#[doc = $doc])+ $kind($kind<'a>),)+
-            /// The vocabulary does not know the kind: its fields are there, without types.
+            /// A kind that is not in the vocabulary. Its fields are available untyped.
             Unknown,
         }
 

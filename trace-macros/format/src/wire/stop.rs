@@ -14,6 +14,7 @@ impl Stopped {
     ///
     /// # Errors
     /// If `file` is not a native trace, or cannot be written.
+    #[doc(hidden)]
     pub fn write_to(self, file: &mut (impl Read + Write + Seek)) -> Result<(), ReadError> {
         if !super::reader::read_head(file)?.is_chained {
             return Err(ReadError::Corrupt(super::Corrupt("version 1 of the format has no stop record")));

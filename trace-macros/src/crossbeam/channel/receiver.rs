@@ -40,7 +40,7 @@ impl<T> Receiver<T> {
     /// As [`crossbeam_channel::Receiver::recv`].
     ///
     /// # Errors
-    /// If nothing is left and all senders are gone.
+    /// If the channel is empty and all senders were dropped.
     #[track_caller]
     pub fn recv(&self) -> Result<T, RecvError> {
         self.recv_by(Seen::here(), None).map_err(|_| RecvError)
@@ -49,7 +49,7 @@ impl<T> Receiver<T> {
     /// As [`crossbeam_channel::Receiver::try_recv`].
     ///
     /// # Errors
-    /// If nothing is there, or ever will be.
+    /// If the channel is empty or disconnected.
     #[track_caller]
     pub fn try_recv(&self) -> Result<T, TryRecvError> {
         self.try_recv_as(Seen::here())
@@ -58,7 +58,7 @@ impl<T> Receiver<T> {
     /// As [`crossbeam_channel::Receiver::recv_timeout`].
     ///
     /// # Errors
-    /// If nothing came in time, or nothing is left and all senders are gone.
+    /// On timeout, or if the channel is empty and all senders were dropped.
     #[track_caller]
     pub fn recv_timeout(&self, timeout: Duration) -> Result<T, RecvTimeoutError> {
         self.recv_by(Seen::here(), Instant::now().checked_add(timeout))

@@ -11,10 +11,8 @@ use super::{
 use crate::tracking::channel::{ReceivingEnd, SendingEnd};
 use crate::tracking::seen::Seen;
 
-/// As [`crossbeam_channel::Select`].
-///
-/// One that must wait records the begin of each case, all with its number, and with that number the end of the one that it
-/// chose. One that need not wait records only the operation that it chose.
+/// As [`crossbeam_channel::Select`]. A select that blocks records the start of every case and the end of the chosen one, all
+/// with the same `select` id. One that does not block records only the chosen operation.
 #[derive(Clone)]
 pub struct Select<'a> {
     inner: crossbeam_channel::Select<'a>,
@@ -68,7 +66,7 @@ impl<'a> Select<'a> {
     /// As [`crossbeam_channel::Select::remove`].
     ///
     /// # Panics
-    /// If there is no operation of this index.
+    /// If no operation has this index.
     pub fn remove(&mut self, index: usize) {
         self.inner.remove(index);
         self.cases.retain(|(other, _)| *other != index);
@@ -77,7 +75,7 @@ impl<'a> Select<'a> {
     /// As [`crossbeam_channel::Select::try_select`]. If nothing is ready, nothing is recorded.
     ///
     /// # Errors
-    /// If nothing is ready.
+    /// If no operation is ready.
     pub fn try_select(&mut self) -> Result<SelectedOperation<'a>, TrySelectError> {
         self.inner.try_select().map(|inner| SelectedOperation { inner, waited: None })
     }
@@ -98,10 +96,10 @@ impl<'a> Select<'a> {
         SelectedOperation { inner: self.inner.select(), waited }
     }
 
-    /// As [`crossbeam_channel::Select::select_timeout`]. The time-out is one more case, a timer.
+    /// As [`crossbeam_channel::Select::select_timeout`]. The timeout is recorded as an extra timer case.
     ///
     /// # Errors
-    /// If nothing became ready in time.
+    /// If no operation became ready before the timeout.
     #[track_caller]
     pub fn select_timeout(&mut self, timeout: Duration) -> Result<SelectedOperation<'a>, SelectTimeoutError> {
         match Instant::now().checked_add(timeout) {
@@ -110,10 +108,10 @@ impl<'a> Select<'a> {
         }
     }
 
-    /// As [`crossbeam_channel::Select::select_deadline`]. The time-out is one more case, a timer.
+    /// As [`crossbeam_channel::Select::select_deadline`]. The deadline is recorded as an extra timer case.
     ///
     /// # Errors
-    /// If nothing became ready in time.
+    /// If no operation became ready before the timeout.
     #[track_caller]
     pub fn select_deadline(&mut self, deadline: Instant) -> Result<SelectedOperation<'a>, SelectTimeoutError> {
         let Some(seen) = Seen::here() else {
@@ -137,7 +135,7 @@ impl<'a> Select<'a> {
     /// As [`crossbeam_channel::Select::try_ready`].
     ///
     /// # Errors
-    /// If nothing is ready.
+    /// If no operation is ready.
     pub fn try_ready(&mut self) -> Result<usize, TryReadyError> {
         self.inner.try_ready()
     }
@@ -155,7 +153,7 @@ impl<'a> Select<'a> {
     /// As [`crossbeam_channel::Select::ready_timeout`]. The end of the wait is the task's next event.
     ///
     /// # Errors
-    /// If nothing became ready in time.
+    /// If no operation became ready before the timeout.
     #[track_caller]
     pub fn ready_timeout(&mut self, timeout: Duration) -> Result<usize, ReadyTimeoutError> {
         self.waits_until_ready(Seen::here());
@@ -165,7 +163,7 @@ impl<'a> Select<'a> {
     /// As [`crossbeam_channel::Select::ready_deadline`]. The end of the wait is the task's next event.
     ///
     /// # Errors
-    /// If nothing became ready in time.
+    /// If no operation became ready before the timeout.
     #[track_caller]
     pub fn ready_deadline(&mut self, deadline: Instant) -> Result<usize, ReadyTimeoutError> {
         self.waits_until_ready(Seen::here());
@@ -219,7 +217,7 @@ impl SelectedOperation<'_> {
     /// As [`crossbeam_channel::SelectedOperation::send`].
     ///
     /// # Errors
-    /// If all receivers are gone: with the value.
+    /// Returns the value if the channel is disconnected.
     ///
     /// # Panics
     /// If another sender was selected.
@@ -242,7 +240,7 @@ impl SelectedOperation<'_> {
     /// As [`crossbeam_channel::SelectedOperation::recv`].
     ///
     /// # Errors
-    /// If nothing is left and all senders are gone.
+    /// If the channel is empty and all senders were dropped.
     ///
     /// # Panics
     /// If another receiver was selected.

@@ -19,7 +19,7 @@ impl<T> Sender<T> {
     /// As [`crossbeam_channel::Sender::send`].
     ///
     /// # Errors
-    /// If all receivers are gone: with the value.
+    /// Returns the value if the channel is disconnected.
     #[track_caller]
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         self.send_by(Seen::here(), value, None).map_err(|error| SendError(error.into_inner()))
@@ -28,7 +28,7 @@ impl<T> Sender<T> {
     /// As [`crossbeam_channel::Sender::try_send`].
     ///
     /// # Errors
-    /// If there is no room, or all receivers are gone: with the value.
+    /// Returns the value if the channel is full or disconnected.
     #[track_caller]
     pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {
         let seen = Seen::here();
@@ -52,7 +52,7 @@ impl<T> Sender<T> {
     /// As [`crossbeam_channel::Sender::send_timeout`].
     ///
     /// # Errors
-    /// If there was no room in time, or all receivers are gone: with the value.
+    /// Returns the value on timeout, or if the channel is disconnected.
     #[track_caller]
     pub fn send_timeout(&self, value: T, timeout: Duration) -> Result<(), SendTimeoutError<T>> {
         self.send_by(Seen::here(), value, Instant::now().checked_add(timeout))

@@ -9,12 +9,12 @@ use super::{KeyValues, Place, Told, is_wanted, tell};
 use crate::recording::arg::Formatted;
 use peerscope_format::filter::Level;
 
-/// Takes in what is said through the `log` crate.
+/// Records messages from the `log` crate.
 ///
-/// There is one logger in a program: the bridge takes its place, and hands everything on to the one that was to be there.
-/// While there is a bridge, the `tracing` Layer lets go by what `tracing-log` brings it, so that nothing stands there
-/// twice. (`tracing`'s own feature `log-always` says each event in both ways on purpose: with it, use the bridge or
-/// the Layer.)
+/// A program has only one logger, so install the bridge and pass your own logger to [`LogBridge::and`].
+///
+/// While a bridge is installed, the `tracing` layer ignores events from `tracing-log`, to avoid duplicates. The `log-always`
+/// feature of `tracing` emits every event both ways: with it, use either the bridge or the layer.
 ///
 /// ```
 /// use log::LevelFilter;
@@ -50,22 +50,22 @@ pub(crate) fn hears_log() -> bool {
 }
 
 impl LogBridge {
-    /// A bridge for records up to `level`.
+    /// Creates a bridge that records messages up to `level`.
     pub fn up_to(level: LevelFilter) -> Self {
         crate::is_recording();
         THERE.store(true, Ordering::Relaxed);
         LogBridge { level, other: None }
     }
 
-    /// Hands every record on to `other`, which decides for itself what it wants.
+    /// Also forwards every message to `other`, which applies its own filter.
     pub fn and(self, other: impl Log + 'static) -> Self {
         LogBridge { other: Some(Box::new(other)), ..self }
     }
 
-    /// Makes it the program's logger. `log`'s maximal level is raised to the bridge's if it is lower.
+    /// Installs the bridge as the global logger, and raises the maximum level of `log` to the bridge's if it is lower.
     ///
     /// # Errors
-    /// If there is a logger already.
+    /// If a logger is already installed.
     pub fn install(self) -> Result<(), SetLoggerError> {
         let level = self.level;
         log::set_boxed_logger(Box::new(self))?;

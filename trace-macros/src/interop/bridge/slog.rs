@@ -8,14 +8,15 @@ use slog::{Drain, KV as _, Key, Never, OwnedKVList, Record, Serializer};
 use super::{KeyValues, Place, Told, is_wanted, tell};
 use crate::recording::arg::Formatted;
 
-/// Records what is said through `slog`, the key-values of the logger as well as those of the record.
+/// Records `slog` messages, with the key-value pairs of both the logger and the record.
 ///
 /// ```
 /// use slog::Drain as _;
 /// let logger = slog::Logger::root(peerscope::SlogDrain.fuse(), slog::o!("node" => 1));
 /// slog::info!(logger, "election"; "term" => 3);
 /// ```
-/// Beside another drain: `slog::Duplicate::new(peerscope::SlogDrain, other)`.
+///
+/// To keep another drain, use `slog::Duplicate::new(peerscope::SlogDrain, other)`.
 #[derive(Clone, Copy, Debug)]
 pub struct SlogDrain;
 

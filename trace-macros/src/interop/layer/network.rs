@@ -20,36 +20,37 @@ use crate::recording::recorder::{Form, Recorder, append};
 use crate::recording::site::Pinning;
 use crate::rpc;
 
-/// How a simulated network says what its messages meet with: by what its `tracing` events and their fields are called.
+/// The names of the `tracing` events and fields that a simulated network emits.
 ///
-/// [`LayerBuilder::network`](super::LayerBuilder::network) makes messages of the trace from them: who sent what to whom, when it was
-/// received, held up or lost, with an arrow in the viewer. The message itself need not have room for an id.
+/// [`LayerBuilder::network`](super::LayerBuilder::network) uses them to record when each message is sent, received, delayed or
+/// lost, and the viewer draws it as an arrow. The messages do not need to carry an id.
 #[derive(Clone, Copy, Debug)]
 pub struct SimulatedNetwork {
-    /// The target of its events and spans, and of those of its modules.
+    /// The `tracing` target of the network's events and spans. Its submodules match too.
     pub target: &'static str,
-    /// The field of a span that names the host which works in it.
+    /// The span field that names the running host.
     pub host: &'static str,
-    /// The fields of an event that introduces a host: its name and its address.
+    /// The fields that give a new host's name and address.
     pub name_and_address: (&'static str, &'static str),
-    /// The fields with the addresses of sender and receiver.
+    /// The fields that give the addresses of the sender and the receiver.
     pub from_and_to: (&'static str, &'static str),
-    /// The field with what is sent: the protocol, and in square brackets the content.
+    /// The field that describes a message: its protocol, then its content in square brackets.
     pub content: &'static str,
-    /// What an event says when a message leaves.
+    /// The text of the event for a sent message.
     pub sent: &'static str,
-    /// What it says when a host takes a message in.
+    /// The text of the event for a received message.
     pub received: &'static str,
-    /// How it begins when a message is lost; if there is more, that is why.
+    /// The prefix of the event for a lost message. Any remaining text is the reason.
     pub lost: &'static str,
-    /// What it says when a message is held up.
+    /// The text of the event for a delayed message.
     pub held: &'static str,
-    /// What events with an address say when that host crashes, and when it comes back.
+    /// The texts of the events for the crash and the restart of the host with the event's address.
     pub crash_and_restart: (&'static str, &'static str),
 }
 
 impl SimulatedNetwork {
-    /// [turmoil](https://docs.rs/turmoil). Its clock cannot be asked while it sends: so sends and losses carry no simulated time.
+    /// The names that [turmoil](https://docs.rs/turmoil) uses. Its clock cannot be read during a send, so sends and losses
+    /// carry no simulated time.
     ///
     /// ```
     /// use peerscope::{PeerscopeLayer, SimulatedNetwork};

@@ -19,7 +19,7 @@ thread_local! {
     static TASKS: RefCell<BTreeMap<u64, &'static Task>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-/// Until it is dropped, the thread's events belong to the peer and its own task; see [`Peer::enter_as_host`].
+/// A guard that attributes the thread's events to a peer and that peer's task; see [`Peer::enter_as_host`].
 #[derive(Debug)]
 #[must_use = "dropping this guard exits the peer's scope"]
 pub struct Hosted {
@@ -29,8 +29,8 @@ pub struct Hosted {
 }
 
 impl Peer {
-    /// As [`Peer::enter`], for a simulator that runs several peers in turn on one thread: what this peer does is a task of its own. So
-    /// the trace shows it as if each had a machine for itself, where nothing but messages puts in order what different peers do.
+    /// As [`Peer::enter`], for a simulator that runs several peers on one thread. Each peer is recorded as a separate task, as
+    /// if it had its own machine, so only messages order the events of different peers.
     ///
     /// ```
     /// let peers = [peerscope::Peer::new(0), peerscope::Peer::new(1)];

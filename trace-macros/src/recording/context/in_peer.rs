@@ -11,9 +11,9 @@ use super::peer::Peer;
 use super::scope::Scopes;
 
 impl Peer {
-    /// The same future, working in the peer's name wherever and by whatever thread it is polled or dropped. This is what
-    /// [`Peer::enter`] is for code that does not await: its result must not be held across an `await` of a future that moves
-    /// between threads, and the compiler says so.
+    /// Attributes the events of a future to this peer, on whichever thread polls or drops it.
+    ///
+    /// This is the async form of [`Peer::enter`], whose guard cannot be held across an `.await` in a `Send` future.
     ///
     /// ```
     /// # async fn serve() {}

@@ -5,8 +5,8 @@ use std::panic::Location;
 use super::peer::{Called, InScope, Peer, PeerId, ScopeRef, TermArg};
 use crate::{commit, role, term, vote};
 
-/// A peer that another library runs: its state is not said where it changes, but seen again and again, in each message that it
-/// sends, or in what the library reports of it. Only what is new becomes an event.
+/// Records a peer that another library runs, from repeated observations of its state, such as its messages or metrics. Only
+/// changes become events.
 ///
 /// ```
 /// let mut node = peerscope::Observed::follower(peerscope::Peer::new(0), 0);
@@ -32,12 +32,12 @@ pub struct Observed {
 }
 
 impl Observed {
-    /// Nothing is known of the peer yet. One that starts again is another [`Peer`], and wants another of these.
+    /// Starts observing a peer whose state is unknown. After a restart, create a new [`Peer`] and a new `Observed`.
     pub fn new(peer: Peer) -> Self {
         Observed { peer, term: None, role: None, vote: None, commit: 0 }
     }
 
-    /// A peer that has just started, as a follower in this term.
+    /// Starts observing a peer that has just started as a follower in this term.
     #[track_caller]
     pub fn follower(peer: Peer, term: impl TermArg) -> Self {
         let mut started = Observed::new(peer);
@@ -46,12 +46,12 @@ impl Observed {
         started
     }
 
-    /// The peer.
+    /// Returns the observed peer.
     pub fn peer(&self) -> &Peer {
         &self.peer
     }
 
-    /// Its current term is this.
+    /// Observes the peer's current term.
     #[track_caller]
     pub fn term(&mut self, term: impl TermArg) {
         self.term_at(term, Location::caller());
@@ -69,7 +69,7 @@ impl Observed {
         }
     }
 
-    /// It has this role in its current term: `follower candidate leader precandidate learner`.
+    /// Observes the peer's role in its current term: `follower`, `candidate`, `leader`, `precandidate` or `learner`.
     #[track_caller]
     pub fn role(&mut self, role: &str) {
         self.role_at(role, Location::caller());
@@ -82,7 +82,7 @@ impl Observed {
         }
     }
 
-    /// It has given its vote of the current term to this candidate.
+    /// Observes the peer's vote in its current term.
     #[track_caller]
     pub fn vote(&mut self, candidate: impl Into<PeerId>) {
         self.vote_at(candidate.into(), Location::caller());
@@ -95,7 +95,7 @@ impl Observed {
         }
     }
 
-    /// Its commit index is this; 0 = nothing is committed.
+    /// Observes the peer's commit index, which is 0 if nothing is committed.
     #[track_caller]
     pub fn commit(&mut self, index: u64) {
         if self.commit != index {

@@ -13,10 +13,10 @@ use crate::recording::arg::Arg;
 use crate::recording::recorder::recorder;
 use crate::recording::site::Site;
 
-/// A peer of a distributed program: one incarnation of it, with its current term. Cheap to clone; all clones share
-/// the term.
+/// One incarnation of a peer (a node of a distributed program, from a start to the next stop), with its current term. Clones
+/// are cheap and share the term.
 ///
-/// A thread that [`Peer::enter`]s works in the peer's name, and so do the threads that it spawns through
+/// After [`Peer::enter`], the events of a thread belong to the peer, as do those of the threads that it spawns through
 /// [`crate::thread`].
 ///
 /// ```
@@ -49,21 +49,20 @@ impl Peer {
         scope::current().filter(|scope| scope.peer.is_some()).map(|scope| Peer { scope })
     }
 
-    /// Begins an incarnation of the peer called `id` (a number or a short text), in the thread's current test.
-    ///
-    /// The second `Peer::new` with the same id in a test is the peer's restart: incarnation 1.
+    /// Starts an incarnation of the peer `id` (a number or a short string) in the thread's current test. A second call with the
+    /// same id in one test records a restart, as incarnation 1.
     #[track_caller]
     pub fn new(id: impl Into<PeerId>) -> Self {
         PeerBuilder::new(id).start()
     }
 
-    /// For a peer in a cluster of several, or whose members are known.
+    /// Returns a builder that can also set the peer's cluster, name and members.
     pub fn builder(id: impl Into<PeerId>) -> PeerBuilder {
         PeerBuilder::new(id)
     }
 
-    /// The latest incarnation of the peer called `id` in the thread's current test and cluster, while anybody has a handle to
-    /// it: for a transport that knows no more than the number.
+    /// Returns the latest incarnation of the peer `id` in the thread's current test and cluster, if a handle to it still
+    /// exists. Use it in a transport that knows only the id.
     pub fn running(id: impl Into<PeerId>) -> Option<Peer> {
         let scope = scope::current();
         let (test, cluster) = match &scope {
@@ -74,7 +73,7 @@ impl Peer {
         latest().get(&key).and_then(|(_, scope)| scope.upgrade()).map(|scope| Peer { scope })
     }
 
-    /// The incarnation ends; `how` = `killed crashed returned`.
+    /// Records the end of this incarnation. `how` is `killed`, `crashed` or `returned`.
     #[track_caller]
     pub fn stop(&self, how: &str) {
         static SITE: Site = Site::primitive(Kind::PeerStop, &["how"]);
@@ -83,8 +82,8 @@ impl Peer {
         }
     }
 
-    /// Until the result is dropped, this thread works in the peer's name. Keep it: `let _in = peer.enter();`, not `let _ = ...`,
-    /// which drops it at once.
+    /// Attributes this thread's events to the peer until the guard is dropped. Write `let _in = peer.enter();`, since `let _ =
+    /// ...` drops the guard immediately.
     pub fn enter(&self) -> Entered {
         scope::enter(self.scope.clone())
     }
@@ -94,7 +93,8 @@ impl Peer {
         self.scope.clone()
     }
 
-    /// For a transport or another library: its events name the line of the user's code that called it, and not its own.
+    /// Attributes events to the given source location. A transport or other library uses it to record its caller's line instead
+    /// of its own.
     ///
     /// ```
     /// # use std::panic::Location;
@@ -108,18 +108,18 @@ impl Peer {
         Called { peer: self, caller }
     }
 
-    /// By what it is known: a transport sends it along.
+    /// Returns the peer's id, for example to send it in a message.
     pub fn id(&self) -> PeerId {
         PeerId(self.scope.peer.clone().unwrap_or(Value::Null))
     }
 
-    /// The peer's number among the incarnations of the same id, from 0.
+    /// Returns the number of this incarnation among those with the same id, starting at 0.
     pub fn incarnation(&self) -> u64 {
         self.scope.incarnation
     }
 }
 
-/// The id of a peer: a number or a short text.
+/// The id of a peer: a number or a short string.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PeerId(Value);
 
@@ -186,7 +186,7 @@ impl From<usize> for PeerId {
     }
 }
 
-/// What is known of a peer when it starts.
+/// Configures a [`Peer`] before it starts.
 #[derive(Clone, Debug)]
 pub struct PeerBuilder {
     id: Value,
@@ -200,25 +200,25 @@ impl PeerBuilder {
         PeerBuilder { id: id.into().0, cluster: None, name: None, members: Vec::new() }
     }
 
-    /// The consensus group that the peer belongs to, where there are several.
+    /// Sets the peer's consensus group, for programs that run several.
     pub fn cluster(mut self, id: impl Into<PeerId>) -> Self {
         self.cluster = Some(id.into().0);
         self
     }
 
-    /// A name for people.
+    /// Sets the name shown in reports.
     pub fn name(mut self, name: &str) -> Self {
         self.name = Some(name.to_owned());
         self
     }
 
-    /// All members of the group, this one included: what a majority is.
+    /// Sets the members of the group, including this peer. They determine the size of a majority.
     pub fn members<P: Into<PeerId>>(mut self, members: impl IntoIterator<Item = P>) -> Self {
         self.members = members.into_iter().map(|member| member.into().0).collect();
         self
     }
 
-    /// Begins the incarnation.
+    /// Starts the incarnation.
     #[track_caller]
     pub fn start(self) -> Peer {
         let test = scope::current().and_then(|scope| scope.test.clone());
@@ -255,8 +255,7 @@ fn as_id(value: &Value) -> Id<'_> {
     }
 }
 
-/// What macros and helpers accept as the peer of an event: a [`Peer`], a reference to one, [`Current`], a
-/// [`Test`](crate::Test).
+/// The first argument of the event macros: a [`Peer`], a reference to one, [`Current`] or a [`Test`](crate::Test).
 pub trait InScope {
     /// Runs `run` with the scope.
     #[doc(hidden)]
@@ -302,7 +301,7 @@ impl<T: InScope + ?Sized> InScope for &T {
     }
 }
 
-/// A peer, and the line in whose name something is said of it; see [`Peer::called_from`].
+/// A peer with the source location to record for its events; see [`Peer::called_from`].
 #[derive(Clone, Copy, Debug)]
 pub struct Called<P> {
     peer: P,
@@ -310,7 +309,7 @@ pub struct Called<P> {
 }
 
 impl<P> Called<P> {
-    /// As [`Peer::called_from`], for whoever keeps the peer's handle with the line.
+    /// As [`Peer::called_from`], for code that stores the peer's handle together with the location.
     pub fn new(peer: P, caller: &'static Location<'static>) -> Self {
         Called { peer, caller }
     }

@@ -226,7 +226,7 @@ pub(crate) fn with_or_nowhere<R>(scope: Option<&Arc<Scope>>, run: impl FnOnce(&S
     run(scope.map_or(&NOWHERE, Arc::as_ref))
 }
 
-/// Until it is dropped, the thread's events belong to the scope that was entered.
+/// A guard that attributes the thread's events to the entered scope until it is dropped.
 #[derive(Debug)]
 #[must_use = "dropping this guard exits the scope"]
 pub struct Entered {

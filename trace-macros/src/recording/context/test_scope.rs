@@ -32,9 +32,11 @@ pub(crate) fn runs() -> MutexGuard<'static, Runs> {
     RUNS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A running test. Until it is dropped, this thread, the peers that it makes and the threads that it spawns belong to the
-/// test; when it is dropped, the test has ended: failed if the thread panics, passed otherwise, unless
-/// [`Test::end`] said so first.
+/// A guard for a running test. Until it is dropped, this thread, the peers that it creates and the threads that it spawns
+/// belong to the test.
+///
+/// Dropping it ends the test, as failed if the thread is panicking and otherwise as passed. Call [`Test::end`] to set the
+/// verdict yourself.
 ///
 /// ```
 /// let test = peerscope::Test::begin("re-election");
@@ -52,7 +54,7 @@ pub struct Test {
 }
 
 impl Test {
-    /// Begins a test. A second one of the same name in this process is called `name#2`.
+    /// Begins a test. A second test with the same name in this process is recorded as `name#2`.
     #[track_caller]
     pub fn begin(name: &str) -> Self {
         let run = {
@@ -73,12 +75,12 @@ impl Test {
         Test { scope, name: name.to_owned(), begun_at, ended: false, guard }
     }
 
-    /// What events call the test: its name, and a number if it has run before.
+    /// Returns the test's id in the trace: its name, followed by a number if it has run before.
     pub fn id(&self) -> &str {
         self.scope.test.as_deref().unwrap_or(&self.name)
     }
 
-    /// Ends the test with its verdict: passed, or failed and why.
+    /// Ends the test as passed, or as failed with a reason.
     #[track_caller]
     pub fn end(mut self, verdict: Result<(), &str>) {
         self.finish(verdict, Location::caller());

@@ -7,15 +7,15 @@ use peerscope_format::filter::Filter;
 use super::os::say;
 use super::{FILTER_VARIABLE, os};
 
-/// The environment variable that names the trace file, or the folder for it.
+/// The environment variable that names the trace file or its directory.
 pub const TRACE_VARIABLE: &str = "PEERSCOPE_TRACE";
-/// The environment variable that says how many bytes of the latest events are kept; see [`crate::Builder::ring`].
+/// The environment variable that sets how many bytes of recent events are kept; see [`crate::Builder::ring`].
 pub const RING_VARIABLE: &str = "PEERSCOPE_RING";
-/// The environment variable that says how large the trace may grow; see [`crate::Builder::size_limit`].
+/// The environment variable that limits the size of the trace; see [`crate::Builder::size_limit`].
 pub const LIMIT_VARIABLE: &str = "PEERSCOPE_LIMIT";
 
-/// The environment variable that marks the processes of one run: any text that they have in common and no others. So a peer that
-/// is started again in a new process is known as its next incarnation, and not taken for another run's. `peerscope run` sets it.
+/// The environment variable that identifies a run: any string that is unique to its processes. With it, a peer that restarts in
+/// a new process is recognized as the next incarnation, not as part of another run. `peerscope run` sets it.
 pub const RUN_VARIABLE: &str = "PEERSCOPE_RUN";
 
 /// The environment variable that names the process whose debuggers may look at this one. `peerscope run --native-stacks` sets it.

@@ -41,7 +41,7 @@ impl Missing for original::Builder {}
 /// Methods that set something: as the originals, which are called `$what`.
 macro_rules! sets {
     ($($what:ident($($value:ident: $type:ty)?);)*) => { $(
-        #[doc = concat!("As the original's `", stringify!($what), "`.")]
+        #[doc = concat!("As tokio's `", stringify!($what), "`.")]
         #[track_caller]
         pub fn $what(&mut self, $($value: $type)?) -> &mut Self {
             self.0.$what($($value)?);
@@ -61,7 +61,7 @@ impl Builder {
         Builder(original)
     }
 
-    /// As the original's `on_thread_start`.
+    /// As tokio's `on_thread_start`.
     pub fn on_thread_start(&mut self, run: impl Fn() + Send + Sync + 'static) -> &mut Self {
         self.0.on_thread_start(move || {
             crate::recording::context::task::become_worker();
@@ -70,7 +70,7 @@ impl Builder {
         self
     }
 
-    /// As the original's `new_multi_thread`.
+    /// As tokio's `new_multi_thread`.
     ///
     /// # Panics
     /// If tokio is built without its feature `rt-multi-thread`.
@@ -102,7 +102,7 @@ impl Builder {
     /// As [`Builder::build`](original::Builder::build).
     ///
     /// # Errors
-    /// If the system has no threads left, or whatever else a runtime needs.
+    /// If the operating system cannot provide the runtime's resources.
     pub fn build(&mut self) -> io::Result<Runtime> {
         self.0.build().map(Runtime::from)
     }
@@ -110,7 +110,7 @@ impl Builder {
     /// As [`Builder::build_local`](original::Builder::build_local).
     ///
     /// # Errors
-    /// If the system has not what a runtime needs.
+    /// If the operating system cannot provide the runtime's resources.
     pub fn build_local(&mut self, options: LocalOptions) -> io::Result<LocalRuntime> {
         self.0.build_local(options).map(LocalRuntime::from)
     }

@@ -10,8 +10,7 @@ use crate::tracking::group::{Parties, Round};
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
 
-/// As [`tokio::sync::Barrier`](::tokio::sync::Barrier), tracked; in the trace it is what
-/// [`sync::Barrier`](crate::sync::Barrier) is.
+/// As [`tokio::sync::Barrier`](::tokio::sync::Barrier), recorded like [`sync::Barrier`](crate::sync::Barrier).
 pub struct Barrier {
     parties: Parties,
     inner: ::tokio::sync::Barrier,
@@ -24,7 +23,7 @@ impl Barrier {
         Self::named("Barrier", n)
     }
 
-    /// A barrier with a name for people.
+    /// Creates a barrier with a name to show in reports.
     #[track_caller]
     pub fn named(name: &'static str, n: usize) -> Self {
         Barrier { parties: Parties::new(Name::Given(name), n), inner: ::tokio::sync::Barrier::new(n) }

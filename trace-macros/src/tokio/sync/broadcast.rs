@@ -16,7 +16,7 @@ use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 
-/// As [`tokio::sync::broadcast::channel`](original::channel); the trace calls it after what goes through it: `broadcast<Event>`.
+/// As [`tokio::sync::broadcast::channel`](original::channel), named in the trace after its item type: `broadcast<Event>`.
 ///
 /// # Panics
 /// If `capacity` is 0 or more than tokio allows.
@@ -27,7 +27,7 @@ pub fn channel<T: Clone>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     (sender, receiver)
 }
 
-/// A channel with a name for people.
+/// Creates a channel with a name to show in reports.
 ///
 /// # Panics
 /// If `capacity` is 0 or more than tokio allows.
@@ -58,7 +58,7 @@ impl<T> Sender<T> {
     /// As [`Sender::send`](original::Sender::send).
     ///
     /// # Errors
-    /// If there is no receiver: with the value.
+    /// Returns the value if there are no receivers.
     #[track_caller]
     pub fn send(&self, value: T) -> Result<usize, SendError<T>> {
         let seen = Seen::here();
@@ -173,7 +173,7 @@ impl<T: Clone> Receiver<T> {
     /// As [`Receiver::try_recv`](original::Receiver::try_recv).
     ///
     /// # Errors
-    /// If nothing is there, or ever will be, or values were lost.
+    /// If the channel is empty or closed, or the receiver lagged.
     #[track_caller]
     pub fn try_recv(&mut self) -> Result<T, TryRecvError> {
         let seen = Seen::here();
@@ -192,10 +192,10 @@ impl<T: Clone> Receiver<T> {
     /// As [`Receiver::blocking_recv`](original::Receiver::blocking_recv).
     ///
     /// # Errors
-    /// If nothing is left and all senders are gone, or values were lost.
+    /// If the channel is empty and all senders were dropped, or the receiver lagged.
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_recv(&mut self) -> Result<T, RecvError> {
         let seen = Seen::here();

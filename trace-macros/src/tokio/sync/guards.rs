@@ -60,7 +60,7 @@ macro_rules! maps {
             #[doc = as_original!($guard::try_map)]
             ///
             /// # Errors
-            /// If `f` gives nothing: the guard as it was.
+            /// Returns the original guard if `f` returns `None`.
             pub fn try_map<$($generic$(: ?$sized)?),*>(this: Self, f: F) -> Result<$mapped<'a, U>, Self>
             where
                 F: FnOnce($($by)+ T) -> Option<$($by)+ U>,
@@ -91,7 +91,7 @@ macro_rules! owned_maps {
             #[doc = as_original!($guard::try_map)]
             ///
             /// # Errors
-            /// If `f` gives nothing: the guard as it was.
+            /// Returns the original guard if `f` returns `None`.
             pub fn try_map<$($generic$(: ?$sized)?),*>(this: Self, f: F) -> Result<$mapped<T, V>, Self>
             where
                 F: FnOnce($($by)+ $content) -> Option<$($by)+ V>,

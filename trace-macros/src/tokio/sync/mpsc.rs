@@ -20,7 +20,7 @@ use ::tokio::sync::mpsc as original;
 use crate::tracking::channel::ends;
 use crate::tracking::identity::{Name, short_type_name};
 
-/// As [`tokio::sync::mpsc::channel`](original::channel); the trace calls it after what goes through it: `channel<Job>`.
+/// As [`tokio::sync::mpsc::channel`](original::channel), named in the trace after its item type: `channel<Job>`.
 ///
 /// # Panics
 /// If `capacity` is 0 or more than tokio allows.
@@ -29,7 +29,7 @@ pub fn channel<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     bounded(Name::Type(|| format!("channel<{}>", short_type_name::<T>())), capacity)
 }
 
-/// A channel with a name for people.
+/// Creates a channel with a name to show in reports.
 ///
 /// # Panics
 /// If `capacity` is 0 or more than tokio allows.
@@ -38,14 +38,14 @@ pub fn named_channel<T>(name: &'static str, capacity: usize) -> (Sender<T>, Rece
     bounded(Name::Given(name), capacity)
 }
 
-/// As [`tokio::sync::mpsc::unbounded_channel`](original::unbounded_channel); the trace calls it after what goes through it:
+/// As [`tokio::sync::mpsc::unbounded_channel`](original::unbounded_channel), named in the trace after its item type:
 /// `unbounded_channel<Job>`.
 #[track_caller]
 pub fn unbounded_channel<T>() -> (UnboundedSender<T>, UnboundedReceiver<T>) {
     unbounded(Name::Type(|| format!("unbounded_channel<{}>", short_type_name::<T>())))
 }
 
-/// A channel with a name for people.
+/// Creates a channel with a name to show in reports.
 #[track_caller]
 pub fn named_unbounded_channel<T>(name: &'static str) -> (UnboundedSender<T>, UnboundedReceiver<T>) {
     unbounded(Name::Given(name))

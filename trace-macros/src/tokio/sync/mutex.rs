@@ -18,7 +18,7 @@ use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::Mutex`](original::Mutex), tracked.
 ///
-/// Differences: owned guards are only to be had of what is `'static`.
+/// Unlike in tokio, owned guards require `T: 'static`.
 #[cfg_attr(not(feature = "record"), repr(transparent))]
 pub struct Mutex<T: ?Sized> {
     lock: Lock,
@@ -26,7 +26,7 @@ pub struct Mutex<T: ?Sized> {
 }
 
 impl<T> Mutex<T> {
-    /// As [`Mutex::new`](original::Mutex::new); the trace calls the lock after what it protects: `Mutex<State>`.
+    /// As [`Mutex::new`](original::Mutex::new), named in the trace after the type it protects: `Mutex<State>`.
     #[track_caller]
     pub fn new(value: T) -> Self {
         Self::const_new(value)
@@ -39,7 +39,7 @@ impl<T> Mutex<T> {
         Mutex { lock: Lock::mutex(name).awaited().protecting::<T>(), inner: original::Mutex::const_new(value) }
     }
 
-    /// A mutex with a name for people.
+    /// Creates a mutex with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str, value: T) -> Self {
         Mutex {
@@ -79,7 +79,7 @@ impl<T: ?Sized> Mutex<T> {
     /// As [`Mutex::blocking_lock`](original::Mutex::blocking_lock).
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_lock(&self) -> MutexGuard<'_, T> {
         let Some(seen) = Seen::here() else { return self.hold(self.inner.blocking_lock(), None) };
@@ -94,7 +94,7 @@ impl<T: ?Sized> Mutex<T> {
     /// As [`Mutex::blocking_lock_owned`](original::Mutex::blocking_lock_owned).
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_lock_owned(self: Arc<Self>) -> OwnedMutexGuard<T>
     where

@@ -17,9 +17,9 @@ use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::Notify`](::tokio::sync::Notify), tracked.
 ///
-/// In the trace it is a store of permits: a notify gives one (`sem.release`), and whoever is notified takes one. One that
-/// is given while nobody waits is kept, as the original does; `notify_waiters` gives as many as there are waiters,
-/// so that one that came too early is a release of 0, kept for nobody.
+/// It is recorded as a semaphore: a notification releases a permit (`sem.release`), and the notified task acquires it. As in
+/// tokio, a permit is stored if no task is waiting. `notify_waiters` releases one permit per waiter, so a call that comes too
+/// early releases 0 and stores nothing.
 pub struct Notify {
     permits: Permits,
     /// Tasks that were found waiting and have not gone on.
@@ -79,7 +79,7 @@ impl Notify {
         Self::named("Notify")
     }
 
-    /// A notify with a name for people.
+    /// Like `new`, with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str) -> Self {
         Notify {

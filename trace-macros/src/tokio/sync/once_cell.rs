@@ -13,15 +13,14 @@ use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::OnceCell`](::tokio::sync::OnceCell), tracked.
 ///
-/// The right to initialise it is a lock in the trace, which is held while the initialiser is at work; whoever comes meanwhile waits
-/// for it.
+/// Initialization is recorded as a lock that is held while the initializer runs. Other tasks wait for that lock.
 pub struct OnceCell<T> {
     initialisation: Initialisation,
     inner: ::tokio::sync::OnceCell<T>,
 }
 
 impl<T> OnceCell<T> {
-    /// As [`OnceCell::new`](::tokio::sync::OnceCell::new); the trace calls it after what it will hold: `OnceCell<Config>`.
+    /// As [`OnceCell::new`](::tokio::sync::OnceCell::new), named in the trace after the type it holds: `OnceCell<Config>`.
     #[track_caller]
     pub fn new() -> Self {
         Self::const_new()
@@ -45,7 +44,7 @@ impl<T> OnceCell<T> {
         Self::made(::tokio::sync::OnceCell::const_new_with(value))
     }
 
-    /// A cell with a name for people.
+    /// Creates a cell with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str) -> Self {
         OnceCell {
@@ -83,7 +82,7 @@ impl<T> OnceCell<T> {
     /// As [`OnceCell::set`](::tokio::sync::OnceCell::set).
     ///
     /// # Errors
-    /// If it has a value, or somebody is about to give it one: with the new one.
+    /// Returns the new value if the cell is already initialized or is being initialized.
     #[track_caller]
     pub fn set(&self, value: T) -> Result<(), SetError<T>> {
         let seen = Seen::here();

@@ -20,13 +20,13 @@ use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::{Line, Seen};
 
-/// As [`tokio::sync::oneshot::channel`](original::channel); the trace calls it after what goes through it: `oneshot<Answer>`.
+/// As [`tokio::sync::oneshot::channel`](original::channel), named in the trace after its item type: `oneshot<Answer>`.
 #[track_caller]
 pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
     made(Name::Type(|| format!("oneshot<{}>", short_type_name::<T>())))
 }
 
-/// A channel with a name for people.
+/// Creates a channel with a name to show in reports.
 #[track_caller]
 pub fn named_channel<T>(name: &'static str) -> (Sender<T>, Receiver<T>) {
     made(Name::Given(name))
@@ -53,7 +53,7 @@ impl<T> Sender<T> {
     /// As [`Sender::send`](original::Sender::send).
     ///
     /// # Errors
-    /// If the receiver is gone: with the value.
+    /// Returns the value if the channel is disconnected.
     #[track_caller]
     pub fn send(self, value: T) -> Result<(), T> {
         let seen = Seen::here();
@@ -83,7 +83,8 @@ impl<T> Sender<T> {
         watch_closed(Seen::here(), &self.end, self.inner.closed())
     }
 
-    /// As [`Sender::poll_closed`](original::Sender::poll_closed). It records no wait, for who calls it may stop to do so unseen.
+    /// As [`Sender::poll_closed`](original::Sender::poll_closed). It records no wait, because the caller may stop polling at
+    /// any time.
     pub fn poll_closed(&mut self, context: &mut Context<'_>) -> Poll<()> {
         self.inner.poll_closed(context)
     }
@@ -96,8 +97,9 @@ impl<T> Sender<T> {
 
 crate::forward::debug!(Sender<T> => inner, for T: fmt::Debug);
 
-/// As [`tokio::sync::oneshot::Receiver`](original::Receiver). The wait carries the line of the `await`; where `&mut receiver` is
-/// awaited, that of the channel.
+/// As [`tokio::sync::oneshot::Receiver`](original::Receiver).
+///
+/// A wait carries the source line of the `.await`. If you await `&mut receiver`, it carries the line that created the channel.
 pub struct Receiver<T> {
     // First, so that it has recorded the close before the sender can see it.
     wait: Waiting,
@@ -144,7 +146,7 @@ impl<T> Receiver<T> {
     /// As [`Receiver::try_recv`](original::Receiver::try_recv).
     ///
     /// # Errors
-    /// If nothing is there, or ever will be.
+    /// If the channel is empty or disconnected.
     #[track_caller]
     pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {
         let seen = Seen::here();
@@ -161,10 +163,10 @@ impl<T> Receiver<T> {
     /// As [`Receiver::blocking_recv`](original::Receiver::blocking_recv).
     ///
     /// # Errors
-    /// If the sender is gone without having sent.
+    /// If the sender was dropped without sending.
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_recv(mut self) -> Result<T, error::RecvError> {
         let seen = Seen::here();

@@ -26,14 +26,14 @@ const POLICY: &str = "fair";
 
 /// As [`tokio::sync::RwLock`](::tokio::sync::RwLock), tracked.
 ///
-/// Difference: owned guards are only to be had of what is `'static`.
+/// Unlike in tokio, owned guards require `T: 'static`.
 pub struct RwLock<T: ?Sized> {
     lock: Lock,
     inner: ::tokio::sync::RwLock<T>,
 }
 
 impl<T> RwLock<T> {
-    /// As [`RwLock::new`](::tokio::sync::RwLock::new); the trace calls the lock after what it protects: `RwLock<State>`.
+    /// As [`RwLock::new`](::tokio::sync::RwLock::new), named in the trace after the type it protects: `RwLock<State>`.
     #[track_caller]
     pub fn new(value: T) -> Self {
         Self::const_new(value)
@@ -52,7 +52,7 @@ impl<T> RwLock<T> {
     /// As [`RwLock::with_max_readers`](::tokio::sync::RwLock::with_max_readers).
     ///
     /// # Panics
-    /// If these are more readers than tokio allows.
+    /// If the number of readers exceeds tokio's limit.
     #[track_caller]
     pub fn with_max_readers(value: T, max_readers: u32) -> Self {
         Self::const_with_max_readers(value, max_readers)
@@ -61,7 +61,7 @@ impl<T> RwLock<T> {
     /// As [`RwLock::const_with_max_readers`](::tokio::sync::RwLock::const_with_max_readers).
     ///
     /// # Panics
-    /// If these are more readers than tokio allows.
+    /// If the number of readers exceeds tokio's limit.
     #[track_caller]
     pub const fn const_with_max_readers(value: T, max_readers: u32) -> Self {
         let name = Name::Type(|| format!("RwLock<{}>", short_type_name::<T>()));
@@ -69,7 +69,7 @@ impl<T> RwLock<T> {
         RwLock { lock: Lock::read_write(name, POLICY).awaited().protecting::<T>(), inner }
     }
 
-    /// A read-write lock with a name for people.
+    /// Creates a read-write lock with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str, value: T) -> Self {
         let inner = ::tokio::sync::RwLock::const_new(value);
@@ -126,7 +126,7 @@ impl<T: ?Sized> RwLock<T> {
     /// As [`RwLock::blocking_read`](::tokio::sync::RwLock::blocking_read).
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_read(&self) -> RwLockReadGuard<'_, T> {
         let Some(seen) = Seen::here() else { return self.hold_read(self.inner.blocking_read(), None) };
@@ -141,7 +141,7 @@ impl<T: ?Sized> RwLock<T> {
     /// As [`RwLock::blocking_write`](::tokio::sync::RwLock::blocking_write).
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_write(&self) -> RwLockWriteGuard<'_, T> {
         let Some(seen) = Seen::here() else { return self.hold_write(self.inner.blocking_write(), None) };

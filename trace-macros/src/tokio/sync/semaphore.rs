@@ -28,7 +28,7 @@ impl Semaphore {
     /// As [`Semaphore::new`](::tokio::sync::Semaphore::new).
     ///
     /// # Panics
-    /// If these are more than [`Semaphore::MAX_PERMITS`].
+    /// If the number of permits exceeds [`Semaphore::MAX_PERMITS`].
     #[track_caller]
     pub fn new(permits: usize) -> Self {
         Self::const_new(permits)
@@ -37,16 +37,16 @@ impl Semaphore {
     /// As [`Semaphore::const_new`](::tokio::sync::Semaphore::const_new).
     ///
     /// # Panics
-    /// If these are more than [`Semaphore::MAX_PERMITS`].
+    /// If the number of permits exceeds [`Semaphore::MAX_PERMITS`].
     #[track_caller]
     pub const fn const_new(permits: usize) -> Self {
         Self::named("Semaphore", permits)
     }
 
-    /// A semaphore with a name for people.
+    /// Creates a semaphore with a name to show in reports.
     ///
     /// # Panics
-    /// If these are more than [`Semaphore::MAX_PERMITS`].
+    /// If the number of permits exceeds [`Semaphore::MAX_PERMITS`].
     #[track_caller]
     pub const fn named(name: &'static str, permits: usize) -> Self {
         let inner = ::tokio::sync::Semaphore::const_new(permits);
@@ -61,7 +61,7 @@ impl Semaphore {
     /// As [`Semaphore::add_permits`](::tokio::sync::Semaphore::add_permits).
     ///
     /// # Panics
-    /// If there were more than [`Semaphore::MAX_PERMITS`] then.
+    /// If the total would exceed [`Semaphore::MAX_PERMITS`].
     #[track_caller]
     pub fn add_permits(&self, n: usize) {
         // First, so that whoever takes them takes what was given.
@@ -71,7 +71,8 @@ impl Semaphore {
         self.inner.add_permits(n);
     }
 
-    /// As [`Semaphore::forget_permits`](::tokio::sync::Semaphore::forget_permits): takes them for ever.
+    /// As [`Semaphore::forget_permits`](::tokio::sync::Semaphore::forget_permits). The permits are recorded as acquired and
+    /// never released.
     #[track_caller]
     pub fn forget_permits(&self, n: usize) -> usize {
         let seen = Seen::here();
@@ -126,7 +127,7 @@ impl Semaphore {
     /// As [`Semaphore::try_acquire_many`](::tokio::sync::Semaphore::try_acquire_many).
     ///
     /// # Errors
-    /// If so many permits are not left, or the semaphore is closed.
+    /// If too few permits are available, or the semaphore is closed.
     #[track_caller]
     pub fn try_acquire_many(&self, n: u32) -> Result<SemaphorePermit<'_>, TryAcquireError> {
         let seen = Seen::here();
@@ -154,7 +155,7 @@ impl Semaphore {
     /// As [`Semaphore::try_acquire_many_owned`](::tokio::sync::Semaphore::try_acquire_many_owned).
     ///
     /// # Errors
-    /// If so many permits are not left, or the semaphore is closed.
+    /// If too few permits are available, or the semaphore is closed.
     #[track_caller]
     pub fn try_acquire_many_owned(self: Arc<Self>, n: u32) -> Result<OwnedSemaphorePermit, TryAcquireError> {
         // SAFETY: the permit goes into the `Owned` of the same owner.
@@ -168,7 +169,7 @@ impl Semaphore {
     /// If the semaphore is closed.
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_acquire(&self) -> Result<SemaphorePermit<'_>, AcquireError> {
         self.blocking_acquire_many(1)
@@ -180,7 +181,7 @@ impl Semaphore {
     /// If the semaphore is closed.
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_acquire_many(&self, n: u32) -> Result<SemaphorePermit<'_>, AcquireError> {
         let Some(seen) = Seen::here() else {
@@ -206,7 +207,7 @@ impl Semaphore {
     /// If the semaphore is closed.
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_acquire_owned(self: Arc<Self>) -> Result<OwnedSemaphorePermit, AcquireError> {
         self.blocking_acquire_many_owned(1)
@@ -218,7 +219,7 @@ impl Semaphore {
     /// If the semaphore is closed.
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_acquire_many_owned(self: Arc<Self>, n: u32) -> Result<OwnedSemaphorePermit, AcquireError> {
         // SAFETY: the permit goes into the `Owned` of the same owner.
@@ -270,8 +271,8 @@ impl Semaphore {
 
 crate::forward::debug!(Semaphore => inner);
 
-/// As [`tokio::sync::SemaphorePermit`](::tokio::sync::SemaphorePermit). That it is given back is recorded before others can
-/// take it, with the line that acquired it.
+/// As [`tokio::sync::SemaphorePermit`](::tokio::sync::SemaphorePermit). The release is recorded before other tasks can acquire
+/// the permit, with the line that acquired it.
 #[must_use = "if unused the permit is released immediately"]
 pub struct SemaphorePermit<'a> {
     // First, so that it has recorded the release before others can take the permits.
@@ -291,7 +292,7 @@ impl<'a> SemaphorePermit<'a> {
     /// As [`SemaphorePermit::merge`](::tokio::sync::SemaphorePermit::merge).
     ///
     /// # Panics
-    /// If they are of different semaphores.
+    /// If the permits belong to different semaphores.
     #[track_caller]
     pub fn merge(&mut self, other: Self) {
         let SemaphorePermit { taken, inner, .. } = other;
@@ -345,7 +346,7 @@ impl OwnedSemaphorePermit {
     /// As [`OwnedSemaphorePermit::merge`](::tokio::sync::OwnedSemaphorePermit::merge).
     ///
     /// # Panics
-    /// If they are of different semaphores.
+    /// If the permits belong to different semaphores.
     #[track_caller]
     pub fn merge(&mut self, other: Self) {
         let (permit, _owner) = other.0.into_parts();

@@ -12,14 +12,14 @@ use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::SetOnce`](::tokio::sync::SetOnce), tracked.
 ///
-/// In the trace it is a latch: a group of one that is done when the value is set.
+/// It is recorded as a wait group with a count of one, which reaches zero when the value is set.
 pub struct SetOnce<T> {
     latch: Group,
     inner: ::tokio::sync::SetOnce<T>,
 }
 
 impl<T> SetOnce<T> {
-    /// As [`SetOnce::new`](::tokio::sync::SetOnce::new); the trace calls it after what it will hold: `SetOnce<Config>`.
+    /// As [`SetOnce::new`](::tokio::sync::SetOnce::new), named in the trace after the type it holds: `SetOnce<Config>`.
     #[track_caller]
     pub fn new() -> Self {
         Self::const_new()
@@ -44,7 +44,7 @@ impl<T> SetOnce<T> {
         Self::made(::tokio::sync::SetOnce::const_new_with(value), 0)
     }
 
-    /// A cell with a name for people.
+    /// Creates a cell with a name to show in reports.
     #[track_caller]
     pub const fn named(name: &'static str) -> Self {
         SetOnce { latch: Group::new(Name::Given(name), 1), inner: ::tokio::sync::SetOnce::const_new() }
@@ -69,7 +69,7 @@ impl<T> SetOnce<T> {
     /// As [`SetOnce::set`](::tokio::sync::SetOnce::set).
     ///
     /// # Errors
-    /// If it was set before: with the new value.
+    /// Returns the new value if one is already set.
     #[track_caller]
     pub fn set(&self, value: T) -> Result<(), SetOnceError<T>> {
         let seen = Seen::here();

@@ -24,7 +24,7 @@ use crate::tracking::lock::{Held, Mode};
 use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 
-/// As [`tokio::sync::watch::channel`](original::channel); the trace calls it after what goes through it: `watch<Config>`.
+/// As [`tokio::sync::watch::channel`](original::channel), named in the trace after its item type: `watch<Config>`.
 #[track_caller]
 pub fn channel<T>(first: T) -> (Sender<T>, Receiver<T>) {
     let sender = Sender::new(first);
@@ -32,7 +32,7 @@ pub fn channel<T>(first: T) -> (Sender<T>, Receiver<T>) {
     (sender, receiver)
 }
 
-/// A channel with a name for people.
+/// Creates a channel with a name to show in reports.
 #[track_caller]
 pub fn named_channel<T>(name: &'static str, first: T) -> (Sender<T>, Receiver<T>) {
     let sender = made(Name::Given(name), first);
@@ -67,7 +67,7 @@ impl<T> Sender<T> {
     /// As [`Sender::send`](original::Sender::send).
     ///
     /// # Errors
-    /// If there is no receiver: with the value.
+    /// Returns the value if there are no receivers.
     #[track_caller]
     pub fn send(&self, value: T) -> Result<(), error::SendError<T>> {
         let seen = Seen::here();
@@ -238,7 +238,7 @@ impl<T> Receiver<T> {
     /// As [`Receiver::has_changed`](original::Receiver::has_changed).
     ///
     /// # Errors
-    /// If all senders are gone.
+    /// If all senders were dropped.
     pub fn has_changed(&self) -> Result<bool, error::RecvError> {
         self.inner.has_changed()
     }
@@ -258,7 +258,7 @@ impl<T> Receiver<T> {
         self.inner.mark_unchanged();
     }
 
-    /// As [`Receiver::changed`](original::Receiver::changed). Which value it is, the look at it will say.
+    /// As [`Receiver::changed`](original::Receiver::changed). The value that was received is recorded when it is read.
     #[track_caller]
     pub fn changed(&mut self) -> impl Future<Output = Result<(), error::RecvError>> {
         let watching = Watching { end: &self.end, told: &self.told, waits: false };

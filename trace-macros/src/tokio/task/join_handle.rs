@@ -12,11 +12,12 @@ use super::super::wait::{awaited_at, only_yields};
 use super::child::Child;
 use crate::tracking::seen::Line;
 
-/// As [`tokio::task::JoinHandle`](::tokio::task::JoinHandle). The wait for the task's end carries the line of the `await`; within a
-/// combinator, as `join_all` of another crate, that of the spawn.
+/// As [`tokio::task::JoinHandle`](::tokio::task::JoinHandle).
 ///
-/// Whoever awaits `&mut handle` may stop to do so unseen. So the wait is recorded at each poll that finds the task at
-/// work, and is known to last until the next one.
+/// A join carries the source line of the `.await`. Inside a combinator such as `join_all`, it carries the line of the spawn.
+///
+/// A task can stop awaiting `&mut handle` at any time. The wait is therefore recorded at each poll that returns `Pending`, and
+/// is known to last only until the next poll.
 pub struct JoinHandle<T> {
     child: Child,
     spawned_at: Line,
@@ -44,12 +45,12 @@ impl<T> JoinHandle<T> {
         self.inner.abort_handle()
     }
 
-    /// As [`JoinHandle::id`](::tokio::task::JoinHandle::id): tokio's id, which is not the trace's.
+    /// As [`JoinHandle::id`](::tokio::task::JoinHandle::id). This is tokio's id, not the task's id in the trace.
     pub fn id(&self) -> Id {
         self.inner.id()
     }
 
-    /// The original handle; whoever awaits it does so unseen.
+    /// Returns tokio's handle. Awaiting it is not recorded.
     pub fn into_inner(self) -> ::tokio::task::JoinHandle<T> {
         self.inner
     }

@@ -10,8 +10,9 @@ use ::tokio::task::LocalEnterGuard;
 use super::super::run::{Home, Main, driving};
 use super::{JoinHandle, announced};
 
-/// As [`tokio::task::spawn_local`](::tokio::task::spawn_local). In such a task the result of [`Peer::enter`](crate::Peer::enter)
-/// may be held across an `await`: what the task has entered is its own.
+/// As [`tokio::task::spawn_local`](::tokio::task::spawn_local).
+///
+/// A local task may hold the guard of [`Peer::enter`](crate::Peer::enter) across an `.await`; it affects only that task.
 #[track_caller]
 pub fn spawn_local<F>(future: F) -> JoinHandle<F::Output>
 where

@@ -15,8 +15,9 @@ use super::nanos;
 use crate::recording::site::Site;
 use crate::tracking::seen::Seen;
 
-/// As [`tokio::time::timeout`](::tokio::time::timeout). In the trace it is a timer beside what the future waits for; what the
-/// future gives up when the time is over ends as `cancelled`.
+/// As [`tokio::time::timeout`](::tokio::time::timeout).
+///
+/// It is recorded as a timer alongside the future's own waits. When it expires, those waits end as `cancelled`.
 #[track_caller]
 pub fn timeout<F: IntoFuture>(duration: Duration, future: F) -> Timeout<F::IntoFuture> {
     let timer = Timer { id: next_id(), after: duration };

@@ -26,6 +26,7 @@ pub enum Outlook {
 
 impl Facts<'_> {
     /// Whether `task` can ever continue at the moment of `graph`.
+    #[doc(hidden)]
     pub fn outlook(&self, graph: &WaitGraph, task: TaskId) -> Outlook {
         graph.place(task).map_or(Outlook::Continues, |place| graph.outlooks[place])
     }

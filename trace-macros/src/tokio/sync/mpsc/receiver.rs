@@ -81,7 +81,7 @@ macro_rules! receivers {
             #[doc = as_original!($receiver::try_recv)]
             ///
             /// # Errors
-            /// If nothing is there, or ever will be.
+            /// If the channel is empty or disconnected.
             #[track_caller]
             pub fn try_recv(&mut self) -> Result<T, TryRecvError> {
                 let seen = Seen::here();
@@ -95,7 +95,7 @@ macro_rules! receivers {
             #[doc = as_original!($receiver::blocking_recv)]
             ///
             /// # Panics
-            /// In an async task.
+            /// If called from an async task.
             #[track_caller]
             pub fn blocking_recv(&mut self) -> Option<T> {
                 let seen = Seen::here();
@@ -106,7 +106,7 @@ macro_rules! receivers {
             #[doc = as_original!($receiver::blocking_recv_many)]
             ///
             /// # Panics
-            /// In an async task.
+            /// If called from an async task.
             #[track_caller]
             pub fn blocking_recv_many(&mut self, buffer: &mut Vec<T>, limit: usize) -> usize {
                 let seen = Seen::here();

@@ -59,10 +59,10 @@ impl<T> UnboundedSender<T> {
         self.inner.is_closed()
     }
 
-    /// As [`UnboundedSender::send`](original::UnboundedSender::send). It never waits, so its end is all that is recorded.
+    /// As [`UnboundedSender::send`](original::UnboundedSender::send). It never waits, so it records a single event.
     ///
     /// # Errors
-    /// If the receiver is gone: with the value.
+    /// Returns the value if the channel is disconnected.
     #[track_caller]
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         let seen = Seen::here();
@@ -115,7 +115,7 @@ impl<T> Sender<T> {
     /// As [`Sender::try_send`](original::Sender::try_send).
     ///
     /// # Errors
-    /// If there is no room, or the receiver is gone: with the value.
+    /// Returns the value if the channel is full or disconnected.
     #[track_caller]
     pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {
         let seen = Seen::here();
@@ -131,10 +131,10 @@ impl<T> Sender<T> {
     /// As [`Sender::blocking_send`](original::Sender::blocking_send).
     ///
     /// # Errors
-    /// If the receiver is gone: with the value.
+    /// Returns the value if the channel is disconnected.
     ///
     /// # Panics
-    /// In an async task.
+    /// If called from an async task.
     #[track_caller]
     pub fn blocking_send(&self, value: T) -> Result<(), SendError<T>> {
         let seen = Seen::here();
@@ -187,7 +187,7 @@ impl<T> Sender<T> {
     /// As [`Sender::try_reserve`](original::Sender::try_reserve).
     ///
     /// # Errors
-    /// If there is no room, or the receiver is gone.
+    /// If the channel is full or disconnected.
     #[track_caller]
     pub fn try_reserve(&self) -> Result<Permit<'_, T>, TrySendError<()>> {
         let seen = Seen::here();
@@ -198,7 +198,7 @@ impl<T> Sender<T> {
     /// As [`Sender::try_reserve_many`](original::Sender::try_reserve_many).
     ///
     /// # Errors
-    /// If there is not so much room, or the receiver is gone.
+    /// If the channel has too little capacity or is disconnected.
     #[track_caller]
     pub fn try_reserve_many(&self, n: usize) -> Result<PermitIterator<'_, T>, TrySendError<()>> {
         let seen = Seen::here();
@@ -209,7 +209,7 @@ impl<T> Sender<T> {
     /// As [`Sender::try_reserve_owned`](original::Sender::try_reserve_owned).
     ///
     /// # Errors
-    /// If there is no room, or the receiver is gone: with the sender.
+    /// Returns the sender if the channel is full or disconnected.
     #[track_caller]
     pub fn try_reserve_owned(self) -> Result<OwnedPermit<T>, TrySendError<Self>> {
         let seen = Seen::here();

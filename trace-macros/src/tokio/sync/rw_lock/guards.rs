@@ -36,7 +36,7 @@ impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
     /// As [`RwLockWriteGuard::try_downgrade_map`](original::RwLockWriteGuard::try_downgrade_map).
     ///
     /// # Errors
-    /// If `f` gives nothing: the guard as it was.
+    /// Returns the original guard if `f` returns `None`.
     #[track_caller]
     pub fn try_downgrade_map<F, U: ?Sized>(this: Self, f: F) -> Result<RwLockReadGuard<'a, U>, Self>
     where

@@ -39,7 +39,7 @@ impl<T: ?Sized> OwnedRwLockWriteGuard<T> {
     /// As [`OwnedRwLockWriteGuard::try_downgrade_map`](original::OwnedRwLockWriteGuard::try_downgrade_map).
     ///
     /// # Errors
-    /// If `f` gives nothing: the guard as it was.
+    /// Returns the original guard if `f` returns `None`.
     #[track_caller]
     pub fn try_downgrade_map<F, U: ?Sized>(this: Self, f: F) -> Result<OwnedRwLockReadGuard<T, U>, Self>
     where
