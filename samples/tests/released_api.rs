@@ -1,5 +1,6 @@
 //! A program against the released API. It stops compiling if a public path or a method of a non-generic type disappears, or if a
 //! struct or enum that users can build or match exhaustively gains a member. Add to the lists; never change an entry.
+//! `.ci/api/check` compares the full signatures.
 #![allow(unused_imports, deprecated)]
 
 /// A module with its items, the fields of its structs, the variants of its enums and the methods of its types.
@@ -283,3 +284,18 @@ released! { peerscope_analyzer::testing::vector_clocks: VectorClocks; fn [Vector
 released! { peerscope_analyzer::testing::verdict: check check_with; }
 released! { peerscope_analyzer::value: Entries Entry FieldType Id IdSets Ids ListRef LogIndex MapRef Record Slot Term
 Value ValueRef; }
+
+// Rustdoc omits the auto traits of a type that is itself `#[doc(hidden)]`, so `.ci/api/check` cannot compare them.
+const _: fn() = || {
+    use peerscope_analyzer::detect::{self, finding, registry};
+    use peerscope_analyzer::{model, read};
+    use peerscope_format::{filter, shape, vocabulary};
+
+    fn auto_traits<T: Send + Sync + Unpin + std::panic::UnwindSafe + std::panic::RefUnwindSafe>() {}
+    auto_traits::<(detect::Verdict, registry::Need)>();
+    auto_traits::<(finding::Finding, finding::Gap, finding::Object, finding::Outcome, finding::Witness)>();
+    auto_traits::<(model::Accuracy, model::Correction, model::Grouped<u32>, model::Scope, model::Task)>();
+    auto_traits::<(read::Follow, read::Grown, read::Growth, read::Outline, read::Progress, read::Stage)>();
+    auto_traits::<(read::Writers, filter::Filter, filter::Level, filter::Wanted, vocabulary::Waiting)>();
+    auto_traits::<(shape::Encoding, shape::Field, shape::ResolvedShape, shape::Shape)>();
+};
