@@ -157,7 +157,7 @@ pub struct Report {
 /// A summary of one trace file.
 #[derive(Clone, Debug, Default)]
 pub struct TraceNote {
-    /// Its path as it was given.
+    /// The path as it was given.
     pub path: String,
     /// The number of events.
     pub events: usize,
@@ -202,7 +202,7 @@ impl ClockNote {
 pub struct ProblemNote {
     /// The kind of problem, such as `truncated`, `corrupt` or `lost`.
     pub what: &'static str,
-    /// What exactly, and what it costs.
+    /// A description of the problem and its effect.
     pub detail: String,
 }
 
@@ -213,9 +213,9 @@ pub struct FindingNote {
     pub id: String,
     /// The detector's name.
     pub detector: &'static str,
-    /// How sure it is.
+    /// The strength of the evidence.
     pub class: Class,
-    /// How loud it is.
+    /// The severity.
     pub severity: Severity,
     /// One sentence with the real names.
     pub title: String,
@@ -239,7 +239,7 @@ pub struct FindingNote {
     pub witnesses: Vec<WitnessNote>,
     /// The ids of the findings that caused it.
     pub caused_by: Vec<String>,
-    /// What to change.
+    /// The suggested fix.
     pub fix: String,
     /// For a prediction, the interleaving that triggers the bug: all events up to these, in trace order.
     pub schedule: Vec<u32>,
@@ -252,7 +252,7 @@ pub struct WitnessNote {
     pub trace: usize,
     /// The event's position in the run.
     pub event: u32,
-    /// When, in ns since the trace's start.
+    /// The time in ns since the start of the trace.
     pub ts: u64,
     /// The simulated time in ns, under a simulator.
     pub sim: Option<u64>,
@@ -285,7 +285,7 @@ pub struct GapNote {
     pub detector: &'static str,
     /// The reason, as a clause that names the peers.
     pub why: String,
-    /// What whoever instruments the program can do about it; may be empty.
+    /// How to close the gap; may be empty.
     pub advice: &'static str,
     /// The ids of the affected peers. If empty, all are affected.
     pub peers: Vec<String>,

@@ -24,7 +24,7 @@
 //! # Ok::<(), std::io::Error>(())
 //! ```
 //!
-//! `peerscope check` on the dump reports the blocked send at `main.go:5`. Importers only translate: the JSON Lines reader
+//! `peerscope stuck` on the dump shows the blocked send at `main.go:5`. Importers only translate: the JSON Lines reader
 //! normalizes and validates their output like any other trace.
 
 mod format;

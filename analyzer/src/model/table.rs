@@ -94,7 +94,7 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
         self.rows.len()
     }
 
-    /// Whether there is none.
+    /// Returns whether the table is empty.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }

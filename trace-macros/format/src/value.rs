@@ -147,13 +147,13 @@ pub fn put_text(sink: &mut impl Sink, text: &str) {
 pub enum ValueRef<'a> {
     /// An explicit null.
     Null,
-    /// A truth value.
+    /// A Boolean.
     Bool(bool),
-    /// A number >= 0.
+    /// A non-negative integer.
     U64(u64),
-    /// A number < 0.
+    /// A negative integer.
     I64(i64),
-    /// A number with a fraction.
+    /// A floating-point number.
     F64(f64),
     /// Text.
     Text(&'a str),

@@ -21,7 +21,7 @@ pub enum RegisterOperation<V> {
     },
     /// Writes a value.
     Write {
-        /// What it wrote.
+        /// The value that was written.
         value: V,
     },
     /// Writes `new` if the register holds `old`.

@@ -7,7 +7,7 @@ use super::{ListRef, MapRef, ValueRef};
 /// An id: a number or a short string. A string of digits is converted to a number, so `4` and `"4"` are equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Id<'a> {
-    /// A number >= 0.
+    /// A non-negative integer.
     Number(u64),
     /// A negative number, such as `-1` for "no peer".
     Negative(i64),

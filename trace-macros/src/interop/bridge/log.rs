@@ -26,7 +26,7 @@ use peerscope_format::filter::Level;
 /// # }
 /// # let my_other_logger = Other;
 /// peerscope::LogBridge::up_to(LevelFilter::Debug).and(my_other_logger).install()?;
-/// log::info!("recorded, and said by the other logger");
+/// log::info!("recorded, and forwarded to the other logger");
 /// # Ok::<(), log::SetLoggerError>(())
 /// ```
 pub struct LogBridge {
