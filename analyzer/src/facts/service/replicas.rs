@@ -79,6 +79,9 @@ pub(crate) struct Restore<'t> {
     pub(super) resets: Vec<(&'t str, EventId)>,
 }
 
+/// A write, with its event and its entry's index.
+type LateWrite<'t> = (EventId, u64, Write<'t>);
+
 /// What the replicas did.
 #[derive(Default)]
 pub(crate) struct Replicas<'t> {
@@ -87,8 +90,8 @@ pub(crate) struct Replicas<'t> {
     pub(crate) restores: Vec<Restore<'t>>,
     /// The `snapshot`, `encode`, `install` and `boot` steps.
     pub(crate) snapshots: Vec<Step<'t>>,
-    /// By cluster and snapshot index: a write that the snapshot stands for but precedes, with its entry's index.
-    pub(super) late_writes: FxHashMap<(PeerScope, u64), Vec<(EventId, u64, Write<'t>)>>,
+    /// By cluster and snapshot index: the writes that the snapshot stands for but precedes.
+    pub(super) late_writes: FxHashMap<(PeerScope, u64), Vec<LateWrite<'t>>>,
     /// The event and the index of each replica's latest snapshot.
     last_snapshots: FxHashMap<Replica, (EventId, u64)>,
     positions: FxHashMap<(Replica, u64), usize>,
