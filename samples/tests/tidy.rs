@@ -231,6 +231,7 @@ fn nobody_builds_a_window_unasked() {
     assert_eq!(all.replace(", \"viewer\"", ""), unasked.trim_start_matches("default-"), "the rest is built");
     for package in ["trace-macros", "trace-macros/format", "trace-macros/dprintf", "analyzer", "samples"] {
         let cargo = fs::read_to_string(root().join(package).join("Cargo.toml")).expect("a package");
+        let cargo: String = cargo.lines().filter(|line| !line.starts_with('#')).collect();
         assert!(!cargo.contains("egui") && !cargo.contains("eframe") && !cargo.contains("viewer"), "{package}");
     }
 }
