@@ -46,7 +46,8 @@ pub(crate) const TWINS: &[Twin] = &[
     twin("watch-twice", |fixed| run(watch_twice(fixed)), WATCH),
     twin("watch-send", |fixed| run(watch_send(fixed)), WATCH),
     twin("select-event", |fixed| run(select_event(fixed)), CANCELLED),
-    twin("select-tick", |fixed| run(select_tick(fixed)), CANCELLED),
+    twin("select-tick", |fixed| run(select_tick(fixed, false)), CANCELLED),
+    twin("select-tick-queued", |fixed| run(select_tick(fixed, true)), CANCELLED),
     twin("notify-one", |fixed| run(notify_one(fixed)), WRONG_WAITER),
     twin("condvar-one", condvar_one, WRONG_WAITER),
 ];
@@ -291,9 +292,13 @@ async fn select_event(fixed: bool) {
     caller.await.unwrap();
 }
 
-async fn select_tick(fixed: bool) {
+/// If the request `is_queued` before the server starts, the handler's sleep begins before the tick's, and ends after it.
+async fn select_tick(fixed: bool, is_queued: bool) {
     let (server, requests) = mpsc::channel(1);
     let caller = tokio::spawn(call(server));
+    while is_queued && requests.is_empty() {
+        yield_now().await;
+    }
     serve(fixed, requests, async || sleep(TICK).await).await;
     caller.await.unwrap();
 }

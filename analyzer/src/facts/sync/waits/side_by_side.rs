@@ -14,6 +14,9 @@ use peerscope_format::vocabulary::{Body, Kind, Waiting};
 use super::{Span, WaitOn, Walk, is_talk};
 use crate::model::{Event, TaskId};
 
+/// How many of a task's open sleeps are searched for a line, which keeps the walk linear.
+const COMPARED_SLEEPS: usize = 16;
+
 impl<'t> Walk<'t, '_> {
     /// A poll of `task` begins.
     pub(super) fn polled(&mut self, event: Event<'t>, task: TaskId) {
@@ -86,12 +89,16 @@ impl<'t> Walk<'t, '_> {
         });
     }
 
-    /// Ends the oldest wait that is like `ended`; of two alike nobody knows which it was.
+    /// Ends the oldest wait that is like `ended`. Sleeps have no identity, so one that began at the event's line is preferred.
     fn end_first(&mut self, event: Event<'t>, task: TaskId, ended: WaitOn) {
-        let found = &mut self.found;
+        let (trace, found) = (self.trace, &mut self.found);
         let waits = &mut self.tasks[task].waits;
-        let alike = |wait: &Span| wait.on() == ended;
-        let place = waits.iter().position(|place| found[*place as usize].as_ref().is_some_and(alike));
+        let mut alike = waits.iter().enumerate().filter_map(|(place, slot)| {
+            found[*slot as usize].as_ref().filter(|wait| wait.on() == ended).map(|wait| (place, wait.begin))
+        });
+        let compared = if matches!(ended, WaitOn::Sleep { .. }) && waits.len() > 1 { COMPARED_SLEEPS } else { 0 };
+        let same_line = alike.clone().take(compared).find(|(_, begin)| trace.event(*begin).src() == event.src());
+        let place = same_line.or_else(|| alike.next()).map(|(place, _)| place);
         if let Some(place) = place
             && let Some(wait) = &mut found[waits.remove(place) as usize]
         {
