@@ -155,16 +155,17 @@ impl<T> Sender<T> {
 
     fn modify_as(&self, seen: Option<Seen>, modify: impl FnOnce(&mut T) -> bool) -> bool {
         let mut version = 0;
-        let request = self.lock.request(seen, Mode::Exclusive);
-        let is_modified = self.inner.send_if_modified(|item| {
-            let _held = request.granted();
-            let is_modified = modify(item.value_mut());
-            if is_modified {
-                version = item.has_changed();
-            }
-            is_modified
-        });
-        drop(request);
+        let is_modified = {
+            let request = self.lock.request(seen, Mode::Exclusive);
+            self.inner.send_if_modified(|item| {
+                let _held = request.granted();
+                let is_modified = modify(item.value_mut());
+                if is_modified {
+                    version = item.has_changed();
+                }
+                is_modified
+            })
+        };
         if let Some(seen) = seen.filter(|_| is_modified) {
             self.end.published(seen, version);
         }
