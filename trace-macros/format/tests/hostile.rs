@@ -92,6 +92,17 @@ fn a_cut_native_file_says_so() {
 }
 
 #[test]
+fn a_writer_that_is_killed_while_it_appends_a_chunk_loses_nothing() {
+    let mut file = small_file();
+    let closed = read(&file).expect("the head is whole");
+    file[40..44].fill(0);
+    assert!(read(&file[..file.len() - 1]).expect("the head is whole").1, "a cut in a used chunk is reported");
+    file.resize(file.len() + PAGE / 2, 0);
+    assert_eq!(read(&file).expect("the head is whole"), closed);
+    assert!(!closed.1);
+}
+
+#[test]
 fn a_hole_in_a_closed_file_is_said() {
     let whole = small_file();
     for page in 1..whole.len() / PAGE {

@@ -274,6 +274,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
     fn check_length(&mut self, found: u32) -> io::Result<()> {
         let length = self.file.seek(SeekFrom::End(0))?;
         let whole = self.offset(found);
+        let ends_in_unused_chunk = length < whole && found > 0 && self.generation(found - 1)? == Some(None);
         match self.head.chunks {
             Some(chunks) if chunks > found => {
                 let detail = format!("only {found} of the file's {chunks} chunks are present");
@@ -284,6 +285,8 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
                     format!("the file was closed with {chunks} chunks, and {} more were found", found - chunks);
                 self.problem(ProblemKind::Corrupt, CHUNKS_OFFSET as u64, detail);
             }
+            // The writer was killed, or is still running, while it appends a chunk. Nothing is in that chunk yet.
+            None if ends_in_unused_chunk => {}
             // A cut through a chunk's contents was reported when that chunk was read.
             _ if length < whole && !self.problems.iter().any(|problem| problem.kind == ProblemKind::Truncated) => {
                 let missing = whole - length;
