@@ -371,9 +371,7 @@ Previous write at 0x00c0 by goroutine 8:
 Goroutine 8 (finished) created at:
   lab.TestB()
       lab.go:3 +0xd9
-==================
-WARNING: DATA RACE
-Write at ";
+==================";
     let stage = Stage::new();
     write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[]), ("TestB", "fail", &[])]);
     fs::write(stage.path("lab.go"), "votes[1] = true\nprint(votes[1])\n").unwrap();
@@ -385,6 +383,18 @@ Write at ";
         let parts = ["2 errors; root cause: data-race at lab.go:2", "lab.go:1", "test `TestB` failed"];
         let text = expect(&mut with_go(&stage, args, script), 1, &parts);
         assert!(!text.contains("without a lock"), "{text}");
+    }
+    // Damage in another file does not hide the race.
+    let damaged = fs::read_to_string(stage.path("a.jsonl")).unwrap().replacen('\n', "\n{\"ts\":\n", 1);
+    fs::write(stage.path("kept/lab.7.pscope"), damaged).unwrap();
+    expect(&mut stage.peerscope(&["check", "kept"]), 1, &["root cause: data-race at lab.go:2", "could not be read"]);
+
+    // A peer is killed while it writes the report, and the test passes.
+    write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[])]);
+    for length in [0, 19, 30, REPORT.find("Previous").unwrap()] {
+        fs::write(stage.path("report"), &REPORT[..length]).unwrap();
+        let script = script.replace("exit 1", "exit 0");
+        expect(&mut with_go(&stage, "test go test", &script), 1, &["FAIL  TestA", "Go detected a data race"]);
     }
 }
 

@@ -32,7 +32,8 @@ fn is_creation(line: &str) -> bool {
 
 /// Converts one race report to events without timestamps. `number` must be unique within the trace.
 ///
-/// Each access is placed at its innermost frame in user code, preferring files for which `exists` is true.
+/// Each access is placed at its innermost frame in user code, preferring files for which `exists` is true. A report
+/// that ends before its second access, because the process was killed, becomes a failed `test.end`.
 pub fn race_events(report: &str, number: u64, exists: impl Fn(&str) -> bool) -> Vec<Value> {
     let (mut accesses, mut call) = (Vec::new(), "");
     for line in report.lines().map(str::trim).take_while(|line| !is_creation(line)) {
@@ -44,9 +45,15 @@ pub fn race_events(report: &str, number: u64, exists: impl Fn(&str) -> bool) -> 
             call = line;
         }
     }
+    let rank = |frame: &&Frame| (frame.code(), !exists(frame.file()));
+    if accesses.len() < 2 {
+        let src = accesses.first().and_then(|(_, frames)| frames.iter().min_by_key(rank)).map(|frame| &frame.src);
+        let why = "Go detected a data race, but its report is incomplete";
+        return vec![json!({"kind": "test.end", "verdict": "fail", "why": why, "src": src})];
+    }
     // The earlier access is reported second.
     let events = accesses.iter().take(2).rev().zip(2 * number + 1..).flat_map(|(((kind, address), frames), task)| {
-        let frame = frames.iter().min_by_key(|frame| (frame.code(), !exists(frame.file())));
+        let frame = frames.iter().min_by_key(rank);
         let src = frame.map(|frame| &frame.src);
         [
             json!({"task": task, "kind": "task.begin", "name": frame.map(Frame::name)}),
@@ -87,12 +94,7 @@ impl Races {
 
     pub(super) fn finish(&mut self, test: Option<&str>, out: &mut Output) {
         let Some((line, report)) = self.open.take() else { return };
-        let events = race_events(&report, line, |_| true);
-        if events.iter().filter(|event| event["topic"] == RACE_TOPIC).count() < 2 {
-            let why = format!("Go reported a data race at line {line}, but the report is incomplete");
-            return out.event(json!({"kind": "test.end", "verdict": "fail", "why": why}));
-        }
-        for mut event in events {
+        for mut event in race_events(&report, line, |_| true) {
             (event["test"], event["line"]) = (test.into(), line.into());
             out.event(event);
         }

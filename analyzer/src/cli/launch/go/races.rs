@@ -21,6 +21,8 @@ use crate::cli::launch::processes::process_of;
 /// How much of one process's reports is converted: thousands of races.
 const MAX_BYTES: u64 = 16 << 20;
 
+const REPORT_START: &str = "==================\nWARNING: DATA RACE";
+
 /// The race detector writes to this path with `.PID` appended.
 pub(super) fn log_prefix(place: &Place) -> PathBuf {
     let prefix = match place {
@@ -81,6 +83,8 @@ fn events(log: &str, trace: &Trace, root: &Path) -> Vec<Value> {
     let end = trace.times().max().unwrap_or(0);
     let failures = failures(trace);
     let mut events = Vec::new();
+    // The race detector creates its file for the first report, and the process can be killed before it writes a word.
+    let log = if REPORT_START.starts_with(log) { REPORT_START } else { log };
     for (number, report) in log.split("WARNING: DATA RACE").skip(1).enumerate() {
         let failure = failure_of(report, number == 0, &failures);
         let ts = failure.map_or(end, |event| event.own_ts().saturating_sub(1));

@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 
 use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_import::go::RACE_TOPIC;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::predicted_races::{self, Place, PredictedRace};
@@ -101,13 +102,14 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let coverage = facts.coverage();
     // What orders the two may stand in what is missing.
     let has_holes = coverage.lost || coverage.damaged || !filtered::gaps(facts, ORDERING).is_empty();
-    if has_holes || !gaps::written(facts, &[Kind::VarWrite]) {
+    if !gaps::written(facts, &[Kind::VarWrite]) {
         return Outcome::new(Vec::new(), gaps);
     }
     let threads = Threads::of(facts);
     let mut races = Races::default();
     let mut variables: FxHashMap<VariableId, Accesses> = FxHashMap::default();
-    for access in accesses(facts) {
+    // Go's race detector saw all synchronization, so its reports hold whatever the trace lacks.
+    for access in accesses(facts).filter(|access| !has_holes || access.event.topic() == Some(RACE_TOPIC)) {
         variables.entry(access.variable).or_default().take_in(facts, &access, |other| {
             if !threads.are_one(facts, other, access.event.id()) {
                 races.add(facts, &access, other);
@@ -120,7 +122,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     }
     let work = facts.trace().len().saturating_mul(thresholds.work(&WORK, &PREDICT_WORK));
     let mut predicted = Vec::new();
-    if work > 0 {
+    if work > 0 && !has_holes {
         // What little trace there is must not be the reason to give up.
         const LEAST: usize = 1_000_000;
         let are_one = |one, other| threads.are_one(facts, one, other);
