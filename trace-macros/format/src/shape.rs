@@ -165,6 +165,20 @@ impl<'a> Record<'a> {
         })
     }
 
+    /// The first field called `name`. Faster than searching [`Record::fields`], because it decodes no other.
+    pub fn field(&self, name: &str) -> Option<ValueRef<'a>> {
+        self.nth(self.shape.shape.fields.iter().position(|field| *field.name == *name)?)
+    }
+
+    fn nth(&self, place: usize) -> Option<ValueRef<'a>> {
+        let mut cursor = Cursor::new(self.payload);
+        // Source line, level and topic are mostly constants, for which nothing need be walked.
+        if !matches!(self.shape.shape.fields[place].encoding, Encoding::Const(_)) {
+            (0..place).try_for_each(|earlier| self.skip(&mut cursor, earlier)).ok()?;
+        }
+        self.value(&mut cursor, place).ok()
+    }
+
     /// Decodes the fields. A kind that is not in the vocabulary gives [`Body::Unknown`].
     #[inline]
     pub fn body(&self) -> Body<'a> {
@@ -193,12 +207,7 @@ impl<'a> Record<'a> {
         }
         // A field that is there twice: the last one counts, as in a typed body.
         let place = self.shape.slots.iter().rposition(|slot| *slot == Slot::Common(common))?;
-        let value = match &self.shape.shape.fields[place].encoding {
-            // Source line, level and topic are mostly constants, for which nothing need be walked.
-            Encoding::Const(bytes) => ValueRef::decode(&mut Cursor::new(bytes), self.strings).ok()?,
-            _ => self.fields().nth(place)?.2,
-        };
-        T::from_value(value)
+        T::from_value(self.nth(place)?)
     }
 }
 

@@ -175,7 +175,7 @@ impl<'a> ValueRef<'a> {
             NUMBER_TAG => ValueRef::U64(cursor.u64()?),
             4 => signed(unzigzag(cursor.u64()?)),
             5 => ValueRef::F64(decode_f64(cursor)?),
-            6 => ValueRef::Text(cursor.text()?),
+            TEXT_TAG => ValueRef::Text(cursor.text()?),
             7 => ValueRef::Text(strings.get(cursor.u64()?)?),
             8 => {
                 let (count, bytes) = elements(cursor, strings, false, 0)?;
@@ -210,6 +210,7 @@ impl<'a> ValueRef<'a> {
 
 /// The first byte of a self-describing unsigned integer.
 pub(crate) const NUMBER_TAG: u8 = 3;
+const TEXT_TAG: u8 = 6;
 
 const UNKNOWN_TYPE: Corrupt = Corrupt("a value has an unknown type");
 
@@ -220,7 +221,7 @@ fn skip(cursor: &mut Cursor<'_>, strings: &Strings, depth: usize) -> Result<(), 
         0..=2 => Ok(()),
         3 | 4 => cursor.u64().map(drop),
         5 => cursor.take(8).map(drop),
-        6 => cursor.skip_text(),
+        TEXT_TAG => cursor.skip_text(),
         7 => strings.get(cursor.u64()?).map(drop),
         tag @ (8 | 9) => elements(cursor, strings, tag == 9, depth).map(drop),
         _ => Err(UNKNOWN_TYPE),
@@ -361,7 +362,15 @@ impl<'a> MapRef<'a> {
 
     /// The value under `name`.
     pub fn get(&self, name: &str) -> Option<ValueRef<'a>> {
-        self.iter().find(|(other, _)| *other == name).map(|(_, value)| value)
+        let MapForm::Inline(bytes, strings) = self.0 else {
+            return self.iter().find(|(other, _)| *other == name).map(|(_, value)| value);
+        };
+        let mut cursor = Cursor::new(bytes);
+        while cursor.text_bytes().ok()? != name.as_bytes() {
+            // The map has been validated, so text is only measured.
+            if cursor.eat(TEXT_TAG) { cursor.text_bytes().map(drop) } else { skip(&mut cursor, strings, 0) }.ok()?;
+        }
+        ValueRef::decode(&mut cursor, strings).ok()
     }
 }
 

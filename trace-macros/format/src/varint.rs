@@ -144,7 +144,7 @@ impl<'a> Cursor<'a> {
     }
 
     #[inline]
-    fn text_bytes(&mut self) -> Result<&'a [u8], Corrupt> {
+    pub(crate) fn text_bytes(&mut self) -> Result<&'a [u8], Corrupt> {
         let len = self.u64()?;
         self.take(usize::try_from(len).unwrap_or(usize::MAX))
     }

@@ -90,6 +90,8 @@ pub(crate) struct Replicas<'t> {
     pub(crate) restores: Vec<Restore<'t>>,
     /// The `snapshot`, `encode`, `install` and `boot` steps.
     pub(crate) snapshots: Vec<Step<'t>>,
+    /// The `call`, `return` and `start` steps.
+    pub(super) request_steps: Vec<Step<'t>>,
     /// By cluster and snapshot index: the writes that the snapshot stands for but precedes.
     pub(super) late_writes: FxHashMap<(PeerScope, u64), Vec<LateWrite<'t>>>,
     /// The event and the index of each replica's latest snapshot.
@@ -97,7 +99,7 @@ pub(crate) struct Replicas<'t> {
     positions: FxHashMap<(Replica, u64), usize>,
     /// The highest index for which each replica wrote.
     progress: FxHashMap<Replica, u64>,
-    /// The fields that are also written outside the apply path.
+    /// The fields that are also written outside the apply path, or are named like state of one replica.
     local: FxHashSet<&'t str>,
     /// The fields with a write that does more than track the position in the log.
     substantial: FxHashSet<&'t str>,
@@ -116,7 +118,9 @@ impl<'t> Replicas<'t> {
         let mut replicas = Replicas::default();
         let mut tasks: FxHashMap<(Option<TaskId>, Replica), Option<Work>> = FxHashMap::default();
         for step in steps::all(trace) {
-            if let Some(replica) = replica(step.event) {
+            if matches!(step.name, "call" | "return" | "start") {
+                replicas.request_steps.push(step);
+            } else if let Some(replica) = replica(step.event) {
                 let work = tasks.entry((step.event.task(), replica)).or_default();
                 *work = replicas.read(step, replica, *work).or(*work);
             }
@@ -154,8 +158,8 @@ impl<'t> Replicas<'t> {
                 let is_alias = step.get("alias").unwrap_or(false);
                 let write = Write { event, field, key: step.get("key"), value: step.get("value"), how, is_alias };
                 let applied = &mut self.applied[position];
-                if !write.tracks(applied.index) && how != "delete" {
-                    self.substantial.insert(field);
+                if !write.tracks(applied.index) && how != "delete" && self.substantial.insert(field) {
+                    self.local.extend(Some(field).filter(|it| is_local(it.rsplit('.').next().unwrap_or_default())));
                 }
                 if let Some(&(snapshot, index)) = self.last_snapshots.get(&replica).filter(|it| it.1 >= applied.index) {
                     let cluster = step.event.trace().peers().scope(replica.0);
@@ -201,11 +205,7 @@ impl<'t> Replicas<'t> {
 
     /// Whether a write changes state that every replica must have.
     pub(crate) fn is_replicated(&self, write: &Write<'_>) -> bool {
-        let name = write.field.rsplit('.').next().unwrap_or_default();
-        !write.is_alias
-            && self.substantial.contains(write.field)
-            && !self.local.contains(write.field)
-            && !is_local(name)
+        !write.is_alias && self.substantial.contains(write.field) && !self.local.contains(write.field)
     }
 
     /// The latest restore of an entry's replica before that entry.

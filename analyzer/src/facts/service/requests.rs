@@ -7,7 +7,7 @@ use peerscope_format::vocabulary::{Kind, LogAppend};
 use rustc_hash::FxHashMap;
 
 use super::replicas::{Applied, Replica, Replicas, Write, replica};
-use super::steps::{self, fingerprint};
+use super::steps::{Step, fingerprint};
 use crate::facts::Facts;
 use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, Trace};
@@ -117,10 +117,10 @@ impl<T: Copy> Spans<T> {
 
 pub(super) fn follow<'t>(facts: &Facts<'t>, replicas: &Replicas<'t>) -> Vec<Request<'t>> {
     let trace = facts.trace();
-    let mut requests = calls(trace);
+    let mut requests = calls(trace, &replicas.request_steps);
     let handlers = deliver(facts, &mut requests);
     let mut entries = FxHashMap::default();
-    for (event, index, digest, command) in submissions(trace) {
+    for (event, index, digest, command) in submissions(trace, &replicas.request_steps) {
         let Some(((request, delivery), replica)) = handlers.around(trace, event.id()).zip(replica(event)) else {
             continue;
         };
@@ -139,9 +139,9 @@ pub(super) fn follow<'t>(facts: &Facts<'t>, replicas: &Replicas<'t>) -> Vec<Requ
     requests
 }
 
-fn calls(trace: &Trace) -> Vec<Request<'_>> {
+fn calls<'t>(trace: &'t Trace, steps: &[Step<'t>]) -> Vec<Request<'t>> {
     let mut events: Vec<_> = trace.events_of(&[Kind::OpCall, Kind::OpReturn]).map(|event| (event, None)).collect();
-    let controller = steps::all(trace).filter(|step| matches!(step.name, "call" | "return"));
+    let controller = steps.iter().filter(|step| matches!(step.name, "call" | "return"));
     events.extend(controller.map(|step| (step.event, step.get::<&str>("op"))));
     events.order_by_key(|(event, _)| event.id());
     let (mut requests, mut open) = (Vec::new(), FxHashMap::default());
@@ -187,8 +187,9 @@ fn deliver(facts: &Facts<'_>, requests: &mut Vec<Request<'_>>) -> Spans<(usize, 
 }
 
 /// The `start` steps or, without any, the appends of single entries: each with its index, digest and command.
-fn submissions(trace: &Trace) -> Vec<(Event<'_>, u64, u64, Option<MapRef<'_>>)> {
-    let starts: Vec<_> = steps::all(trace)
+fn submissions<'t>(trace: &'t Trace, steps: &[Step<'t>]) -> Vec<(Event<'t>, u64, u64, Option<MapRef<'t>>)> {
+    let starts: Vec<_> = steps
+        .iter()
         .filter(|step| step.name == "start")
         .filter_map(|step| {
             let digest = fingerprint(step.get::<ValueRef<'_>>("digest")?);
