@@ -209,10 +209,21 @@ fn outside(facts: &Facts<'_>, thread: TaskId) -> Option<Wait> {
     (!pends && last == Some(Kind::TaskPoll)).then_some(wait)
 }
 
+/// Whether the process may have been killed in a poll, between the start of an `.await` and its `task.pend`.
+fn may_be_awaiting(facts: &Facts<'_>, wait: Wait) -> bool {
+    /// A preempted thread can need this long to finish its poll.
+    const POLL_NS: u64 = 250_000_000;
+    let (trace, begin) = (facts.trace(), facts.trace().event(wait.begin));
+    let source = trace.source(begin.source());
+    let census = source.header.census().map(|census| source.run_ns(census.at_ns));
+    let end = trace.events().next_back().map(Event::ts).max(source.stopped_ns()).max(census);
+    facts.coverage().cut_off && end.is_none_or(|end| end.saturating_sub(begin.ts()) < POLL_NS)
+}
+
 /// Its thread has left the runtime, and waits for something else.
 fn left_behind(facts: &Facts<'_>, ready: &Ready, wait: Wait) -> Option<Finding> {
     let words = Words(facts.trace());
-    if ready.since > wait.begin {
+    if ready.since > wait.begin || may_be_awaiting(facts, wait) {
         return None;
     }
     let since = format!("and its thread has left the runtime: {}", words.waiting(facts, &wait));
@@ -323,6 +334,30 @@ mod tests {
         );
         // It awaits the answer, and task 2 has its turn.
         left(r#"{"ts":4,"task":1,"kind":"task.pend"}"#, "clean task-never-polled-again");
+    }
+
+    #[test]
+    fn a_kill_in_the_middle_of_a_poll_is_no_finding() {
+        let killed = |ts: u64, verdict: &str| {
+            check(&format!(
+                r#"
+                {{"ts":1,"task":1,"kind":"task.poll","by":1,"seq":1}}
+                {{"ts":2,"task":1,"kind":"task.spawn","child":2,"thread":1,"src":"main.rs:2"}}
+                {{"ts":3,"task":1,"kind":"task.join","child":2,"src":"main.rs:3"}}
+                {{"ts":{ts},"task":9,"kind":"log","msg":"tick"}}
+
+                {verdict}
+                gap task-never-polled-again: the trace is truncated; later events are unknown
+                "#
+            ));
+        };
+        killed(4, "");
+        killed(
+            2_000_000_000,
+            "error task-never-polled-again: task 2 was spawned and never polled, and its thread has left the runtime: task 1 waits to join task 2
+               main.rs:2 task 1 spawns task 2
+               main.rs:3 task 1 waits to join task 2",
+        );
     }
 
     #[test]
