@@ -199,6 +199,15 @@ fn a_simulated_run_is_shown_on_either_clock() {
 }
 
 #[test]
+fn a_run_in_virtual_time_is_not_labeled_real_time() {
+    let trace = r#"{"peerscope":1,"unit":"ns","meta":{"simulated":true}}
+        {"ts":1000,"peer":0,"term":1,"kind":"role","role":"leader"}"#;
+    let harness = window([opened(trace)]);
+    harness.get_by_label("time axis: simulated time");
+    assert!(harness.query_by_label("time axis: real time").is_none());
+}
+
+#[test]
 fn round_all_axes_one_comes_back_to_where_one_was() {
     let mut harness = window([whole()]);
     press(&mut harness, &[Key::ArrowDown, Key::ArrowRight, Key::ArrowRight, Key::W, Key::W]);

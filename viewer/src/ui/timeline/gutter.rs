@@ -13,6 +13,7 @@ use crate::data::words;
 use crate::render::layout::{HEADING, RowOf, extent, middle};
 use crate::render::paint::Canvas;
 use crate::render::picture::{Picture, Row};
+use crate::time::axis::Axis;
 
 /// How wide it is at first, and the least, in points.
 const WIDTH: f32 = 180.0;
@@ -72,7 +73,12 @@ fn axis(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter, commands: &mut Vec<
     if timeline.loaded.is_outline() {
         return;
     }
-    let shown = timeline.loaded.scene.axis();
+    // Under `--simulate`, the recorded times are themselves simulated.
+    let is_simulated = timeline.loaded.run.trace().sources().iter().any(|it| it.header.meta("simulated").is_some());
+    let shown = match timeline.loaded.scene.axis() {
+        Axis::Real if is_simulated => Axis::Simulated,
+        axis => axis,
+    };
     let words = shown.words();
     let (axis, palette) = (timeline.parts.axis, timeline.palette);
     let color = if shown.is_adjusted() { palette.accent() } else { palette.text_weak() };
