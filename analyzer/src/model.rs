@@ -175,7 +175,7 @@ impl Trace {
     /// Returns the event with this id.
     ///
     /// # Panics
-    /// The methods of [`Event`] panic if `id` comes from another, longer trace.
+    /// If `id` comes from another, longer trace.
     #[inline]
     pub fn event(&self, id: EventId) -> Event<'_> {
         Event::new(self, id)

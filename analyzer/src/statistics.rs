@@ -11,6 +11,7 @@ use std::ops::Range;
 
 pub use self::summary::Summary;
 use crate::facts::{Facts, Holds, Rpc, Wait, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId, PeerId};
 use crate::query::Query;
 use crate::words::names;
@@ -316,7 +317,7 @@ impl Counter<'_, '_> {
             }
         }
         let mut locks: Vec<Waited> = locks.into_values().collect();
-        locks.sort_unstable_by_key(|lock| (Reverse(lock.all), lock.lock));
+        locks.order_by_key(|lock| (Reverse(lock.all), lock.lock));
         (tally.finish(), locks)
     }
 

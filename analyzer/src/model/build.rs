@@ -149,13 +149,14 @@ impl Draft {
     pub(crate) fn connect(&mut self, goes_on: &mut dyn FnMut(usize) -> bool) -> bool {
         self.trace.columns = std::mem::take(&mut self.growing).finish();
         (self.trace.scopes, self.trace.line_count) = std::mem::take(&mut self.scopes).finish();
+        self.trace.present = Present::new(&self.trace);
         // The tables are taken out for the walk, which reads the events that stand beside them.
         let mut tables = std::mem::take(&mut self.trace.tables);
         let mut locks = Locks::new(std::mem::take(&mut tables.locks));
         let mut task_tables = Tables { tasks: std::mem::take(&mut tables.tasks), ..Tables::default() };
         let trace = &self.trace;
         let concerns: Vec<Concerns> = trace.shapes.iter().map(|shape| Concerns::of(&shape.resolved)).collect();
-        let line_of = |id: EventId| trace.event(id).line();
+        let line_of = |id: EventId| trace.scopes.line(trace.columns.scope(id));
         let file_order = |id: EventId| {
             let source = trace.event(id).source();
             trace.source(source).header.one_writer.then_some(source.0)
@@ -207,6 +208,7 @@ impl Draft {
     /// Puts the events into `order`, and builds the indexes over it. Also returns how many edges the order contradicts.
     pub(crate) fn finish(self, order: Order) -> (Trace, u64) {
         let Draft { mut trace, edges, .. } = self;
+        let is_reordered = !matches!(&order, Order::Same) && !matches!(&order, Order::Moved(moved) if moved.is_empty());
         let place: Box<dyn Fn(EventId) -> EventId + Send> = match order {
             Order::Same => Box::new(|place| place),
             Order::Moved(moved) if moved.is_empty() => Box::new(|place| place),
@@ -224,9 +226,9 @@ impl Draft {
         };
         let (present, (edges, contradicted)) = thread::scope(|scope| {
             let edges = scope.spawn(|| Edges::new(edges, place));
-            (Present::new(&trace), parallel::join(edges))
+            (is_reordered.then(|| Present::new(&trace)), parallel::join(edges))
         });
-        (Trace { present, edges, ..trace }, contradicted)
+        (Trace { present: present.unwrap_or(trace.present), edges, ..trace }, contradicted)
     }
 }
 

@@ -33,19 +33,20 @@ impl Columns {
         self.heads.len()
     }
 
-    #[inline]
+    // Thousands of places read single events, and inlining the decoding into each is slow to compile.
+    #[inline(never)]
     pub(super) fn ts(&self, id: EventId) -> u64 {
         self.heads.get(id.0 as usize, TS)
     }
 
-    #[inline]
-    pub(super) fn scope(&self, id: EventId) -> u32 {
-        self.heads.get(id.0 as usize, SCOPE) as u32
+    #[inline(never)]
+    pub(super) fn scope_and_shape(&self, id: EventId) -> (u32, u32) {
+        (self.scope(id), self.heads.get(id.0 as usize, SHAPE) as u32)
     }
 
-    #[inline]
-    pub(super) fn shape(&self, id: EventId) -> u32 {
-        self.heads.get(id.0 as usize, SHAPE) as u32
+    #[inline(always)]
+    pub(super) fn scope(&self, id: EventId) -> u32 {
+        self.heads.get(id.0 as usize, SCOPE) as u32
     }
 
     /// The scopes of all events.
@@ -72,9 +73,16 @@ impl Columns {
     }
 
     /// The event's values and all that follow them: a record knows its own end.
-    #[inline(always)]
+    #[inline(never)]
     pub(super) fn values_of(&self, id: EventId) -> &[u8] {
         &self.values[self.places.get(id.0 as usize, 0) as usize..]
+    }
+
+    /// Brings the values of `events` into the CPU's cache.
+    #[inline]
+    pub(super) fn prefetch_values(&self, events: impl Iterator<Item = EventId>) {
+        let first_byte = |id: EventId| self.values.get(self.places.get(id.0 as usize, 0) as usize).copied();
+        std::hint::black_box(events.fold(0, |any, id| any | first_byte(id).unwrap_or(0)));
     }
 
     /// The simulated time in ns that stands at the event's head.

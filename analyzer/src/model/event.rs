@@ -11,19 +11,16 @@ use super::{ClusterId, EventId, LineId, PeerId, Scope, SourceId, SourceShape, Ta
 pub struct Event<'t> {
     trace: &'t Trace,
     id: EventId,
-    /// Rows of its scope and its shape, where whoever made the view had read them; else [`UNREAD`].
+    /// Rows of its scope and its shape.
     scope: u32,
     shape: u32,
 }
 
-/// There are not as many scopes or shapes as events can be numbered.
-const UNREAD: u32 = u32::MAX;
-
 impl<'t> Event<'t> {
-    /// The view of an event of which nothing has been read.
     #[inline]
     pub(super) fn new(trace: &'t Trace, id: EventId) -> Self {
-        Event { trace, id, scope: UNREAD, shape: UNREAD }
+        let (scope, shape) = trace.columns.scope_and_shape(id);
+        Event { trace, id, scope, shape }
     }
 
     /// The view of an event with this scope and this shape.
@@ -32,22 +29,16 @@ impl<'t> Event<'t> {
         Event { trace, id, scope, shape }
     }
 
-    /// The view of an event with this shape.
-    #[inline]
-    pub(super) fn with_shape(trace: &'t Trace, id: EventId, shape: u32) -> Self {
-        Event { trace, id, scope: UNREAD, shape }
-    }
-
     /// The row of its scope in [`Trace::scopes`].
     #[inline(always)]
     pub(crate) fn scope_row(self) -> u32 {
-        if self.scope == UNREAD { self.trace.columns.scope(self.id) } else { self.scope }
+        self.scope
     }
 
     /// The row of its shape in `Trace::shapes`.
     #[inline(always)]
     pub(super) fn shape_row(self) -> u32 {
-        if self.shape == UNREAD { self.trace.columns.shape(self.id) } else { self.shape }
+        self.shape
     }
 
     #[inline(always)]
@@ -174,7 +165,7 @@ impl<'t> Event<'t> {
 
     /// The field `name`, if it is present and has type `T`: `event.field::<u64>("txn")`. Works for custom kinds too.
     pub fn field<T: FromValue<'t>>(self, name: &str) -> Option<T> {
-        T::from_value(self.record().fields().find(|(other, ..)| *other == name)?.2)
+        T::from_value(self.record().field(name)?)
     }
 
     /// Decodes the fields of its kind. The result is not cached.

@@ -72,41 +72,57 @@ pub struct EventsOf<'t> {
     kinds: u128,
     /// The block that comes next.
     next: usize,
-    /// Those of the block before it that are still to come: bit n is its nth event.
-    found: u64,
-    shapes: [u64; BLOCK],
-    /// Whether the scopes of the block have been read: if it has [`MANY`] events that are wanted.
-    has_scopes: bool,
-    scopes: [u64; BLOCK],
+    /// The next events, last first.
+    ahead: Vec<Event<'t>>,
 }
 
-/// From so many events of a block on, it takes less time to read all their scopes at once than one by one.
-const MANY: u32 = 12;
+/// From so many events of a block on, it takes less time to read all their heads at once than one by one.
+const MANY: u32 = 5;
+/// How many events are read ahead. Sparse events miss the CPU's cache, and the misses of a batch overlap.
+const AHEAD: usize = 48;
 
 impl<'t> EventsOf<'t> {
     pub(super) fn new(trace: &'t Trace, wanted: Vec<bool>) -> Self {
         let shapes = trace.shapes.iter().zip(&wanted).filter(|(_, wanted)| **wanted);
         let kinds = shapes.fold(0, |kinds, (shape, _)| kinds | present::bit(shape.resolved.kind));
-        let next = if kinds == 0 { trace.len().div_ceil(BLOCK) } else { 0 };
-        EventsOf { trace, wanted, kinds, next, found: 0, shapes: [0; BLOCK], has_scopes: false, scopes: [0; BLOCK] }
+        EventsOf { trace, wanted, kinds, next: if kinds == 0 { usize::MAX } else { 0 }, ahead: Vec::new() }
     }
 
-    /// Reads the next block that may have wanted events.
-    fn look(&mut self) {
-        self.next = self.trace.present.next_with(self.next, self.kinds);
-        if self.next * BLOCK >= self.trace.len() {
-            return;
+    fn read_ahead(&mut self) {
+        let (trace, mut scopes, mut shapes) = (self.trace, [0; BLOCK], [0; BLOCK]);
+        while self.ahead.len() < AHEAD {
+            let Some((block, found)) = trace.present.next_with(self.next, self.kinds) else {
+                self.next = usize::MAX;
+                break;
+            };
+            self.next = block + 1;
+            let mut found = found & u64::MAX >> (self.next * BLOCK).saturating_sub(trace.len());
+            let is_dense = found.count_ones() >= MANY;
+            if is_dense {
+                trace.columns.read_scopes(block, &mut scopes);
+                trace.columns.read_shapes(block, &mut shapes);
+            }
+            while found != 0 {
+                let place = found.trailing_zeros() as usize;
+                found &= found - 1;
+                let id = EventId((block * BLOCK + place) as u32);
+                let event = if is_dense {
+                    Event::read(trace, id, scopes[place] as u32, shapes[place] as u32)
+                } else {
+                    Event::new(trace, id)
+                };
+                if self.wanted[event.shape_row() as usize] {
+                    self.ahead.push(event);
+                }
+            }
         }
-        let left = self.trace.len() - self.next * BLOCK;
-        self.trace.columns.read_shapes(self.next, &mut self.shapes);
-        // A short block is filled with one of its own shapes. The constant length lets the loop be unrolled.
-        let found = self.shapes.iter().rfold(0, |found, shape| 2 * found + u64::from(self.wanted[*shape as usize]));
-        self.found = found & u64::MAX >> BLOCK.saturating_sub(left);
-        self.has_scopes = self.found.count_ones() >= MANY;
-        if self.has_scopes {
-            self.trace.columns.read_scopes(self.next, &mut self.scopes);
+        // Dense events are in adjacent memory, which the CPU prefetches by itself.
+        if let [first, .., last] = self.ahead[..]
+            && (last.id().0 - first.id().0) as usize > 4 * self.ahead.len()
+        {
+            trace.columns.prefetch_values(self.ahead.iter().map(|event| event.id()));
         }
-        self.next += 1;
+        self.ahead.reverse();
     }
 }
 
@@ -115,21 +131,10 @@ impl<'t> Iterator for EventsOf<'t> {
 
     #[inline]
     fn next(&mut self) -> Option<Event<'t>> {
-        while self.found == 0 {
-            if self.next * BLOCK >= self.trace.len() {
-                return None;
-            }
-            self.look();
+        if self.ahead.is_empty() {
+            self.read_ahead();
         }
-        let place = self.found.trailing_zeros() as usize;
-        self.found &= self.found - 1;
-        let id = EventId(((self.next - 1) * BLOCK + place) as u32);
-        let shape = self.shapes[place] as u32;
-        Some(if self.has_scopes {
-            Event::read(self.trace, id, self.scopes[place] as u32, shape)
-        } else {
-            Event::with_shape(self.trace, id, shape)
-        })
+        self.ahead.pop()
     }
 }
 

@@ -71,34 +71,29 @@ impl<T: Copy> Grouped<T> {
 }
 
 /// As [`Grouped::new`], for a caller that packs the values: `take` gets each group in turn. Returns where each group starts,
-/// followed by the number of values. Only about a quarter of a large input is in memory at once, so `pairs` is called several times.
+/// followed by the number of values. Only about a third of a large input is in memory at once, so `pairs` is called several times.
 pub(crate) fn for_each_group<T: Copy + Default, P: Iterator<Item = (usize, T)>>(
     count: usize,
     pairs: impl Fn() -> P,
     mut take: impl FnMut(&mut [T]),
 ) -> Vec<u32> {
-    const MIN_BATCH: u32 = if cfg!(test) { 4 } else { 1 << 18 };
+    const MIN_BATCH: u32 = if cfg!(test) { 4 } else { 1 << 20 };
     let mut starts = vec![0_u32; count + 1];
     pairs().for_each(|(group, _)| starts[group + 1] += 1);
     (0..count).for_each(|group| starts[group + 1] += starts[group]);
-    let batch = MIN_BATCH.max(starts[count] / 4);
+    let batch = MIN_BATCH.max(starts[count].div_ceil(3));
     let mut first = 0;
     while first < count {
         let offset = starts[first];
         let groups = starts[first + 1..].partition_point(|end| end - offset <= batch).max(1);
         let mut next: Vec<u32> = starts[first..first + groups].iter().map(|start| start - offset).collect();
         let mut values = vec![T::default(); (starts[first + groups] - offset) as usize];
-        let mut missing = values.len();
-        for (group, value) in pairs() {
-            if missing == 0 {
-                break;
-            }
+        pairs().for_each(|(group, value)| {
             if let Some(next) = next.get_mut(group.wrapping_sub(first)) {
                 values[*next as usize] = value;
                 *next += 1;
-                missing -= 1;
             }
-        }
+        });
         for group in starts[first..=first + groups].windows(2) {
             take(&mut values[(group[0] - offset) as usize..(group[1] - offset) as usize]);
         }

@@ -13,7 +13,7 @@ pub(crate) struct EventLists {
 
 /// By line: its events. Few ask for them, so that they are sorted when somebody does.
 pub(super) fn of_trace(trace: &Trace) -> EventLists {
-    let events = || trace.event_lines().zip(0..).filter_map(|(line, id)| Some((line?.index(), EventId(id))));
+    let events = || trace.event_lines().enumerate().filter_map(|(id, line)| Some((line?.index(), EventId(id as u32))));
     EventLists::new(trace.line_count(), events)
 }
 

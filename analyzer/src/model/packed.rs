@@ -16,6 +16,23 @@ const WIDEST: u32 = 57;
 /// How many bits say how wide a column is.
 const WIDTH: usize = 7;
 
+/// Evaluates `$body` for each `$place` below `$count`, which is at most 8.
+/// Unlike a loop, it is unrolled at every optimization level.
+macro_rules! unrolled {
+    ($place:ident < $count:expr => $body:expr) => {
+        unrolled!($place < $count => $body; 0 1 2 3 4 5 6 7)
+    };
+    ($place:ident < $count:expr => $body:expr; $($each:literal)+) => {
+        $(#[allow(unconditional_panic)] {
+            let $place: usize = $each;
+            if $place < $count {
+                $body;
+            }
+        })+
+    };
+}
+pub(super) use unrolled;
+
 /// Rows of `N` numbers that no longer change; a [`Packer`] makes them.
 #[derive(Clone, Debug)]
 pub struct Packed<const N: usize> {
@@ -41,9 +58,10 @@ impl<const N: usize> Block<N> {
     }
 
     /// Where the distances of `column` begin, in bytes.
-    #[inline]
+    #[inline(always)]
     fn begin(&self, column: usize) -> usize {
-        let before: usize = (0..column).map(|column| self.width(column)).sum();
+        let mut before = 0;
+        unrolled!(earlier < column.min(N) => before += self.width(earlier));
         ((self.place >> (N * WIDTH)) as usize + before) * 8
     }
 }
@@ -99,12 +117,12 @@ impl<const N: usize> Packed<N> {
     #[inline]
     pub fn row(&self, index: usize) -> [u64; N] {
         let block = self.block_of(index);
-        let (mut row, mut begin) = (block.least, block.begin(0) * 8);
-        for (column, number) in row.iter_mut().enumerate() {
+        let mut row = block.least;
+        unrolled!(column < N => {
             let width = block.width(column);
-            *number = number.wrapping_add(distance(&self.distances, begin + index % BLOCK * width, width));
-            begin += BLOCK * width;
-        }
+            let bit = block.begin(column) * 8 + index % BLOCK * width;
+            row[column] = row[column].wrapping_add(distance(&self.distances, bit, width));
+        });
         row
     }
 
@@ -163,7 +181,14 @@ pub(crate) struct Scan<'p, const N: usize, const M: usize> {
 }
 
 impl<const N: usize, const M: usize> Scan<'_, N, M> {
-    #[cold]
+    #[inline(always)]
+    fn row(&self, place: usize) -> [u64; M] {
+        let mut row = [0; M];
+        unrolled!(column < M => row[column] = self.block[column][place]);
+        row
+    }
+
+    #[inline(never)]
     fn read_block(&mut self) {
         for (column, into) in self.columns.iter().zip(&mut self.block) {
             self.packed.read(self.next / BLOCK, *column, into);
@@ -184,7 +209,20 @@ impl<const N: usize, const M: usize> Iterator for Scan<'_, N, M> {
             self.read_block();
         }
         self.next += 1;
-        Some(std::array::from_fn(|column| self.block[column][place]))
+        Some(self.row(place))
+    }
+
+    #[inline]
+    fn fold<B, F: FnMut(B, [u64; M]) -> B>(mut self, mut result: B, mut take: F) -> B {
+        while self.next < self.packed.len {
+            self.read_block();
+            let start = self.next - self.next % BLOCK;
+            for place in self.next % BLOCK..BLOCK.min(self.packed.len - start) {
+                result = take(result, self.row(place));
+            }
+            self.next = start + BLOCK;
+        }
+        result
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
@@ -216,9 +254,7 @@ fn unpack(distances: &[u8], least: u64, width: usize, into: &mut [u64; BLOCK]) {
     // Eight numbers fill `width` bytes.
     specialized!(width => for (group, numbers) in into.as_chunks_mut::<8>().0.iter_mut().enumerate() {
         let distances = &distances[group * width..][..width + 8];
-        for (place, number) in numbers.iter_mut().enumerate() {
-            *number = least.wrapping_add(distance(distances, place * width, width));
-        }
+        unrolled!(place < 8 => numbers[place] = least.wrapping_add(distance(distances, place * width, width)));
     });
 }
 
@@ -249,8 +285,7 @@ impl<const N: usize> Packed<N> {
 /// The number of `width` bits that begins at `bit`.
 #[inline(always)]
 fn distance(distances: &[u8], bit: usize, width: usize) -> u64 {
-    let mut word = [0; 8];
-    word.copy_from_slice(&distances[bit / 8..bit / 8 + 8]);
+    let word = *distances[bit / 8..].first_chunk().expect("a spare word follows the last block");
     let mask = if width < 64 { (1 << width) - 1 } else { u64::MAX };
     u64::from_le_bytes(word) >> (bit % 8) & mask
 }
@@ -284,11 +319,9 @@ impl<const N: usize> Packer<N> {
     }
 
     /// Takes in a row.
-    #[inline]
+    #[inline(always)]
     pub fn push(&mut self, row: [u64; N]) {
-        for (open, number) in self.open.iter_mut().zip(row) {
-            open[self.count] = number;
-        }
+        unrolled!(column < N => self.open[column][self.count] = row[column]);
         self.count += 1;
         if self.count == BLOCK {
             self.seal();
@@ -346,12 +379,12 @@ fn pack(numbers: &[u64; BLOCK], least: u64, width: u32, distances: &mut Vec<u8>)
     specialized!(width => for (group, numbers) in numbers.as_chunks::<8>().0.iter().enumerate() {
         let bytes = &mut distances[begin + group * width..][..width + 8];
         let mut word = 0_u64;
-        for (place, number) in numbers.iter().enumerate() {
+        unrolled!(place < 8 => {
             let bit = place * width;
-            word |= (number - least) << (bit % 8);
-            bytes[bit / 8..][..8].copy_from_slice(&word.to_le_bytes());
-            word = word.unbounded_shr(((bit % 8 + width) / 8 * 8) as u32);
-        }
+            word = word.unbounded_shr((8 * (bit / 8 - bit.saturating_sub(width) / 8)) as u32);
+            word |= (numbers[place] - least) << (bit % 8);
+            *bytes[bit / 8..].first_chunk_mut().expect("there is a spare word") = word.to_le_bytes();
+        });
     });
     distances.truncate(begin + 8 * width);
 }
@@ -395,6 +428,10 @@ mod tests {
             prop_assert_eq!(packed.len(), plain.len());
             prop_assert_eq!(packed.rows().collect::<Vec<_>>(), &plain[..]);
             prop_assert!(packed.scan([2, 0]).eq(plain.iter().map(|row| [row[2], row[0]])));
+            let (mut rest, mut folded) = (packed.scan([1]), Vec::new());
+            folded.extend(rest.next());
+            rest.for_each(|row| folded.push(row));
+            prop_assert!(folded.into_iter().eq(plain.iter().map(|row| [row[1]])));
             for (number, rows) in plain.chunks(BLOCK).enumerate() {
                 for column in 0..3 {
                     let mut read = [0; BLOCK];

@@ -3,7 +3,7 @@
 use peerscope_format::vocabulary::Kind;
 
 use super::Trace;
-use super::packed::BLOCK;
+use super::packed::{BLOCK, unrolled};
 
 /// What there is of each kind.
 #[derive(Debug, Default)]
@@ -12,6 +12,18 @@ pub(super) struct Present {
     pub(super) counts: Vec<u32>,
     /// By block: bit n = it has some of the nth kind of the vocabulary.
     blocks: Vec<u128>,
+    /// By block: bit e of word n is bit n of the kind number of its eth event, so a few operations find all of a kind.
+    planes: Vec<[u64; PLANES]>,
+}
+
+/// How many bits the number of a kind has.
+const PLANES: usize = 7;
+/// The number for kinds that the vocabulary does not know.
+const UNKNOWN: u8 = (1 << PLANES) - 1;
+const _: () = assert!(Kind::ALL.len() <= UNKNOWN as usize);
+
+fn number(kind: Option<Kind>) -> u8 {
+    kind.map_or(UNKNOWN, |kind| kind as u8)
 }
 
 /// The bit of a kind; none for one that the vocabulary does not know.
@@ -21,21 +33,49 @@ pub(super) fn bit(kind: Option<Kind>) -> u128 {
 
 impl Present {
     pub(super) fn new(trace: &Trace) -> Present {
-        let kinds: Vec<u128> = trace.shapes.iter().map(|shape| bit(shape.resolved.kind)).collect();
-        let (mut counts, mut shapes) = (vec![0; kinds.len()], [0; BLOCK]);
-        let blocks = (0..trace.len()).step_by(BLOCK).map(|first| {
-            trace.columns.read_shapes(first / BLOCK, &mut shapes);
-            shapes.iter().take(trace.len() - first).fold(0, |present, shape| {
-                counts[*shape as usize] += 1;
-                present | kinds[*shape as usize]
-            })
-        });
-        Present { blocks: blocks.collect(), counts }
+        let numbers: Vec<u8> = trace.shapes.iter().map(|shape| number(shape.resolved.kind)).collect();
+        let count = trace.len().div_ceil(BLOCK);
+        let mut present =
+            Present { counts: vec![0; numbers.len()], blocks: vec![0; count], planes: vec![[0; PLANES]; count] };
+        let (mut shapes, mut events) = ([0; BLOCK], [0_u64; 1 << PLANES]);
+        for (block, (kinds, planes)) in present.blocks.iter_mut().zip(&mut present.planes).enumerate() {
+            trace.columns.read_shapes(block, &mut shapes);
+            for (place, shape) in shapes[..BLOCK.min(trace.len() - block * BLOCK)].iter().enumerate() {
+                let number = numbers[*shape as usize];
+                present.counts[*shape as usize] += 1;
+                events[usize::from(number)] |= 1 << place;
+                *kinds |= 1 << number;
+            }
+            for number in ones(*kinds) {
+                let events = std::mem::take(&mut events[number]);
+                ones(number as u128).for_each(|plane| planes[plane] |= events);
+            }
+        }
+        present
     }
 
-    /// The first block from `block` on that may have events of these kinds. Before the index is built, any block may.
+    /// The first block from `block` on that has events of these kinds, and a bit for each of them. Bits after the
+    /// trace's end mean nothing.
     #[inline]
-    pub(super) fn next_with(&self, block: usize, kinds: u128) -> usize {
-        block + self.blocks.iter().skip(block).take_while(|present| *present & kinds == 0).count()
+    pub(super) fn next_with(&self, mut block: usize, kinds: u128) -> Option<(usize, u64)> {
+        while self.blocks.get(block)? & kinds == 0 {
+            block += 1;
+        }
+        let (planes, mut found) = (&self.planes[block], 0);
+        for number in ones(self.blocks[block] & kinds) {
+            let mut events = u64::MAX;
+            unrolled!(plane < PLANES => events &= planes[plane] ^ (number as u64 >> plane & 1).wrapping_sub(1));
+            found |= events;
+        }
+        Some((block, found))
     }
+}
+
+/// The positions of the set bits.
+fn ones(mut bits: u128) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let position = (bits != 0).then_some(bits.trailing_zeros() as usize)?;
+        bits &= bits - 1;
+        Some(position)
+    })
 }

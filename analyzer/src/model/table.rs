@@ -46,9 +46,9 @@ struct Counted {
 }
 
 impl Counted {
-    /// Enters a number, unless it is so large that the index would be mostly holes.
-    fn add(&mut self, number: u64, place: u32) -> bool {
-        let dense = number <= self.things * 4 + 64;
+    /// Enters a number, unless it is so large that the index would be mostly holes, apart from `slack` entries.
+    fn add(&mut self, number: u64, place: u32, slack: u64) -> bool {
+        let dense = number <= self.things * 4 + slack;
         if dense {
             let at = number as usize;
             self.rows.resize(self.rows.len().max(at + 1), 0);
@@ -180,8 +180,9 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
         };
         self.rows.push(Row { scope, id: short });
         let counted = match id {
-            OwnedId::Number(number) if self.rows[0].scope == scope => self.first_counted.add(number, place),
-            OwnedId::Number(number) => self.counted.entry(scope).or_default().add(number, place),
+            // Go's runtime numbers all types of objects with one counter, which leaves holes in each table.
+            OwnedId::Number(number) if self.rows[0].scope == scope => self.first_counted.add(number, place, 1 << 18),
+            OwnedId::Number(number) => self.counted.entry(scope).or_default().add(number, place, 64),
             _ => false,
         };
         if !counted {

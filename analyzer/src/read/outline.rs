@@ -207,7 +207,7 @@ impl<'i> OfFile<'i> {
             head.last = Some(record);
         };
         kept.extend(self.heads.iter_mut().filter_map(|head| head.last.take()));
-        kept.sort_unstable_by_key(|record| record.values.start);
+        kept.order_by_key(|record| record.values.start);
         kept.dedup_by_key(|record| record.values.start);
         let payload = written(&kept, chunk);
         (events, kept.len(), EventChunk { offset: chunk.offset, base_ticks: chunk.base_ticks, payload }, broken)

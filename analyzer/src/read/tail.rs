@@ -131,7 +131,7 @@ impl Tail {
         for (number, head) in definitions {
             self.definitions(number, &head)?;
         }
-        self.tables.clock.sort_unstable();
+        self.tables.clock.order();
         while self.chunks.get(self.first_open).is_some_and(|chunk| chunk.is_done) {
             self.first_open += 1;
         }

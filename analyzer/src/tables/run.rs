@@ -5,6 +5,7 @@ use rustc_hash::FxHashMap;
 use super::Input;
 use super::declare::{Json, elapsed, table};
 use crate::facts::Facts;
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, TestId};
 use crate::report::log::describe;
 use crate::report::log::fields::Fields;
@@ -83,7 +84,7 @@ fn tests<'t>(facts: &Facts<'t>) -> Vec<Test<'t>> {
     }
     rows.extend(open.into_values().chain(unlisted.into_iter().map(|(id, first)| new(id, first, None))));
     // A panic or a time limit also fails a test that records no verdict.
-    rows.sort_unstable_by_key(|test| (test.id, test.first));
+    rows.order_by_key(|test| (test.id, test.first));
     for failure in facts.failures() {
         let id = trace.event(failure.event).test();
         let begun = rows.partition_point(|test| (test.id, test.first) <= (id, failure.event));
@@ -93,7 +94,7 @@ fn tests<'t>(facts: &Facts<'t>) -> Vec<Test<'t>> {
             (test.verdict, test.reason) = (Some("fail"), Some(failure.message));
         }
     }
-    rows.sort_unstable_by_key(|test| test.first);
+    rows.order_by_key(|test| test.first);
     rows
 }
 

@@ -2,6 +2,7 @@
 
 use super::declare::{elapsed, table};
 use crate::facts::{Facts, Mode, WaitOn};
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, TaskId, Trace};
 use crate::value::Id;
 use crate::vocabulary::TaskEnd;
@@ -85,6 +86,6 @@ table! {
 fn tasks(trace: &Trace) -> Vec<(EventId, TaskId)> {
     let row = |id| Some((trace.lifetime(id).first.or(trace.lifetime(id).spawn)?, id));
     let mut rows: Vec<_> = trace.tasks().ids().filter_map(row).collect();
-    rows.sort_unstable();
+    rows.order();
     rows
 }

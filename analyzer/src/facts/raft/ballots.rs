@@ -136,12 +136,12 @@ impl Ballots {
         if all.iter().all(|ballot| ballot.restored) {
             unreadable.extend(trace.events_of(&[Kind::Vote]).filter_map(Event::peer));
         }
-        unreadable.sort_unstable();
+        unreadable.order();
         unreadable.dedup();
         all.order_by_key(|ballot| (ballot.voter, ballot.term));
         let mut by_candidate: Vec<u32> = (0..all.len() as u32).collect();
         by_candidate.order_by_key(|place| (all[*place as usize].candidate, all[*place as usize].term));
-        cleared.sort_unstable();
+        cleared.order();
         Ballots { all, by_candidate, unreadable, cleared }
     }
 

@@ -21,7 +21,7 @@ impl Config {
         let joint = joint.iter().flat_map(|sets| sets.iter());
         let sets = voters.into_iter().chain(joint).map(|ids| {
             let mut set: Vec<_> = ids.iter().filter_map(|id| trace.peer_of(event, id)).collect();
-            set.sort_unstable();
+            set.order();
             set.dedup();
             set
         });

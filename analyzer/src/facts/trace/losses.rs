@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, Event, EventId, PeerId, SourceId, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
 
@@ -53,7 +54,7 @@ impl Losses {
             .filter(|problem| problem.kind == ProblemKind::Truncated)
             .filter_map(|problem| problem.source)
             .collect();
-        losses.unplaced.sort_unstable();
+        losses.unplaced.order();
         losses.unplaced.dedup();
         losses
     }

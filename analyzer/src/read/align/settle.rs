@@ -5,6 +5,7 @@
 use super::fit::{Link, Span};
 use super::rules::{Rule, raise};
 use crate::model::Correction;
+use crate::model::sorting::CompactSort;
 
 /// What no message asks for; any two can be added.
 const NOTHING: i128 = i128::MIN / 4;
@@ -22,7 +23,7 @@ pub(super) fn settle(clocks: &mut [Correction], spans: &[Span], groups: &[usize]
     let mut rules: Vec<Rule<i128>> = rules.filter(can_hold).flatten().collect();
     let mut parts = vec![0; clocks.len()];
     while let Err(mut circle) = raise(&mut parts, &rules, 0) {
-        circle.sort_unstable();
+        circle.order();
         for place in circle.into_iter().rev() {
             rules.swap_remove(place);
         }

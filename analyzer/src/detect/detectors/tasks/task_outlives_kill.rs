@@ -3,7 +3,7 @@
 //! A task need not notice at once: the kill may come while it sleeps, and then it does one turn more. Only who has
 //! slept and woken since, and sleeps again, was due to look and did not.
 
-use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
@@ -90,11 +90,7 @@ const KINDS: [Kind; 4] = [Kind::Sleep, Kind::TimerFire, Kind::CondWake, Kind::Ch
 
 /// Whether a task lets time pass there: it sleeps, or nothing but time has ended its wait.
 fn is_by_time(event: Event<'_>) -> bool {
-    match event.body() {
-        Body::CondWake(body) => body.outcome == Some("timeout"),
-        Body::ChanReceived(body) => body.outcome == Some("timeout"),
-        _ => true,
-    }
+    !matches!(event.kind(), Some(Kind::CondWake | Kind::ChanReceived)) || event.field("outcome") == Some("timeout")
 }
 
 /// Whether the task slept so many times at one place.

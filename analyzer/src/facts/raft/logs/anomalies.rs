@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::{Log, Logs, Row};
+use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId};
 
 /// The lowest index with some property, from each event at which that changes.
@@ -36,7 +37,7 @@ impl Logs {
                 highest = terms().max();
             }
         }
-        candidates.sort_unstable();
+        candidates.order();
         candidates.dedup();
         self.lowest(peers, &candidates, |logs, index| {
             let term = |log: &Log<'_>, index| log.slot(index).entry()?.term;
@@ -64,7 +65,7 @@ impl Logs {
                 touch(event, pair[0].extent.certain, pair[1].extent.certain);
             }
         }
-        touched.sort_unstable();
+        touched.order();
         let (mut found, mut unchecked) = (Lowest::new(), BinaryHeap::new());
         for changes in touched.chunk_by(|one, other| one.0 == other.0) {
             let event = changes[0].0;

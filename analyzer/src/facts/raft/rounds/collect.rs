@@ -78,7 +78,7 @@ pub(super) fn collect(facts: &Facts<'_>) -> Rounds {
             sender.links.iter_mut().for_each(|link| link.rounds.order_by_key(|round| round.returned));
             incomplete.extend((!records_replies).then_some(sender.peer));
         }
-        incomplete.sort_unstable();
+        incomplete.order();
         incomplete.dedup();
     }
     rounds

@@ -9,6 +9,7 @@ use super::polls::{last_word, stuck};
 use super::processes::LONG_NS;
 use super::{Blocker, MAX_HOLDERS, Moment, Root, Stuck};
 use crate::facts::Wait;
+use crate::model::sorting::CompactSort;
 use crate::model::{EventId, SourceId, TaskId, Trace};
 
 /// The blocking pool in which `task` was spawned.
@@ -95,8 +96,8 @@ fn unstarted(moment: &Moment<'_, '_>) -> impl Iterator<Item = (TaskId, EventId)>
 
 /// Makes each task of `queue` wait for any of `threads`. In a long queue the later ones wait for the first, which keeps the graph linear.
 fn queue_up(mut threads: Vec<(EventId, TaskId)>, mut queue: Vec<(EventId, TaskId)>) -> Vec<Stuck> {
-    threads.sort_unstable();
-    queue.sort_unstable();
+    threads.order();
+    queue.order();
     let waits = queue.iter().enumerate().map(|(place, (begin, task))| {
         let blockers = if place < MAX_HOLDERS || threads.len() <= MAX_HOLDERS { &threads[..] } else { &queue[..1] };
         let blockers: Vec<_> = blockers.iter().map(|&(wait, task)| Blocker::Poller { wait, task }).collect();

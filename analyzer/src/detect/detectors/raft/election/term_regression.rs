@@ -55,9 +55,11 @@ Servers). Reject requests and ignore replies with a lower term.",
 /// In how many lines with a larger term an earlier statement is looked for. More would make many unordered tasks quadratic.
 const MOST_LINES: usize = 64;
 
-/// Events that may be recorded after the task that they unblock has already run. Their term may be newer than their place
+/// Whether an event may be recorded after the task that it unblocks has already run. Its term may be newer than its place
 /// in the causal order.
-const RECORDED_LATE: &[Kind] = &[Kind::ChanNew, Kind::ChanSent, Kind::TaskWake];
+fn is_recorded_late(event: Event<'_>) -> bool {
+    matches!(event.kind(), Some(Kind::ChanNew | Kind::ChanSent | Kind::TaskWake))
+}
 
 /// A line's statements of terms larger than all before, each with the first event that made it: terms and events ascend.
 type Stated = Vec<(Term, EventId)>;
@@ -231,7 +233,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let is_change = changes::is_change(event);
         let starts = event.kind() == Some(Kind::PeerStart);
         let is_plain = !is_change && !starts && !event.restored();
-        if is_plain && is_in_order || event.kind().is_some_and(|kind| RECORDED_LATE.contains(&kind)) {
+        if is_plain && is_in_order || is_recorded_late(event) {
             continue;
         }
         let (Some(peer), Some(term)) = (event.peer(), event.term()) else { continue };

@@ -217,8 +217,9 @@ impl Walk<'_, '_> {
             disks[0] = disks[1];
             disks[1].next_write = Some(event.id());
         }
+        let body = event.body();
         for disk in disks {
-            disk.take_in(event, is_late || disk.next_write.is_some());
+            disk.take_in(event, &body, is_late || disk.next_write.is_some());
         }
     }
 
@@ -327,9 +328,9 @@ impl Disk {
     }
 
     /// `is_late` if the peer was already killed: the tester may have copied the disk before or after this event.
-    fn take_in(&mut self, event: Event<'_>, is_late: bool) {
+    fn take_in(&mut self, event: Event<'_>, body: &Body<'_>, is_late: bool) {
         let at = event.id();
-        match event.body() {
+        match body {
             Body::Persist(body) => {
                 let (vote, last) = (Voted::of(event), body.last_index.map(|last| (last.0, at)));
                 self.vote = self
