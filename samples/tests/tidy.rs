@@ -299,3 +299,19 @@ fn every_property_test_is_seeded() {
     }
     assert!(blocks > 30, "found only {blocks} blocks");
 }
+
+/// Cargo compiles the analyzer again if one of its dependencies has other features. `analyzer/Cargo.toml` aligns them.
+#[cfg(target_os = "linux")]
+#[test]
+fn the_viewer_reuses_the_build_of_the_analyzer() {
+    let units = |package: &str| -> BTreeSet<String> {
+        let mut cargo = std::process::Command::new(env!("CARGO"));
+        cargo.args(["tree", "--locked", "--edges=no-dev", "--prefix=none", "--format={p} {f}", "-p", package]);
+        let output = cargo.current_dir(root()).output().expect("cargo runs");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8_lossy(&output.stdout).lines().map(|line| line.replace(" (*)", "")).collect()
+    };
+    let (analyzer, viewer) = (units("peerscope-analyzer"), units("peerscope-viewer"));
+    assert!(analyzer.len() > 20, "{analyzer:?}");
+    assert_eq!(Vec::from_iter(analyzer.difference(&viewer)), [""; 0], "the viewer enables more features of these");
+}
