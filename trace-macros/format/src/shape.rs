@@ -180,7 +180,6 @@ impl<'a> Record<'a> {
     }
 
     /// Decodes the fields. A kind that is not in the vocabulary gives [`Body::Unknown`].
-    #[inline]
     pub fn body(&self) -> Body<'a> {
         self.shape.kind.map_or(Body::Unknown, |kind| Body::read(kind, self))
     }
@@ -214,8 +213,31 @@ impl<'a> Record<'a> {
 impl<'a> OwnFields<'a> for Record<'a> {
     #[inline]
     fn own<T: Typed<'a>>(&self) -> T {
-        let mut cursor = Cursor::new(self.payload);
         let mut typed = T::default();
+        self.decode_into(&mut typed);
+        typed
+    }
+}
+
+/// The setters of [`Typed`] as a trait object, so that all kinds share one decoder.
+trait SetField<'a> {
+    fn set_number(&mut self, field: u8, number: u64);
+    fn set(&mut self, field: u8, value: ValueRef<'a>);
+}
+
+impl<'a, T: Typed<'a>> SetField<'a> for T {
+    fn set_number(&mut self, field: u8, number: u64) {
+        Typed::set_number(self, field, number);
+    }
+
+    fn set(&mut self, field: u8, value: ValueRef<'a>) {
+        Typed::set(self, field, value);
+    }
+}
+
+impl<'a> Record<'a> {
+    fn decode_into(&self, typed: &mut dyn SetField<'a>) {
+        let mut cursor = Cursor::new(self.payload);
         for step in &self.shape.steps {
             // A record was walked once. Should one be damaged all the same, what follows is absent.
             let read = match *step {
@@ -241,7 +263,6 @@ impl<'a> OwnFields<'a> for Record<'a> {
                 break;
             }
         }
-        typed
     }
 }
 
