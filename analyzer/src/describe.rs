@@ -4,8 +4,8 @@ pub(crate) mod raft;
 
 use peerscope_format::vocabulary::Body;
 
+use crate::collections::CompactSort;
 use crate::facts::{Facts, Wait, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId, PeerId, RpcId, TaskId, Trace};
 use crate::text::enumerate;
 

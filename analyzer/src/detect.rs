@@ -23,8 +23,8 @@ use self::gaps::{ambiguous, filtered, unscoped};
 use self::linker::{Linked, Raised};
 use self::registry::DETECTORS;
 use self::suppress::Allowed;
+use crate::collections::CompactSort;
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::parallel;
 
 /// What all detectors together say of a trace.

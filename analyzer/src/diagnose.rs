@@ -20,12 +20,11 @@ mod symptom;
 use std::borrow::Cow;
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::extent::Extents;
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::diagnose::finding::{Finding, Object, Severity, TEST_FAILED};
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{ClusterId, EventId, PeerId, TestId, Trace};
 
 const TASK_PANICKED: &str = "task-panicked";
@@ -155,7 +154,6 @@ fn group(
     let mut raised: Vec<Option<Raised>> = raised.into_iter().map(Some).collect();
     let mut group_of = vec![0; raised.len()];
     let mut groups: FxHashMap<Group<'_>, usize> = FxHashMap::default();
-    groups.reserve(order.len());
     let mut numbers: FxHashMap<&'static str, usize> = FxHashMap::default();
     let mut linked: Vec<Linked> = Vec::new();
     let mut shown_on_path = FxHashSet::default();

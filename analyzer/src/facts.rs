@@ -10,11 +10,9 @@ pub(crate) mod sync;
 mod tests;
 pub(crate) mod trace;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
 use peerscope_format::value::Value;
-use rustc_hash::{FxHashMap, FxHashSet};
 
 #[doc(hidden)]
 pub use self::raft::accounts::Accounts;
@@ -59,8 +57,10 @@ pub use self::trace::coverage::{Coverage, PeerCoverage};
 use self::trace::losses::Losses;
 use self::trace::stops::Stops;
 use self::trace::{failures, panics};
+use crate::collections::{BTreeMap, BTreeSet, FxHashMap, FxHashSet};
 use crate::model::{ConditionId, EventId, GroupId, PeerId, PeerScope, TimerId, Trace};
 use crate::order::Order;
+use crate::parallel;
 use crate::read::Problem;
 
 /// A cache of the analyses of one trace. It can be shared between threads, and between checks and table scans.
@@ -116,15 +116,11 @@ impl<'t> Facts<'t> {
     /// Computes what a picture of the trace shows (all but the order), on three threads.
     #[doc(hidden)]
     pub fn compute_for_view(&self) {
-        std::thread::scope(|scope| {
-            // The holds take about as long as the waits with their RPCs; of the rest, each is computed by who is free first.
-            scope.spawn(|| (self.holds(), self.coverage(), self.roles()));
-            // The first lane that shows how far a log is would make all others wait for this.
-            scope.spawn(|| (self.logs(), self.timeline()));
-            self.waits();
-            self.roles();
-            self.coverage();
-        });
+        // The holds take about as long as the waits with their RPCs; of the rest, each is computed by who is free first.
+        let holds = || (self.holds(), self.coverage(), self.roles());
+        // The first lane that shows how far a log is would make all others wait for this.
+        let logs = || (self.logs(), self.timeline());
+        parallel::both(holds, || parallel::both(logs, || (self.waits(), self.roles(), self.coverage())));
         self.wait_graph();
     }
 

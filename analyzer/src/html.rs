@@ -14,11 +14,11 @@ mod steps;
 mod summary;
 mod timeline;
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use self::bands::Bands;
 use self::markup::Markup;
+use crate::collections::BTreeMap;
 use crate::detect::finding::Severity;
 use crate::facts::Facts;
 use crate::model::Event;

@@ -53,18 +53,20 @@
 //!
 //! # Features
 //!
-//! - `cli` (default): the `peerscope` command. Disable it if you need only the library.
+//! - `cli` (default): the `peerscope` command, and `run_command`, which runs it inside another program. Disable it if you
+//!   need only the library.
 //! - `testing`: the `checked()` guard. It links the recorder.
-//! - `embedded-cli`: `run_command`, which runs the command inside another program.
+//! - `embedded-cli`: the same as `cli`.
 
-// `cli` is also a module of the binary, so it refers to this library by name.
-#[cfg(feature = "embedded-cli")]
+// `cli` refers to this library by name.
+#[cfg(feature = "cli")]
 extern crate self as peerscope_analyzer;
 
-#[cfg(feature = "embedded-cli")]
+#[cfg(feature = "cli")]
 mod cli;
 #[doc(hidden)]
 pub mod cluster;
+mod collections;
 mod describe;
 pub mod detect;
 mod diagnose;
@@ -111,7 +113,7 @@ pub mod value {
 /// Runs the `peerscope` command line `args`, which starts with the program's name, and returns its exit status.
 ///
 /// Commands take over signals and child processes, so call this once, from a process with no other threads.
-#[cfg(feature = "embedded-cli")]
+#[cfg(feature = "cli")]
 pub fn run_command(args: &[std::ffi::OsString]) -> u8 {
     cli::dispatch(args).status()
 }

@@ -19,7 +19,6 @@ pub mod packed;
 mod present;
 mod scopes;
 mod seen;
-pub(crate) mod sorting;
 mod stacks;
 mod table;
 mod tables;
@@ -33,7 +32,6 @@ use peerscope_format::shape::ResolvedShape;
 use peerscope_format::value::{Id, Term, Value};
 use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::Strings;
-use rustc_hash::FxHashMap;
 
 pub(crate) use self::build::{Draft, Order};
 pub use self::clock::{Accuracy, Correction};
@@ -60,6 +58,8 @@ pub(crate) use self::stacks::Stacks;
 pub use self::table::Table;
 pub use self::tables::{PeerScope, Tables, Task};
 use self::tasks::Tasks;
+
+use crate::collections::FxHashMap;
 
 /// The events of one run, merged from one or more files.
 ///

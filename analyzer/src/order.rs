@@ -41,13 +41,12 @@ use std::borrow::Cow;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use rustc_hash::FxHashMap;
-
 use self::clocks::Clocks;
 pub use self::past::Past;
 use self::places::Places;
 pub use self::steps::Steps;
 use self::sweep::{Bounds, Sweep};
+use crate::collections::FxHashMap;
 use crate::model::{Dense, Edge, Edges, EventId, Grouped, Trace};
 
 /// A clock: by chain, the number after the latest event of it that is known; 0 = none. Chains beyond its end: none.

@@ -45,11 +45,11 @@ pub use self::ci::Invocation;
 pub use self::groups::Group;
 pub use self::json::write as write_json;
 pub use self::style::Style;
+use crate::collections::CompactSort;
 use crate::detect::detector::{Detector, Thresholds};
 use crate::detect::finding::{Class, Severity};
 use crate::detect::registry;
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{Accuracy, Source, Trace};
 use crate::read::{Problem, Progress};
 #[doc(hidden)]

@@ -10,8 +10,8 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 pub use self::summary::Summary;
+use crate::collections::CompactSort;
 use crate::facts::{Facts, Holds, Rpc, Wait, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId, PeerId};
 use crate::query::Query;
 use crate::words::names;
@@ -171,7 +171,7 @@ struct Members {
 
 impl Members {
     fn cut(&mut self) {
-        self.longest.sort_unstable();
+        self.longest.order();
         self.longest.truncate(MOST_MEMBERS);
     }
 }

@@ -1,6 +1,5 @@
 //! `peerscope completions` and `peerscope man`: files generated from the command-line definition.
 
-use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -9,6 +8,7 @@ use peerscope_analyzer::detect::registry::{DETECTORS, FAMILIES};
 use peerscope_analyzer::report::WARNING;
 
 use super::{Exit, Failure, output};
+use crate::collections::BTreeSet;
 
 /// Print a shell completion script
 #[derive(clap::Args)]

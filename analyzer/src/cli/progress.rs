@@ -1,8 +1,7 @@
 //! A word on how far it is, for whoever waits at a terminal.
 
 use std::io::{self, IsTerminal as _, Write};
-use std::sync::mpsc::{RecvTimeoutError, channel};
-use std::thread;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 /// Whoever waits less than that needs no word.
@@ -31,26 +30,26 @@ fn told_to<R>(
     say: impl Fn() -> String + Sync,
     work: impl FnOnce() -> R,
 ) -> R {
-    const ERASE: &str = "\r\x1b[K";
     let (working, done) = channel::<()>();
-    let say = &say;
-    thread::scope(|scope| {
-        scope.spawn(move || {
-            let mut wait = patience;
-            // It ends when the other end is dropped, also by a panic.
-            while done.recv_timeout(wait) == Err(RecvTimeoutError::Timeout) {
-                wait = PACE;
-                // Who does not see it has to wait without.
-                let _ = write!(screen, "{ERASE}peerscope: {}", say()).and_then(|()| screen.flush());
-            }
-            if wait != patience {
-                let _ = write!(screen, "{ERASE}").and_then(|()| screen.flush());
-            }
-        });
-        let result = work();
-        drop(working);
-        result
-    })
+    let work = || {
+        // Dropping it, also by a panic, ends `show`.
+        let _working = working;
+        work()
+    };
+    crate::parallel::both(|| show(&mut screen, patience, &say, done), work).1
+}
+
+fn show(screen: &mut dyn Write, patience: Duration, say: &dyn Fn() -> String, done: Receiver<()>) {
+    const ERASE: &str = "\r\x1b[K";
+    let mut wait = patience;
+    while done.recv_timeout(wait) == Err(RecvTimeoutError::Timeout) {
+        wait = PACE;
+        // The work goes on if the terminal is gone.
+        let _ = write!(screen, "{ERASE}peerscope: {}", say()).and_then(|()| screen.flush());
+    }
+    if wait != patience {
+        let _ = write!(screen, "{ERASE}").and_then(|()| screen.flush());
+    }
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 mod provoked;
 mod results;
 
-use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs;
 use std::io::Write;
@@ -25,6 +24,7 @@ use super::launch::{cache, go, private, simulation};
 use super::selection::Selection;
 use super::soak::schedules;
 use super::{Exit, Failure, args, output, progress};
+use crate::collections::{BTreeSet, CompactSort};
 
 const HELP: &str = "\
 Go code is instrumented through a build overlay, so your files are not changed. Reports of `go test -race` become \
@@ -207,7 +207,7 @@ fn directory_in_cache() -> Result<PathBuf, Failure> {
     let _lock = cache::lock(&runs)?;
     let entries = fs::read_dir(&runs).into_iter().flatten().flatten();
     let mut numbers: Vec<u32> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
-    numbers.sort_unstable();
+    numbers.order();
     for old in numbers.iter().rev().skip(KEPT).map(|number| runs.join(number.to_string())) {
         if !read::is_being_written(&old.join(OUTPUT)) {
             let _ = fs::remove_dir_all(old);

@@ -1,8 +1,7 @@
 //! Folds logs of any length into columns of a given total width.
 
-use std::collections::BTreeSet;
-
 use super::{Cell, Column, Row};
+use crate::collections::BTreeSet;
 use crate::facts::{Entry, Log, Slot};
 use crate::model::EventId;
 
@@ -56,7 +55,7 @@ pub(super) fn fold(rows: &mut [Row], logs: &[PeerLog<'_>], pinned: &[u64], width
         return Vec::new();
     };
     let term_digits = digits(rows.iter().filter_map(|row| row.term).max().unwrap_or(0));
-    let mut cuts = Cuts { first, last, after: BTreeSet::from([last]), term_digits, width: usize::MAX };
+    let mut cuts = Cuts { first, last, after: BTreeSet::from_iter([last]), term_digits, width: usize::MAX };
     // Cuts are made in order of importance, for as long as they fit.
     cuts.add(&[0]);
     cuts.unfold_around(pinned, 0);

@@ -1,15 +1,13 @@
 //! Chains and circles of waits: what several detectors and the stuck report say about them, in words.
 
-use std::collections::BTreeMap;
-
 use super::finding::{Class, Finding, Object};
+use crate::collections::{BTreeMap, CompactSort};
 use crate::describe::Words;
 pub(crate) use crate::facts::doubts::may_be_released_by_others;
 use crate::facts::{
     Blocker, Cancelled, Cycle, Facts, Misdirected, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn, doubts,
     queued_in,
 };
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, SourceId, TaskId};
 
 /// The hold by which the task of `wait` blocks itself at the end of the trace.

@@ -7,12 +7,11 @@ pub(crate) mod unscoped;
 
 use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::finding::Gap;
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerId, RpcId, Source};
 
 /// What of the words for a cut-off trace all detectors share.
@@ -70,7 +69,11 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
 
 /// A gap for `peers` (in any order, with doubles), if there are some: `peers 0 and 1` and what `say` makes of whether it is
 /// one peer.
-pub(crate) fn of_peers(facts: &Facts<'_>, mut peers: Vec<PeerId>, say: impl Fn(bool) -> String) -> Option<Gap> {
+pub(crate) fn of_peers(facts: &Facts<'_>, peers: Vec<PeerId>, say: impl Fn(bool) -> String) -> Option<Gap> {
+    of_any_peers(facts, peers, &say)
+}
+
+fn of_any_peers(facts: &Facts<'_>, mut peers: Vec<PeerId>, say: &dyn Fn(bool) -> String) -> Option<Gap> {
     peers.order();
     peers.dedup();
     let one = peers.len() == 1;

@@ -1,7 +1,6 @@
 //! Connects each failed test to the findings on its path.
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
 use super::extent::Extents;
 use super::failure::Failure;
@@ -9,10 +8,10 @@ use super::links::{MAX_CAUSES, ancestors};
 use super::path::{self, Fit, Suspect};
 use super::symptom::{self, Symptom};
 use super::{Family, Raised, TASK_PANICKED, steps};
+use crate::collections::{CompactSort, FxHashMap};
 use crate::diagnose::finding::{Class, Object, Severity, TEST_FAILED};
 use crate::facts::trace::panics;
 use crate::facts::{Facts, PeerStates, STATE_KINDS};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerId, TestId};
 
 /// How many failures of one run get the analyses that take linear time each.

@@ -2,7 +2,7 @@
 
 use peerscope_format::value::Term;
 
-use crate::model::sorting::CompactSort;
+use crate::collections::CompactSort;
 use crate::model::{EventId, PeerId, PeerScope, RpcId, TaskId, VariableId};
 
 /// The detector whose findings diagnosis starts from.

@@ -1,13 +1,12 @@
 //! Follows waits to the task that the others wait for.
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::diagnose::finding::{Object, Witness};
 use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, TaskId, TestId};
 use crate::text::{duration, enumerate};
 

@@ -4,14 +4,13 @@
 //! history and a peer's progress span the whole run, so there both findings must also concern the same entries or term.
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
 use super::extent::Extents;
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::diagnose::finding::{Finding, Object, Severity};
 use crate::facts::Facts;
 use crate::model::EventId;
-use crate::model::sorting::CompactSort;
 
 /// How many findings of one detector count as causes through one object. A bug that recurs would otherwise link every pair of
 /// occurrences.

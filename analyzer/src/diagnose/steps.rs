@@ -9,10 +9,10 @@ use super::hang::{self, LONG_NS, elapsed};
 use super::noise::is_course_code;
 use super::stall::{Stall, Step};
 use super::symptom::Symptom;
+use crate::collections::CompactSort;
 use crate::describe::Words;
 use crate::diagnose::finding::{CAUSE_UNKNOWN, Finding, Witness};
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, PeerId};
 
 /// The topic of the log events that follow a panic, one for each caller.

@@ -1,14 +1,11 @@
 //! Reduces runs to counts of behaviors, per test.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 use std::fmt::{Arguments, Write};
 
-use rustc_hash::FxHashMap;
-
+use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::detect::finding::Severity;
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, LineId, PeerId, TestId};
 use crate::report::Report;
 use crate::report::escape::clip;

@@ -1,11 +1,10 @@
 //! Separates differences from timing noise, and ranks them.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 use super::behaviors::{Behavior, Class, Corpus, Sample, Test};
 use super::{Comparison, Difference, Frequency, Options};
-use crate::model::sorting::{CollectTree, CompactSort};
+use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 
 /// The accepted probability that the exact test calls any behavior of two equivalent sets significant.
 const ALPHA: f64 = 0.01;
@@ -131,7 +130,7 @@ impl<'c> Sides<'c> {
             test.samples.iter().filter(move |(id, _)| corpus.behaviors[**id].class == class).map(|(_, samples)| samples)
         };
         let new_failures = of_class(Class::Failure).filter(|samples| !samples.iter().any(|it| corpus.is_good(it.run)));
-        let failing: BTreeSet<_> = new_failures.flatten().map(|sample| sample.run).collect_tree();
+        let failing: BTreeSet<_> = new_failures.flatten().map(|sample| sample.run).collect();
         let fails = !failing.is_empty();
         let (good, bad) = test.runs.iter().partition(|run| corpus.is_good(**run));
         let common: Vec<_> = of_class(Class::Action).filter(|samples| samples.len() == test.runs.len()).collect();
@@ -144,8 +143,7 @@ impl<'c> Sides<'c> {
             (*run, ratios.get(ratios.len() / 2).copied().unwrap_or(1.0))
         });
         // Behaviors that occur in the same runs are one comparison.
-        let patterns: BTreeSet<Vec<_>> =
-            test.samples.values().map(|it| it.iter().map(|it| it.run).collect()).collect_tree();
+        let patterns: BTreeSet<Vec<_>> = test.samples.values().map(|it| it.iter().map(|it| it.run).collect()).collect();
         Sides {
             corpus,
             name,

@@ -3,13 +3,11 @@
 //! A prediction's witnesses show a step of each task, in an order that was harmless. Holding back every task at its step, except
 //! the one that came last, lets that one overtake the others.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::vocabulary::Kind;
 
 use super::plan::{Point, Rule, test_name};
+use crate::collections::{BTreeMap, CompactSort};
 use crate::detect::finding::Class;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, Trace};
 use crate::report::FindingNote;
 

@@ -4,16 +4,16 @@
 //! a window between two critical sections, sends a request, belongs to a predicted finding, has seldom been tried, or
 //! led to new lines and lock orders before. In Rust, a predicted finding first gets a few runs with directed rules.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::hash::BuildHasher;
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
+use rustc_hash::FxBuildHasher;
 
 use super::directed;
 use super::plan::{Delay, Point, Rule};
+use crate::collections::{BTreeMap, BTreeSet, FxHashMap, FxHashSet};
 use crate::detect::finding::{Class, TEST_FAILED};
-use crate::model::sorting::CollectTree;
 use crate::model::{Event, Trace, granted};
 use crate::report::Report;
 
@@ -119,7 +119,7 @@ impl Steering {
         }
         for (name, observed) in observe(trace) {
             let delayed = delays.iter().map(|delay| &delay.exact).filter(|rule| rule.test == name);
-            let delayed: BTreeSet<_> = delayed.filter_map(|rule| Some((rule.at.clone()?, rule.point))).collect_tree();
+            let delayed: BTreeSet<_> = delayed.filter_map(|rule| Some((rule.at.clone()?, rule.point))).collect();
             let has_failed = report.findings.iter().any(|it| it.detector == TEST_FAILED && it.test == name);
             let test = self.tests.entry(name).or_default();
             test.restraint = if has_failed { (test.restraint + 3).min(5) } else { test.restraint.saturating_sub(1) };
@@ -161,7 +161,7 @@ impl Steering {
                 rules.push(Rule { point, per_million: Some(5_000), duration_ns, ..Rule::default() });
             }
         }
-        for (name, test) in &mut self.tests {
+        for (name, test) in self.tests.iter_mut() {
             let boost = |src: &String| if self.predicted.contains(src) { 8.0 } else { 1.0 };
             let mut weights: Vec<_> = test.places.iter().map(|((src, _), it)| it.weight() * boost(src)).collect();
             let timers = Vec::from_iter(test.timers.values().copied());

@@ -3,8 +3,8 @@
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::markup::Markup;
+use crate::collections::CompactSort;
 use crate::facts::{Facts, Link, PeerStates};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId};
 
 /// The number of colors in the style sheet, which the attribute `data-c` selects.

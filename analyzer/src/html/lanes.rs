@@ -3,8 +3,8 @@
 use peerscope_format::vocabulary::Kind;
 
 use super::markup::Markup;
+use crate::collections::CompactSort;
 use crate::detect::registry;
-use crate::model::sorting::CompactSort;
 use crate::model::{ClientId, Event, EventId, PeerId, PeerScope, TaskId, Trace};
 use crate::report::FindingNote;
 use crate::report::log::by_column;

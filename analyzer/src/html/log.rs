@@ -1,14 +1,12 @@
 //! The events around a proof, in one column per lane.
 
-use std::collections::BTreeSet;
-
 use peerscope_format::vocabulary::Kind;
 
 use super::Run;
 use super::lanes::{Lane, Lanes, is_synchronization};
 use super::markup::Markup;
 use super::steps::Step;
-use crate::model::sorting::CollectTree;
+use crate::collections::BTreeSet;
 use crate::model::{Event, EventId};
 use crate::words::event_text;
 use crate::words::names::count;
@@ -68,7 +66,7 @@ fn is_relevant(lanes: &Lanes<'_>, event: Event<'_>) -> bool {
 /// The steps, the neighbors of each witness, and the latest injected delays.
 fn select(run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>]) -> BTreeSet<EventId> {
     let trace = run.facts.trace();
-    let mut events: BTreeSet<_> = steps.iter().map(|step| step.event.id()).collect_tree();
+    let mut events: BTreeSet<_> = steps.iter().map(|step| step.event.id()).collect();
     let after = (ROWS / 3 / lanes.witnesses.len().max(1)).max(1);
     for Step { event, .. } in steps.iter().filter(|step| step.witness.is_some()) {
         let keep = |id: &EventId| is_relevant(lanes, trace.event(*id));

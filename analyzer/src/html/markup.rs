@@ -59,6 +59,13 @@ impl Markup {
         attributes: Attributes<'_>,
         content: impl FnOnce(&mut Self),
     ) {
+        let name = self.open(selector, attributes);
+        content(self);
+        self.close(name);
+    }
+
+    /// Writes a start tag, and returns the element's name.
+    fn open(&mut self, selector: &'static str, attributes: Attributes<'_>) -> &'static str {
         let (name, classes) = selector.split_once('.').unwrap_or((selector, ""));
         self.0.extend(["<", name]);
         if !classes.is_empty() {
@@ -72,7 +79,10 @@ impl Markup {
             self.0.push('"');
         }
         self.0.push('>');
-        content(self);
+        name
+    }
+
+    fn close(&mut self, name: &str) {
         self.0.extend(["</", name, ">"]);
     }
 

@@ -1,12 +1,10 @@
 //! The steps of a proof: its witnesses, and the other ends of the messages and operations that they belong to.
 
-use std::collections::BTreeSet;
-
 use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend};
 
 use super::lanes::Lanes;
+use crate::collections::{BTreeSet, CompactSort};
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, Trace};
 use crate::report::{FindingNote, WitnessNote};
 use crate::words::names;

@@ -1,13 +1,12 @@
 //! The verdict of the check, the verdict of each test, and the coverage.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 use super::markup::Markup;
 use super::timeline::Extent;
 use super::{LIST_BYTES, Page, Run, TESTS_BYTES, bands};
+use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 use crate::detect::finding::{Severity, TEST_FAILED};
-use crate::model::sorting::{CollectTree, CompactSort};
 use crate::report::text::coverage::inapplicable;
 use crate::report::verdicts::{self, Verdict};
 use crate::report::{Invocation, Options, Report, TraceNote, ci, duration};
@@ -49,7 +48,7 @@ pub(super) fn tests(run: &Run<'_, '_>, options: &Options) -> Vec<(Test, Extent)>
         let mut verdict = result.recorded.map_or(Verdict::Unknown, |(verdict, _)| verdict);
         let mut notes = Vec::from_iter(result.recorded.map(|(_, ns)| duration::format(ns)));
         let findings = || result.findings.iter().map(|index| &report.findings[*index]);
-        let failures: BTreeSet<_> = findings().filter(|it| options.fails_on(it)).map(|it| it.detector).collect_tree();
+        let failures: BTreeSet<_> = findings().filter(|it| options.fails_on(it)).map(|it| it.detector).collect();
         if !failures.is_empty() {
             let prefix = if verdict == Verdict::Passed { "its assertions passed, but found" } else { "found" };
             let names: Vec<_> = failures.into_iter().filter(|name| *name != TEST_FAILED).collect();

@@ -3,15 +3,14 @@
 //! Each lane is rasterized first, so its size depends on the width of the figure and not on the length of the run.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::Run;
 use super::bands::{Band, COLORS, Legend, color};
 use super::lanes::Lane;
 use super::markup::Markup;
+use crate::collections::{BTreeSet, CompactSort};
 use crate::facts::WaitOn;
-use crate::model::sorting::{CollectTree, CompactSort};
 use crate::model::{EventId, PeerId, TaskId};
 use crate::report::duration;
 use crate::report::escape::clip;
@@ -88,8 +87,7 @@ fn lanes(run: &Run<'_, '_>, extent: &Extent) -> Vec<Lane> {
         return by_column(trace, extent.peers.iter().copied()).into_iter().map(Lane::Peer).collect();
     }
     let witnesses = extent.findings.iter().take(1).flat_map(|index| &run.report.findings[*index].witnesses);
-    let involved: BTreeSet<_> =
-        witnesses.filter_map(|witness| trace.event(EventId(witness.event)).task()).collect_tree();
+    let involved: BTreeSet<_> = witnesses.filter_map(|witness| trace.event(EventId(witness.event)).task()).collect();
     let mut tasks = Vec::from_iter(extent.tasks.iter().copied());
     tasks.order_by_key(|task| Reverse((involved.contains(task), trace.task_events(*task).len())));
     tasks[..extent.tasks.len().min(MAX_LANES)].order();

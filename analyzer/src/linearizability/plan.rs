@@ -3,13 +3,10 @@
 //! By one clock, an operation has to wait for all that returned before its call. Sorted by their returns those are the first so many, so
 //! that a number says whom it waits for. With several clocks it is a number for each.
 
-use std::collections::hash_map::Entry;
 use std::hash::Hash;
 
-use rustc_hash::FxHashMap;
-
 use super::{Call, Model, Role};
-use crate::model::sorting::CompactSort;
+use crate::collections::{CompactSort, FxHashMap};
 
 /// How an operation counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,10 +110,7 @@ impl<'h, O: Eq + Hash> Plan<'h, O> {
         for ((place, _), rank) in chosen.iter().zip(ranks) {
             let call = &history[*place];
             let next = classes.len() as u32;
-            let class = match classes.entry((call.clock, &call.operation)) {
-                Entry::Occupied(known) => *known.get(),
-                Entry::Vacant(new) => *new.insert(next),
-            };
+            let class = *classes.entry((call.clock, &call.operation)).or_insert(next);
             let (clock, role) = (call.clock as u32, model.role(&call.operation));
             plan.operations.push(Planned {
                 operation: &call.operation,

@@ -3,13 +3,11 @@
 use std::ops::Range;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
 
 use peerscope_format::shape::ResolvedShape;
 use peerscope_format::value::{FieldType, FromValue, Id, Term, Value, ValueRef};
 use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::Context;
-use rustc_hash::FxHashMap;
 
 use super::columns::{Columns, Growing, MAX_SHAPES, Part};
 use super::edges::{Collector, Edge, Edges, Locks, in_order};
@@ -19,6 +17,7 @@ use super::scopes::{Interner, Scopes};
 use super::{
     Correction, Dense, Event, EventId, EventsOf, PeerScope, Scope, Source, SourceId, SourceShape, Tables, Trace,
 };
+use crate::collections::FxHashMap;
 use crate::parallel;
 
 /// Events are numbered with 32 bits, of which the last values have meanings of their own.
@@ -180,18 +179,18 @@ impl Draft {
         let stopped = AtomicBool::new(false);
         let runs = |_| !stopped.load(Ordering::Relaxed);
         // Locks, tasks and the rest have separate tables and edges, so each can have a thread.
-        let done = thread::scope(|scope| {
-            let of_locks = scope.spawn(|| {
-                walk(trace, |shape| concerns[shape].locks, &mut { runs }, |event| locks.take_in(event))
-                    .then(|| locks.finish(line_of, file_order))
-            });
-            let of_tasks = scope.spawn(|| collect(&mut task_tables, |shape| shape.tasks, &mut { runs }));
+        let of_locks = || {
+            walk(trace, |shape| concerns[shape].locks, &mut { runs }, |event| locks.take_in(event))
+                .then(|| locks.finish(line_of, file_order))
+        };
+        let of_tasks = || collect(&mut task_tables, |shape| shape.tasks, &mut { runs });
+        let others = || {
             let others = collect(&mut tables, |shape| shape.others, goes_on);
             stopped.store(others.is_none(), Ordering::Relaxed);
-            let (of_tasks, of_locks) = (parallel::join(of_tasks), parallel::join(of_locks));
-            Some((others?, of_tasks?, of_locks?))
-        });
-        let Some((others, of_tasks, (locks, mut edges))) = done else { return false };
+            others
+        };
+        let done = parallel::both(of_locks, || parallel::both(of_tasks, others));
+        let (Some((locks, mut edges)), (Some(of_tasks), Some(others))) = done else { return false };
         self.trace.tables = Tables { locks, tasks: task_tables.tasks, ..tables };
         edges.extend(of_tasks);
         edges.extend(others);
@@ -224,10 +223,8 @@ impl Draft {
                 Box::new(move |old| places[old.index()])
             }
         };
-        let (present, (edges, contradicted)) = thread::scope(|scope| {
-            let edges = scope.spawn(|| Edges::new(edges, place));
-            (is_reordered.then(|| Present::new(&trace)), parallel::join(edges))
-        });
+        let ((edges, contradicted), present) =
+            parallel::both(|| Edges::new(edges, place), || is_reordered.then(|| Present::new(&trace)));
         (Trace { present: present.unwrap_or(trace.present), edges, ..trace }, contradicted)
     }
 }

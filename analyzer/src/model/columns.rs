@@ -1,7 +1,6 @@
 //! The columns of events: about 6 bytes an event, and the bytes of their own fields.
 
 use std::ops::Range;
-use std::thread;
 
 use super::EventId;
 use super::packed::{BLOCK, Packed, Packer};
@@ -120,12 +119,9 @@ impl Columns {
             let time = |event: &u32| [if (*event as usize) < len { simulated.get(*event as usize, 0) } else { 0 }];
             (heads, if len == 0 { Packed::default() } else { order.iter().map(time).collect() })
         };
-        thread::scope(|scope| {
-            let others = scope.spawn(heads_and_times);
-            let (places, values) = in_order(&places, &values, order);
-            let (heads, simulated) = crate::parallel::join(others);
-            Columns { heads, simulated, places, values }
-        })
+        let ((heads, simulated), (places, values)) =
+            crate::parallel::both(heads_and_times, || in_order(&places, &values, order));
+        Columns { heads, simulated, places, values }
     }
 }
 

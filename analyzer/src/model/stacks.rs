@@ -1,9 +1,8 @@
 //! A stack of row numbers per key, such as the open holds of each task and lock.
 
-use std::collections::hash_map::Entry;
 use std::hash::Hash;
 
-use rustc_hash::FxHashMap;
+use crate::collections::FxHashMap;
 
 /// Stacks whose rows expire. An empty stack is removed and a stack of one row does not allocate, so short tasks are cheap.
 #[derive(Debug)]
@@ -26,11 +25,10 @@ impl<K: Eq + Hash> Stacks<K> {
 
     /// Pops expired rows and returns the first live one, which stays on the stack.
     pub(crate) fn top(&mut self, key: K, is_live: impl Fn(usize) -> bool) -> Option<u32> {
-        let Entry::Occupied(mut entry) = self.stacks.entry(key) else { return None };
-        let (top, below) = entry.get_mut();
+        let (top, below) = self.stacks.get_mut(&key)?;
         while !is_live(*top as usize) {
             let Some(next) = below.pop() else {
-                entry.remove();
+                self.stacks.remove(&key);
                 return None;
             };
             *top = next;

@@ -12,14 +12,13 @@ mod settle;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use self::fit::{Fitted, Link, Span, Unsteady, fit};
 use self::settle::settle;
 use super::clocks::moment;
 use super::runs::enumerate;
-use crate::model::sorting::CollectTree;
+use crate::collections::BTreeMap;
 use crate::model::{Accuracy, Correction, Dense, Draft, EventId, Source, SourceId, Trace};
 use crate::text::duration::ms;
 
@@ -36,8 +35,7 @@ pub(super) fn align(draft: &mut Draft, runs: &[Range<u32>]) -> Vec<String> {
     let spans = spans(draft.trace(), runs, &clocks, count);
     let links = links(draft, runs, &clocks, &spans);
     // Only those are fitted that any message tells of.
-    let mut numbers: BTreeMap<usize, usize> =
-        links.keys().flat_map(|(one, other)| [(*one, 0), (*other, 0)]).collect_tree();
+    let mut numbers: BTreeMap<usize, usize> = links.keys().flat_map(|(one, other)| [(*one, 0), (*other, 0)]).collect();
     numbers.values_mut().enumerate().for_each(|(number, place)| *place = number);
     let (mut fitted, mut notes) = (Vec::new(), Vec::new());
     if numbers.len() > MOST_CLOCKS {

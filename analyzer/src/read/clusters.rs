@@ -1,11 +1,10 @@
 //! Separates the server logs of unrelated clusters, whose terms must not be compared.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use peerscope_format::value::Value;
 use peerscope_format::wire::{Definition, Problem, ProblemKind, Tables};
 
 use super::import::Imported;
+use crate::collections::{BTreeMap, BTreeSet};
 
 /// The formats of server logs. A cluster runs only one of these libraries.
 const SERVERS: [&str; 3] = ["etcd", "hashicorp-raft", "tikv"];
@@ -34,7 +33,7 @@ pub(super) fn separate<'f>(files: impl Iterator<Item = &'f mut Imported>) -> Opt
     if clusters.len() < 2 {
         return None;
     }
-    for (name, logs) in &mut clusters {
+    for (name, logs) in clusters.iter_mut() {
         logs.iter_mut().for_each(|log| qualify(&mut log.image.tables, name));
     }
     let names = Vec::from_iter(clusters.into_keys());

@@ -1,7 +1,6 @@
 //! Decodes chunks on a second thread, in batches that fit the CPU cache.
 
 use std::sync::mpsc;
-use std::thread;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
@@ -65,15 +64,13 @@ impl Decoder<'_> {
     pub(super) fn each(mut self, chunks: Vec<EventChunk>, mut take: impl FnMut(usize, Decoded) -> bool) {
         let kinds = (0..self.tables.shapes.len() as u64).map(|id| self.tables.shapes.get(id)?.kind);
         let ends: Vec<_> = kinds.map(|kind| kind == Some(Kind::ProcessEnd)).collect();
-        thread::scope(|scope| {
-            let (sender, batches) = mpsc::sync_channel(BATCHES_AHEAD);
-            scope.spawn(move || {
-                let mut chunks = chunks.into_iter().enumerate();
-                chunks.all(|(index, chunk)| self.chunk(&chunk, &ends, &|batch| sender.send((index, batch)).is_ok()))
-            });
-            // Dropping the receiver stops the thread. If that panics, the scope propagates it.
-            batches.into_iter().all(|(index, batch)| take(index, batch));
-        });
+        let (sender, batches) = mpsc::sync_channel(BATCHES_AHEAD);
+        let decode = move || {
+            let mut chunks = chunks.into_iter().enumerate();
+            chunks.all(|(index, chunk)| self.chunk(&chunk, &ends, &|batch| sender.send((index, batch)).is_ok()))
+        };
+        // Dropping the receiver stops the decoder.
+        crate::parallel::both(decode, || batches.into_iter().all(|(index, batch)| take(index, batch)));
     }
 
     /// Returns `false` as soon as `send` does. `ends` says by shape id whether it is a `process.end`.

@@ -4,7 +4,7 @@ use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
 use super::{Error, content};
-use crate::model::sorting::CompactSort;
+use crate::collections::CompactSort;
 
 /// The extensions of the files that a folder contributes. Logs and captured output must be named explicitly.
 pub(super) const EXTENSIONS: &[&str] = &["pscope", "jsonl", "ndjson"];

@@ -1,6 +1,5 @@
 //! Chooses the reader for a file by its content, not its name.
 
-use std::collections::BTreeSet;
 use std::io::BufReader;
 use std::path::Path;
 
@@ -11,6 +10,7 @@ use peerscope_import::{FORMATS, Reader, Rule};
 use super::Error;
 use super::content::{MARK, Opened};
 use super::progress::{Progress, Watched};
+use crate::collections::BTreeSet;
 
 /// The result of reading one file.
 pub(super) struct Imported {
@@ -44,7 +44,7 @@ fn read(opened: Opened, rules: &[Rule], progress: &Progress) -> Result<Imported,
             json::read(&mut reader).map_err(|error| format!("{}: {error}", format.description))?;
         let summary = reader.finish();
         problems.extend(summary.gaps.into_iter().map(|gap| problem(ProblemKind::Unexpected, gap)));
-        (notes, cluster_ids, is_foreign) = (summary.notes, summary.cluster_ids, true);
+        (notes, cluster_ids, is_foreign) = (summary.notes, BTreeSet::from_iter(summary.cluster_ids), true);
         (image, problems)
     } else {
         // Events may start after any amount of other output.

@@ -1,13 +1,13 @@
 //! Finds the runs in a folder.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use peerscope_format::header::{RUN, TraceHeader};
 
 use super::{clocks, content, files};
-use crate::model::sorting::{CollectTree, CompactSort};
+use crate::collections::{BTreeSet, CompactSort};
 
 /// How many levels of subfolders are searched.
 const MAX_DEPTH: usize = 3;
@@ -136,9 +136,9 @@ fn hold_different_peers(groups: &[Vec<PathBuf>]) -> bool {
     let peers = by_size.into_iter().take(SAMPLE).filter_map(|files| {
         let (trace, _) = super::read(files).ok()?;
         let ids: BTreeSet<_> =
-            trace.base_scopes().iter().filter_map(|scope| Some(trace.peers().id(scope.peer?))).collect_tree();
+            trace.base_scopes().iter().filter_map(|scope| Some(trace.peers().id(scope.peer?))).collect();
         names_outside_peer |= trace.peers().ids().any(|peer| !ids.contains(&trace.peers().id(peer)));
-        Some(ids.iter().map(ToString::to_string).collect_tree::<BTreeSet<_>>()).filter(|ids| !ids.is_empty())
+        Some(ids.iter().map(ToString::to_string).collect::<BTreeSet<_>>()).filter(|ids| !ids.is_empty())
     });
     let mut earlier: Vec<BTreeSet<String>> = Vec::new();
     for ids in peers {

@@ -1,15 +1,12 @@
 //! Peers that start in several processes of one run. A recorder knows how often a peer has started in its own process; that
 //! another process ran it before, only who reads both can see: the later one is the peer's next incarnation.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::header::RUN;
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
 use super::clocks::moment;
 use super::{Problem, ProblemKind};
-use crate::model::sorting::CompactSort;
+use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::model::{Dense, EventId, PeerId, SourceId, Trace};
 
 /// Which files are of one run.

@@ -13,14 +13,13 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::{
     self, Clock, EventChunk, Image, RawRecord, Records, put_context, put_head, put_simulated, put_task, put_term,
 };
-use rustc_hash::FxHashMap;
 
 use self::density::Density;
 use super::decode::corrupt;
 use super::progress::Progress;
 use super::scan::Scan;
 use super::{ProblemKind, Reading, Unread};
-use crate::model::sorting::CompactSort;
+use crate::collections::{CompactSort, FxHashMap};
 use crate::parallel;
 
 /// A run from afar.

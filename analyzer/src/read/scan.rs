@@ -13,7 +13,7 @@ use super::interleave::Interleave;
 use super::merge::{merge, settle};
 use super::progress::{Progress, Stage};
 use super::{Problem, ProblemKind, Reading, Unread, gaps, lives, runs};
-use crate::model::sorting::CompactSort;
+use crate::collections::CompactSort;
 use crate::model::{Correction, Draft, Order, Source, SourceId};
 
 /// Events taken in so far.

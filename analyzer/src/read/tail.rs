@@ -7,7 +7,6 @@
 //! A thread stamps an event, and commits it a moment later. What others wrote meanwhile is later and may be seen earlier. So
 //! events are held back until they are a little old, and then come in one order; what is later still is handed on late.
 
-use crate::model::sorting::CompactSort;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 
@@ -18,6 +17,8 @@ use peerscope_format::wire::{
     CHUNK_HEAD, ChunkHead, ChunkRole, Clock, Definition, EventChunk, FILE_HEAD, FileHead, Image, ReadError, Records,
     Tables, Tick, put_context, put_head, put_simulated, put_task,
 };
+
+use crate::collections::CompactSort;
 
 /// So many unused chunks on end mean that the rest is unused too. Chunks are handed out one by one, but a thread may be
 /// held up before it says that it has one.

@@ -1,13 +1,11 @@
 //! What must have happened for an event to be as it was.
 
-use rustc_hash::{FxHashMap, FxHashSet};
-
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
 
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::facts::Facts;
 use crate::model::packed::{Packed, Packer};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, Edge, Edges, Event, EventId, LockId, Trace, for_each_group, granted};
 
 /// By line, in the order of their events: the needs of all events that have some beside the one before them.

@@ -1,11 +1,10 @@
 //! From a verdict to a report: looks up names, phases and source lines.
 
-use rustc_hash::FxHashSet;
-
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::excerpt::Excerpts;
 use super::{ClockNote, FindingNote, GapNote, Options, ProblemNote, Report, TraceNote, WitnessNote, unseen};
+use crate::collections::{CompactSort, FxHashSet};
 use crate::detect::detector::Detector;
 use crate::detect::finding::Witness;
 use crate::detect::linker::Linked;
@@ -13,7 +12,6 @@ use crate::detect::registry::DETECTORS;
 use crate::detect::{self, Verdict};
 use crate::facts::Facts;
 use crate::facts::trace::stops::killed_processes;
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId, Source, TestId, Trace};
 use crate::read::{Problem, ProblemKind, Progress};
 

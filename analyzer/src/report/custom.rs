@@ -5,7 +5,8 @@
 
 mod file;
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::BTreeSet;
+use std::collections::{HashMap, HashSet};
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
@@ -13,11 +14,11 @@ use std::sync::{Mutex, PoisonError};
 pub use self::file::{is_findings_file, load, save};
 use super::escape::clip;
 use super::{FindingNote, Options, Report, build, log};
+use crate::collections::CompactSort;
 use crate::detect::finding::{Class, Finding, Nature, Severity, TEST_FAILED, Witness};
 use crate::detect::linker::Linked;
 use crate::detect::registry;
 use crate::detect::suppress::Allowed;
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, Trace};
 use crate::read::Problem;
 

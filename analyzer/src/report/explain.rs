@@ -6,9 +6,9 @@ use peerscope_format::json;
 
 use super::style::{Ink, Pen, Style};
 use super::{Options, text};
+use crate::collections::CompactSort;
 use crate::detect::detector::{Detector, Threshold};
 use crate::detect::registry::{DETECTORS, FAMILIES};
-use crate::model::sorting::CompactSort;
 use crate::read;
 
 const WIDTH: usize = 100;

@@ -5,8 +5,8 @@
 use std::collections::{HashMap, HashSet};
 
 use super::{FindingNote, Report, WitnessNote};
+use crate::collections::CompactSort;
 use crate::detect::finding::{Severity, TEST_FAILED};
-use crate::model::sorting::CompactSort;
 
 /// The occurrences of one bug. Every index refers to [`Report::findings`].
 #[derive(Clone, Debug, PartialEq, Eq)]

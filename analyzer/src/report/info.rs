@@ -1,17 +1,15 @@
 //! What a trace is: where it comes from, who wrote it, how much of it there is, and what is missing.
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashSet;
 use serde::Serialize;
 
 use super::panics::{self, PanicNote};
 use super::style::{Ink, Pen, Style};
 use super::{ClockNote, TraceNote, build};
+use crate::collections::{BTreeMap, CompactSort, FxHashSet};
 use crate::facts::{Facts, Hold, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, PeerId, TaskId, Trace};
 use crate::read::Problem;
 use crate::text::count;

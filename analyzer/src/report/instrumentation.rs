@@ -1,13 +1,11 @@
 //! Completes a report with what automatic instrumentation recorded about its own limits.
 
-use std::collections::BTreeSet;
-
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::{GapNote, Options, Report, template};
+use crate::collections::{BTreeSet, CompactSort};
 use crate::detect::gaps::LOST;
 use crate::detect::registry::DETECTORS;
-use crate::model::sorting::{CollectTree, CompactSort};
 use crate::model::{EventId, Trace};
 
 /// The topic of accesses that come from a report of Go's race detector.
@@ -85,5 +83,5 @@ fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = GapNote> {
         _ => None,
     });
     let note = |why| GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() };
-    texts.collect_tree::<BTreeSet<_>>().into_iter().map(note)
+    texts.collect::<BTreeSet<_>>().into_iter().map(note)
 }

@@ -7,7 +7,7 @@ use serde_json::ser::{CompactFormatter, Formatter, Serializer};
 
 use super::escape::is_unsafe;
 use super::{ClockNote, Detail, FindingNote, Format, GapNote, Group, Report, TraceNote, WitnessNote};
-use crate::model::sorting::CompactSort;
+use crate::collections::CompactSort;
 
 /// The row of [`super::FORMATS`]; JSON has no colours.
 pub(super) const FORMAT: Format = Format { name: "json", write: |report, out, _| report.write_json(out) };

@@ -5,7 +5,6 @@ mod json;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
 use std::io::{self, Write};
 
@@ -17,9 +16,9 @@ pub use self::json::{follow_json, write_json};
 use super::escape::{clip, escape};
 use super::style::{Ink, Pen, Style};
 use super::template;
+use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 use crate::describe::Words;
 use crate::facts::Guesses;
-use crate::model::sorting::{CollectTree, CompactSort};
 use crate::model::{Accuracy, Dense, Event, EventId, PeerId, Table, TaskId, Trace};
 use crate::text::duration::timestamp;
 use crate::text::wrap;
@@ -146,8 +145,8 @@ pub fn misses(trace: &Trace, options: &Options) -> Vec<String> {
         miss("task", &options.tasks, &there, all);
     }
     if !options.topics.is_empty() {
-        let there: BTreeSet<&str> = trace.events().filter_map(Event::topic).collect_tree();
-        let there: BTreeSet<String> = there.into_iter().map(str::to_owned).collect_tree();
+        let there: BTreeSet<&str> = trace.events().filter_map(Event::topic).collect();
+        let there: BTreeSet<String> = there.into_iter().map(str::to_owned).collect();
         miss("event with topic", &options.topics, &there, there.iter().cloned().collect());
     }
     if let Some(term) = options.term
@@ -358,7 +357,7 @@ impl Page {
     /// The columns of the peers of `trace`.
     fn places(&mut self, selected: Filtered<'_>) -> BTreeMap<PeerId, usize> {
         let trace = selected.trace;
-        let peers: BTreeSet<PeerId> = selected.events().filter_map(Event::peer).collect_tree();
+        let peers: BTreeSet<PeerId> = selected.events().filter_map(Event::peer).collect();
         let place = |peer: PeerId| {
             let next = self.columns.len();
             let place = *self.peers.entry(Words(trace).full_name(peer)).or_insert(next);

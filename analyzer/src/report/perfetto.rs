@@ -4,19 +4,17 @@ mod wire;
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-use std::collections::hash_map::Entry;
 use std::hash::Hash;
 use std::io::{self, Write};
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
 use self::wire::{Slice, Track, Writer};
 use super::{Report, ci, log};
+use crate::collections::{CompactSort, Entry, FxHashMap};
 use crate::describe::Words;
 use crate::facts::{Facts, Mode};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, PeerId, SourceId, TaskId, TestId, Trace};
 
 const MESSAGE_KINDS: &[Kind] =
@@ -226,7 +224,7 @@ fn cached<K: Eq + Hash>(
     create: impl FnOnce() -> io::Result<Track>,
 ) -> io::Result<Track> {
     Ok(match tracks.entry(key) {
-        Entry::Occupied(entry) => *entry.get(),
+        Entry::Occupied(entry) => *entry,
         Entry::Vacant(entry) => *entry.insert(create()?),
     })
 }

@@ -10,7 +10,6 @@ mod stalls;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use peerscope_format::vocabulary::Kind;
@@ -23,11 +22,11 @@ pub use self::stalls::Stalls;
 use self::stalls::cause;
 use super::panics::{self, PanicNote};
 use super::style::{Ink, Pen, Style};
+use crate::collections::{BTreeSet, CompactSort};
 use crate::describe::Words;
 use crate::detect::chains;
 use crate::detect::gaps::filtered;
 use crate::facts::{Facts, Hold, Outlook, Root, Stuck, WAITING_KINDS, WaitGraph};
-use crate::model::sorting::{CollectTree, CompactSort};
 use crate::model::{Dense, Event, EventId, PeerId, Source, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
 use crate::text::duration::{self, timestamp};
@@ -276,8 +275,7 @@ impl StuckReport {
         if self.dumps.is_empty() || !self.waiting.is_empty() {
             pen.line(ink, format_args!("{waiting}, {} not waiting, {when}", self.running.len()))?;
         }
-        let places =
-            |tasks: &[usize]| tasks.iter().map(|task| self.waiting[*task].place()).collect_tree::<BTreeSet<_>>();
+        let places = |tasks: &[usize]| tasks.iter().map(|task| self.waiting[*task].place()).collect::<BTreeSet<_>>();
         let blocks = fold(&self.blocks, |block| (places(&block.circle), places(&block.behind)));
         for &(block, others) in blocks.iter().take(MAX_BLOCKS) {
             pen.end()?;

@@ -4,17 +4,16 @@ pub(crate) mod coverage;
 pub(crate) mod finding;
 mod lanes;
 
-use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use super::escape::{clip, quoted};
 use super::style::{Ink, Pen, Style};
 use super::{Detail, Format, Group, Report};
+use crate::collections::BTreeSet;
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::gaps::{CUT_OFF, LOG_ENDS, STOPPED};
 use crate::detect::registry;
 use crate::diagnose::finding::CAUSE_UNKNOWN;
-use crate::model::sorting::CollectTree;
 use crate::text::count;
 
 /// Where lines of running text are broken.
@@ -141,11 +140,8 @@ fn files(pen: &mut Pen<'_>, report: &Report, groups: &[Group], verbose: bool) ->
         let events = count(report.traces.iter().map(|trace| trace.events).sum(), "event");
         pen.line(Ink::Faint, format_args!("{} files  {events}", report.traces.len()))?;
     }
-    let cited: BTreeSet<_> = groups
-        .iter()
-        .flat_map(|group| &report.findings[group.shown].witnesses)
-        .map(|witness| witness.trace)
-        .collect_tree();
+    let cited: BTreeSet<_> =
+        groups.iter().flat_map(|group| &report.findings[group.shown].witnesses).map(|witness| witness.trace).collect();
     for (number, trace) in report.traces.iter().enumerate().filter(|(number, _)| !is_brief || cited.contains(number)) {
         let number = if several { format!("[{number}] ") } else { String::new() };
         let sizes = [count(trace.events, "event"), count(trace.peers, "peer"), count(trace.tasks, "task")];

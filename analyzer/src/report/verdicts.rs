@@ -1,11 +1,9 @@
 //! The recorded result of each test, and the findings that belong to it.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::Report;
-use crate::model::sorting::CompactSort;
+use crate::collections::{BTreeMap, CompactSort};
 use crate::model::{Dense, EventId, TestId, Trace};
 
 /// The result of a test, from best to worst.

@@ -1,15 +1,13 @@
 //! The output of `peerscope stats`: exact percentiles per method and lock, as text or JSON.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use rustc_hash::FxHashMap;
 use serde::Serialize;
 
 use super::{Clock, Counter, Wish};
+use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::query::Query;
 use crate::report::duration;
 use crate::tables::network::messages;

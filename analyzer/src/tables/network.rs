@@ -1,10 +1,8 @@
 //! The tables of RPCs, one-way messages and client operations.
 
-use rustc_hash::FxHashMap;
-
 use super::declare::{Json, elapsed, table};
+use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Guesses, Rpc, Rpcs};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, Trace};
 use crate::report::log::fields::{Field, Fields};
 use crate::value::{Id, Term, ValueRef};

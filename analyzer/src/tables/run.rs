@@ -1,11 +1,9 @@
 //! The tables of events, tests and findings.
 
-use rustc_hash::FxHashMap;
-
 use super::Input;
 use super::declare::{Json, elapsed, table};
+use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, TestId};
 use crate::report::log::describe;
 use crate::report::log::fields::Fields;

@@ -1,8 +1,8 @@
 //! The tables of lock holds, waits and tasks.
 
 use super::declare::{elapsed, table};
+use crate::collections::CompactSort;
 use crate::facts::{Facts, Mode, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, TaskId, Trace};
 use crate::value::Id;
 use crate::vocabulary::TaskEnd;

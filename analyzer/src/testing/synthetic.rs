@@ -4,8 +4,6 @@ mod cluster;
 mod raft;
 mod tasks;
 
-use crate::model::sorting::CompactSort;
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -15,6 +13,8 @@ use peerscope_format::shape::{Encoding, Field, Shape};
 use peerscope_format::value::{Term, Value, put_text};
 use peerscope_format::varint::put_u64;
 use peerscope_format::wire::{Context, EventChunk, Image, ImageBuilder, RawRecord, put_context, put_head, put_term};
+
+use crate::collections::{BTreeMap, CompactSort};
 
 pub use self::cluster::cluster;
 pub use self::raft::raft;

@@ -1,7 +1,7 @@
 //! Event queries, such as `kind:lock.wait peer:2 >5ms ticker`. An event must match every word.
 
+use crate::collections::CompactSort;
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId};
 use crate::report::duration;
 use crate::report::log::describe;

@@ -8,7 +8,6 @@ pub(super) mod prebuilt;
 pub(crate) mod races;
 mod toolchain;
 
-use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -29,6 +28,7 @@ use super::processes::Process;
 use super::simulation::refusal;
 use super::supervisor::End;
 use crate::cli::{Failure, input, progress};
+use crate::collections::BTreeMap;
 
 const PRINT_MAPPING: &str = "-print-mapping";
 

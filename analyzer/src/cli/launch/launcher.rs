@@ -2,13 +2,13 @@
 
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
+use std::io;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
-use std::{io, thread};
 
 use peerscope_analyzer::settings::Settings;
 use peerscope_format::header::StopReason;
@@ -297,18 +297,17 @@ impl Launcher {
 fn wait<R>(job: &Job, mut poll: impl FnMut() -> Option<R>) -> Option<R> {
     const PAUSE: Duration = Duration::from_millis(20);
     let (running, exited) = mpsc::channel::<()>();
-    thread::scope(|scope| {
-        scope.spawn(move || {
-            job.wait();
-            drop(running);
-        });
-        loop {
-            let reason = poll();
-            if reason.is_some() || exited.recv_timeout(PAUSE) != Err(RecvTimeoutError::Timeout) {
-                return reason;
-            }
+    let wait = move || {
+        job.wait();
+        drop(running);
+    };
+    let watch = || loop {
+        let reason = poll();
+        if reason.is_some() || exited.recv_timeout(PAUSE) != Err(RecvTimeoutError::Timeout) {
+            return reason;
         }
-    })
+    };
+    crate::parallel::both(wait, watch).1
 }
 
 fn is_cargo_test(command: &[OsString]) -> bool {

@@ -1,6 +1,5 @@
 //! Compares the tests that ran with the tests in the traces. A test that was not recorded has no verdict.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -10,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::go::packages::Packages;
 use super::processes::Process;
 use super::transcript::{PackageRun, Transcript};
+use crate::collections::{BTreeMap, BTreeSet};
 
 /// Tests that ran and were not recorded, for one cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]

@@ -1,6 +1,5 @@
 //! Supervises a recorded command: detects hangs while it runs, and records in its traces when and why it was ended.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::File;
 use std::io::{self, IsTerminal, Write};
@@ -14,6 +13,7 @@ use peerscope_format::wire::{Image, ReadError};
 use super::place::Place;
 use crate::cli::os::{self, Job};
 use crate::cli::{input, live};
+use crate::collections::BTreeMap;
 
 /// How a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -173,7 +173,7 @@ impl Supervisor {
     }
 
     fn record(&self, files: &[PathBuf], why: StopReason) {
-        for (file, seen) in files.iter().filter_map(|file| self.alive.get_key_value(file)) {
+        for (file, seen) in files.iter().filter_map(|file| Some((file, self.alive.get(file)?))) {
             if let Err(error) = record(file, *seen, why) {
                 input::say(&[format!("{}: cannot record why the run was ended: {error}", file.display())]);
             }

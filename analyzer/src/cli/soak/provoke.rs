@@ -1,6 +1,5 @@
 //! One provoked run: executes a plan, decides whether a failure is the program's, and shrinks it.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
@@ -24,6 +23,7 @@ use crate::cli::launch::place::Place;
 use crate::cli::launch::private;
 use crate::cli::launch::simulation::replay::{MADSIM_SEED, Replay};
 use crate::cli::launch::supervisor::End;
+use crate::collections::BTreeSet;
 
 /// The budget for shrinking one failure.
 const SHRINK_RUNS: usize = 100;
@@ -258,7 +258,7 @@ impl Attempts<'_> {
         let failed = best.outcome.failed_tests(&self.launcher.checker().settings.options);
         let mut names: BTreeSet<_> = failed.map(|test| Some(test.name.clone())).collect();
         if names.is_empty() || names.len() > 3 || best.outcome.tests.len() == 1 {
-            names = BTreeSet::from([None]);
+            names = BTreeSet::from_iter([None]);
         }
         for name in names {
             self.only = name;

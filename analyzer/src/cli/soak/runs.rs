@@ -1,11 +1,10 @@
 //! Executes the runs of a soak, several at once, each on its own thread and in its own folder.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
-use std::{fs, io, thread};
+use std::{fs, io};
 
 use peerscope_analyzer::report::Report;
 use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
@@ -23,6 +22,7 @@ use crate::cli::launch::simulation::SOAK_RUN;
 use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
 use crate::cli::{Failure, input, progress};
+use crate::collections::BTreeSet;
 
 /// How many passing runs are kept for `diff` by default.
 const KEEP_PASSING: usize = 5;
@@ -116,14 +116,8 @@ impl Soak<'_> {
     }
 
     fn run(&self) -> Result<(), Failure> {
-        thread::scope(|scope| {
-            let count = self.plan.at_once.min(self.plan.runs.unwrap_or(usize::MAX));
-            let workers: Vec<_> = (0..count).map(|_| scope.spawn(|| self.work())).collect();
-            // A panic is handed on.
-            let ended =
-                workers.into_iter().map(|worker| worker.join().unwrap_or_else(|why| std::panic::resume_unwind(why)));
-            ended.collect()
-        })
+        let count = self.plan.at_once.min(self.plan.runs.unwrap_or(usize::MAX));
+        if count == 0 { Ok(()) } else { crate::parallel::repeat(count, || self.work()).into_iter().collect() }
     }
 
     /// Does one run after the other.

@@ -1,6 +1,5 @@
 //! The result of a soak: the failure rate, and the failed runs grouped by root cause.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::PathBuf;
 
@@ -16,6 +15,7 @@ use crate::cli::launch::captured::OUTPUT;
 use crate::cli::launch::recording::Unrecorded;
 use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
+use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 
 pub(super) struct Summary {
     pub(super) folder: PathBuf,
@@ -92,7 +92,7 @@ impl Summary {
             groups.entry(cause).or_default().push(record);
         }
         let mut groups: Vec<_> = groups.into_iter().collect();
-        groups.sort_by_key(|(_, group)| std::cmp::Reverse(group.len()));
+        groups.order_by_key(|(_, group)| std::cmp::Reverse(group.len()));
         groups
     }
 

@@ -4,10 +4,10 @@ use peerscope_format::filter::{FILTER_KEY, Filter, Level, Wanted};
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
 
+use crate::collections::CompactSort;
 use crate::describe::Words;
 use crate::detect::finding::Gap;
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, PeerId, SourceId, Trace};
 use crate::text::enumerate;
 

@@ -4,8 +4,8 @@ use peerscope_format::value::{FromValue, Id, Term, ValueRef};
 use peerscope_format::vocabulary::{Kind, RpcReply};
 
 use super::exchanges::is_prevote;
+use crate::collections::CompactSort;
 use crate::facts::trace::lives::Lives;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, PeerId, Trace};
 
 /// A vote that a peer gave.

@@ -2,10 +2,9 @@
 
 use peerscope_format::value::{IdSets, Ids};
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::facts::Losses;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, PeerId, PeerScope, Trace};
 
 /// Who votes: a quorum has a majority of each set. There are several while a joint configuration is in force.

@@ -2,11 +2,10 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
 use super::steps::{Section, last_of_section, last_of_step};
+use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Advanced, Entry, Facts, Log, Mark, Rewrite, Slot, clusters};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId};
 
 /// A peer's word that all up to an index is committed.

@@ -9,10 +9,10 @@ mod walk;
 
 use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashSet;
 use std::hash::{Hash, Hasher};
 
 pub(crate) use self::anomalies::Lowest;
+use crate::collections::FxHashSet;
 use crate::facts::{Accounts, Coverage, Facts, Losses, Stops};
 use crate::model::{Dense, Event, EventId, Grouped, PeerId, Trace};
 
@@ -149,7 +149,7 @@ pub struct Logs {
     by_entry: Vec<u32>,
     rewrites: Vec<Rewrite>,
     /// Peers whose logs changed without a word at some time.
-    silent: FxHashSet<PeerId>,
+    silent: rustc_hash::FxHashSet<PeerId>,
     /// Peers with a `log.append` or `snapshot` that does not record which entries it brought.
     incomplete: FxHashSet<PeerId>,
     /// Entries of which it is unknown what stands before them, by event.
@@ -280,7 +280,7 @@ impl Logs {
     }
 
     /// The peers whose logs changed without a word: they wrote behind what they had.
-    pub fn silent(&self) -> &FxHashSet<PeerId> {
+    pub fn silent(&self) -> &rustc_hash::FxHashSet<PeerId> {
         &self.silent
     }
 

@@ -2,9 +2,9 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashMap;
 
 use super::exchanges::is_prevote;
+use crate::collections::FxHashMap;
 use crate::facts::{Ballot, Facts};
 use crate::model::{EventId, PeerId};
 

@@ -7,9 +7,9 @@ mod collect;
 pub(crate) mod message;
 
 use peerscope_format::value::Term;
-use rustc_hash::FxHashMap;
 
 pub use self::message::is_plain_heartbeat;
+use crate::collections::FxHashMap;
 use crate::facts::{Advanced, Facts, Mark};
 use crate::model::{Dense, Event, EventId, PeerId, TestId};
 

@@ -1,11 +1,10 @@
 //! An index of every change to the Raft state, which gives the state at any event by binary search.
 
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashMap;
 
 use super::logs::Lowest;
+use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Facts, PeerState, PeerStates, STATE_KINDS, Voted, clusters};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, Event, EventId, PeerId, PeerScope, TestId, Trace};
 
 /// A query replays fewer than this many events and log entries per peer.

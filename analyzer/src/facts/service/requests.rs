@@ -1,15 +1,12 @@
 //! Follows each client request through its RPCs and log entries to the writes that executed it.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::value::{MapRef, ValueRef};
 use peerscope_format::vocabulary::{Kind, LogAppend};
-use rustc_hash::FxHashMap;
 
 use super::replicas::{Applied, Replica, Replicas, Write, replica};
 use super::steps::{Step, fingerprint};
+use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, Trace};
 
 /// How many `go` statements may lie between a clerk and its RPC, or between a handler and its `Start`.

@@ -1,12 +1,8 @@
 //! Finds replicated state that a replica lacks after a snapshot.
 
-use std::collections::BTreeMap;
-
-use rustc_hash::{FxHashMap, FxHashSet};
-
 use super::comparison::Divergence;
 use super::replicas::{Replica, Replicas, Restore, Write, replica};
-use crate::model::sorting::CompactSort;
+use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
 use crate::model::{EventId, PeerScope, Trace};
 
 /// A replica that continued after a snapshot without some of the state that the snapshot stands for.

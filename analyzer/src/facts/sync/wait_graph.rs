@@ -30,7 +30,6 @@ mod timeouts;
 
 use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::causes::Causes;
 pub(crate) use self::causes::{Unpolled, queued_in};
@@ -41,9 +40,9 @@ use self::processes::Process;
 pub(crate) use self::requests::Cancelled;
 use self::schedule::Schedule;
 pub(crate) use self::signals::Misdirected;
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::facts::trace::stops::{Stops, test_ends};
 use crate::facts::{Facts, Hold, Mode, Policy, Wait, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, LockId, RpcId, SourceId, TaskId, TestId};
 
 /// Readers of one lock that a wait is said to be for at most: the youngest. More would make the graph quadratic. (The

@@ -4,10 +4,9 @@ use std::borrow::Cow;
 
 use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashSet;
 
 use super::panics::{last_panic, message};
-use crate::model::sorting::CompactSort;
+use crate::collections::{CompactSort, FxHashSet};
 use crate::model::{EventId, Trace};
 
 /// A failed test.

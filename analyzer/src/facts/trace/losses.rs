@@ -4,12 +4,9 @@
 //! its whole file. One that says `events: 0` is none. What a recorder merely counted, and what a damaged file lacks,
 //! has no place: whatever is open at the end may have ended in it.
 
-use std::collections::BTreeSet;
-
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashMap;
 
-use crate::model::sorting::CompactSort;
+use crate::collections::{BTreeSet, CompactSort, FxHashMap};
 use crate::model::{Dense, Event, EventId, PeerId, SourceId, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
 

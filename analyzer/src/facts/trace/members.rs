@@ -1,9 +1,8 @@
 //! Who belongs to a group of peers.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use peerscope_format::vocabulary::{Body, Kind};
 
+use crate::collections::{BTreeMap, BTreeSet};
 use crate::model::{ClusterId, PeerId, TestId, Trace};
 
 /// Peers that work together: those of one cluster in one test.

@@ -3,10 +3,9 @@
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Body, Kind, TaskJoined};
-use rustc_hash::FxHashMap;
 
+use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, Trace};
 
 /// A panic that ended a task.

@@ -1,7 +1,6 @@
 //! Givers that no event names: the last thing that a line did before something else.
 
-use rustc_hash::FxHashMap;
-
+use crate::collections::{CompactSort, FxHashMap};
 use crate::model::{Dense, Event, EventId, LineId, TaskId, Trace};
 
 /// `taker` follows the last event of `line` that stands before `at`.
@@ -17,7 +16,7 @@ pub(super) fn last_before(trace: &Trace, mut wanted: Vec<Behind>, mut found: imp
     if wanted.is_empty() {
         return;
     }
-    wanted.sort_unstable();
+    wanted.order();
     let mut wanted = wanted.into_iter().peekable();
     let mut last: Vec<Option<EventId>> = Vec::new();
     for event in trace.events() {

@@ -3,8 +3,7 @@
 //! `seq` names it. An emitter that counts no notifies leaves that to the order of its file: there it is known if there
 //! was only one since the wait began.
 
-use rustc_hash::FxHashMap;
-
+use crate::collections::FxHashMap;
 use crate::model::{ConditionId, Event, EventId, LineId};
 
 /// Notifies and those whom they woke, gathered while events pass by.

@@ -9,8 +9,8 @@
 use super::messages::{MOST_DRIFT, Messages};
 use super::region::Region;
 use super::rules::{Middle, Rule, between, middle, raise};
+use crate::collections::CompactSort;
 use crate::model::Accuracy;
-use crate::model::sorting::CompactSort;
 
 /// The messages between two clocks: first those that went from the first to the second.
 #[derive(Default)]

@@ -4,8 +4,8 @@
 
 use super::fit::{Link, Span};
 use super::rules::{Rule, raise};
+use crate::collections::CompactSort;
 use crate::model::Correction;
-use crate::model::sorting::CompactSort;
 
 /// What no message asks for; any two can be added.
 const NOTHING: i128 = i128::MIN / 4;

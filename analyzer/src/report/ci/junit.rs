@@ -1,10 +1,10 @@
 //! JUnit XML: one test case for each detector and each test. It has a failure or an error exactly if the check fails.
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use super::paths::Paths;
 use super::{Invocation, details, gaps, line};
+use crate::collections::BTreeMap;
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::registry;
 use crate::report::{Format, Report};
@@ -67,7 +67,7 @@ fn cases<'r>(report: &'r Report, invocation: &'r Invocation) -> io::Result<Cases
     for test in &invocation.passed_tests {
         cases.record(("tests", test), Outcome::Passed, "");
     }
-    for test in invocation.skipped_tests.difference(&invocation.passed_tests) {
+    for test in invocation.skipped_tests.iter().filter(|test| !invocation.passed_tests.contains(*test)) {
         cases.record(("tests", test), Outcome::Skipped, "the test was skipped");
     }
     for name in &report.clean {

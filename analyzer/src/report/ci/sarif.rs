@@ -1,6 +1,5 @@
 //! SARIF 2.1.0: findings are results with their witnesses as a code flow, and coverage gaps are notifications.
 
-use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
 
@@ -8,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::paths::Paths;
 use super::{Invocation, gaps, line, trace_of};
+use crate::collections::BTreeSet;
 use crate::detect::finding::Severity;
 use crate::detect::registry;
-use crate::model::sorting::CollectTree;
 use crate::report::{Format, Group, Report, WitnessNote, write_json};
 
 pub(crate) const FORMAT: Format =
@@ -21,7 +20,7 @@ const SCHEMA: &str = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os
 pub(crate) fn write(report: &Report, out: &mut dyn Write, invocation: &Invocation) -> io::Result<()> {
     let mut paths = Paths::new(&invocation.options);
     let groups = invocation.groups(report);
-    let rules: BTreeSet<_> = groups.iter().map(|group| report.findings[group.shown].detector).collect_tree();
+    let rules: BTreeSet<_> = groups.iter().map(|group| report.findings[group.shown].detector).collect();
     let rules: Vec<_> = rules.into_iter().map(rule).collect();
     let results: Vec<_> =
         groups.iter().map(|group| result(report, group, invocation.severity(report, group), &mut paths)).collect();

@@ -1,15 +1,12 @@
 //! Groups waiting tasks by the root of their waits, and folds repetitions so that the text stays short.
 
-use std::collections::BTreeMap;
 use std::hash::Hash;
 
-use rustc_hash::FxHashMap;
-
 use super::TaskNote;
+use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::finding::Severity;
 use crate::facts::{Facts, Outlook, Root, WaitGraph};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, PeerId, TaskId, Trace};
 use crate::report::style::Ink;
 

@@ -3,15 +3,14 @@
 //! A dump shows neither lock holders nor earlier events, so its goroutines are not part of the wait-for graph.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::io;
 
 use peerscope_format::vocabulary::Kind;
 use peerscope_import::go::GOROUTINE_TOPIC;
 
 use super::TaskNote;
+use crate::collections::{BTreeMap, CompactSort};
 use crate::facts::Outlook;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, Trace};
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};

@@ -1,11 +1,9 @@
 //! Tracks which hangs of a running program have been reported. [`Facts::outlook`](crate::facts::Facts::outlook) decides what is one.
 
-use std::collections::BTreeSet;
-
 use super::{StuckReport, TaskNote};
+use crate::collections::BTreeSet;
 use crate::facts::{Outlook, Root, Stuck, WaitGraph};
 use crate::model::Trace;
-use crate::model::sorting::CollectTree;
 
 /// Identifies the root of a wait across reports, so that tasks piling up behind one hang are not new hangs.
 pub(super) fn cause(trace: &Trace, graph: &WaitGraph, stuck: &Stuck) -> String {
@@ -80,7 +78,7 @@ impl StuckReport {
 
     /// Whether every task that is hung in the `earlier` report is still hung at the same place.
     pub fn confirms(&self, earlier: &StuckReport) -> bool {
-        let hung: BTreeSet<_> = self.hung().map(|note| (&note.title, &note.src, &note.cause)).collect_tree();
+        let hung: BTreeSet<_> = self.hung().map(|note| (&note.title, &note.src, &note.cause)).collect();
         earlier.hung().all(|note| hung.contains(&(&note.title, &note.src, &note.cause)))
     }
 }

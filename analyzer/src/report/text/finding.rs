@@ -1,11 +1,10 @@
 //! The parts of one finding in the text report: title, witnesses and fix.
 
-use std::collections::BTreeSet;
 use std::io;
 
 use super::lanes::Lanes;
 use super::{MAX_TITLE, WIDTH};
-use crate::model::sorting::CollectTree;
+use crate::collections::BTreeSet;
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};
 use crate::report::{FindingNote, Group, Report, WitnessNote};
@@ -38,8 +37,7 @@ pub(crate) fn location(report: &Report, group: &Group) -> String {
     let note = &report.findings[group.shown];
     let mut parts: Vec<String> = note.src().map(|src| clip(src, 120).into_owned()).into_iter().collect();
     if group.count > 1 {
-        let tests: BTreeSet<_> =
-            group.occurrences.iter().flat_map(|index| &report.findings[*index].test).collect_tree();
+        let tests: BTreeSet<_> = group.occurrences.iter().flat_map(|index| &report.findings[*index].test).collect();
         let tests = if tests.len() > 1 { format!(" in {} tests", tests.len()) } else { String::new() };
         parts.push(format!("{} times{tests}", group.count));
         parts.extend((group.peers.len() > 1).then(|| format!("peers {}", clip(&group.peers.join(", "), 40))));

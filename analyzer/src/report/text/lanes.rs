@@ -2,7 +2,7 @@
 
 use std::io;
 
-use crate::model::sorting::CompactSort;
+use crate::collections::CompactSort;
 use crate::report::WitnessNote;
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};

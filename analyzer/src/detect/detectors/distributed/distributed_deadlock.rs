@@ -1,16 +1,14 @@
 //! Tasks of several peers wait for each other in a circle, through locks and remote calls.
 
-use std::collections::BTreeSet;
-
 use peerscope_format::vocabulary::Kind;
 
+use crate::collections::{BTreeSet, CompactSort};
 use crate::describe::Words;
 use crate::detect::chains::{self, closed_at, crosses_peers};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Blocker, Cycle, Facts, WaitOn};
-use crate::model::sorting::{CollectTree, CompactSort};
 use crate::model::{LockId, PeerId};
 use crate::text::enumerate;
 
@@ -123,7 +121,7 @@ fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
             "{names} wait for each other: each holds its lock `{lock}` while its {method} waits for the other's handler"
         );
     }
-    let names: BTreeSet<_> = peers.iter().map(|peer| facts.trace().peers().name(*peer)).collect_tree();
+    let names: BTreeSet<_> = peers.iter().map(|peer| facts.trace().peers().name(*peer)).collect();
     let namesakes = names.len() < peers.len();
     let parts: Vec<_> = hops
         .iter()

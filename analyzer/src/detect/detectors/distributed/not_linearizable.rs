@@ -7,13 +7,13 @@ use peerscope_format::vocabulary::{Body, Kind};
 
 use super::operations::judge::{Judged, Violated, judge};
 use super::operations::{Object, Operations, RealTime, words};
+use crate::collections::CompactSort;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{self, Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, filtered, missing_parts};
 use crate::facts::{Facts, PeerCoverage};
 use crate::linearizability::Budget;
 use crate::model::Dense;
-use crate::model::sorting::CompactSort;
 
 const STEPS: Threshold = Threshold {
     name: "not-linearizable.steps",

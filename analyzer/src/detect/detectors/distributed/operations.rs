@@ -4,14 +4,11 @@ pub(crate) mod judge;
 mod real_time;
 pub(crate) mod words;
 
-use std::collections::BTreeMap;
-
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::{Body, Kind, OpCall};
-use rustc_hash::FxHashMap;
 
 pub(crate) use self::real_time::RealTime;
-use crate::model::sorting::CompactSort;
+use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::model::{ClientId, ClusterId, EventId, TestId, Trace};
 
 /// The objects that the vocabulary knows.

@@ -7,11 +7,9 @@
 //!
 //! A fan-out is what a loop starts in one go. Whoever sleeps, waits or is answered between two starts does something else: he tries again.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use peerscope_format::vocabulary::{Body, Kind, TaskSpawn, VarWrite, Waiting};
-use rustc_hash::FxHashMap;
 
+use crate::collections::{BTreeMap, BTreeSet, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -19,7 +17,6 @@ use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::members::{Group, voters};
-use crate::model::sorting::CollectTree;
 use crate::model::{EventId, PeerId, TaskId, Trace, VariableId};
 
 const TASKS: Threshold = Threshold {
@@ -167,7 +164,7 @@ fn judge(
     let sender = trace.event(same[0].event);
     let none = BTreeSet::new();
     let group = members.get(&(sender.test(), sender.cluster())).unwrap_or(&none);
-    let asked: BTreeSet<PeerId> = requests.iter().map(|request| request.to).collect_tree();
+    let asked: BTreeSet<PeerId> = requests.iter().map(|request| request.to).collect();
     let left_out = group.iter().copied().filter(|peer| Some(*peer) != sender.peer() && !asked.contains(peer));
     let left_out: Vec<PeerId> = left_out.collect();
     let is_nobody = !group.is_empty() && !group.contains(to) && facts.coverage().peer(*to).events == 0;

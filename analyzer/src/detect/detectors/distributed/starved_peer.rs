@@ -3,18 +3,15 @@
 //! To wait for a lock is what locks are for. A peer starves only where the holder does not work but waits in turn: for
 //! the answer to a call, or for ever.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
+use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::{finish, is_for_ever};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Wait, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId, PeerId, RpcId, TaskId};
 
 const REQUESTS: Threshold = Threshold {

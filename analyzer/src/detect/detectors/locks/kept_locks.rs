@@ -1,13 +1,9 @@
 //! What tasks do with a lock in their hands that lasts, and who waits for the lock meanwhile.
 
-use std::collections::BTreeMap;
-
-use rustc_hash::{FxHashMap, FxHashSet};
-
+use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::finding::{Finding, Object};
 use crate::facts::{Facts, Hold, Mode, Wait, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId, TaskId};
 use crate::text::duration;
 

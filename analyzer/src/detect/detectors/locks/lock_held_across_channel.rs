@@ -5,19 +5,16 @@
 //! that end of the channel. Where the partner never takes the lock, others may have to wait for a while, but nobody for ever; that is
 //! not told here. Nor is a channel on which the run did hang.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::encounters::{Encounter, Encounters};
+use crate::collections::{BTreeMap, BTreeSet, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Wait, WaitOn};
-use crate::model::sorting::CollectTree;
 use crate::model::{ChannelId, Event, EventId, LineId, TaskId, granted};
 use crate::text::enumerate;
 
@@ -193,7 +190,7 @@ impl<'f, 't> Ends<'f, 't> {
     fn meet(&self, encounters: &mut Encounters<'_, '_>, case: &Case) -> Option<Encounter> {
         let deeds = self.of.get(&case.channel)?;
         let partners = deeds.iter().filter(|deed| deed.task != case.wait.task && deed.sends != Some(case.sends));
-        let partners: BTreeSet<TaskId> = partners.map(|deed| deed.task).collect_tree();
+        let partners: BTreeSet<TaskId> = partners.map(|deed| deed.task).collect();
         let requests = encounters.requests(&case.hold);
         let requests: Option<Vec<&[EventId]>> =
             partners.iter().map(|task| requests.get(task).map(|requests| &requests[..])).collect();

@@ -16,15 +16,14 @@
 use std::cell::LazyCell;
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::kept_locks::{Kept, by_place, finish, kept, worst};
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Certainty, Facts, Rpc, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, LockId, PeerId, RpcId};
 
 /// The declaration.

@@ -3,17 +3,15 @@
 //! That nobody will do it follows from a standstill alone: whoever could is among those who wait, and some of them wait for
 //! this very lock. While somebody is awake, he may do it, and there is nothing to say.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::vocabulary::Kind;
 
+use crate::collections::BTreeMap;
 use crate::describe::Words;
 use crate::detect::chains::{self, LONGEST_STORY, class_if_hung, finish, shows_all, tell};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Stuck, WAITING_KINDS};
-use crate::model::sorting::CollectTree;
 use crate::model::{EventId, TaskId};
 
 /// The declaration.
@@ -76,7 +74,7 @@ fn cycles<'f>(facts: &'f Facts<'_>, kept: &BTreeMap<EventId, Vec<&'f Stuck>>) ->
         let parent = facts.trace().lifetime(child.wait.task).parent.filter(|parent| *parent != holder.wait.task)?;
         Some((parent, Step { child, acquire, holder }))
     });
-    let mut by_parent: BTreeMap<TaskId, Step<'f>> = steps.collect_tree();
+    let mut by_parent: BTreeMap<TaskId, Step<'f>> = steps.collect();
     let mut cycles = Vec::new();
     while let Some(mut task) = by_parent.keys().next().copied() {
         let (mut parents, mut path) = (Vec::new(), Vec::new());

@@ -5,15 +5,14 @@
 //! task and be dropped there: of such a lock it is a suspicion.
 
 use peerscope_format::vocabulary::{Kind, LockAcquire};
-use rustc_hash::FxHashMap;
 
+use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::{finish, may_be_released_by_others};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Mode, Outlook, Wait, WaitOn, doubts, wanted as wanted_mode};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId};
 
 /// The declaration.

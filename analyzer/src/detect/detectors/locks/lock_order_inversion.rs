@@ -5,16 +5,15 @@
 //! that what is written within others does not matter either, no more than a suspicion.
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashSet;
 
 use super::lock_orders::{LockOrders, Pattern};
+use crate::collections::{CompactSort, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Outlook};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId};
 use crate::reorder::{Firm, Ignored, Meeting, NEAR, Reorder, windows};
 use crate::text::enumerate;

@@ -4,12 +4,8 @@
 //! patterns of which each wants a lock that the next has, and the last one that the first has. It is none if two of them have
 //! a lock in common that they cannot have at once (a *gate*): they never come there together.
 
-use std::collections::BTreeMap;
-
-use rustc_hash::{FxHashMap, FxHashSet};
-
+use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
 use crate::facts::{Facts, Hold, Mode};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, Grouped, LineId, LockId};
 
 /// A lock, and how a task has it or wants it.

@@ -7,18 +7,15 @@
 //! Holds in which the holder waits for something himself are left out: then the lock is kept across that, or tasks take turns at a
 //! channel behind it, and whoever waits has nothing to do.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
+use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Wait, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{LockId, TaskId};
 use crate::text::duration;
 
@@ -159,7 +156,7 @@ fn judge(facts: &Facts<'_>, lock: LockId, waiters: Vec<Waiter>) -> Option<Findin
             lines.entry(trace.event(hold.acquire).src()).or_default().push(hold);
         }
     }
-    let holds = lines.into_values().rev().max_by_key(Vec::len)?;
+    let holds = lines.into_values().min_by_key(|holds| std::cmp::Reverse(holds.len()))?;
     (at_work * 2 > all).then(|| tell(facts, &waiters, &holds))
 }
 

@@ -1,15 +1,14 @@
 //! A task waits to write, while reader after reader is let in before it.
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
+use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Mode, Policy, Wait, WaitOn, wanted};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LockId};
 use crate::text::duration;
 

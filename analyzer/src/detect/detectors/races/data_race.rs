@@ -7,20 +7,17 @@
 //!
 //! Races that did not happen, as the tasks took their locks in a lucky order, `predicted_races` finds if it is asked to.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_import::go::RACE_TOPIC;
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::predicted_races::{self, Place, PredictedRace};
+use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, filtered, missing_parts};
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, LineId, TaskId, VariableId};
 use crate::text::enumerate;
 

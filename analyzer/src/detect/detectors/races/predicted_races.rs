@@ -6,13 +6,10 @@
 //! What is cheap to rule out goes first: accesses with a lock in common; variables and tasks whose accesses something else orders,
 //! whoever has which lock. What is left is looked for among events that are near each other, and only then in the whole trace.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
 use crate::facts::{Facts, Hold, Mode};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, LineId, LockId, VariableId};
 use crate::reorder::{Firm, Ignored, Meeting, NEAR, Reorder, windows};
 

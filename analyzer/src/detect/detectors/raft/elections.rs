@@ -3,15 +3,14 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashMap;
 
+use crate::collections::{CompactSort, FxHashMap};
 use crate::detect::chains::section;
 use crate::detect::finding::Object;
 use crate::facts::raft::changes::Changes;
 use crate::facts::raft::exchanges::reply_content;
 use crate::facts::raft::steps::following;
 use crate::facts::{Claim, Facts, Role};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerId, RpcId};
 
 /// A claim with the election that it stands on.

@@ -1,16 +1,14 @@
 //! What the Raft liveness detectors share: counting rounds, the severity of a stall, witness text and coverage gaps.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, TestEnd};
 
+use crate::collections::{BTreeMap, CompactSort};
 use crate::describe::Words;
 use crate::detect::finding::{Finding, Gap, Nature, Object};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Request, Round, Sender, number};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerId, PeerScope};
 
 /// The events from which rounds are built, and the state that they are compared with.

@@ -3,12 +3,12 @@
 use peerscope_format::vocabulary::Kind;
 
 use super::shared::{self, name, peer};
+use crate::collections::CompactSort;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Outcome};
 use crate::facts::Facts;
 use crate::facts::service::{Applied, Request, Write};
 use crate::model::EventId;
-use crate::model::sorting::CompactSort;
 
 /// The declaration.
 pub(crate) const DETECTOR: Detector = Detector {

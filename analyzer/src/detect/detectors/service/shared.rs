@@ -1,14 +1,13 @@
 //! The witnesses, links and gaps that the service's detectors share.
 
 use peerscope_format::value::{MapRef, ValueRef};
-use rustc_hash::FxHashMap;
 
+use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::service::{self, Applied, Request, Step, Submission, Write};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, Trace};
 
 /// How many later responses a finding is linked to.

@@ -2,15 +2,14 @@
 
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::shared::{self, capitalized, name};
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Outcome};
 use crate::facts::Facts;
 use crate::facts::service::{Applied, Request, Submission, Write};
 use crate::model::EventId;
-use crate::model::sorting::CompactSort;
 
 /// The declaration.
 pub(crate) const DETECTOR: Detector = Detector {

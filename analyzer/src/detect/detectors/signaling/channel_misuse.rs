@@ -6,8 +6,8 @@
 //! send and a close is one only where somebody closes by a deed: the last sender that is dropped has sent before.
 
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{finish, shows_all_of};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -15,7 +15,6 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::panics::{Panic, goes_on, survivors};
-use crate::model::sorting::CompactSort;
 use crate::model::{ChannelId, Event, EventId, SourceId, TaskId, Trace};
 
 /// The declaration.

@@ -1,16 +1,15 @@
 //! A task sleeps and looks, sleeps and looks, until something has changed.
 
 use peerscope_format::vocabulary::{Body, Kind, VarWrite};
-use rustc_hash::FxHashMap;
 
 use super::looks::{Watch, watches};
+use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, TaskId, Trace, VariableId};
 use crate::text::duration;
 

@@ -2,11 +2,9 @@
 //!
 //! Delays count only on threads that alone poll some tasks; hangs count on any runtime. A lock that is released soon is not reported.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashMap;
 
+use crate::collections::{BTreeMap, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::{self, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

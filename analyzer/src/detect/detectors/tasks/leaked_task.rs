@@ -5,8 +5,8 @@
 //! something that nobody else uses any more is mentioned.
 
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{but, class, finish, is_idle, tell};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -15,7 +15,6 @@ use crate::detect::gaps::{self, missing_parts};
 use crate::facts::sync::wait_graph::{flag, objects};
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Facts, Root, Stuck, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, TestId, Trace};
 use crate::text::enumerate;
 

@@ -2,6 +2,7 @@
 
 use peerscope_format::vocabulary::{Body, Kind};
 
+use crate::collections::CompactSort;
 use crate::describe::Words;
 use crate::detect::chains::{self, LONGEST_STORY, finish, hold, tell};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -9,7 +10,6 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Certainty, Cycle, Facts, Root, Stuck, WAITING_KINDS, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, TaskId};
 use crate::text::enumerate;
 

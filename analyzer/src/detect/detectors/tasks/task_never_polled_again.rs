@@ -3,18 +3,15 @@
 //! Every queue is long now and then. So it counts how often the thread that is to poll the task has polled one and the same other
 //! task since: who stands in a queue comes before whoever joins it later.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashMap;
 
+use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::{LONGEST_STORY, finish};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Blocker, Facts, Root, Wait, WaitOn, blocked_thread};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, Trace};
 
 const ROUNDS: Threshold = Threshold {

@@ -4,8 +4,8 @@
 //! slept and woken since, and sleeps again, was due to look and did not.
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -13,7 +13,6 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::stops::Stop;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId, Trace};
 use crate::text::duration;
 

@@ -5,15 +5,14 @@ use std::cmp::Reverse;
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::vocabulary::Kind;
 use peerscope_import::go::GOROUTINE_TOPIC;
-use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILED, Witness};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::failures::Failure;
 use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, PeerId, TestId, Trace};
 use crate::text::duration;
 

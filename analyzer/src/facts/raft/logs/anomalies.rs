@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::{Log, Logs, Row};
-use crate::model::sorting::CompactSort;
+use crate::collections::CompactSort;
 use crate::model::{Dense, EventId, PeerId};
 
 /// The lowest index with some property, from each event at which that changes.

@@ -2,12 +2,11 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend};
-use rustc_hash::FxHashMap;
 
 use super::message::{Arguments, Results, mentions};
 use super::{Index, Link, Reply, Request, Round, Rounds, Sender};
+use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::Facts;
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, MessageId, PeerId, Trace};
 
 struct Collector<'t> {

@@ -2,15 +2,14 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Commit, Kind, Progress, Role, Snapshot};
-use rustc_hash::FxHashMap;
 
 use super::step::{Handled, RaftRole, Sent, State, Step};
+use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::raft::exchanges::reply_content;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::{Arguments, Results};
 use crate::facts::trace::lives::{Lives, Turn};
 use crate::facts::{Facts, canonical_role};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, Event, EventId, LineId, MessageId, PeerId, RpcId};
 
 const KINDS: [Kind; 15] = [

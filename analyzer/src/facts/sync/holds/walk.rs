@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire, LockRelease, LockWait};
-use rustc_hash::FxHashMap;
 
 use super::spans::Begins;
 use super::{Mode, Takers};
+use crate::collections::FxHashMap;
 use crate::model::{Dense, Event, EventId, LineId, LockId, OrNone, Stacks, Trace, granted};
 
 /// The holds so far, in the order of their acquires.
@@ -215,7 +215,9 @@ impl<'t> Walk<'t> {
                 candidates.into_iter().flatten().find(|place| self.unreleased[place].seq.is_none())
             }
         };
-        let Some((place, hold)) = place.and_then(|place| self.unreleased.remove_entry(&place)) else { return };
+        let Some((place, hold)) = place.and_then(|place| Some((place, self.unreleased.remove(&place)?))) else {
+            return;
+        };
         self.found.is_exact[place as usize] = named.is_some();
         // It went by another number than its release says.
         if let Some(seq) = hold.seq.filter(|seq| Some(*seq) != body.seq && unindexed.is_none()) {

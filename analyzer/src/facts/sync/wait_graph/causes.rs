@@ -1,11 +1,9 @@
 //! What the wait-for graph has learned about the causes of its hangs, for the detectors that name them.
 
-use rustc_hash::{FxHashMap, FxHashSet};
-
 use super::starved::pool_of;
 use super::{Blocker, Cancelled, Misdirected, Moment, Outlook, Root, WaitGraph, signals};
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::facts::{Wait, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, SourceId, TaskId, Trace};
 
 /// The causes of hangs that are not plain cycles.

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::{Blocker, Cycle, End, Moment, Root, Step, WaitGraph};
-use crate::model::sorting::CompactSort;
+use crate::collections::CompactSort;
 
 impl WaitGraph {
     /// Finds the cycles among the helpless, and says of each of these what its chain ends in.
@@ -81,7 +81,7 @@ impl WaitGraph {
     /// The shortest way from `start` back to it within `knot`.
     fn shortest_cycle(&self, start: usize, knot: &[usize], next: &[Vec<(usize, Blocker)>]) -> Option<Cycle> {
         let mut members = knot.to_vec();
-        members.sort_unstable();
+        members.order();
         let mut came_by: Vec<Option<(usize, Blocker)>> = vec![None; members.len()];
         let mut to_visit = VecDeque::from([start]);
         while let Some(at) = to_visit.pop_front() {
@@ -114,7 +114,7 @@ impl WaitGraph {
     /// Leads the chains of all of `knot` into its `cycle`, and round it, so that none goes round elsewhere.
     fn lead_into(&mut self, cycle: &Cycle, knot: &[usize], next: &[Vec<(usize, Blocker)>]) {
         let mut members = knot.to_vec();
-        members.sort_unstable();
+        members.order();
         let mut behind: Vec<Vec<(usize, Blocker)>> = vec![Vec::new(); members.len()];
         for &place in knot {
             for (next, blocker) in &next[place] {

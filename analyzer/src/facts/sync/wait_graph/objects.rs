@@ -4,12 +4,11 @@
 use std::collections::VecDeque;
 
 use peerscope_format::vocabulary::{Body, ChanNew, Kind};
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::doubts::may_have_passed_on;
 use super::partners::request;
 use super::{Moment, Wait, WaitOn, flag};
-use crate::model::sorting::CompactSort;
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::model::{Event, EventId, TaskId};
 
 const KINDS: [Kind; 13] = [

@@ -4,15 +4,14 @@
 //! a cycle of waits through partners. Once all its waits have lasted long it is a hang, even while unrelated tasks run.
 
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashMap;
 
 use super::circles::knots;
 use super::objects::object_of;
 use super::polls::back_from;
 use super::{Moment, Root, WaitGraph, flag};
+use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Wait, WaitOn};
 use crate::model::EventId;
-use crate::model::sorting::CompactSort;
 
 /// How many events before a wait are searched for its context.
 const CONTEXT: usize = 64;

@@ -6,11 +6,10 @@
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashMap;
 
 use super::{Blocker, Moment, Root, Stuck, starved};
+use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Wait, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, SourceId, TaskId, Trace};
 
 /// A suspended task records few events, if any, after its `task.pend`.

@@ -2,13 +2,12 @@
 //! they wait for: a task with more wakers than recorded waits also waits for something untracked, such as I/O.
 
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::polls::{back_from, blocked_thread};
 use super::processes::LONG_NS;
 use super::{Moment, flag};
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::facts::{Wait, WaitOn};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, TaskId};
 
 /// The async tasks at one moment.

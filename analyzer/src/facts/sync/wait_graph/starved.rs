@@ -1,15 +1,11 @@
 //! Tasks that need nothing but a thread, while every thread that could run them is blocked: the workers of an async runtime, or the
 //! threads of a blocking pool. Any one of those threads would do.
 
-use std::collections::BTreeMap;
-
-use rustc_hash::{FxHashMap, FxHashSet};
-
 use super::polls::{last_word, stuck};
 use super::processes::LONG_NS;
 use super::{Blocker, MAX_HOLDERS, Moment, Root, Stuck};
+use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
 use crate::facts::Wait;
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, SourceId, TaskId, Trace};
 
 /// The blocking pool in which `task` was spawned.

@@ -5,11 +5,11 @@ use std::rc::Rc;
 use peerscope_format::value::ValueRef;
 
 use super::{Object, Operation, RealTime, Sort};
+use crate::collections::CompactSort;
 use crate::linearizability::models::{
     KeyValue, KeyValueOperation, Lock, LockOperation, Queue, QueueOperation, Register, RegisterOperation, Text,
 };
 use crate::linearizability::{Budget, Call, Model, Verdict, explain};
-use crate::model::sorting::CompactSort;
 
 /// A value as text, since emitters write 4 and "4" for the same; `None` is null.
 type Content = Option<Rc<str>>;

@@ -1,12 +1,11 @@
 //! What came before what between the operations of clients: by the time of one clock; between clocks only as far as messages say.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
-use crate::model::sorting::CompactSort;
+use crate::collections::{BTreeSet, CompactSort, FxHashMap};
 use crate::model::{Dense, Event, EventId, Trace};
 
 /// When the calls and returns of clients were.

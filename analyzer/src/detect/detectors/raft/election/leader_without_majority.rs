@@ -5,6 +5,7 @@
 
 use peerscope_format::vocabulary::Kind;
 
+use crate::collections::CompactSort;
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -16,7 +17,6 @@ use crate::facts::raft::quorums::{Minority, Quorum, Quorums};
 use crate::facts::raft::steps::last_input;
 use crate::facts::{Claim, Facts};
 use crate::model::PeerId;
-use crate::model::sorting::CompactSort;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {

@@ -7,9 +7,9 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, ReplyUsed, RpcReply, RpcReturn};
-use rustc_hash::FxHashSet;
 
 use super::inferred_uses::InferredUses;
+use crate::collections::{CompactSort, FxHashSet};
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::chains::section;
@@ -19,7 +19,6 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::raft::exchanges::{REPLICATION, is_consensus, is_named};
 use crate::facts::{Facts, Rpc};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, Event, EventId, PeerId, SourceId};
 
 /// The declaration.

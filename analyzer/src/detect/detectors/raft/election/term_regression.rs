@@ -4,13 +4,12 @@
 //! only if the larger term was stated before in happens-before. What only two statements of term, role or vote in unordered
 //! tasks contradict is a gap.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, RangeInclusive};
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::collections::{BTreeMap, BTreeSet, CompactSort, FxHashMap, FxHashSet};
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -18,7 +17,6 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::raft::changes;
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, LineId, PeerId, Scope, Trace};
 
 /// The declaration.

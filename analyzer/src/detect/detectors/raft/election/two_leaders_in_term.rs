@@ -6,11 +6,10 @@
 //! Some systems tell leaders apart by term *and* peer, so that a term may have several. Their traces say so in the
 //! header: `"meta":{"leader-id":"term,peer"}`; then there is nothing to find here.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
 
+use crate::collections::{BTreeMap, CompactSort};
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -19,7 +18,6 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::raft::changes::Changes;
 use crate::facts::{Claim, Facts};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId, PeerScope, RpcId};
 use crate::text::enumerate;
 

@@ -2,18 +2,15 @@
 //!
 //! A state machine may be slow, so entries that are applied late are not reported.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
+use crate::collections::{BTreeMap, BTreeSet, FxHashMap};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};
 use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::raft::rounds::Round;
 use crate::facts::{Advanced, Facts, Mark};
-use crate::model::sorting::CollectTree;
 use crate::model::{EventId, PeerId, PeerScope};
 
 const ROUNDS: Threshold = Threshold {
@@ -74,7 +71,7 @@ fn backlog<'r>(facts: &Facts<'_>, peer: PeerId) -> Option<Backlog<'r>> {
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let mut backlogs: BTreeMap<_, _> =
-        trace.peers().ids().filter_map(|peer| Some((peer, backlog(facts, peer)?))).collect_tree();
+        trace.peers().ids().filter_map(|peer| Some((peer, backlog(facts, peer)?))).collect();
     for leader in &facts.rounds().leaders {
         for (link, peer) in leader.links.iter().flat_map(|link| [(link, leader.peer), (link, link.to)]) {
             let Some(backlog) = backlogs.get_mut(&peer) else { continue };

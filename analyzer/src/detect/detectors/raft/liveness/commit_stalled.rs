@@ -2,8 +2,8 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
+use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::describe::raft::{tell, writing};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -11,7 +11,6 @@ use crate::detect::detectors::raft::stalls::{self, Streak};
 use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender, number};
 use crate::facts::{Facts, Mark, Role};
-use crate::model::sorting::CompactSort;
 use crate::model::{EventId, PeerId, PeerScope};
 
 const ROUNDS: Threshold = Threshold {

@@ -7,13 +7,12 @@
 //! requests of a term arrived must be in the trace. If a test fails without a leader, terms in which a majority could communicate
 //! count despite faults.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashSet;
 
+use crate::collections::{BTreeMap, BTreeSet, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -22,7 +21,6 @@ use crate::detect::finding::{Class, Finding, Gap, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::members::{Group, members};
 use crate::facts::{Facts, Rpc, WaitOn};
-use crate::model::sorting::CollectTree;
 use crate::model::{Event, EventId, PeerId, TestId};
 
 const TERMS: Threshold = Threshold {
@@ -245,7 +243,7 @@ impl Faults {
 /// Whether a majority voted, and nobody got one.
 fn is_split(votes: &Votes, members: usize) -> bool {
     let majority = members / 2 + 1;
-    let voters: BTreeSet<PeerId> = votes.iter().map(|(voter, ..)| *voter).collect_tree();
+    let voters: BTreeSet<PeerId> = votes.iter().map(|(voter, ..)| *voter).collect();
     let mut won: BTreeMap<PeerId, BTreeSet<PeerId>> = BTreeMap::new();
     for (voter, candidate, _) in votes {
         won.entry(*candidate).or_default().insert(*voter);
@@ -256,7 +254,7 @@ fn is_split(votes: &Votes, members: usize) -> bool {
 fn judge(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -> Option<Finding> {
     let (first, last) = row.first().zip(row.last()).filter(|_| row.len() >= least)?;
     let words = Words(facts.trace());
-    let candidates: BTreeSet<PeerId> = row.iter().flat_map(|(_, votes)| votes.iter().map(|vote| vote.1)).collect_tree();
+    let candidates: BTreeSet<PeerId> = row.iter().flat_map(|(_, votes)| votes.iter().map(|vote| vote.1)).collect();
     let candidates = words.peers(&candidates.into_iter().collect::<Vec<_>>());
     let title = format!(
         "terms {} to {} have no leader: {} consecutive split votes among {candidates}",

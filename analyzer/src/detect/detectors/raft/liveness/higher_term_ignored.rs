@@ -1,7 +1,6 @@
 //! A leader keeps sending in its term although the replies carry a higher one.
 
-use rustc_hash::FxHashMap;
-
+use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};

@@ -3,11 +3,9 @@
 //! An overloaded machine also delays heartbeats. Unless the challengers had just received one, the churn is therefore
 //! reported only if it lasts until a test fails.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
+use crate::collections::{BTreeMap, BTreeSet, CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls;
@@ -15,7 +13,6 @@ use crate::detect::finding::{Class, Finding, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender};
 use crate::facts::{Claim, Facts};
 use crate::model::PeerScope;
-use crate::model::sorting::{CollectTree, CompactSort};
 use crate::text::duration;
 
 const LEADERS: Threshold = Threshold {
@@ -76,7 +73,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let leaders: FxHashMap<_, _> = rounds.leaders.iter().map(|it| ((it.peer, it.term), it)).collect();
     let faults = trace.events_of(&[Kind::Fault, Kind::PeerStart, Kind::PeerStop]);
     let faults = faults.chain(rounds.transfers.iter().map(|event| trace.event(*event)));
-    let faults: BTreeSet<_> = faults.map(|event| (event.test(), event.id())).collect_tree();
+    let faults: BTreeSet<_> = faults.map(|event| (event.test(), event.id())).collect();
     let mut clusters: BTreeMap<PeerScope, (Vec<&Claim>, Vec<&Sender>)> = BTreeMap::new();
     facts.roles().claims().iter().for_each(|claim| clusters.entry(scope(claim.peer)).or_default().0.push(claim));
     for candidate in rounds.candidates.iter().filter(|candidate| candidate.rounds().next().is_some()) {

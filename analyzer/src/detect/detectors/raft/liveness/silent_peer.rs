@@ -1,8 +1,8 @@
 //! A test finds no leader or no agreement while a connected peer sends no heartbeats, or starts no election.
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
 
+use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{limits, stalls};
@@ -74,7 +74,7 @@ fn check<'t>(facts: &Facts<'t>, failure: Event<'t>, events: &[Event<'t>]) -> Opt
     let mut counted = events.first()?.ts();
     for &event in events.iter().chain([&failure]) {
         let passed = event.ts().saturating_sub(std::mem::replace(&mut counted, event.ts()));
-        for ((from, to), silence) in &mut silences {
+        for ((from, to), silence) in silences.iter_mut() {
             silence.connected_ns += if is_up(&states, *from) && is_up(&states, *to) { passed } else { 0 };
         }
         states.update(event);

@@ -1,10 +1,9 @@
 //! No leader is elected because peers refuse votes that Figure 2 requires them to grant.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
 
+use crate::collections::{BTreeMap, CompactSort};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls;
@@ -12,7 +11,6 @@ use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Round, number};
 use crate::model::EventId;
-use crate::model::sorting::CompactSort;
 
 const TERMS: Threshold = Threshold {
     name: "vote-refused-without-cause.terms",

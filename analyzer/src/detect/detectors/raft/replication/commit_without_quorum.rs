@@ -7,9 +7,9 @@
 use std::cell::LazyCell;
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::disks::Disks;
+use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::describe::raft::{committing, name, writing};
 use crate::detect::chains::section;
@@ -22,7 +22,6 @@ use crate::facts::raft::histories::committed_log;
 use crate::facts::raft::quorums::{Quorum, Quorums};
 use crate::facts::raft::steps::{Section, last_of_section};
 use crate::facts::{Advance, Advanced, Entry, Facts, clusters};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, EventId, PeerId};
 
 /// The declaration.

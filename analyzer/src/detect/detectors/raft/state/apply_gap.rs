@@ -4,19 +4,16 @@
 //! membership. So an entry counts as left out only if another peer, or an earlier incarnation, has applied it. If others have
 //! passed over it as well, it is taken for none; if nobody else came as far, that is unknown.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Apply, Kind};
-use rustc_hash::FxHashMap;
 
+use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::{Advance, Advanced, Digest, Facts, Mark, Slot, clusters};
-use crate::model::sorting::CompactSort;
 use crate::model::{Dense, PeerId};
 
 /// The declaration.

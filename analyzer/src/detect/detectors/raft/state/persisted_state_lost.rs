@@ -2,8 +2,8 @@
 
 use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::{Body, Kind, PeerStart};
-use rustc_hash::FxHashMap;
 
+use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::describe::raft::{persistent_state, persisting};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -12,7 +12,6 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::steps::following;
 use crate::facts::{Facts, Voted};
-use crate::model::sorting::CompactSort;
 use crate::model::{Event, EventId, PeerId};
 
 /// The declaration.

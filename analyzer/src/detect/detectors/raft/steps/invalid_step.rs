@@ -1,13 +1,12 @@
 //! A step of a peer breaks a rule of Figure 2 or Figure 13.
 
-use std::collections::BTreeMap;
-
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
 
 use super::context::{Context, Verdict};
 use super::rules::{Deviation, Harm, RULES};
 use super::{crashes, witnesses};
+use crate::collections::BTreeMap;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::{protocol, stalls};
 use crate::detect::finding::{Class, Finding, Nature, Outcome};

@@ -1,5 +1,5 @@
-//! Sorting that compiles once. Each call of a standard sort, or `collect` into a B-tree, adds about 7 kB of machine code
-//! for its closure, so only the sorts of millions of events use those.
+//! Sorting that compiles once. Each call of a standard sort adds about 7 kB of machine code for its closure, so only the
+//! sorts of millions of events use those.
 
 use std::cmp::Ordering;
 
@@ -60,17 +60,6 @@ fn permute(mut sources: Vec<usize>, swap: &mut dyn FnMut(usize, usize)) {
         }
     }
 }
-
-/// `collect` for B-trees, which inserts the items instead of sorting them first.
-pub(crate) trait CollectTree: Iterator + Sized {
-    fn collect_tree<C: Default + Extend<Self::Item>>(self) -> C {
-        let mut tree = C::default();
-        tree.extend(self);
-        tree
-    }
-}
-
-impl<I: Iterator> CollectTree for I {}
 
 #[cfg(test)]
 mod tests {
