@@ -94,7 +94,7 @@ fn prepare(facts: &Facts<'_>, detectors: &[&Detector], is_stopped: &(dyn Fn() ->
     let mut needs: Vec<Need> = detectors.iter().flat_map(|detector| detector.needs).copied().collect();
     needs.order();
     needs.dedup();
-    let compute = |need: &Need| match need {
+    let compute = |need: Need| match need {
         Need::Order => drop(facts.order()),
         Need::Logs => drop(facts.logs()),
         Need::Advances => drop(facts.steps()),
@@ -106,7 +106,12 @@ fn prepare(facts: &Facts<'_>, detectors: &[&Detector], is_stopped: &(dyn Fn() ->
         Need::Roles => drop(facts.roles()),
         Need::Rpcs => drop(facts.rpcs()),
     };
-    side_by_side(&needs, is_stopped, compute).map(drop)
+    // `None` is the service, for which the public `Need` has no variant. It is slow, and needs only the RPCs.
+    let mut jobs: Vec<_> = needs.iter().copied().map(Some).collect();
+    if detectors.iter().any(|detector| detector.matches("service")) {
+        jobs.insert(needs.partition_point(|need| *need <= Need::Rpcs), None);
+    }
+    side_by_side(&jobs, is_stopped, |job| job.map_or_else(|| _ = facts.service(), compute)).map(drop)
 }
 
 /// Does `work` on all `items` with as many threads as there are cores; the results stand in the order of the items. No item

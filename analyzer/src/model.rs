@@ -181,6 +181,12 @@ impl Trace {
         Event::new(self, id)
     }
 
+    /// The same as `self.event(id).head()`, without reading the event's shape.
+    #[inline(never)]
+    pub(crate) fn head(&self, id: EventId) -> Scope {
+        self.scopes.get(self.columns.scope(id))
+    }
+
     /// All events in the trace's order.
     pub fn events(&self) -> Events<'_> {
         Events::new(self, 0, self.len())
@@ -214,9 +220,19 @@ impl Trace {
     /// `outcome`. Hardly any event of the others is looked at.
     #[doc(hidden)]
     pub fn events_saying(&self, kinds: &[Kind], field: &str) -> EventsOf<'_> {
+        self.events_by_field(kinds, field, true)
+    }
+
+    /// The events of these kinds that do not have `field`.
+    pub(crate) fn events_without(&self, kinds: &[Kind], field: &str) -> EventsOf<'_> {
+        self.events_by_field(kinds, field, false)
+    }
+
+    fn events_by_field(&self, kinds: &[Kind], field: &str, has_field: bool) -> EventsOf<'_> {
         let is_wanted = |shape: &SourceShape| {
             let mut fields = shape.resolved.shape.fields.iter();
-            shape.resolved.kind.is_some_and(|kind| kinds.contains(&kind)) && fields.any(|one| &*one.name == field)
+            shape.resolved.kind.is_some_and(|kind| kinds.contains(&kind))
+                && fields.any(|one| &*one.name == field) == has_field
         };
         EventsOf::new(self, self.shapes.iter().map(is_wanted).collect())
     }

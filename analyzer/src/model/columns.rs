@@ -169,8 +169,9 @@ impl Growing {
         // Where the part's first value would stand: perhaps before the first of all.
         let base = (self.values.len() as u64).wrapping_sub(values.start as u64);
         self.values.extend_from_slice(&part.values[values]);
-        for (ts, place) in part.ts[events.clone()].iter().zip(&part.place[events]) {
-            self.heads.push([*ts, scope.into(), place >> OFFSET_BITS]);
+        for event in events {
+            let place = part.place[event];
+            self.heads.push([part.ts[event], scope.into(), place >> OFFSET_BITS]);
             self.places.push([base.wrapping_add(place & ((1 << OFFSET_BITS) - 1))]);
         }
     }

@@ -210,7 +210,12 @@ impl<'t> Event<'t> {
     /// Whether it describes state restored from disk after a restart, rather than a new operation.
     #[inline]
     pub fn restored(self) -> bool {
-        self.shape().may_restore && self.record().common(Common::Restored).unwrap_or(false)
+        self.shape().may_restore && self.is_marked_restored()
+    }
+
+    #[cold]
+    fn is_marked_restored(self) -> bool {
+        self.record().common(Common::Restored).unwrap_or(false)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::packed::BLOCK;
 use super::present;
-use super::{Event, EventId, Trace};
+use super::{Event, EventId, SourceShape, Trace};
 
 /// A double-ended iterator over the events of a trace; see [`Trace::events`].
 #[derive(Clone)]
@@ -70,10 +70,13 @@ pub struct EventsOf<'t> {
     wanted: Vec<bool>,
     /// The kinds of those shapes, a bit for each.
     kinds: u128,
+    /// Whether all shapes of those kinds are wanted.
+    wants_all: bool,
     /// The block that comes next.
     next: usize,
-    /// The next events, last first.
+    /// A batch of events, and how many of them have been returned.
     ahead: Vec<Event<'t>>,
+    taken: usize,
 }
 
 /// From so many events of a block on, it takes less time to read all their heads at once than one by one.
@@ -85,11 +88,42 @@ impl<'t> EventsOf<'t> {
     pub(super) fn new(trace: &'t Trace, wanted: Vec<bool>) -> Self {
         let shapes = trace.shapes.iter().zip(&wanted).filter(|(_, wanted)| **wanted);
         let kinds = shapes.fold(0, |kinds, (shape, _)| kinds | present::bit(shape.resolved.kind));
-        EventsOf { trace, wanted, kinds, next: if kinds == 0 { usize::MAX } else { 0 }, ahead: Vec::new() }
+        let is_of_kinds = |shape: &SourceShape| present::bit(shape.resolved.kind) & kinds != 0;
+        let wants_all = trace.shapes.iter().map(is_of_kinds).eq(wanted.iter().copied());
+        EventsOf {
+            trace,
+            wanted,
+            kinds,
+            wants_all,
+            next: if kinds == 0 { usize::MAX } else { 0 },
+            ahead: Vec::new(),
+            taken: 0,
+        }
     }
 
+    /// Reads the next batch, which is empty only at the end.
     fn read_ahead(&mut self) {
+        self.ahead.clear();
+        self.taken = 0;
+        while self.ahead.is_empty() && self.next != usize::MAX {
+            self.read_batch();
+            if !self.wants_all {
+                self.ahead.retain(|event| self.wanted[event.shape_row() as usize]);
+            }
+        }
+        // Dense events are in adjacent memory, which the CPU prefetches by itself.
+        if let [first, .., last] = self.ahead[..]
+            && (last.id().0 - first.id().0) as usize > 4 * self.ahead.len()
+        {
+            self.trace.columns.prefetch_values(self.ahead.iter().map(|event| event.id()));
+        }
+    }
+
+    /// Reads the next events of the wanted kinds, whatever their shapes.
+    fn read_batch(&mut self) {
         let (trace, mut scopes, mut shapes) = (self.trace, [0; BLOCK], [0; BLOCK]);
+        // The positions in `ahead` of the events whose heads are still to be read.
+        let (mut sparse, mut sparse_count) = ([0_u8; AHEAD + MANY as usize], 0);
         while self.ahead.len() < AHEAD {
             let Some((block, found)) = trace.present.next_with(self.next, self.kinds) else {
                 self.next = usize::MAX;
@@ -105,24 +139,19 @@ impl<'t> EventsOf<'t> {
             while found != 0 {
                 let place = found.trailing_zeros() as usize;
                 found &= found - 1;
-                let id = EventId((block * BLOCK + place) as u32);
-                let event = if is_dense {
-                    Event::read(trace, id, scopes[place] as u32, shapes[place] as u32)
-                } else {
-                    Event::new(trace, id)
-                };
-                if self.wanted[event.shape_row() as usize] {
-                    self.ahead.push(event);
+                if !is_dense {
+                    sparse[sparse_count] = self.ahead.len() as u8;
+                    sparse_count += 1;
                 }
+                let id = EventId((block * BLOCK + place) as u32);
+                self.ahead.push(Event::read(trace, id, scopes[place] as u32, shapes[place] as u32));
             }
         }
-        // Dense events are in adjacent memory, which the CPU prefetches by itself.
-        if let [first, .., last] = self.ahead[..]
-            && (last.id().0 - first.id().0) as usize > 4 * self.ahead.len()
-        {
-            trace.columns.prefetch_values(self.ahead.iter().map(|event| event.id()));
+        // A loop without unpredictable branches, so that its cache misses overlap.
+        for position in &sparse[..sparse_count] {
+            let event = &mut self.ahead[usize::from(*position)];
+            *event = Event::new(trace, event.id());
         }
-        self.ahead.reverse();
     }
 }
 
@@ -131,10 +160,12 @@ impl<'t> Iterator for EventsOf<'t> {
 
     #[inline]
     fn next(&mut self) -> Option<Event<'t>> {
-        if self.ahead.is_empty() {
+        if self.taken == self.ahead.len() {
             self.read_ahead();
         }
-        self.ahead.pop()
+        let event = *self.ahead.get(self.taken)?;
+        self.taken += 1;
+        Some(event)
     }
 }
 

@@ -77,11 +77,11 @@ pub(crate) fn for_each_group<T: Copy + Default, P: Iterator<Item = (usize, T)>>(
     pairs: impl Fn() -> P,
     mut take: impl FnMut(&mut [T]),
 ) -> Vec<u32> {
-    const MIN_BATCH: u32 = if cfg!(test) { 4 } else { 1 << 20 };
+    let min_batch = if cfg!(test) { 4 } else { ((16 << 20) / size_of::<T>() as u32).max(1 << 20) };
     let mut starts = vec![0_u32; count + 1];
     pairs().for_each(|(group, _)| starts[group + 1] += 1);
     (0..count).for_each(|group| starts[group + 1] += starts[group]);
-    let batch = MIN_BATCH.max(starts[count].div_ceil(3));
+    let batch = min_batch.max(starts[count].div_ceil(3));
     let mut first = 0;
     while first < count {
         let offset = starts[first];

@@ -190,8 +190,8 @@ impl<const N: usize, const M: usize> Scan<'_, N, M> {
 
     #[inline(never)]
     fn read_block(&mut self) {
-        for (column, into) in self.columns.iter().zip(&mut self.block) {
-            self.packed.read(self.next / BLOCK, *column, into);
+        for place in 0..M {
+            self.packed.read(self.next / BLOCK, self.columns[place], &mut self.block[place]);
         }
     }
 }

@@ -76,7 +76,8 @@ pub(super) fn complete(
 }
 
 fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = GapNote> {
-    let logs = trace.events_of(&[Kind::Log]);
+    // A service's steps are most of the log events, and reading a topic takes time.
+    let logs = trace.events_without(&[Kind::Log], "service");
     let gaps = logs.filter(|event| event.topic() == Some("coverage") && event.level() == Some("warn"));
     let texts = gaps.filter_map(|event| match event.body() {
         Body::Log(log) => Some(template::render(log.msg?, log.args)),

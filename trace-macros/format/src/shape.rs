@@ -196,7 +196,7 @@ impl<'a> Record<'a> {
     }
 
     fn skip(&self, cursor: &mut Cursor<'a>, place: usize) -> Result<(), Corrupt> {
-        self.shape.shape.fields[place].encoding.skip(cursor, self.strings)
+        self.shape.shape.fields[place].encoding.pass(cursor, self.strings)
     }
 
     /// A field that every event may have.
@@ -214,29 +214,41 @@ impl<'a> OwnFields<'a> for Record<'a> {
     #[inline]
     fn own<T: Typed<'a>>(&self) -> T {
         let mut typed = T::default();
-        self.decode_into(&mut typed);
+        // Most events are of these kinds. The others share one decoder, which compiles much faster.
+        if const { matches!(T::KIND, Kind::LockAcquire | Kind::LockRelease) } {
+            self.decode_into(&mut typed);
+        } else {
+            self.decode_any(&mut typed);
+        }
         typed
     }
 }
 
-/// The setters of [`Typed`] as a trait object, so that all kinds share one decoder.
+/// The setters of [`Typed`] as a trait object.
 trait SetField<'a> {
     fn set_number(&mut self, field: u8, number: u64);
     fn set(&mut self, field: u8, value: ValueRef<'a>);
 }
 
 impl<'a, T: Typed<'a>> SetField<'a> for T {
+    #[inline]
     fn set_number(&mut self, field: u8, number: u64) {
         Typed::set_number(self, field, number);
     }
 
+    #[inline]
     fn set(&mut self, field: u8, value: ValueRef<'a>) {
         Typed::set(self, field, value);
     }
 }
 
 impl<'a> Record<'a> {
-    fn decode_into(&self, typed: &mut dyn SetField<'a>) {
+    fn decode_any(&self, typed: &mut dyn SetField<'a>) {
+        self.decode_into(typed);
+    }
+
+    #[inline]
+    fn decode_into(&self, typed: &mut (impl SetField<'a> + ?Sized)) {
         let mut cursor = Cursor::new(self.payload);
         for step in &self.shape.steps {
             // A record was walked once. Should one be damaged all the same, what follows is absent.

@@ -181,7 +181,7 @@ impl<'a> ValueRef<'a> {
                 let (count, bytes) = elements(cursor, strings, false, 0)?;
                 ValueRef::List(ListRef { count, bytes, strings })
             }
-            9 => ValueRef::Map(MapRef(MapForm::Inline(elements(cursor, strings, true, 0)?.1, strings))),
+            MAP_TAG => ValueRef::Map(MapRef(MapForm::Inline(elements(cursor, strings, true, 0)?.1, strings))),
             _ => return Err(UNKNOWN_TYPE),
         })
     }
@@ -211,6 +211,7 @@ impl<'a> ValueRef<'a> {
 /// The first byte of a self-describing unsigned integer.
 pub(crate) const NUMBER_TAG: u8 = 3;
 const TEXT_TAG: u8 = 6;
+const MAP_TAG: u8 = 9;
 
 const UNKNOWN_TYPE: Corrupt = Corrupt("a value has an unknown type");
 
@@ -221,10 +222,22 @@ fn skip(cursor: &mut Cursor<'_>, strings: &Strings, depth: usize) -> Result<(), 
         0..=2 => Ok(()),
         3 | 4 => cursor.u64().map(drop),
         5 => cursor.take(8).map(drop),
-        TEXT_TAG => cursor.skip_text(),
+        TEXT_TAG => cursor.text().map(drop),
         7 => strings.get(cursor.u64()?).map(drop),
-        tag @ (8 | 9) => elements(cursor, strings, tag == 9, depth).map(drop),
+        tag @ (8 | MAP_TAG) => elements(cursor, strings, tag == MAP_TAG, depth).map(drop),
         _ => Err(UNKNOWN_TYPE),
+    }
+}
+
+/// Moves over one self-describing value that has been validated. Text is only measured.
+#[inline]
+fn pass(cursor: &mut Cursor<'_>, strings: &Strings, depth: usize) -> Result<(), Corrupt> {
+    if cursor.eat(TEXT_TAG) {
+        cursor.text_bytes().map(drop)
+    } else if depth == 0 && cursor.eat(MAP_TAG) {
+        (0..cursor.u64()?).try_for_each(|_| cursor.text_bytes().and_then(|_| pass(cursor, strings, 1)))
+    } else {
+        skip(cursor, strings, depth)
     }
 }
 
@@ -242,7 +255,7 @@ fn elements<'a>(
     let mut probe = *cursor;
     for _ in 0..count {
         if are_named {
-            probe.skip_text()?;
+            probe.text()?;
         }
         skip(&mut probe, strings, depth + 1)?;
     }
@@ -367,8 +380,7 @@ impl<'a> MapRef<'a> {
         };
         let mut cursor = Cursor::new(bytes);
         while cursor.text_bytes().ok()? != name.as_bytes() {
-            // The map has been validated, so text is only measured.
-            if cursor.eat(TEXT_TAG) { cursor.text_bytes().map(drop) } else { skip(&mut cursor, strings, 0) }.ok()?;
+            pass(&mut cursor, strings, 0).ok()?;
         }
         ValueRef::decode(&mut cursor, strings).ok()
     }
@@ -404,11 +416,17 @@ impl Encoding {
             Encoding::U64 | Encoding::I64 => cursor.u64().map(drop),
             Encoding::Bool => decode_bool(cursor).map(drop),
             Encoding::F64 => cursor.take(8).map(drop),
-            Encoding::Text => cursor.skip_text(),
+            Encoding::Text => cursor.text().map(drop),
             Encoding::TextRef => strings.get(cursor.u64()?).map(drop),
             Encoding::Any => skip(cursor, strings, 0),
             Encoding::Map(fields) => skip_fields(fields, cursor, strings),
         }
+    }
+
+    /// Moves over one value of this encoding that has been validated.
+    #[inline]
+    pub(crate) fn pass(&self, cursor: &mut Cursor<'_>, strings: &Strings) -> Result<(), Corrupt> {
+        if let Encoding::Any = self { pass(cursor, strings, 0) } else { self.skip(cursor, strings) }
     }
 }
 

@@ -133,14 +133,13 @@ impl<'a> Cursor<'a> {
     /// The next length-prefixed text.
     #[inline]
     pub fn text(&mut self) -> Result<&'a str, Corrupt> {
-        std::str::from_utf8(self.text_bytes()?).map_err(|_| Corrupt("a string is not valid UTF-8"))
-    }
-
-    /// Validates the next text. Most are short and ASCII, which needs no call.
-    #[inline]
-    pub(crate) fn skip_text(&mut self) -> Result<(), Corrupt> {
-        let mut start = *self;
-        if self.text_bytes()?.is_ascii() { Ok(()) } else { start.text().map(drop) }
+        let bytes = self.text_bytes()?;
+        // Most are short and ASCII, which is much faster to check.
+        if is_ascii(bytes) {
+            // SAFETY: ASCII is valid UTF-8.
+            return Ok(unsafe { std::str::from_utf8_unchecked(bytes) });
+        }
+        std::str::from_utf8(bytes).map_err(|_| Corrupt("a string is not valid UTF-8"))
     }
 
     #[inline]
@@ -150,9 +149,33 @@ impl<'a> Cursor<'a> {
     }
 }
 
+/// The same as `bytes.is_ascii()`, which checks a short text one byte at a time.
+#[inline]
+fn is_ascii(bytes: &[u8]) -> bool {
+    let (words, rest) = bytes.as_chunks::<4>();
+    let last = match bytes.last_chunk() {
+        Some(last) => u32::from_le_bytes(*last),
+        None => rest.iter().fold(0, |bits, byte| bits | u32::from(*byte)),
+    };
+    words.iter().fold(last, |bits, word| bits | u32::from_le_bytes(*word)) & 0x8080_8080 == 0
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_byte_that_is_not_ascii_is_found_at_any_position() {
+        for len in 0..70 {
+            let mut bytes = vec![0x7f; len];
+            assert!(is_ascii(&bytes));
+            for position in 0..len {
+                bytes[position] = 0x80;
+                assert!(!is_ascii(&bytes), "{position} of {len}");
+                bytes[position] = 0x7f;
+            }
+        }
+    }
 
     #[test]
     fn edges_round_trip() {

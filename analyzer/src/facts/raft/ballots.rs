@@ -49,9 +49,7 @@ pub(crate) enum Voted {
 impl Voted {
     pub(crate) fn of(event: Event<'_>) -> Voted {
         let field = if event.kind() == Some(Kind::Persist) { "vote" } else { "for" };
-        let Some((.., value)) = event.record().fields().find(|(name, ..)| *name == field) else {
-            return Voted::Unrecorded;
-        };
+        let Some(value) = event.record().field(field) else { return Voted::Unrecorded };
         match (value, Id::from_value(value)) {
             (ValueRef::Null, _) | (_, Some(Id::Negative(_) | Id::Text(""))) => Voted::Nobody,
             (_, id) => id.and_then(|id| event.trace().peer_of(event, id)).map_or(Voted::Unrecorded, Voted::For),

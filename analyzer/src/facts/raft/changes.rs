@@ -40,5 +40,5 @@ pub(crate) const KINDS: [Kind; 3] = [Kind::Role, Kind::TermChange, Kind::Vote];
 /// Whether the event is of one of these kinds.
 #[inline]
 pub(crate) fn is_change(event: Event<'_>) -> bool {
-    event.kind().is_some_and(|kind| KINDS.contains(&kind))
+    matches!(event.kind(), Some(Kind::Role | Kind::TermChange | Kind::Vote))
 }

@@ -238,7 +238,7 @@ impl<'t> Holds<'t> {
     }
 
     fn held_by(&self, line: usize, event: EventId) -> impl Iterator<Item = Hold> {
-        let is_own = || self.trace.event(event).line().is_some_and(|own| own.index() == line);
+        let is_own = || self.trace.head(event).line.is_some_and(|own| own.index() == line);
         let has_none = self.hands.are_empty(event) && is_own();
         let covering = (!has_none).then(|| self.by_line.covering(&self.spans, line, event));
         covering.into_iter().flatten().map(|place| self.fact(place))

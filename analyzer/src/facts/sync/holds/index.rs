@@ -64,7 +64,8 @@ impl Index {
         // What covers the end of the trace covers every moment behind it.
         let event = event.0.min(NEVER - 1);
         let known = self.begun_by(spans, group, EventId(event));
-        let to_visit = vec![Visit::Range(range.start, range.end)];
+        let mut to_visit = Vec::with_capacity(32);
+        to_visit.push(Visit::Range(range.start, range.end));
         Covering { spans, index: self, known, event, to_visit, visits: 0 }
     }
 }

@@ -95,7 +95,7 @@ impl Spans {
     pub(super) fn hold(&self, trace: &Trace, place: usize) -> Hold {
         let [acquire, wait, lock] = self.rows.row(place);
         let acquire = EventId(acquire as u32);
-        let taker = trace.event(acquire).head();
+        let taker = trace.head(acquire);
         Hold {
             lock: LockId::from_index((lock >> MODE_BITS) as usize),
             task: taker.task,

@@ -106,13 +106,12 @@ impl Spans {
     pub(super) fn wait(&self, trace: &Trace, place: usize) -> Wait {
         let [begin, end, on] = self.rows.row(place);
         let begin = EventId(begin as u32);
-        let event = trace.event(begin);
         Wait {
-            task: event.task().expect("only tasks wait"),
+            task: trace.head(begin).task.expect("only tasks wait"),
             begin,
             end: at(begin, end),
             lost: self.lost.of(place, begin),
-            on: of_number(on, || event.typed::<Sleep<'_>>().and_then(|sleep| sleep.duration)),
+            on: of_number(on, || trace.event(begin).typed::<Sleep<'_>>().and_then(|sleep| sleep.duration)),
         }
     }
 }
