@@ -22,6 +22,7 @@ use crate::input::memory;
 use crate::input::remedy;
 use crate::time::axis::Axis;
 
+mod panics;
 #[cfg(test)]
 mod tests;
 
@@ -95,7 +96,10 @@ impl Loading {
     ) -> Loading {
         let (send, steps) = channel();
         let shared = Arc::<Shared>::default();
-        let job = Job { shared: Arc::clone(&shared), send: send.clone(), wake: Box::new(wake) };
+        let job = Arc::new(Job { shared: Arc::clone(&shared), send: send.clone(), wake: Box::new(wake) });
+        if cfg!(panic = "abort") {
+            panics::watch(&job);
+        }
         let spawned = thread::Builder::new().name("load".to_owned()).spawn(move || job.run(work));
         if let Err(error) = spawned {
             // There is nobody who could fail later.
@@ -144,17 +148,21 @@ struct Job {
 
 impl Job {
     /// Does `work`; what it fails or panics with becomes the last step.
-    fn run(self, work: impl FnOnce(&Job) -> Result<(), String>) {
+    fn run(self: Arc<Self>, work: impl FnOnce(&Job) -> Result<(), String>) {
         // After a panic nothing of what it worked on is used again.
         let failed = match catch_unwind(AssertUnwindSafe(|| work(&self))) {
             Ok(Ok(())) => None,
             Ok(Err(why)) => Some(why),
-            Err(panic) => Some(format!("internal error in the viewer while loading this file: {}", said(&*panic))),
+            Err(panic) => Some(internal_error(&*panic)),
         };
         memory::give_back();
+        self.finish(failed.as_deref());
+    }
+
+    fn finish(&self, failed: Option<&str>) {
         self.begin(Doing::Done);
         if let Some(why) = failed {
-            self.tell(Step::Failed(one_line(&why)));
+            self.tell(Step::Failed(one_line(why)));
         }
     }
 
@@ -234,10 +242,11 @@ impl Job {
     }
 }
 
-/// What a panic says.
-fn said(panic: &(dyn Any + Send)) -> &str {
+/// The error message for a panic.
+fn internal_error(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
-    text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no panic message")
+    let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no panic message");
+    format!("internal error in the viewer while loading this file: {text}")
 }
 
 /// A text as one line of a sane length that is fit for the screen.
