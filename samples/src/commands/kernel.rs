@@ -64,7 +64,9 @@ fn record(kernel: &Kernel, variant: &str, path: &Path) -> Result<bool, String> {
         child.kill().map_err(|error| format!("cannot kill the kernel: {error}"))?;
     }
     let status = child.wait().map_err(|error| error.to_string())?;
-    if hangs || status.success() { Ok(hangs) } else { Err(format!("{} failed: {status}", kernel.name)) }
+    // In a release build, a thread's panic aborts the process.
+    let panicked = cfg!(panic = "abort") && variant != "fixed" && status.code().is_none();
+    if hangs || panicked || status.success() { Ok(hangs) } else { Err(format!("{} failed: {status}", kernel.name)) }
 }
 
 /// Waits until the process has ended, or nothing in it can move any more: whether it hangs.

@@ -25,13 +25,12 @@ pub(crate) fn end_untracked() {
     scope::with_current(|scope| END.record(recorder, scope, &()));
 }
 
-/// The last word of a process that ends by itself, with its exit status where it is known.
+/// The last event of a process that ends by itself. `how` is `exit`, `exit N` or `panic`.
 #[cfg(feature = "record")]
-pub(crate) fn process_end(status: Option<i32>) {
+pub(crate) fn process_end(how: String) {
     use crate::recording::context::{peer, task};
     use crate::recording::emit;
     static SITE: Site = Site::primitive(Kind::ProcessEnd, &["how"]);
-    let how = status.map_or("exit".to_owned(), |status| format!("exit {status}"));
     task::become_task(task::NOBODY);
     emit::emit(&SITE, &peer::Current, (how,));
 }

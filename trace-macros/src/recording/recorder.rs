@@ -6,6 +6,7 @@ mod claim;
 mod definitions;
 #[cfg(windows)]
 mod detach;
+mod ending;
 mod file;
 #[cfg_attr(not(unix), path = "recorder/fork_off.rs")]
 mod fork;
@@ -373,7 +374,7 @@ impl Builder {
         let recorder = RECORDER.get_or_init(|| recorder);
         settings::let_debuggers_look();
         // Before anybody can have said something.
-        os::at_exit(at_exit);
+        os::at_exit(ending::at_exit);
         #[cfg(windows)]
         detach::watch();
         STATE.now.store(ON, Ordering::SeqCst);
@@ -488,26 +489,6 @@ pub fn meta(key: &str, value: impl Into<Value>) {
 /// The path of the trace that this process writes.
 pub fn trace_path() -> Option<PathBuf> {
     recorder().map(|recorder| recorder.file.path())
-}
-
-fn at_exit(status: Option<i32>) {
-    // A forked child that has said nothing has no last word either.
-    let Some(recorder) = started() else { return };
-    busy(|| recorder.file.make_room_for_last_words());
-    // This thread has nothing more to wait for; what it holds, it holds until the end.
-    crate::recording::context::task::retire();
-    crate::recording::lifecycle::process_end(status);
-    recorder.slots.take_back();
-    busy(|| {
-        recorder.definitions.clock_pair(&recorder.target());
-        // What no thread writes any more gets its sum now: a short run fills no chunk, and would have none at all.
-        recorder.definitions.seal();
-        let slots = recorder.pool().seal();
-        recorder.slots.lock().free.extend(slots);
-        recorder.slots.seal();
-        recorder.file.close();
-    });
-    crate::recording::test_hooks::has_ended(status);
 }
 
 #[cfg(test)]

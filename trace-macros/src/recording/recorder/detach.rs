@@ -10,7 +10,8 @@ use std::sync::atomic::Ordering;
 
 use windows_sys::Win32::System::Console::SetConsoleCtrlHandler;
 
-use super::{OFF, STATE, at_exit, started};
+use super::ending::at_exit;
+use super::{OFF, STATE, started};
 
 /// Sections are sorted by name: this runs before `.CRT$XLB`, from which std runs thread-local destructors.
 #[used]

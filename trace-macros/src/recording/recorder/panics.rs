@@ -23,6 +23,10 @@ pub(super) fn record_all() {
     panic::set_hook(Box::new(move |panic| {
         record(panic);
         before(panic);
+        // Nothing can catch this panic, and no exit handler will run.
+        if cfg!(panic = "abort") {
+            super::ending::finish("panic".to_owned());
+        }
     }));
 }
 
