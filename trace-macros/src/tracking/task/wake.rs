@@ -72,7 +72,11 @@ impl Sleeper {
 
 impl Wake for Sleeper {
     fn wake(self: Arc<Self>) {
-        self.wake_by_ref();
+        self.record();
+        let inner = self.inner.clone();
+        // The woken task may count its wakers before this call returns. One too many looks like an untracked wait.
+        drop(self);
+        inner.wake();
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
@@ -125,5 +129,37 @@ pub(crate) fn note_pending(waker: &Waker, waits: usize) {
             notes.is_nested = true;
         }
         NOTES.set(notes);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicUsize;
+    use std::sync::{OnceLock, Weak};
+
+    use super::*;
+
+    /// An executor that looks at its task as soon as that is woken.
+    #[derive(Default)]
+    struct Eager {
+        sleeper: OnceLock<Weak<Sleeper>>,
+        references: AtomicUsize,
+    }
+
+    impl Wake for Eager {
+        fn wake(self: Arc<Self>) {
+            self.references.store(self.sleeper.get().unwrap().strong_count(), Ordering::Relaxed);
+        }
+    }
+
+    #[test]
+    fn a_consumed_waker_is_gone_before_the_task_runs() {
+        let executor = Arc::new(Eager::default());
+        let sleeper = Arc::new(Sleeper::new(1, None, executor.clone().into()));
+        executor.sleeper.set(Arc::downgrade(&sleeper)).unwrap();
+        // So that no event is recorded.
+        sleeper.has_ended();
+        Waker::from(sleeper.clone()).wake();
+        assert_eq!(executor.references.load(Ordering::Relaxed), 1);
     }
 }
