@@ -1,8 +1,8 @@
 //! Maps, sets and sorts that generate little code for each element type.
 //!
 //! The analyzer has about 300 distinct map types. The standard maps compile a whole B-tree or hash table for each, which
-//! is a quarter of a release build. These have the same names and methods, so only the import differs. Public signatures
-//! use the standard types.
+//! is a quarter of the code to optimize. These have the same names and methods, so only the import differs. Public
+//! signatures use the standard types.
 
 mod hash_index;
 mod hash_map;
