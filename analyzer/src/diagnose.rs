@@ -1,6 +1,6 @@
 //! Root cause analysis: starts at each failure and works back.
 //!
-//! [`symptom`] classifies the failure, [`stall`] and [`hang`] find what it waited for, and [`path`] decides which findings lie on
+//! [`crate::course`] classifies the failure, [`stall`] and [`hang`] find what it waited for, and [`path`] decides which findings lie on
 //! its path. [`links`] connects findings to each other. If no finding is on the path, [`steps`] shows the path itself.
 //!
 //! Findings with the same peers, source lines and causes become one with a count.
@@ -15,7 +15,6 @@ mod noise;
 mod path;
 mod stall;
 mod steps;
-mod symptom;
 
 use std::borrow::Cow;
 

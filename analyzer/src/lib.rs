@@ -67,6 +67,7 @@ mod cli;
 #[doc(hidden)]
 pub mod cluster;
 mod collections;
+mod course;
 mod describe;
 pub mod detect;
 mod diagnose;

@@ -244,6 +244,7 @@ func hasMember(p *Package, t types.Type, name string) bool {
 }
 
 func instrumentNetwork(p *Package) {
+	p.Files[0].Append("func init() { _ps.MarkLab() }")
 	arity := map[string]int{
 		".MakeNetwork": 0, ".MakeService": 1, "Network.Connect": 2, "Network.AddServer": 2, "Network.DeleteServer": 1,
 		"Network.Reliable": 1, "Network.LongReordering": 1, "Network.Cleanup": 0, "ClientEnd.Forward": 2,

@@ -274,6 +274,15 @@ func NetMakeNetwork() {
 	os.Setenv(labEnv+"NET", strconv.Itoa(net.number))
 }
 
+// MarkLab records that the program links the course's labrpc.
+func MarkLab() {
+	rec.Lock()
+	defer rec.Unlock()
+	if rec.open {
+		rec.meta("lab", true)
+	}
+}
+
 // NetMakeService assigns a service to the peer that was just started.
 func NetMakeService(receiver interface{}) {
 	g, net := lockNet()

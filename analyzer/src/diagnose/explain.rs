@@ -6,9 +6,9 @@ use super::extent::Extents;
 use super::failure::Failure;
 use super::links::{MAX_CAUSES, ancestors};
 use super::path::{self, Fit, Suspect};
-use super::symptom::{self, Symptom};
 use super::{Family, Raised, TASK_PANICKED, steps};
 use crate::collections::{CompactSort, FxHashMap};
+use crate::course::{self, Symptom};
 use crate::diagnose::finding::{Class, Object, Severity, TEST_FAILED};
 use crate::facts::trace::panics;
 use crate::facts::{Facts, PeerStates, STATE_KINDS};
@@ -70,7 +70,7 @@ pub(super) fn failed_tests(
             && event.kind() == Some(Kind::Log)
             && event.topic() == Some("panic")
             && event.field::<u64>("status").is_none();
-        if is_go_panic || crash.is_some() && (failure.is_lab || symptom::classify(message) == Symptom::Other) {
+        if is_go_panic || crash.is_some() && (failure.is_lab || course::classify(message) == Symptom::Other) {
             failure.symptom = Symptom::Crash;
         }
         if number < MAX_FOLLOWED {

@@ -4,7 +4,7 @@ use peerscope_format::vocabulary::Kind;
 
 use super::hang::{LONG_NS, Obstructions, elapsed};
 use super::stall::{self, Stall};
-use super::symptom::{self, Symptom};
+use crate::course::{self, Symptom};
 use crate::facts::{Facts, PeerStates};
 use crate::model::{Event, EventId, PeerId, TaskId};
 
@@ -36,9 +36,9 @@ impl<'f, 't> Failure<'f, 't> {
     ) -> Self {
         let is_lab = facts.trace().source(event.source()).is_go() && !peers.is_empty();
         let has_service = || facts.coverage().writes(Kind::OpCall) || !facts.service().replicas.applied.is_empty();
-        let symptom = match symptom::classify(message) {
+        let symptom = match course::classify(message) {
             Symptom::Race => Symptom::Race,
-            _ if peers.is_empty() && symptom::classify(message) != Symptom::Hang => Symptom::Other,
+            _ if peers.is_empty() && course::classify(message) != Symptom::Hang => Symptom::Other,
             // The remaining messages of the labs are checks of a service's results.
             Symptom::Other if is_lab && !message.is_empty() && has_service() => Symptom::WrongValue,
             symptom => symptom,
@@ -93,13 +93,13 @@ impl<'f, 't> Failure<'f, 't> {
 
     /// The log index that the message names.
     pub(super) fn index(&self) -> Option<u64> {
-        symptom::number_after(self.message, &["index"])
+        course::number_after(self.message, &["index"])
     }
 
     /// The peer that panicked, or that the message names.
     pub(super) fn peer(&self) -> Option<PeerId> {
         let named = || {
-            let number = symptom::number_after(self.message, &["server", "peer"])?.to_string();
+            let number = course::number_after(self.message, &["server", "peer"])?.to_string();
             self.peers.iter().copied().find(|peer| self.facts.trace().peers().id(*peer).to_string() == number)
         };
         self.event.peer().filter(|_| self.event.kind() == Some(Kind::Log)).or_else(named)
@@ -108,7 +108,7 @@ impl<'f, 't> Failure<'f, 't> {
     /// The terms whose leadership is in question: the one that the message names, or those of the current leaders.
     pub(super) fn terms(&self) -> Vec<u64> {
         let leaders = self.peers.iter().map(|peer| self.states.get(*peer)).filter(|state| stall::is_leader(state));
-        match symptom::number_after(self.message, &["term"]) {
+        match course::number_after(self.message, &["term"]) {
             Some(term) => vec![term],
             None => leaders.filter_map(|state| state.term).collect(),
         }

@@ -2,21 +2,10 @@
 
 use super::{Family, Raised, TASK_PANICKED};
 use crate::collections::FxHashSet;
+use crate::course;
 use crate::diagnose::finding::{Object, Severity, TEST_FAILED};
 use crate::facts::Facts;
-use crate::model::{EventId, Source, Trace};
-
-/// Whether `event` is in a file that the 6.824 / 6.5840 course provides.
-pub(super) fn is_course_code(trace: &Trace, event: EventId) -> bool {
-    const FOLDERS: [&str; 6] = ["labrpc", "labgob", "tester1", "kvtest1", "sockrpc", "demux"];
-    const FILES: [&str; 4] = ["config.go", "persister.go", "test_test.go", "test.go"];
-    let event = trace.event(event);
-    let Some(src) = event.src().filter(|_| trace.source(event.source()).is_go() && !trace.peers().is_empty()) else {
-        return false;
-    };
-    let mut parts = src.rsplit_once(':').map_or(src, |(path, _)| path).rsplit(['/', '\\']);
-    parts.next().is_some_and(|file| FILES.contains(&file)) || parts.any(|folder| FOLDERS.contains(&folder))
-}
+use crate::model::{EventId, Source};
 
 /// Drops findings about the course's code, about a killed peer's clean-up, and about what a crashed process left behind.
 pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family) {
@@ -33,7 +22,8 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
         }
         _ => false,
     };
-    let is_course = |event| is_course_code(trace, event);
+    let is_lab = course::is_lab(trace);
+    let is_course = |event| is_lab && trace.event(event).src().is_some_and(course::is_tester_file);
     raised.retain(|Raised { detector, finding }| {
         let event = trace.event(finding.deed);
         if *detector == TEST_FAILED || !trace.source(event.source()).is_go() {

@@ -8,7 +8,7 @@ use super::extent::{Extent, Extents};
 use super::failure::Failure;
 use super::hang::{LONG_NS, elapsed};
 use super::stall::{Stall, Step};
-use super::symptom::Symptom;
+use crate::course::Symptom;
 use crate::diagnose::finding::{Class, Finding, Object, Severity};
 use crate::model::Event;
 

@@ -6,10 +6,9 @@ use peerscope_format::vocabulary::Kind;
 use super::extent::Extents;
 use super::failure::Failure;
 use super::hang::{self, LONG_NS, elapsed};
-use super::noise::is_course_code;
 use super::stall::{Stall, Step};
-use super::symptom::Symptom;
 use crate::collections::CompactSort;
+use crate::course::{self, Symptom};
 use crate::describe::Words;
 use crate::diagnose::finding::{CAUSE_UNKNOWN, Finding, Witness};
 use crate::facts::Facts;
@@ -204,7 +203,10 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
     let frames =
         events.after(panic.id()).iter().map(|id| trace.event(id)).take_while(|it| it.topic() == Some(STACK_TOPIC));
     let caller = |frame: Event<'_>| Witness::new(frame.id(), frame.field::<&str>("msg").unwrap_or_default());
-    add(finding, frames.filter(|frame| !is_course_code(trace, frame.id())).map(caller));
+    add(
+        finding,
+        frames.filter(|frame| !(failure.is_lab && frame.src().is_some_and(course::is_tester_file))).map(caller),
+    );
     if let Some((_, fix)) = PANIC_FIXES.iter().find(|(words, _)| failure.message.contains(words)) {
         finding.fix = (*fix).into();
     }

@@ -2,7 +2,7 @@
 
 /// What a test observed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Symptom {
+pub(crate) enum Symptom {
     /// A panic, or an exit in a peer.
     Crash,
     Race,
@@ -93,14 +93,14 @@ const PHRASES: &[(Symptom, &[&str])] = &[
     ),
 ];
 
-pub(super) fn classify(message: &str) -> Symptom {
+pub(crate) fn classify(message: &str) -> Symptom {
     let message = message.to_lowercase();
     let row = PHRASES.iter().find(|(_, phrases)| phrases.iter().any(|phrase| message.contains(phrase)));
     row.map_or(Symptom::Other, |(symptom, _)| *symptom)
 }
 
 /// The number after the first of `labels` that has one, as in `index=2` or `server 1`.
-pub(super) fn number_after(message: &str, labels: &[&str]) -> Option<u64> {
+pub(crate) fn number_after(message: &str, labels: &[&str]) -> Option<u64> {
     labels.iter().flat_map(|label| message.split(label).skip(1)).find_map(|rest| {
         let rest = rest.trim_start_matches([' ', '=']);
         rest[..rest.find(|it: char| !it.is_ascii_digit()).unwrap_or(rest.len())].parse().ok()

@@ -1,0 +1,93 @@
+//! What the analyzer knows of the testers of MIT 6.824 / 6.5840, in the editions of 2020-24, 2025 and 2026: their files,
+//! their messages, and which of their assertions assume timing.
+
+mod messages;
+mod timing;
+
+use peerscope_format::vocabulary::Kind;
+
+pub(crate) use self::messages::{Symptom, classify, number_after};
+#[allow(unused_imports)]
+pub(crate) use self::timing::assumes_timing;
+use crate::model::{Source, Trace};
+
+/// Folders that hold only the course's code.
+const FOLDERS: [&str; 7] = ["labrpc", "labgob", "tester1", "kvtest1", "models1", "sockrpc", "demux"];
+/// The course's files beside a solution. A trace names them relative to where the command ran, often without a folder.
+const FILES: [&str; 4] = ["config.go", "persister.go", "test.go", "proxy.go"];
+/// The folders in which `server.go` is the tester's, since 2025. In the others it is the student's.
+const WITH_TESTER_SERVER: [&str; 2] = ["raft1", "rsm"];
+
+/// The parts of `path` or `path:line`, from the file's name upwards.
+fn parts(src: &str) -> impl Iterator<Item = &str> {
+    let path = src.rsplit_once(':').filter(|(_, line)| line.bytes().all(|it| it.is_ascii_digit()));
+    path.map_or(src, |(path, _)| path).rsplit(['/', '\\'])
+}
+
+/// Whether `src`, a `path` or a `path:line` in a lab, belongs to the tester and not to the solution.
+///
+/// Other programs have files with these names too, so check [`is_lab`] first.
+pub(crate) fn is_tester_file(src: &str) -> bool {
+    let mut parts = parts(src);
+    let (file, folder) = (parts.next().unwrap_or_default(), parts.next());
+    file.ends_with("_test.go")
+        || FILES.contains(&file)
+        || file == "server.go" && folder.is_some_and(|folder| WITH_TESTER_SERVER.contains(&folder))
+        || folder.into_iter().chain(parts).any(|folder| FOLDERS.contains(&folder))
+}
+
+/// Whether `trace` is of a Go program that uses the course's tester or its `labrpc`.
+///
+/// Cheap, except on a Go trace with peers whose recorder did not mark it: that takes up to one scan.
+pub(crate) fn is_lab(trace: &Trace) -> bool {
+    if !trace.sources().iter().any(Source::is_go) {
+        return false;
+    }
+    let is_marked = |source: &Source| source.header.meta("lab") == Some(&true.into());
+    // The MapReduce lab has neither `labrpc` nor peers.
+    let is_map_reduce = |src| parts(src).next() == Some("mr_test.go");
+    // Older recorders wrote no mark.
+    let is_provided =
+        |src| is_tester_file(src) && parts(src).all(|it| it == "test_test.go" || !it.ends_with("_test.go"));
+    trace.sources().iter().any(is_marked)
+        || trace.events_of(&[Kind::TestBegin]).filter_map(|event| event.src()).any(is_map_reduce)
+        || !trace.peers().is_empty() && trace.events().filter_map(|event| event.src()).any(is_provided)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_files_of_each_edition_are_recognized() {
+        for src in [
+            "config.go:9",
+            "test_test.go",
+            "raft1/raft_test.go:120",
+            "raft1/server.go:40",
+            "../tester1/demux/dmxsrv.go:7",
+            r"C:\lab\labrpc\labrpc.go",
+        ] {
+            assert!(is_tester_file(src), "{src}");
+        }
+        for src in ["raft.go:9", "kvraft1/server.go:40", "server.go", "shardconfig.go:3", "mylabrpc/a.go:1", ""] {
+            assert!(!is_tester_file(src), "{src}");
+        }
+    }
+
+    #[test]
+    fn peers_alone_do_not_make_a_lab() {
+        let is_lab = |meta: &str, src: &str| {
+            is_lab(&crate::testing::trace_from_jsonl(&format!(
+                r#"{{"peerscope":1,"unit":"ns","meta":{{{meta}}}}}
+                {{"ts":1,"task":1,"kind":"test.begin","name":"T","src":"{src}"}}
+                {{"ts":2,"peer":0,"task":1,"kind":"peer.start","src":"node.go:3"}}"#
+            )))
+        };
+        assert!(is_lab(r#""language":"go","lab":true"#, "node_test.go:1"));
+        assert!(is_lab(r#""language":"go""#, "test_test.go:1"));
+        assert!(is_lab(r#""language":"go""#, "mr/mr_test.go:1"));
+        assert!(!is_lab(r#""language":"go""#, "node_test.go:1"));
+        assert!(!is_lab("", "test_test.go:1"));
+    }
+}
