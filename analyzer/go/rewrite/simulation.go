@@ -31,9 +31,9 @@ func (p *project) patchGo(replace map[string]string) error {
 			return err
 		}
 	}
-	files := leakProfile(goroot)
+	files, minor := leakProfile(goroot), minorVersion(p.env.GOVERSION)
 	if p.simulated {
-		edited, err := simulate.Files(goroot, minorVersion(p.env.GOVERSION), p.env.GOOS, p.env.GOARCH)
+		edited, err := simulate.Files(goroot, minor, p.env.GOOS, p.env.GOARCH)
 		if err != nil {
 			return fmt.Errorf("cannot simulate: %w", err)
 		}
@@ -41,13 +41,31 @@ func (p *project) patchGo(replace map[string]string) error {
 			files[path] = content
 		}
 	}
+	std := map[string]string{}
 	for path, content := range files {
-		replace[path] = filepath.Join(p.gopath(), fmt.Sprintf("std/%x", hashText(string(content))), filepath.Base(path))
-		if err := writeIfChanged(replace[path], content); err != nil {
+		std[path] = filepath.Join(p.gopath(), fmt.Sprintf("std/%x", hashText(string(content))), filepath.Base(path))
+		if err := writeIfChanged(std[path], content); err != nil {
 			return err
 		}
+		replace[path] = std[path]
+	}
+	if p.simulated && minor > simulate.Newest {
+		return p.selfTest(std)
 	}
 	return nil
+}
+
+// selfTest checks the edited standard library of a Go that is newer than the edits. Only a pass is remembered.
+func (p *project) selfTest(std map[string]string) error {
+	passed := filepath.Join(p.gopath(), fmt.Sprintf("self-test/%x", hashText(fmt.Sprint(p.env.GOVERSION, std))))
+	if _, err := os.Stat(passed); err == nil {
+		return nil
+	}
+	if err := simulate.SelfTest(p.goroot(), std); err != nil {
+		return fmt.Errorf("cannot simulate: %s failed the self-test (%w); use Go 1.%d to 1.%d", p.env.GOVERSION, err, simulate.Oldest, simulate.Newest)
+	}
+	fmt.Fprintf(os.Stderr, "%s is newer than this Peerscope; it passed the self-test of the clock and of replay\n", p.env.GOVERSION)
+	return writeIfChanged(passed, []byte(p.env.GOVERSION))
 }
 
 func (in *instrumenter) simulate(node ast.Node) {

@@ -84,12 +84,31 @@ func TestSimulationWithToolchainInModuleCache(t *testing.T) {
 }
 
 func TestUnknownRuntimeIsRefused(t *testing.T) {
-	if _, err := simulate.Files(build.Default.GOROOT, 99, "linux", "amd64"); err == nil || !strings.Contains(err.Error(), "Go 1.99") {
+	if _, err := simulate.Files(build.Default.GOROOT, 21, "linux", "amd64"); err == nil || !strings.Contains(err.Error(), "Go 1.21") {
 		t.Error(err)
 	}
 	goroot := t.TempDir()
 	os.MkdirAll(filepath.Join(goroot, "src/runtime"), 0o700)
 	if _, err := simulate.Files(goroot, 24, "linux", "amd64"); err == nil || !strings.Contains(err.Error(), "time_fake.go") {
 		t.Error(err)
+	}
+}
+
+func TestSimulationOnNewerGoDependsOnSelfTest(t *testing.T) {
+	p, err := findProject(".")
+	if err != nil || minorVersion(p.env.GOVERSION) < 25 {
+		t.Skip("this Go lacks anchors that every newer one has", err)
+	}
+	p.simulated, p.env.GOVERSION = true, "go1.99"
+	std := map[string]string{}
+	if err := p.patchGo(std); err != nil {
+		t.Fatal(err)
+	}
+	if passes, _ := os.ReadDir(filepath.Join(p.gopath(), "self-test")); len(passes) != 1 {
+		t.Error("the pass was not remembered")
+	}
+	delete(std, filepath.Join(p.goroot(), "src/crypto/rand/zz_peerscope.go"))
+	if err := p.selfTest(std); err == nil || !strings.Contains(err.Error(), "cannot simulate: go1.99 failed the self-test (two runs of one seed") {
+		t.Error("with a source of randomness that the seed does not control:", err)
 	}
 }

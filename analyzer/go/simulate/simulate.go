@@ -14,13 +14,14 @@ import (
 )
 
 // The minor versions of Go that the edits have been tested with. An anchor that still matches in a later runtime does
-// not show that its scheduler has no new path around it.
-const oldest, newest = 22, 26
+// not show that its scheduler has no new path around it, so a later one must pass SelfTest.
+const Oldest, Newest = 22, 27
 
 //go:embed all:_added
 var added embed.FS
 
-// edit replaces each occurrence of an anchor in a file under GOROOT/src. In the replacement, $0 is the anchor.
+// edit replaces each occurrence of an anchor in a file under GOROOT/src, or, if the anchor has moved, in the other files
+// of that package. In the replacement, $0 is the anchor.
 type edit struct {
 	file, anchor, replacement string
 	since                     int // The first minor version that has the anchor.
@@ -42,24 +43,21 @@ func (e edit) from(minor int) edit {
 
 // Files returns the contents of the overlay by path. Edits keep the line numbers.
 func Files(goroot string, minor int, goos, goarch string) (map[string][]byte, error) {
-	if minor < oldest || minor > newest {
-		return nil, fmt.Errorf("Go 1.%d is not supported (1.%d to 1.%d are)", minor, oldest, newest)
+	if minor < Oldest {
+		return nil, fmt.Errorf("Go 1.%d is too old; use Go 1.%d or later", minor, Oldest)
 	}
-	src, files := filepath.Join(goroot, "src"), map[string][]byte{}
-	for _, edits := range [][]edit{clockEdits, schedulerEdits, randomEdits, outsideEdits(goos, goarch)} {
-		for _, e := range edits {
-			if minor < e.since {
-				continue
+	var edits []edit
+	for _, group := range [][]edit{clockEdits, schedulerEdits, randomEdits, outsideEdits(goos, goarch)} {
+		for _, e := range group {
+			if minor >= e.since {
+				edits = append(edits, e)
 			}
-			path, anchor := filepath.Join(src, e.file), regexp.MustCompile(e.anchor)
-			if files[path] == nil {
-				files[path], _ = os.ReadFile(path)
-			}
-			if !anchor.Match(files[path]) {
-				return nil, fmt.Errorf("%s is missing or differs from that of Go 1.%d", path, minor)
-			}
-			files[path] = anchor.ReplaceAll(files[path], []byte(e.replacement))
 		}
+	}
+	src := filepath.Join(goroot, "src")
+	files, err := apply(src, edits)
+	if err != nil {
+		return nil, fmt.Errorf("%w; Go 1.%d to 1.%d are supported, and this is Go 1.%d", err, Oldest, Newest, minor)
 	}
 	return files, fs.WalkDir(added, "_added", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
@@ -68,4 +66,48 @@ func Files(goroot string, minor int, goos, goarch string) (map[string][]byte, er
 		}
 		return err
 	})
+}
+
+// apply returns the edited files under src.
+func apply(src string, edits []edit) (map[string][]byte, error) {
+	files := map[string][]byte{}
+	for _, e := range edits {
+		paths := e.locate(src, edits)
+		if len(paths) == 0 {
+			return nil, fmt.Errorf("%s is missing or has changed: its package has no match for %#q", filepath.Join(src, e.file), e.anchor)
+		}
+		for _, path := range paths {
+			if files[path] == nil {
+				files[path], _ = os.ReadFile(path)
+			}
+			files[path] = regexp.MustCompile(e.anchor).ReplaceAll(files[path], []byte(e.replacement))
+		}
+	}
+	return files, nil
+}
+
+// locate returns the files that have the anchor. A file in which another edit expects the same anchor is not a candidate.
+func (e edit) locate(src string, all []edit) (paths []string) {
+	anchor, usual := regexp.MustCompile(e.anchor), filepath.Join(src, e.file)
+	hasAnchor := func(path string) bool {
+		content, _ := os.ReadFile(path)
+		return anchor.Match(content)
+	}
+	if hasAnchor(usual) {
+		return []string{usual}
+	}
+	taken := map[string]bool{}
+	for _, other := range all {
+		if other.anchor == e.anchor {
+			taken[filepath.Join(src, other.file)] = true
+		}
+	}
+	entries, _ := os.ReadDir(filepath.Dir(usual))
+	for _, entry := range entries {
+		path := filepath.Join(filepath.Dir(usual), entry.Name())
+		if filepath.Ext(path) == filepath.Ext(usual) && !strings.HasSuffix(path, "_test.go") && !taken[path] && hasAnchor(path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
 }
