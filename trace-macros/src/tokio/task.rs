@@ -5,6 +5,7 @@
 mod child;
 mod join_handle;
 mod join_set;
+mod lent_waker;
 mod local;
 
 use std::future::Future;

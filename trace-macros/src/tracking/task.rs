@@ -292,7 +292,7 @@ impl Turns {
         let poll = || task::polls(|| inner.poll(&mut Context::from_waker(waker)));
         #[cfg(feature = "futures")]
         let poll = || self.waits.during(poll);
-        let (polled, notes) = wake::noting(waker, poll);
+        let (polled, notes) = wake::noting(sleeper, waker, poll);
         // Asked anew: it may have forked, and be the child by now.
         if let Some(recorder) = crate::recording::recorder::recorder().filter(|_| polled.is_pending()) {
             let wakers = (sleeper.wakers() + notes.shared + usize::from(self.had_another)) as u64;

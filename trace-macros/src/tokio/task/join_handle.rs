@@ -10,6 +10,7 @@ use ::tokio::task::{AbortHandle, Id, JoinError};
 
 use super::super::wait::{awaited_at, only_yields};
 use super::child::Child;
+use super::lent_waker::LentWaker;
 use crate::tracking::seen::Line;
 
 /// As [`tokio::task::JoinHandle`](::tokio::task::JoinHandle).
@@ -21,13 +22,14 @@ use crate::tracking::seen::Line;
 pub struct JoinHandle<T> {
     child: Child,
     spawned_at: Line,
+    waker: LentWaker,
     inner: ::tokio::task::JoinHandle<T>,
 }
 
 impl<T> JoinHandle<T> {
     #[track_caller]
     pub(in crate::tokio) fn new(inner: ::tokio::task::JoinHandle<T>, child: Child) -> Self {
-        JoinHandle { child, spawned_at: Line::here(), inner }
+        JoinHandle { child, spawned_at: Line::here(), waker: LentWaker::default(), inner }
     }
 
     /// As [`JoinHandle::abort`](::tokio::task::JoinHandle::abort).
@@ -76,7 +78,11 @@ impl<T> Future for JoinHandle<T> {
     #[track_caller]
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let seen = awaited_at(Location::caller(), self.spawned_at);
-        let polled = Pin::new(&mut self.inner).poll(context);
+        let JoinHandle { waker, inner, .. } = &mut *self;
+        let polled = waker.poll(seen.is_some(), context, |context| Pin::new(inner).poll(context));
+        if polled.is_ready() {
+            waker.retire();
+        }
         if let Some(seen) = seen {
             match &polled {
                 Poll::Pending if only_yields() => {}

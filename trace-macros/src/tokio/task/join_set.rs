@@ -12,6 +12,7 @@ use super::super::run::Home;
 #[cfg(feature = "record")]
 use super::super::wait::only_yields;
 use super::child::Child;
+use super::lent_waker::LentWaker;
 use super::{LocalSet, announced, announced_blocking};
 use crate::tracking::seen::Seen;
 
@@ -25,6 +26,7 @@ const MOST_NAMED: usize = 8;
 /// Differences: `build_task` is missing, which is unstable in tokio.
 pub struct JoinSet<T> {
     inner: ::tokio::task::JoinSet<T>,
+    waker: LentWaker,
     /// Those that were not joined, by tokio's ids. Empty if nothing is recorded.
     #[cfg(feature = "record")]
     children: BTreeMap<Id, Child>,
@@ -35,6 +37,7 @@ impl<T> JoinSet<T> {
     pub fn new() -> Self {
         JoinSet {
             inner: ::tokio::task::JoinSet::new(),
+            waker: LentWaker::default(),
             #[cfg(feature = "record")]
             children: BTreeMap::new(),
         }
@@ -211,6 +214,7 @@ impl<T: 'static> JoinSet<T> {
         #[cfg(feature = "record")]
         self.children.clear();
         self.inner.detach_all();
+        self.waker.retire();
     }
 
     fn remember(&mut self, handle: AbortHandle, _child: Child) -> AbortHandle {
@@ -222,7 +226,7 @@ impl<T: 'static> JoinSet<T> {
     }
 
     fn poll_next(&mut self, seen: Option<Seen>, context: &mut Context<'_>) -> Poll<Option<Result<(Id, T), JoinError>>> {
-        let polled = self.inner.poll_join_next_with_id(context);
+        let polled = self.waker.poll(seen.is_some(), context, |context| self.inner.poll_join_next_with_id(context));
         match (&polled, seen) {
             (Poll::Ready(joined), _) => self.has_joined(seen, joined.as_ref()),
             (Poll::Pending, Some(seen)) => self.waits(seen, context),
@@ -240,6 +244,9 @@ impl<T: 'static> JoinSet<T> {
     }
 
     fn has_joined(&mut self, _seen: Option<Seen>, _joined: Option<&Result<(Id, T), JoinError>>) {
+        if self.is_empty() {
+            self.waker.retire();
+        }
         #[cfg(feature = "record")]
         {
             let id = _joined.map(|joined| joined.as_ref().map_or_else(JoinError::id, |(id, _)| *id));

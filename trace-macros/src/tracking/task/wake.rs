@@ -2,6 +2,8 @@
 
 use std::cell::Cell;
 use std::sync::Arc;
+#[cfg(feature = "tokio")]
+use std::sync::Weak;
 use std::sync::atomic::{AtomicBool, Ordering, fence};
 use std::task::{Wake, Waker};
 
@@ -104,10 +106,44 @@ thread_local! {
     static NOTES: Cell<Notes> = const { Cell::new(Notes { waker: 0, shared: 0, is_nested: false, direct: 0 }) };
 }
 
-/// Runs `poll`, which polls a task with `waker`.
-pub(super) fn noting<R>(waker: &Waker, poll: impl FnOnce() -> R) -> (R, Notes) {
+#[cfg(feature = "tokio")]
+thread_local! {
+    static POLLED: Cell<Weak<Sleeper>> = const { Cell::new(Weak::new()) };
+}
+
+/// Runs `poll`, which polls a task with `waker`, the waker of `_sleeper`.
+pub(super) fn noting<R>(_sleeper: &Arc<Sleeper>, waker: &Waker, poll: impl FnOnce() -> R) -> (R, Notes) {
+    #[cfg(feature = "tokio")]
+    let outer_sleeper = POLLED.try_with(|polled| polled.replace(Arc::downgrade(_sleeper)));
     let outer = NOTES.replace(Notes { waker: waker.data().addr(), shared: 0, is_nested: false, direct: 0 });
-    (poll(), NOTES.replace(outer))
+    let result = (poll(), NOTES.replace(outer));
+    #[cfg(feature = "tokio")]
+    let _ = outer_sleeper.map(|outer| POLLED.set(outer));
+    result
+}
+
+/// If `waker` is that of the task being polled, returns an equivalent that [`Sleeper::wakers`] does not count.
+#[cfg(feature = "tokio")]
+pub(crate) fn uncounted(waker: Waker) -> Waker {
+    struct Uncounted(Weak<Sleeper>);
+
+    impl Wake for Uncounted {
+        fn wake(self: Arc<Self>) {
+            if let Some(sleeper) = self.0.upgrade() {
+                sleeper.wake();
+            }
+        }
+    }
+
+    let polled = POLLED.try_with(|polled| {
+        let sleeper = polled.take();
+        polled.set(sleeper.clone());
+        sleeper
+    });
+    match polled {
+        Ok(sleeper) if NOTES.get().waker == waker.data().addr() => Arc::new(Uncounted(sleeper)).into(),
+        _ => waker,
+    }
 }
 
 /// Whether `waker` is that of the task being polled, rather than a combinator's.
