@@ -1,12 +1,15 @@
-//! The output of Go's tools: goroutine dumps, race reports and `go test -json`.
+//! The output of Go's tools: goroutine dumps and profiles, race reports and `go test -json`.
 
+pub(crate) mod assertions;
 mod dump;
+mod profile;
 mod race;
 mod stack;
 mod test_json;
 #[cfg(test)]
 mod tests;
 
+use self::assertions::Assertions;
 pub use self::dump::GOROUTINE_TOPIC;
 pub use self::race::{RACE_TOPIC, race_events};
 pub(crate) use self::test_json::TEST_JSON;
@@ -58,7 +61,8 @@ impl Reports {
 
 /// A parser that converts the reports in a log, and passes all other lines to `log`.
 pub(crate) fn with_reports(log: PrintLog) -> Box<dyn Parser> {
-    Box::new(WithReports { log, test: |log| log.test.clone(), reports: Reports::default() })
+    let inner = WithReports { log, test: |log| log.test.clone(), reports: Reports::default() };
+    Box::new(WithAssertions { inner, assertions: Assertions::default() })
 }
 
 /// Like [`with_reports`], for the log of a server that is written in Go.
@@ -87,5 +91,21 @@ impl<P: Parser> Parser for WithReports<P> {
     fn finish(&mut self, out: &mut Output) {
         self.reports.finish(out);
         self.log.finish(out);
+    }
+}
+
+struct WithAssertions {
+    inner: WithReports<PrintLog>,
+    assertions: Assertions,
+}
+
+impl Parser for WithAssertions {
+    fn line(&mut self, line: &str, out: &mut Output) {
+        self.assertions.line(line, |line| self.inner.line(line, out));
+    }
+
+    fn finish(&mut self, out: &mut Output) {
+        self.assertions.finish(|line| self.inner.line(line, out));
+        self.inner.finish(out);
     }
 }

@@ -55,6 +55,8 @@ struct Record<'a> {
     fields: Fields,
     /// The fields of the enclosing spans.
     context: Fields,
+    /// It is indented by a tab, so a number at its start is that of a list item.
+    is_continuation: bool,
 }
 
 impl<'a> Record<'a> {
@@ -65,12 +67,16 @@ impl<'a> Record<'a> {
             .unwrap_or_else(|| Record { message: line.into(), ..Record::default() })
     }
 
+    fn is_list_item(&self) -> bool {
+        self.is_continuation && self.message.starts_with(|c: char| c.is_ascii_digit())
+    }
+
     fn to_log_event(&self) -> Fields {
         let mut event = fields::scope(self);
         event.insert("kind".into(), "log".into());
         // `msg` is a template.
         event.insert("msg".into(), self.message.replace('{', "{{").replace('}', "}}").into());
-        set_default(&mut event, "peer", guess::peer(&self.message));
+        set_default(&mut event, "peer", guess::peer(&self.message).filter(|_| !self.is_list_item()));
         // Detectors trust `term` on any event, and a printed term may be that of a message or an entry.
         set_default(&mut event, "guessed_term", guess::term(&self.message));
         set_default(&mut event, "args", (!self.fields.is_empty()).then(|| self.fields.clone()));
@@ -215,7 +221,8 @@ impl Parser for PrintLog {
         if line.is_empty() {
             return;
         }
-        let record = Record::parse(line);
+        let indent = &printed[..printed.len() - printed.trim_start().len()];
+        let record = Record { is_continuation: indent.contains('\t'), ..Record::parse(line) };
         if let Some(time) = record.time.filter(|_| !self.embedded) {
             self.advance(time, out);
         }
@@ -248,7 +255,7 @@ impl Parser for PrintLog {
     }
 
     fn finish(&mut self, out: &mut Output) {
-        self.harness.flush(out);
+        self.harness.finish(out);
         self.rust_tests.finish(out);
         for (index, count) in self.matches.iter().enumerate() {
             let rule = format!("rule {} ({})", index + 1, out.rules[index]);

@@ -90,6 +90,9 @@ struct TaskNote {
     reason: Option<String>,
     holds: Vec<HoldNote>,
     daemon: bool,
+    /// How many goroutines it stands for, if it is a stack of a goroutine profile.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    count: Option<u32>,
     #[serde(serialize_with = "outlook_name")]
     outlook: Outlook,
     /// Whether a supervisor may end the run because of this task.
@@ -474,6 +477,7 @@ fn note(
         reason: None,
         holds: facts.holds().held_by_task_at(task, until.last).map(hold).collect(),
         daemon: trace.lifetime(task).daemon,
+        count: None,
         title: stuck.map_or_else(|| words.author(here), |stuck| words.waiter(&stuck.wait)),
         hop: stuck.map(hop).unwrap_or_default(),
         cause: stuck.map(|stuck| cause(trace, graph, stuck)).unwrap_or_default(),

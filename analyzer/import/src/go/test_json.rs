@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use serde_json::{Value, json};
 
 use super::Reports;
+use super::assertions::{self, Assertions};
 use crate::format::{Format, Parser};
 use crate::output::Output;
 use crate::print::PrintLog;
@@ -41,16 +42,22 @@ struct TestJson {
 struct Package {
     running: BTreeMap<String, Test>,
     reports: Reports,
+    assertions: Assertions,
+    /// The test that printed the latest line.
+    printing: String,
     /// Long lines are split over several records.
     partial: String,
+    /// Go marks the output of `t.Error` and `t.Fatal` since 1.27.
+    is_error: bool,
     has_failed_test: bool,
 }
 
 #[derive(Default)]
 struct Test {
     id: String,
-    /// The location and text of its last `t.Log`, `t.Error` or `t.Fatal`.
+    /// The location and text of its first message that is known to be a failure, or else of its last one.
     message: Option<(String, String)>,
+    is_message_final: bool,
     has_failed_subtest: bool,
 }
 
@@ -78,6 +85,7 @@ impl Parser for TestJson {
                 package.running.insert(name.into(), Test { id, ..Test::default() });
             }
             "output" | "build-output" => {
+                package.is_error = text("OutputType") == "error";
                 for part in text("Output").split_inclusive('\n') {
                     package.partial += part;
                     if part.ends_with('\n') || package.partial.len() > MAX_LINE {
@@ -86,8 +94,7 @@ impl Parser for TestJson {
                 }
             }
             action @ ("pass" | "fail" | "skip" | "bench") => {
-                package.flush(name, &mut self.log, out);
-                package.reports.finish(out);
+                package.finish_output(name, &mut self.log, out);
                 if !name.is_empty() {
                     return package.end_test(name, action, out);
                 }
@@ -105,8 +112,7 @@ impl Parser for TestJson {
 
     fn finish(&mut self, out: &mut Output) {
         for package in self.packages.values_mut() {
-            package.flush("", &mut self.log, out);
-            package.reports.finish(out);
+            package.finish_output("", &mut self.log, out);
             std::mem::take(package).end_unfinished(out);
         }
         self.log.finish(out);
@@ -117,23 +123,40 @@ impl Parser for TestJson {
 
 impl Package {
     fn flush(&mut self, name: &str, log: &mut PrintLog, out: &mut Output) {
-        let line = std::mem::take(&mut self.partial);
-        let line = strip_escapes(line.trim_end());
-        let test = self.running.get_mut(name);
+        if name != self.printing {
+            self.finish_assertion(log, out);
+            name.clone_into(&mut self.printing);
+        }
+        let (line, mut assertions) = (std::mem::take(&mut self.partial), std::mem::take(&mut self.assertions));
+        assertions.line(&strip_escapes(line.trim_end()), |line| self.line(line, log, out));
+        self.assertions = assertions;
+    }
+
+    fn finish_assertion(&mut self, log: &mut PrintLog, out: &mut Output) {
+        std::mem::take(&mut self.assertions).finish(|line| self.line(line, log, out));
+    }
+
+    fn finish_output(&mut self, name: &str, log: &mut PrintLog, out: &mut Output) {
+        self.flush(name, log, out);
+        self.finish_assertion(log, out);
+        self.reports.finish(out);
+    }
+
+    fn line(&mut self, line: &str, log: &mut PrintLog, out: &mut Output) {
+        let test = self.running.get_mut(&self.printing);
         log.test = test.as_ref().map(|test| test.id.clone());
         self.reports.test.clone_from(&log.test);
-        if line.is_empty() || self.reports.line(&line, out) {
+        if line.is_empty() || self.reports.line(line, out) {
             return;
         }
-        if let Some(test) = test
-            && line.starts_with([' ', '\t'])
-            && let Some((src, message)) = line.trim_start().split_once(": ")
-            && super::stack::location(src).is_some()
+        if let Some(test) = test.filter(|test| !test.is_message_final)
+            && let Some((src, message)) = assertions::message(line).filter(|(_, message)| !message.is_empty())
         {
+            test.is_message_final = self.is_error || assertions::is_failure(message);
             test.message = Some((src.into(), message.into()));
         }
         if !["=== ", "--- PASS", "--- SKIP", "--- FAIL"].iter().any(|start| line.trim_start().starts_with(start)) {
-            log.line(&line, out);
+            log.line(line, out);
         }
     }
 

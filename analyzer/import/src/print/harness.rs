@@ -5,10 +5,14 @@ use std::collections::HashMap;
 use serde_json::{Value, json};
 
 use super::{location, word};
+use crate::go::assertions;
 use crate::output::Output;
 
 /// Longer names are not those of tests. Every event repeats the name of its test.
 pub(super) const MAX_NAME: usize = 300;
+
+/// Bounds the search for the parents of a subtest.
+const MAX_PARENTS: usize = 64;
 
 enum Marker<'a> {
     Run(&'a str),
@@ -86,15 +90,22 @@ enum State {
     BetweenTests,
 }
 
+struct Reason {
+    text: String,
+    is_final: bool,
+}
+
 /// Tracks the current test.
 #[derive(Default)]
 pub(super) struct Harness {
     state: State,
     runs: Runs,
-    /// The latest message that could explain a failure.
-    reason: Option<String>,
-    /// A failure whose message may be on the next line.
-    pending: Option<Value>,
+    /// By test: the first message that is known to be a failure, or else the latest that could explain one.
+    reasons: HashMap<Option<String>, Reason>,
+    /// A failure whose message may be on the next lines.
+    pending: Option<(Value, Option<Reason>)>,
+    /// Failures without a message, which only repeat that of a subtest if one follows.
+    parents: Vec<Value>,
     /// Whether a failure has been reported, which the summary line must not repeat.
     failed: bool,
 }
@@ -108,10 +119,30 @@ impl Harness {
     pub(super) fn line(&mut self, line: &str, test: &mut Option<String>, out: &mut Output) -> bool {
         let is_assertion = line.starts_with([' ', '\t']) && location(word(line).0).is_some();
         if is_assertion || ["panic: ", "fatal error: ", "Fatal: ", "apply error: "].iter().any(|&s| line.contains(s)) {
-            self.reason = Some(line.trim().to_owned());
+            self.note_reason(line, is_assertion, test);
         }
-        self.flush(out);
         let marker = marker(line);
+        // A panic's message can start with a line break.
+        if let Some((_, Some(reason))) = &mut self.pending
+            && reason.text == "panic:"
+            && marker.is_none()
+        {
+            if !matches!(line.trim(), "" | "panic:") {
+                reason.text = format!("panic: {}", line.trim());
+            }
+            return false;
+        }
+        // Without `-v`, all messages of a test follow its verdict.
+        if marker.is_some() || !line.starts_with([' ', '\t']) {
+            self.flush(out);
+        }
+        if let Some(Marker::End(name, "fail")) = marker {
+            let is_below = |parent: &str| name.strip_prefix(parent).is_some_and(|rest| rest.starts_with('/'));
+            self.parents.retain(|parent| !parent["name"].as_str().is_some_and(is_below));
+        }
+        if !line.starts_with([' ', '\t']) || self.parents.len() > MAX_PARENTS {
+            self.parents.drain(..).for_each(|parent| out.event(parent));
+        }
         match marker {
             Some(Marker::SuiteEnd(passed)) => out.exit = Some((self.failed || !passed).into()),
             // A Go test binary that is run directly prints no summary for its package.
@@ -141,9 +172,11 @@ impl Harness {
                 self.state = next;
             }
             Some(Marker::SuiteEnd(false)) if !self.failed => {
-                self.reason = out.interruption.clone().or(self.reason.take());
-                self.reason.get_or_insert_with(|| line.replace('\t', " "));
-                self.end(test.clone().filter(|_| !self.is_between_tests()), None, "fail", out);
+                let text = out.interruption.clone().or(self.reasons.remove(test).map(|reason| reason.text));
+                let text = text.unwrap_or_else(|| line.replace('\t', " "));
+                let scope = test.clone().filter(|_| !self.is_between_tests());
+                self.reasons.insert(scope.clone(), Reason { text, is_final: true });
+                self.end(scope, None, "fail", out);
             }
             Some(Marker::SuiteEnd(true)) => {}
             _ => return false,
@@ -151,26 +184,48 @@ impl Harness {
         true
     }
 
-    /// Writes the pending failure, if any.
-    pub(super) fn flush(&mut self, out: &mut Output) {
-        if let Some(mut event) = self.pending.take() {
-            event["why"] = self.reason.take().into();
-            out.event(event);
+    /// Writes the failures that are still pending.
+    pub(super) fn finish(&mut self, out: &mut Output) {
+        self.flush(out);
+        self.parents.drain(..).for_each(|parent| out.event(parent));
+    }
+
+    fn flush(&mut self, out: &mut Output) {
+        match self.pending.take() {
+            Some((mut event, Some(reason))) => {
+                event["why"] = reason.text.into();
+                out.event(event);
+            }
+            Some((event, None)) => self.parents.push(event),
+            None => {}
+        }
+    }
+
+    fn note_reason(&mut self, line: &str, is_assertion: bool, test: &Option<String>) {
+        let is_final = assertions::message(line).is_some_and(|(_, text)| assertions::is_failure(text));
+        let reason = Reason { text: line.trim().to_owned(), is_final };
+        // A panic ends the test, whatever it has reported before.
+        let replaces = |known: &Reason| !known.is_final || !is_assertion;
+        match &mut self.pending {
+            Some((_, known)) if known.as_ref().is_none_or(replaces) => *known = Some(reason),
+            None if self.reasons.get(test).is_none_or(replaces) => _ = self.reasons.insert(test.clone(), reason),
+            _ => {}
         }
     }
 
     fn begin(&mut self, name: &str, state: State, test: &mut Option<String>, out: &mut Output) {
-        (*test, self.state, self.reason) = (Some(self.runs.begin(name, out)), state, None);
+        (*test, self.state) = (Some(self.runs.begin(name, out)), state);
     }
 
     fn end(&mut self, scope: Option<String>, name: Option<&str>, verdict: &str, out: &mut Output) {
         let name = name.or(scope.as_deref());
         let event = json!({"kind": "test.end", "test": scope, "name": name, "verdict": verdict, "line": out.line()});
+        let reason = self.reasons.remove(&scope);
         self.state = State::Idle;
         if verdict != "fail" {
             out.event(event);
         } else {
-            (self.pending, self.failed) = (Some(event), true);
+            (self.pending, self.failed) = (Some((event, reason)), true);
         }
     }
 }

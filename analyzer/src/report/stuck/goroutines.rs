@@ -54,6 +54,11 @@ pub(super) fn dumps(trace: &Trace, at: EventId) -> Vec<Dump> {
     dumps.into_values().map(|(_, dump)| dump).collect()
 }
 
+/// The number of goroutines that `notes` stand for.
+fn size<'n>(notes: impl Iterator<Item = &'n TaskNote>) -> usize {
+    notes.map(|note| note.count.unwrap_or(1) as usize).fold(0, usize::saturating_add)
+}
+
 impl Dump {
     fn add(&mut self, event: Event<'_>) {
         let text = |name| event.field::<&str>(name).unwrap_or_default();
@@ -82,6 +87,7 @@ impl Dump {
             reason: None,
             holds: Vec::new(),
             daemon: priority.is_none(),
+            count: event.field::<u64>("count").map(|count| u32::try_from(count).unwrap_or(u32::MAX)),
             outlook: match (is_blocked, priority) {
                 (false, _) => Outlook::Continues,
                 (true, None) => Outlook::Idle,
@@ -97,27 +103,32 @@ impl Dump {
     }
 
     pub(super) fn write(&self, pen: &mut Pen<'_>, width: usize) -> io::Result<()> {
-        let blocked = self.notes.iter().filter(|note| note.waits.is_some() && !note.daemon).count();
-        let standard = self.notes.iter().filter(|note| note.daemon).count();
-        let total = count(self.notes.len(), "goroutine");
+        let blocked = size(self.notes.iter().filter(|note| note.waits.is_some() && !note.daemon));
+        let standard = size(self.notes.iter().filter(|note| note.daemon));
+        let total = count(size(self.notes.iter()), "goroutine");
         pen.hanging(Ink::Strong, 0, width, &self.title)?;
         pen.line(Ink::Strong, format_args!("{total}: {blocked} blocked, {standard} only in the standard library"))?;
+        if self.notes.iter().any(|note| note.count.is_some()) {
+            let note = "a profile with debug=1 does not show channel waits or how long a wait has lasted; use debug=2";
+            pen.hanging(Ink::Faint, 0, width, note)?;
+        }
         pen.end()?;
+        let size = |members: &[usize]| size(members.iter().map(|index| &self.notes[*index]));
         let minutes =
             |members: &[usize]| members.iter().map(|index| self.notes[*index].for_ns / MINUTE_NS).max().unwrap_or(0);
         let mut groups: Vec<_> = self.groups.iter().collect();
-        groups.order_by_cached_key(|((priority, ..), members)| (*priority, Reverse((minutes(members), members.len()))));
-        let (mut lines, mut hidden) = (0, 0);
+        groups.order_by_cached_key(|((priority, ..), members)| (*priority, Reverse((minutes(members), size(members)))));
+        let (mut lines, mut hidden) = (0, 0_usize);
         for ((priority, src, state), members) in groups {
             // Lock waiters must leave space for the holder, which is blocked on something else.
             if lines >= if *priority == 0 { MAX_LINES * 2 / 3 } else { MAX_LINES } {
-                hidden += members.len();
+                hidden = size(members).saturating_add(hidden);
                 continue;
             }
             let place = src.rmatch_indices('/').nth(1).map_or(&src[..], |(slash, _)| &src[slash + 1..]);
             let time =
                 Some(minutes(members)).filter(|minutes| *minutes > 0).map(|minutes| format!(", up to {minutes} min"));
-            let (size, function) = (members.len(), clip(&self.notes[members[0]].name, 50));
+            let (size, function) = (size(members), clip(&self.notes[members[0]].name, 50));
             let ink = if *priority < 2 { Ink::Plain } else { Ink::Faint };
             pen.line(ink, format_args!("{size:6}  {state:19}  {place} in {function}{}", time.unwrap_or_default()))?;
             lines += 1;

@@ -1,0 +1,124 @@
+//! Folds the multi-line failure messages of testify into one line each, at the user's source line.
+//!
+//! Their details would otherwise be read as log lines, and the stack of a recovered panic as a goroutine dump.
+
+use super::stack::{self, Code, Frame};
+use crate::prefix;
+
+const PANIC: &str = "test panicked:";
+const TRACE: &str = "Error Trace:";
+const ERROR: &str = "Error:";
+/// How the messages of testify's mocks begin.
+const MOCKS: [&str; 2] = ["mock: ", "assert: mock: "];
+const MAX_MESSAGE: usize = 1000;
+
+/// Splits an indented `FILE:LINE: MESSAGE`, as package testing prints it.
+pub(crate) fn message(line: &str) -> Option<(&str, &str)> {
+    let line = line.starts_with([' ', '\t']).then_some(line.trim())?;
+    let (src, text) = line.split_once(": ").or_else(|| Some((line.strip_suffix(':')?, "")))?;
+    Some((stack::location(src)?, text))
+}
+
+/// Whether a message is known to report a failure, and so outranks what the test logs afterwards.
+pub(crate) fn is_failure(message: &str) -> bool {
+    [PANIC, "assertion failed: "].iter().chain(&MOCKS).any(|start| message.starts_with(start))
+}
+
+#[derive(Default)]
+pub(super) struct Assertions(Option<Report>);
+
+struct Report {
+    /// The first line, while it may still turn out to begin another kind of message.
+    undecided: Option<String>,
+    indent: usize,
+    src: String,
+    text: String,
+    part: Part,
+}
+
+enum Part {
+    Text,
+    /// The sections that only repeat the location and the test's name.
+    Skipped,
+    Stack {
+        call: String,
+        is_below_panic: bool,
+    },
+}
+
+fn indent(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
+impl Assertions {
+    /// Passes on the lines that are complete after `raw`.
+    pub(super) fn line(&mut self, raw: &str, mut pass: impl FnMut(&str)) {
+        let line = prefix::strip(raw);
+        if let Some(report) = &mut self.0 {
+            if line.trim().is_empty() || indent(line) > report.indent && report.add(line.trim()) {
+                return;
+            }
+            self.finish(&mut pass);
+        }
+        match message(line).filter(|(_, text)| text.is_empty() || text.starts_with(PANIC)) {
+            Some((src, text)) => {
+                let undecided = text.is_empty().then(|| raw.to_owned());
+                let (indent, part) = (indent(line), Part::Text);
+                self.0 = Some(Report { undecided, indent, src: src.into(), text: text.into(), part });
+            }
+            None => pass(raw),
+        }
+    }
+
+    /// Passes on the message that is still open.
+    pub(super) fn finish(&mut self, mut pass: impl FnMut(&str)) {
+        match self.0.take() {
+            Some(Report { undecided: Some(line), .. }) => pass(&line),
+            Some(Report { src, text, .. }) => pass(&format!("    {src}: {}", text.trim_start())),
+            None => {}
+        }
+    }
+}
+
+impl Report {
+    /// Returns whether the trimmed `line` belongs to the report.
+    fn add(&mut self, line: &str) -> bool {
+        if self.undecided.is_some() && !line.starts_with(TRACE) && !is_failure(line) {
+            return false;
+        }
+        self.undecided = None;
+        match &mut self.part {
+            Part::Stack { call, is_below_panic } => match stack::location(line) {
+                // A panic that is raised again is listed first, so the last one is the origin.
+                Some(_) if call.starts_with("panic(") => *is_below_panic = true,
+                Some(src) if *is_below_panic && Frame::new(call, src).code() == Code::User => {
+                    (self.src, *is_below_panic) = (src.into(), false);
+                }
+                Some(_) => {}
+                None => line.clone_into(call),
+            },
+            _ if super::dump::is_header(line) => self.part = Part::Stack { call: String::new(), is_below_panic: false },
+            _ if line.starts_with(TRACE) || line.starts_with("Test: ") => self.part = Part::Skipped,
+            Part::Skipped if line.starts_with(ERROR) => {
+                self.part = Part::Text;
+                self.push(&line.replacen(ERROR, "assertion failed:", 1));
+            }
+            Part::Skipped if !line.starts_with("Messages: ") => {}
+            _ => {
+                self.part = Part::Text;
+                self.push(line);
+            }
+        }
+        true
+    }
+
+    fn push(&mut self, line: &str) {
+        // Headings are underlined.
+        for word in line.split_whitespace().filter(|word| !word.starts_with("-----")) {
+            if self.text.len() < MAX_MESSAGE {
+                self.text.push(' ');
+                self.text.extend(word.chars().take(MAX_MESSAGE));
+            }
+        }
+    }
+}
