@@ -269,6 +269,10 @@ fn raft(value: &Spanned<DeValue<'_>>) -> Result<Option<&'static str>, Wrong> {
 fn go(value: &Spanned<DeValue<'_>>) -> Result<Vec<(String, String)>, Wrong> {
     let Some(all) = value.get_ref().as_table() else { return wrong(value.span(), "invalid `go`: expected a table") };
     let pairs = all.iter().map(|(key, value)| match value.get_ref().as_str() {
+        _ if key.get_ref() == "rpc_values" => match value.get_ref() {
+            DeValue::Boolean(is_wanted) => Ok((key.get_ref().to_string(), is_wanted.to_string())),
+            _ => wrong(value.span(), "invalid `rpc_values` in [go]: expected true or false"),
+        },
         Some(expression) => Ok((key.get_ref().to_string(), expression.to_owned())),
         None if key.get_ref() == "intentional_waits" => {
             let names =
@@ -397,6 +401,7 @@ mod tests {
             ("[raft]\nleader-id = \"peer\"", "2: invalid `leader-id`: expected \"term\" or \"term,peer\""),
             ("[raft]\nleader = 1", "2: unknown setting `leader` in [raft]: expected leader-id"),
             ("[rule]", "1: invalid `rule`: expected tables that each start with [[rule]]"),
+            ("[go]\nrpc_values = \"yes\"", "2: invalid `rpc_values` in [go]: expected true or false"),
             ("[go]\nterm = 1", "2: invalid `term` in [go]: expected a quoted Go expression"),
         ] {
             assert_eq!(error(text), format!("{FILE}:{told}"));

@@ -410,7 +410,7 @@ func inferMapping(p *Package) *stateMapping {
 	}
 	m.eachSolutionNode(m.notePointer)
 	for key := range p.Map {
-		if known := strings.Join(mappingKeys, ", "); key != waitsKey && !strings.Contains(" "+known+",", " "+key+",") {
+		if known := strings.Join(mappingKeys, ", "); key != waitsKey && key != rpcValuesKey && !strings.Contains(" "+known+",", " "+key+",") {
 			m.reject(key, "expected one of the keys "+known)
 		}
 	}

@@ -3,9 +3,26 @@
 package main
 
 import (
+	"fmt"
 	"go/ast"
 	"go/types"
 )
+
+const rpcValuesKey = "rpc_values"
+
+// recordsRPCValues reports whether requests, replies and errors are recorded. They can hold secrets, so only the labs,
+// which are recognized by their package labrpc, have them by default.
+func (l *loader) recordsRPCValues() bool {
+	if value, isSet := l.overrides[rpcValuesKey]; isSet {
+		return value == "true"
+	}
+	for _, pkg := range l.packages {
+		if pkg.Name == "labrpc" {
+			return true
+		}
+	}
+	return false
+}
 
 func instrumentNetRPC(p *Package) {
 	registered := map[string]bool{}
@@ -23,7 +40,7 @@ func instrumentNetRPC(p *Package) {
 			if listed("Register RegisterName", callee.Name()) {
 				registered[bareName(p.Info.TypeOf(call.Args[len(call.Args)-1]))] = true
 			} else if callee.Name() == "Call" && method != nil && p.Info.TypeOf(method.X).String() == "*net/rpc.Client" {
-				fn.file.Wrap(method.X, "_ps.NetRPCClient("+fn.file.Site(call.Pos())+", ", ")")
+				fn.file.Wrap(method.X, fmt.Sprintf("_ps.NetRPCClient(%s, %t, ", fn.file.Site(call.Pos()), p.rpcValues), ")")
 			}
 		})
 	}
@@ -31,7 +48,7 @@ func instrumentNetRPC(p *Package) {
 		params, results := fn.params(""), fn.sig.Results()
 		if registered[fn.owner()] && fn.Name.IsExported() && fn.sig.Params().Len() == 2 && len(params) == 2 &&
 			results.Len() == 1 && bareName(results.At(0).Type()) == "error" {
-			fn.prepend("defer _ps.HandleNetRPC(%s, %q, %s).Reply(%s)", fn.site(), fn.owner()+"."+fn.Name.Name, params[0], params[1])
+			fn.prepend("defer _ps.HandleNetRPC(%s, %t, %q, %s).Reply(%s)", fn.site(), p.rpcValues, fn.owner()+"."+fn.Name.Name, params[0], params[1])
 		}
 	}
 }

@@ -1,26 +1,52 @@
 package main
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
 
-func TestNetRPCIsRecordedAtBothEnds(t *testing.T) {
-	events := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
-		"go.mod": "module m\ngo 1.15\n",
-		"m.go": `package main
-import ("net"; "net/rpc")
-type Task struct{ ID int }
-type Coordinator struct{}
-func (*Coordinator) Next(done *Task, next *Task) error { next.ID = done.ID + 1; return nil }
+const netRPCProgram = `package main
+import ("errors"; "net"; "net/rpc")
+type Login struct{ Password string }
+type Auth struct{}
+func (*Auth) Check(in *Login, out *Login) error { out.Password = in.Password + "2"; return nil }
+func (*Auth) Refuse(in *Login, out *Login) error { return errors.New("bad " + in.Password) }
 func main() {
 	near, far := net.Pipe()
-	rpc.Register(&Coordinator{})
+	rpc.Register(&Auth{})
 	go rpc.ServeConn(far)
-	client, next := rpc.NewClient(near), Task{}
-	client.Call("Coordinator.Next", &Task{6}, &next)
-	println(next.ID, client.Call("Coordinator.Missing", &next, &next).Error())
-}`,
-	})).sameOutput()
-	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
-	expectEvents(t, events, 6, traceEvent{"topic": "rpc"})
-	expectEvents(t, events, 1, traceEvent{"args": "method:Coordinator.Next,request:ID:6", "src": "m.go:5"})
-	expectEvents(t, events, 1, traceEvent{"args": "method:Coordinator.Next,reply:ID:7", "src": "m.go:11"})
+	client, out := rpc.NewClient(near), Login{}
+	client.Call("Auth.Check", &Login{"secret"}, &out)
+	println(out.Password, client.Call("Auth.Refuse", &out, &out).Error())
+}`
+
+func TestNetRPCValuesAreRecordedInLabsOrOnRequest(t *testing.T) {
+	for _, c := range []struct {
+		isLab     bool
+		setting   string
+		hasValues bool
+	}{{false, "", false}, {false, "true", true}, {true, "", true}, {true, "false", false}} {
+		files := map[string]string{"go.mod": "module m\ngo 1.15\n", "m.go": netRPCProgram}
+		if c.isLab {
+			files["labrpc/labrpc.go"] = "package labrpc\n"
+		}
+		f := &fixture{t: t, dir: writeSources(t, t.TempDir(), files), out: t.TempDir()}
+		if c.setting != "" {
+			f.options.overrides = map[string]string{rpcValuesKey: c.setting}
+		}
+		f.rewrite()
+		events := f.sameOutput()
+		expectEvents(t, events, 8, traceEvent{"topic": "rpc"})
+		if !c.hasValues {
+			expectEvents(t, events, 4, traceEvent{"args": "method:Auth.Refuse"})
+			if text := fmt.Sprint(events); strings.Contains(text, "secret") {
+				t.Errorf("%+v: a value was recorded: %s", c, text)
+			}
+			continue
+		}
+		expectEvents(t, events, 1, traceEvent{"args": "method:Auth.Check,request:Password:secret", "src": "m.go:5"})
+		expectEvents(t, events, 1, traceEvent{"args": "method:Auth.Check,reply:Password:secret2", "src": "m.go:12"})
+		expectEvents(t, events, 1, traceEvent{"args": "method:Auth.Refuse,error:bad secret2"})
+	}
 }

@@ -74,6 +74,7 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 		return false
 	}
 	p.Simulated, p.testPositions = r.simulated, map[string]int{}
+	p.rpcValues = r.recordsRPCValues()
 	for i, name := range testNames(u.pkg) {
 		p.testPositions[name] = i
 	}

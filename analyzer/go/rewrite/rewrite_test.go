@@ -14,6 +14,7 @@ type fixture struct {
 	t        testing.TB
 	dir, out string
 	env      []string
+	options  options
 }
 
 func newFixture(t testing.TB, dir string) *fixture {
@@ -25,7 +26,7 @@ func newFixture(t testing.TB, dir string) *fixture {
 func (f *fixture) rewrite() {
 	f.t.Setenv("GO111MODULE", "")
 	var err error
-	if f.env, _, err = prepare(f.dir, f.dir, f.out, "../rt", options{}); err != nil {
+	if f.env, _, err = prepare(f.dir, f.dir, f.out, "../rt", f.options); err != nil {
 		f.t.Fatal(err)
 	}
 }

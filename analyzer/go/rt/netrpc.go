@@ -4,17 +4,46 @@ package rt
 
 import "reflect"
 
-func netRPCLine(template string) *kind {
-	return newKind("log", "args").with("msg", template, "topic", "rpc", "level", "info")
+// netRPCLine is a log line in two forms. Requests and replies can hold passwords, and an error can quote them, so the
+// short form has only the method.
+type netRPCLine struct {
+	short, full *kind
+	field       string
+}
+
+func newNetRPCLine(template, separator, field string) netRPCLine {
+	line := func(template string) *kind {
+		return newKind("log", "args").with("msg", template, "topic", "rpc", "level", "info")
+	}
+	return netRPCLine{line(template), line(template + separator + "{" + field + "}"), field}
 }
 
 var (
-	netRPCCall   = netRPCLine("calls {method} with {request}")
-	netRPCReturn = netRPCLine("{method} returns {reply}")
-	netRPCFail   = netRPCLine("{method} fails: {error}")
-	netRPCHandle = netRPCLine("handles {method} with {request}")
-	netRPCReply  = netRPCLine("replies to {method} with {reply}")
+	netRPCCall   = newNetRPCLine("calls {method}", " with ", "request")
+	netRPCReturn = newNetRPCLine("{method} returns", " ", "reply")
+	netRPCFail   = newNetRPCLine("{method} fails", ": ", "error")
+	netRPCHandle = newNetRPCLine("handles {method}", " with ", "request")
+	netRPCReply  = newNetRPCLine("replies to {method}", " with ", "reply")
 )
+
+// NetRPC is one end of a call.
+type NetRPC struct {
+	site       *Site
+	withValues bool
+	method     string
+}
+
+func (r NetRPC) record(line netRPCLine, value func() interface{}) {
+	if r.withValues {
+		Current().step(r.site, line.full, "method", r.method, line.field, value())
+	} else {
+		Current().step(r.site, line.short, "method", r.method)
+	}
+}
+
+func (r NetRPC) recordMessage(line netRPCLine, message interface{}) {
+	r.record(line, func() interface{} { return messageValue(message) })
+}
 
 type netRPCCaller interface {
 	Call(method string, request, reply interface{}) error
@@ -22,41 +51,37 @@ type netRPCCaller interface {
 
 // TracedClient stands in for an *rpc.Client in one call.
 type TracedClient struct {
-	site   *Site
+	end    NetRPC
 	client netRPCCaller
 }
 
 // NetRPCClient wraps the receiver of Call.
-func NetRPCClient(site *Site, client netRPCCaller) TracedClient { return TracedClient{site, client} }
+func NetRPCClient(site *Site, withValues bool, client netRPCCaller) TracedClient {
+	return TracedClient{NetRPC{site: site, withValues: withValues}, client}
+}
 
 // Call records the request and its outcome.
 func (c TracedClient) Call(method string, request, reply interface{}) error {
-	Current().step(c.site, netRPCCall, "method", method, "request", messageValue(request))
+	c.end.method = method
+	c.end.recordMessage(netRPCCall, request)
 	err := c.client.Call(method, request, reply)
 	if err != nil {
-		Current().step(c.site, netRPCFail, "method", method, "error", err.Error())
+		c.end.record(netRPCFail, func() interface{} { return err.Error() })
 	} else {
-		Current().step(c.site, netRPCReturn, "method", method, "reply", messageValue(reply))
+		c.end.recordMessage(netRPCReturn, reply)
 	}
 	return err
 }
 
-// NetRPCHandler is a running handler.
-type NetRPCHandler struct {
-	site   *Site
-	method string
-}
-
 // HandleNetRPC records the start of a handler.
-func HandleNetRPC(site *Site, method string, request interface{}) NetRPCHandler {
-	Current().step(site, netRPCHandle, "method", method, "request", messageValue(request))
-	return NetRPCHandler{site, method}
+func HandleNetRPC(site *Site, withValues bool, method string, request interface{}) NetRPC {
+	r := NetRPC{site, withValues, method}
+	r.recordMessage(netRPCHandle, request)
+	return r
 }
 
 // Reply records the end of the handler.
-func (h NetRPCHandler) Reply(reply interface{}) {
-	Current().step(h.site, netRPCReply, "method", h.method, "reply", messageValue(reply))
-}
+func (r NetRPC) Reply(reply interface{}) { r.recordMessage(netRPCReply, reply) }
 
 // messageValue describes a request or a reply, which the goroutine owns.
 func messageValue(message interface{}) interface{} {
