@@ -306,6 +306,13 @@ func (in *instrumenter) method(e *ast.SelectorExpr, selection *types.Selection) 
 	switch {
 	case listed("testing.common testing.TB", owner) && listed("Log Logf Error Errorf Fatal Fatalf", name):
 		standIn = "Testing"
+	case name == "Helper" && (owner == "testing.common" || types.IsInterface(declared)):
+		address := ""
+		if _, isStruct := selection.Recv().Underlying().(*types.Struct); isStruct && in.pkg.Info.Types[e.X].Addressable() {
+			address = "&"
+		}
+		in.Wrap(e.X, "_ps.InHelper("+address, ")")
+		return
 	case owner == "log.Logger":
 		if !in.tracesLog(name) {
 			return

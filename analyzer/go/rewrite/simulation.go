@@ -17,10 +17,14 @@ import (
 // goroot is the directory whose files the overlay replaces. Go refuses to replace files in the module cache, which
 // holds the toolchains that it has downloaded, so those are reached through a link.
 func (p *project) goroot() string {
-	if (p.simulated || minorVersion(p.env.GOVERSION) >= 26) && p.env.GOMODCACHE != "" && strings.HasPrefix(p.env.GOROOT, filepath.Clean(p.env.GOMODCACHE)+"/") {
+	if (p.simulated || minorVersion(p.env.GOVERSION) >= 26) && p.isGoDownloaded() {
 		return filepath.Join(p.gopath(), fmt.Sprintf("goroot-%x", hashText(p.env.GOROOT)))
 	}
 	return p.env.GOROOT
+}
+
+func (p *project) isGoDownloaded() bool {
+	return p.env.GOMODCACHE != "" && strings.HasPrefix(p.env.GOROOT, filepath.Clean(p.env.GOMODCACHE)+"/")
 }
 
 // patchGo adds the edited standard library to an overlay. Projects share the files, and so Go's cached build of them.
@@ -40,6 +44,9 @@ func (p *project) patchGo(replace map[string]string) error {
 		for path, content := range edited {
 			files[path] = content
 		}
+	}
+	if goroot != p.env.GOROOT || !p.isGoDownloaded() {
+		hookFailures(goroot, files)
 	}
 	std := map[string]string{}
 	for path, content := range files {

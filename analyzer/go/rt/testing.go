@@ -5,8 +5,10 @@ package rt
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
+	_ "unsafe" // For go:linkname.
 )
 
 // TB is the part of testing.TB that is needed here. Importing testing would link it into every program.
@@ -147,7 +149,9 @@ func (g *G) endTest(verdict string) {
 
 func (g *G) noteFailure(site *Site, why string) {
 	if g.test != nil && g.test.why == "" {
-		g.test.site, g.test.why = site, why
+		if g.test.why = why; site != nil {
+			g.test.site = site
+		}
 	}
 }
 
@@ -167,14 +171,98 @@ type TracedTest struct {
 
 func (s *Site) Testing(t TB) TracedTest { return TracedTest{s, t} }
 
+var (
+	helperCalls     table[bool] // By address.
+	helperFunctions table[bool] // By the hash of the name.
+)
+
+// InHelper wraps the receiver of t.Helper, and notes the calling function.
+func InHelper[T any](t T) T {
+	pc := make([]uintptr, 1)
+	runtime.Callers(2, pc)
+	rec.Lock()
+	defer rec.Unlock()
+	if !helperCalls.get(uint64(pc[0])) {
+		frame, _ := runtime.CallersFrames(pc).Next()
+		helperCalls.put(uint64(pc[0]), true)
+		helperFunctions.put(hashString(frame.Function), true)
+	}
+	return t
+}
+
+func isHelper(frame runtime.Frame) bool {
+	// The body of a loop over an iterator is compiled as a function of its own.
+	function, _, _ := strings.Cut(frame.Function, "-range")
+	rec.Lock()
+	defer rec.Unlock()
+	return helperFunctions.get(hashString(function))
+}
+
+// messageSite returns the innermost call in the user's code outside the functions that have called t.Helper. That is
+// the line that package testing prints. The site of the innermost call may be known, and the result may be nil.
+func messageSite(innermost *Site) *Site {
+	site, isKnown := innermost, innermost != nil
+	for _, frame := range callStack() {
+		if !isUserFrame(frame) || strings.Contains(frame.Function, "._psGo") {
+			continue
+		}
+		if !isKnown {
+			site = frameSite(frame)
+		}
+		if isKnown = false; !isHelper(frame) {
+			break
+		}
+	}
+	return site
+}
+
+// onFailure is called by the overlay of package testing for each message of Error and Fatal.
+//
+//go:linkname onFailure peerscope.onFailure
+var onFailure func(message string, isFatal bool)
+
+func init() { onFailure = noteUntracedFailure }
+
+// noteUntracedFailure records a failure that a library reports, at the user's line that led to it.
+func noteUntracedFailure(message string, isFatal bool) {
+	for _, frame := range callStack() {
+		if strings.HasPrefix(frame.Function, "testing.") {
+			continue
+		} else if strings.Contains(frame.Function, ".TracedTest.") || strings.Contains(frame.Function, ".(*TracedTest).") {
+			return
+		}
+		break
+	}
+	t := TracedTest{}
+	if isFatal {
+		t.fatal(withoutLocations(message))
+	} else {
+		t.note("error", withoutLocations(message))
+	}
+}
+
+// withoutLocations removes the stack and the test's name from a message of testify.
+func withoutLocations(message string) string {
+	if strings.HasPrefix(message, "test panicked: ") {
+		message, _, _ = strings.Cut(message, "\ngoroutine ")
+	} else if _, report, ok := strings.Cut(message, "\n\tError: "); ok && strings.HasPrefix(message, "\n\tError Trace:") {
+		report, rest, _ := strings.Cut(report, "\n\tTest: ")
+		if _, rest, ok = strings.Cut(rest, "\n"); ok {
+			report += "\n" + rest
+		}
+		message = report
+	}
+	return strings.TrimSpace(message)
+}
+
 func (t TracedTest) note(level, text string) string {
-	g := Current()
+	g, site := Current(), messageSite(t.site)
 	text = strings.TrimSuffix(text, "\n")
 	rec.Lock()
 	defer rec.Unlock()
-	g.emit(t.site, "log", "msg", text, "level", level, "topic", "test")
+	g.emit(site, "log", "msg", text, "level", level, "topic", "test")
 	if level == "error" {
-		g.noteFailure(t.site, text)
+		g.noteFailure(site, text)
 	}
 	return text
 }

@@ -1,0 +1,38 @@
+// Lets the runtime see the failures that uninstrumented code reports, such as the assertions of testify.
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+)
+
+var failureMessage = regexp.MustCompile(`(?m)^(func \(c \*common\) (Error|Fatal)f?\(.*\n(?:.*\n)?\tc\.log\()(fmt\.Sprint\w+\([^()]*\))`)
+
+const failureHook = `
+//go:linkname peerscopeOnFailure peerscope.onFailure
+var peerscopeOnFailure func(message string, isFatal bool)
+
+func peerscopeFailure(method, message string) string {
+	if peerscopeOnFailure != nil {
+		peerscopeOnFailure(message, method == "Fatal")
+	}
+	return message
+}
+`
+
+var packageClause = regexp.MustCompile(`(?m)^package testing$`)
+
+// hookFailures adds package testing's main file with the hook to files. The lines keep their numbers.
+func hookFailures(goroot string, files map[string][]byte) {
+	path := filepath.Join(goroot, "src/testing/testing.go")
+	source := files[path]
+	if source == nil {
+		source, _ = os.ReadFile(path)
+	}
+	if failureMessage.Match(source) {
+		source = failureMessage.ReplaceAll(source, []byte(`${1}peerscopeFailure("$2", $3)`))
+		files[path] = append(packageClause.ReplaceAll(source, []byte(`$0; import _ "unsafe"`)), failureHook...)
+	}
+}
