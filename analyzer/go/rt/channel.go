@@ -12,6 +12,7 @@ type channelState struct {
 	pairing
 	maker            uint64 // The task that first used it.
 	external, closed bool
+	droppedBy        uint64 // The task whose send was the last operation, if it found no receiver.
 }
 
 var (
@@ -23,6 +24,7 @@ var (
 	chanBegin  = [2]*kind{newKind("chan.send", "chan", "select"), newKind("chan.recv", "chan", "select")}
 	chanEnd    = [2]*kind{newKind("chan.sent", "chan", "seq", "select"), newKind("chan.received", "chan", "seq", "select")}
 	chanClosed = [2]*kind{chanEnd[sending].with("outcome", "closed"), chanEnd[receiving].with("outcome", "closed")}
+	chanFull   = chanEnd[sending].with("outcome", "full")
 	chanClose  = newKind("chan.close", "chan")
 )
 
@@ -122,6 +124,9 @@ func (op *channelOp) block(g *G, selectID uint64) pin {
 
 func (op *channelOp) finish(g *G, selectID uint64, ok bool) {
 	var reply *RPC
+	if op.channel != nil {
+		op.channel.state.droppedBy = 0
+	}
 	switch {
 	case op.timer != nil:
 		g.record(op.site, timerFire, op.timer.id, selectID)
@@ -148,6 +153,15 @@ func (op *channelOp) finish(g *G, selectID uint64, ok bool) {
 func (op *channelOp) cancel() {
 	if op.channel != nil {
 		op.channel.state.cancel(op.direction, &op.ticket)
+	}
+}
+
+// noteDropped records a send on an unbuffered channel that gave up, because its signal is lost. A loop that retries is
+// recorded once.
+func (op *channelOp) noteDropped(g *G) {
+	if c := op.channel; c != nil && op.direction == sending && op.capacity == 0 && c.state.droppedBy != g.ID {
+		c.state.droppedBy = g.ID
+		g.record(op.site, chanFull, c.id, 0, 0)
 	}
 }
 
@@ -349,7 +363,9 @@ func (s *Selection) Chose(index int) {
 	rec.Lock()
 	for i := range s.cases {
 		if op := &s.cases[i]; i != index {
-			op.cancel()
+			if op.cancel(); index < 0 {
+				op.noteDropped(s.g)
+			}
 		} else {
 			c := op.channel
 			closed := c != nil && op.direction == receiving && c.state.closed && c.state.drained(&op.ticket)

@@ -3,7 +3,9 @@
 package rt
 
 import (
+	"reflect"
 	"sync"
+	"sync/atomic"
 	"unsafe"
 )
 
@@ -15,8 +17,8 @@ type conditionState struct {
 // conditionWait is a call of Cond.Wait whose wake-up has not been recorded yet.
 type conditionWait struct {
 	cond            *object[conditionState]
-	lock            TracedLock // Without its address.
-	object          *object[lockState]
+	lock            TracedLock         // Without its address.
+	object          *object[lockState] // Nil if the Locker is not a plain mutex.
 	seq, notifiedAt uint64
 }
 
@@ -47,8 +49,7 @@ func (c TracedCond) Wait() {
 	g := Current()
 	lock, traced := c.site.Locker(c.cond.L).(TracedLock)
 	if !traced {
-		// The methods of a custom Locker record their own events, which would end the wait.
-		c.cond.Wait()
+		c.waitInSteps(g)
 		return
 	}
 	lock.beforeRelease(g)
@@ -69,10 +70,70 @@ func (c TracedCond) Wait() {
 	lock.acquired(g, lock.mode.acquire)
 }
 
+//go:linkname notifyListAdd sync.runtime_notifyListAdd
+func notifyListAdd(list unsafe.Pointer) uint32
+
+//go:linkname notifyListWait sync.runtime_notifyListWait
+func notifyListWait(list unsafe.Pointer, ticket uint32)
+
+var (
+	condNotifyField, hasCondNotifyField   = reflect.TypeOf((*sync.Cond)(nil)).Elem().FieldByName("notify")
+	condCheckerField, hasCondCheckerField = reflect.TypeOf((*sync.Cond)(nil)).Elem().FieldByName("checker")
+)
+
+// isCopy repeats the check of package sync, which remembers where a Cond was first used.
+func (c TracedCond) isCopy() bool {
+	checker := (*uintptr)(unsafe.Add(unsafe.Pointer(c.cond), condCheckerField.Offset))
+	raceDisable()
+	atomic.CompareAndSwapUintptr(checker, 0, uintptr(unsafe.Pointer(checker)))
+	first := atomic.LoadUintptr(checker)
+	raceEnable()
+	return first != uintptr(unsafe.Pointer(checker))
+}
+
+// waitInSteps performs the steps of Cond.Wait itself. The methods of a custom Locker record their own events, and
+// the wait must be recorded between them.
+func (c TracedCond) waitInSteps(g *G) {
+	if !hasCondNotifyField || !hasCondCheckerField || c.cond.L == nil || c.isCopy() {
+		c.cond.Wait()
+		return
+	}
+	list := unsafe.Add(unsafe.Pointer(c.cond), condNotifyField.Offset)
+	rec.Lock()
+	o := conditionTable.declare(g, c.site, condNew, unsafe.Pointer(c.cond))
+	o.state.waiters = push(o.state.waiters, g)
+	wait := conditionWait{cond: o, lock: TracedLock{site: c.site}}
+	g.condition = wait
+	ticket := notifyListAdd(list)
+	rec.Unlock()
+
+	c.site.Locker(c.cond.L).Unlock()
+
+	rec.Lock()
+	if g.condition.cond != o {
+		g.condition = wait // Unlock has waited on a Cond of its own.
+	}
+	if g.recordWait(c.site, condWait, o.id, 0); g.condition.seq != 0 {
+		g.recordWakeup() // The notification came during Unlock, and must not look lost.
+	}
+	rec.Unlock()
+
+	notifyListWait(list, ticket)
+
+	rec.Lock()
+	g.recordWakeup()
+	rec.Unlock()
+	c.site.Locker(c.cond.L).Lock()
+}
+
 func (g *G) recordWakeup() {
 	if w := g.condition; w.cond != nil {
 		w.cond.state.waiters = without(w.cond.state.waiters, g)
-		g.record(w.lock.site, condWake, w.cond.id, w.object.id, w.seq)
+		var lock uint64
+		if w.object != nil {
+			lock = w.object.id
+		}
+		g.record(w.lock.site, condWake, w.cond.id, lock, w.seq)
 		g.condition = conditionWait{}
 	}
 }
@@ -80,7 +141,7 @@ func (g *G) recordWakeup() {
 // noteBlockedWakeup records that a notified goroutine is blocked on the mutex inside Cond.Wait.
 func (g *G) noteBlockedWakeup() {
 	w := g.condition
-	if w.seq != 0 && now()-w.notifiedAt > uint64(censusInterval) && len(w.object.state.holders) > 0 {
+	if w.seq != 0 && w.object != nil && now()-w.notifiedAt > uint64(censusInterval) && len(w.object.state.holders) > 0 {
 		g.recordWakeup()
 		w.lock.recordWait(g, w.object)
 	}
