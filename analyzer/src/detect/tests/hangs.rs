@@ -116,3 +116,17 @@ fn a_broadcast_that_woke_others_is_lost_to_a_later_waiter() {
     let woken = "1 sem.new sem=s permits=0; 2 sem.wait sem=s; 1 sem.release sem=s n=1; 1 sem.release sem=s n=0";
     assert_roots(LATER, &format!("{woken}; 2 sem.acquire sem=s; 2 task.end; 1 sem.wait sem=s"), &["lost-wakeup"]);
 }
+
+#[test]
+fn a_dropped_signal_is_the_cause_unless_the_receiver_checked_afterwards() {
+    let (new, drop) = ("1 chan.new chan=wake capacity=0", "2 chan.sent chan=wake outcome=full; 2 task.end");
+    let select = "1 chan.recv chan=quit select=1; 1 chan.recv chan=wake select=1";
+    let hold = |task, seq| format!("{task} lock.acquire lock=mu seq={seq}; {task} lock.release lock=mu seq={seq}");
+    let missed = format!("{new}; {}; {}; {drop}; {select}", hold(1, 1), hold(2, 2));
+    assert_roots("", &missed, &["lost-wakeup"]);
+    assert_roots("", &format!("{new}; {drop}; {select}"), &["lost-wakeup"]);
+    let checked = format!("{new}; {}; {drop}; {}; {select}", hold(2, 1), hold(1, 2));
+    assert_roots("", &checked, &["channel-without-partner"]);
+    // A buffer that is full holds a signal already.
+    assert_roots("", &missed.replace("capacity=0", "capacity=1"), &["channel-without-partner"]);
+}

@@ -51,13 +51,22 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let explained: FxHashSet<TaskId> = in_cycles
         .chain(causes.unpolled.iter().map(|of| &of.future))
         .chain(causes.cancelled.iter().map(|of| &of.caller))
+        .chain(causes.missed.iter().map(|(wait, _)| wait))
         .map(|wait| wait.task)
         .collect();
     let is_ours = |wait: &Wait| !explained.contains(&wait.task) && !chains::is_idle(facts, wait.task);
     let waits: Vec<Wait> = facts.waits().unfinished().filter(on_channel).filter(is_ours).collect();
     let users = if waits.is_empty() { Users::default() } else { Users::of(facts, &waits) };
     let kept = kept_from_others(facts);
-    let findings = waits.iter().filter_map(|wait| {
+    // A select is reported by one case. A context is only its way out, so another channel says more.
+    let mut cases: FxHashMap<TaskId, &Wait> = FxHashMap::default();
+    for wait in &waits {
+        let is_first = facts.wait_graph().of(wait.task).is_some_and(|stuck| stuck.wait.begin == wait.begin);
+        if is_first || cases.get(&wait.task).is_some_and(|case| is_context(facts, case) && !is_context(facts, wait)) {
+            cases.insert(wait.task, wait);
+        }
+    }
+    let findings = waits.iter().filter(|wait| cases.get(&wait.task) == Some(wait)).filter_map(|wait| {
         let (finding, had_partners) = judge(facts, &users, wait)?;
         let suffers =
             if had_partners { Vec::from_iter(chains::culprit(facts, wait)) } else { missed(facts, &kept, wait) };
@@ -65,6 +74,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     });
     let cancelled = causes.cancelled.iter().map(|request| report_cancelled(facts, request));
     Outcome::new(findings.chain(cancelled).collect(), missing_parts(facts))
+}
+
+/// Whether `wait` is for the end of a Go context.
+fn is_context(facts: &Facts<'_>, wait: &Wait) -> bool {
+    let trace = facts.trace();
+    matches!(wait.on, WaitOn::Channel { channel, .. } if trace.tables().channels.name(channel).ends_with(".Done()"))
+        && trace.source(trace.event(wait.begin).source()).is_go()
 }
 
 fn report_cancelled(facts: &Facts<'_>, request: &Cancelled) -> Finding {
@@ -172,8 +188,7 @@ fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool
     let partners = users.others(channel, !sends, wait.task);
     // A partner that lives has reasons of its own not to come.
     let may_come = if nobody_is_left { partners.living > 0 } else { partners.count > 0 };
-    // A select goes on by any of its cases.
-    if stuck.wait.begin != wait.begin || may_come || users.keeping.contains(&wait.begin) {
+    if may_come || users.keeping.contains(&wait.begin) {
         return None;
     }
     let made = users.made.get(&channel).copied();
@@ -200,7 +215,7 @@ fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool
     };
     let title = format!("{} waits to {does} channel `{name}`, {partner}{sure}", words.author(wait.begin));
     let is_go = trace.source(trace.event(wait.begin).source()).is_go();
-    let is_context = is_go && name.ends_with(".Done()");
+    let is_context = is_context(facts, wait);
     let fix = match (sends, partners.count == 0) {
         _ if is_go && name == "nil" => {
             "create the channel first, or skip the operation if a map has none: a nil channel blocks forever"

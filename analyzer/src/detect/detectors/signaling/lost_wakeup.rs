@@ -20,7 +20,8 @@ pub const DETECTOR: Detector = Detector {
         what_it_is: "\
 A condition variable wakes only the tasks that are already waiting. Here another task changed the variable and \
 notified between the waiter's check and its wait. The finding is confirmed if the variable is tracked. Otherwise it is \
-reported only if the task hangs and every notification was sent while no task was waiting.",
+reported only if the task hangs and every notification was sent while no task was waiting. The same goes for \
+`Notify::notify_waiters`, and for a send on an unbuffered channel that gives up when no receiver is ready.",
         why_it_matters: "\
 The task stays blocked until an unrelated notification arrives, or forever. The window is a few instructions long, so \
 the hang is rare.",
@@ -36,7 +37,9 @@ You can notify before or after releasing the lock.",
     judges_by: &[Kind::CondWait, Kind::CondWake, Kind::CondNotify, Kind::VarRead, Kind::VarWrite],
     thresholds: &[],
     idle: |facts| {
-        (!gaps::written(facts, &[Kind::CondWait, Kind::SemWait])).then_some("no task waits for a condition variable")
+        let is_idle =
+            !gaps::written(facts, &[Kind::CondWait, Kind::SemWait]) && facts.wait_graph().causes().missed.is_empty();
+        is_idle.then_some("no task waits for a condition variable")
     },
     run,
 };
@@ -67,16 +70,24 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings.chain(signals).collect(), missing_parts(facts))
 }
 
-/// A hung wait for a signal that is not stored, such as `Notify::notify_waiters`.
+/// A hung wait for a signal that is not stored, such as `Notify::notify_waiters` or a send in a `select` with a default case.
 fn unheard(facts: &Facts<'_>, wait: &Wait, notify: EventId) -> Finding {
     let words = Words(facts.trace());
-    let title = format!(
-        "{}, but the last notification was sent before the wait and was not stored",
-        words.waiting(facts, wait)
-    );
-    let fix = "create the `notified()` future before checking the condition, or use `notify_one` or a `watch` channel, which store the signal";
+    let (what, act, fix) = match wait.on {
+        WaitOn::Channel { .. } => (
+            "the last send gave up before the wait, because the channel has no buffer",
+            "finds no receiver and drops the signal",
+            "give the channel a buffer of one, so that a signal is kept until the receiver waits",
+        ),
+        _ => (
+            "the last notification was sent before the wait and was not stored",
+            "notifies only the tasks that already wait",
+            "create the `notified()` future before checking the condition, or use `notify_one` or a `watch` channel, which store the signal",
+        ),
+    };
+    let title = format!("{}, but {what}", words.waiting(facts, wait));
     let mut finding = Finding::new(Class::Happened, Nature::Violation, wait.begin, title, fix);
-    finding.witness(notify, format!("{} notifies only the tasks that already wait", words.author(notify)));
+    finding.witness(notify, format!("{} {act}", words.author(notify)));
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
     finding.acts = vec![Object::Task(wait.task)];

@@ -22,7 +22,7 @@ pub(crate) struct Causes {
     pub(crate) queued: Vec<Vec<Wait>>,
     /// Semaphores whose permits are all held: the hung waits, and the last acquisition of each holder.
     pub(crate) exhausted: Vec<(Vec<Wait>, Vec<EventId>)>,
-    /// Hung waits on a semaphore, each with an earlier notification that found no waiter.
+    /// Hung waits on a semaphore or for a value, each with an earlier notification that found no waiter.
     pub(crate) missed: Vec<(Wait, EventId)>,
     /// By process: a task that hangs for a specific reason. Tasks that wait for any other task may be waiting for this one.
     pub(crate) culprits: FxHashMap<SourceId, TaskId>,
@@ -66,8 +66,9 @@ impl WaitGraph {
         jobs.order_by_key(|(pool, wait)| (*pool, wait.begin));
         let pools = jobs.chunk_by(|one, other| one.0 == other.0);
         causes.queued = pools.map(|jobs| jobs.iter().map(|(_, wait)| *wait).collect()).collect();
-        let awaited = hung.iter().map(|wait| wait.on).filter(|on| !matches!(on, WaitOn::Join(_) | WaitOn::Group(_)));
-        let is_only_hang = awaited.collect::<FxHashSet<_>>().len() == 1;
+        let awaited = || hung.iter().filter(|wait| !matches!(wait.on, WaitOn::Join(_) | WaitOn::Group(_)));
+        let is_only_hang = awaited().map(|wait| wait.on).collect::<FxHashSet<_>>().len() == 1;
+        let blocked = awaited().map(|wait| wait.task).collect::<FxHashSet<_>>().len();
         hung.order_by_key(|wait| (wait.on, wait.begin));
         for queue in hung.chunk_by(|one, other| one.on == other.on) {
             let (first, victim) = (queue[0], queue[queue.len() - 1]);
@@ -91,7 +92,14 @@ impl WaitGraph {
             } else if let Some(misdirected) = signals::misdirected(moment, queue, is_only_hang) {
                 causes.misdirected.push(misdirected);
             } else if !moment.cancelled.contains_key(&first.begin) {
-                causes.missed.extend(objects.unheard_notification(first.on).map(|notify| (first, notify)));
+                let notify = objects.unheard_notification(first.on);
+                let is_missed = |notify: &EventId| match first.on {
+                    WaitOn::Channel { sends, .. } => {
+                        !sends && signals::is_missed(moment, &first, *notify, blocked == 1)
+                    }
+                    _ => true,
+                };
+                causes.missed.extend(notify.filter(is_missed).map(|notify| (first, notify)));
             }
         }
         // A cycle through the task that notified last is a guess, and the misdirected notification a better one.

@@ -151,7 +151,8 @@ impl Objects {
         given.last.zip(given.last_wake).filter(|(notify, wake)| notify < wake)
     }
 
-    /// The last release of a semaphore that serves as a signal, if it found no waiter and stored nothing.
+    /// The last signal, if it found no waiter and stored nothing: the release of a semaphore that serves as a signal, or a send on an
+    /// unbuffered channel that did not wait.
     pub(super) fn unheard_notification(&self, on: WaitOn) -> Option<EventId> {
         self.given[&object(on)].unheard
     }
@@ -274,7 +275,11 @@ impl Given {
                 self.left[0] = self.left[0].saturating_sub(body.n.unwrap_or(1));
             }
             (Body::SemNew(body), _) => self.is_pool |= body.permits > Some(0),
-            (Body::ChanSent(_) | Body::CondNotify(_), task) => _ = self.users[1].insert(task),
+            (Body::ChanSent(body), task) => {
+                self.users[1].insert(task);
+                self.unheard = (body.outcome == Some("full") && self.capacity == Some(0)).then_some(event.id());
+            }
+            (Body::CondNotify(_), task) => _ = self.users[1].insert(task),
             (Body::ChanReceived(body), task) => {
                 self.users[0].insert(task);
                 self.last_use =

@@ -1,9 +1,10 @@
-//! Notifications for one waiter that woke a task which had no use for them.
+//! Notifications that woke a task which had no use for them, or no task at all.
 
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::Moment;
 use super::objects::object_of;
+use super::polls::back_from;
 use crate::facts::{Wait, WaitOn};
 use crate::model::EventId;
 
@@ -53,4 +54,24 @@ pub(super) fn misdirected(moment: &Moment<'_, '_>, queue: &[Wait], is_only_hang:
     let differ = stranded.iter().any(|wait| trace.event(wait.begin).src() != again.src());
     let is_evident = differ || checks == 1 && is_only_hang && queue.iter().all(is_expected);
     (!stranded.is_empty() && is_evident).then_some(Misdirected { notify, wake, again: again.id(), stranded })
+}
+
+/// Whether the hung receive `wait` needed the signal that `send` dropped. Programs also drop signals on purpose, when the receiver is
+/// busy and will check again. So the sender must have held a lock after the receiver's last check under that lock; or, if the receiver
+/// took no lock, no other hang may be left to explain this one.
+pub(super) fn is_missed(moment: &Moment<'_, '_>, wait: &Wait, send: EventId, is_only_hang: bool) -> bool {
+    let (trace, holds) = (moment.facts.trace(), moment.facts.holds());
+    let Some(sender) = trace.event(send).task().filter(|sender| *sender != wait.task && send < wait.begin) else {
+        return false;
+    };
+    let recent =
+        |task, until| back_from(trace, until, task).take(RECHECK).filter_map(|event| holds.began_at(event.id()));
+    let checks: Vec<_> = recent(wait.task, wait.begin).collect();
+    if checks.is_empty() {
+        return is_only_hang;
+    }
+    // The sender's latest hold of a lock that the receiver uses too.
+    let shared =
+        recent(sender, send).find_map(|change| Some((change, checks.iter().find(|it| it.lock == change.lock)?)));
+    shared.is_some_and(|(change, check)| check.acquire < change.acquire)
 }
