@@ -72,6 +72,9 @@ func prepare(dir, base, out, runtimeSource string, chosen options) (env []string
 	if err = p.installRuntime(runtimeSource); err != nil {
 		return nil, "", err
 	}
+	if err = p.installGoWrapper(); err != nil {
+		return nil, "", err
+	}
 	stampPath, fingerprint := filepath.Join(p.out, "stamp"), p.fingerprint()
 	stamp, _ := os.ReadFile(stampPath)
 	if mapping, current := strings.CutPrefix(string(stamp), fingerprint); current {

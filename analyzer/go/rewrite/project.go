@@ -214,9 +214,15 @@ func (p *project) environment() []string {
 	if p.simulated && minorVersion(p.env.GOVERSION) < 26 {
 		flag += " -vet=off" // Older versions of vet cannot open the files that an overlay adds.
 	}
-	env := []string{"GOFLAGS=" + strings.TrimSpace(p.env.GOFLAGS+" "+flag)}
+	env, path := []string{"GOFLAGS=" + strings.TrimSpace(p.env.GOFLAGS+" "+flag)}, os.Getenv("PATH")
 	if goroot := p.goroot(); goroot != p.env.GOROOT {
-		env = append(env, "GOROOT="+goroot, "GOTOOLCHAIN=local", "PATH="+filepath.Join(goroot, "bin")+":"+os.Getenv("PATH"))
+		env, path = append(env, "GOROOT="+goroot, "GOTOOLCHAIN=local"), filepath.Join(goroot, "bin")+":"+path
+	}
+	if p.simulated {
+		path = p.goWrapperDir() + ":" + path
+	}
+	if path != os.Getenv("PATH") {
+		env = append(env, "PATH="+path)
 	}
 	if p.isGopath {
 		env = append(env, "GO111MODULE=off", "GOPATH="+strings.TrimPrefix(p.env.GOPATH+":"+p.gopath(), ":"))

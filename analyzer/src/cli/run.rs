@@ -79,7 +79,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let pattern = place.pattern().map_err(Failure::Input)?;
     move_old_trace(place.path())?;
     let signals = Signals::block(FETCHED);
-    let mut program = Command::new(path);
+    let mut program = Command::new(overlay.as_ref().map_or(path.as_os_str(), |it| it.program(&args.command)));
     program.args(&args.command[1..]).env("PEERSCOPE_TRACE", pattern).env("PEERSCOPE_RUN", place::mark());
     if let Some(overlay) = &overlay {
         overlay.apply(&mut program, &place);

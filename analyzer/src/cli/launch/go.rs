@@ -254,6 +254,11 @@ impl Overlay {
         Packages::read(&self.directory, is_test(command).then_some(&arguments))
     }
 
+    /// The executable to start for `command`. The overlay's `PATH` leads to the same `go`, or to a wrapper of it.
+    pub(crate) fn program<'c>(&self, command: &'c [OsString]) -> &'c OsStr {
+        if program_name(command) == "go" && self.variables.contains_key("PATH") { "go".as_ref() } else { &command[0] }
+    }
+
     /// Whether the test binary of `command` can be run without Go.
     pub(super) fn allows_direct(&self, command: &[OsString]) -> bool {
         direct::Direct::is_possible(&command[1..], self.variables.get("GOFLAGS").map_or("", |flags| flags))

@@ -23,7 +23,7 @@ impl Prebuilt {
     /// Returns the command that builds the tests of `command` without running them, if it is a plain `go test`.
     /// With `is_direct`, it also prepares [`Prebuilt::direct`].
     pub(crate) fn plan(overlay: &Overlay, command: &[OsString], is_direct: bool) -> Option<(Prebuilt, Command)> {
-        let (go, arguments) = command.split_first().filter(|_| program_name(command) == "go")?;
+        let (_, arguments) = command.split_first().filter(|_| program_name(command) == "go")?;
         let flags_at = flags::start_of_test_flags(arguments)?;
         if flags::parse(arguments).iter().any(|(name, _)| matches!(*name, "c" | "o" | "exec")) {
             return None;
@@ -42,7 +42,7 @@ impl Prebuilt {
         // Unlike `-c`, this accepts flags that the tests define.
         arguments.insert(flags_at, if is_direct { direct::SAVE_CALL } else { "-exec=true" }.into());
         prebuilt.apply(&mut arguments);
-        let mut build = Command::new(go);
+        let mut build = Command::new(overlay.program(command));
         build.args(arguments).envs(&overlay.variables).env(direct::CALLS, &prebuilt.directory);
         build.stdout(private::create(&prebuilt.directory.join(OUTPUT)).map_or(Stdio::null(), Stdio::from));
         Some((prebuilt, build))
