@@ -64,12 +64,31 @@ func TestSimulation(t *testing.T) {
 	checkReplay(t, run)
 	for tests, want := range map[string]string{
 		"Works|works": `^PASS\n$`,
-		"Socket":      `cannot simulate: the program opens a network socket\n(.*\n)*.*simulated_test.go:\d+`,
-		"Child":       `cannot simulate: the program starts a child process\n`,
+		"^TestSocket": `cannot simulate: the program opens a network socket\n(.*\n)*.*simulated_test.go:\d+\n(.*\n)*\tblamed TestSocket\n$`,
+		"Year|Child":  `cannot simulate: the program starts a child process\n(.*\n)*\tdirectory .*\n\tblamed TestChild\n\tfinished TestWorksForAYear\n$`,
+		"Parallel":    `cannot simulate: (.*\n)*\tdirectory .*\n\tblamed TestParallelSocket\n$`,
 		"Deadlock":    `all goroutines are asleep`,
 	} {
 		if out, _ := run("PEERSCOPE_SEED=1", "-test.run="+tests); !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("%s: expected %s, got:\n%s", tests, want, out)
+		}
+	}
+}
+
+func TestSimulationHasNoRealTimeLimit(t *testing.T) {
+	env, _, err := prepare("testdata/simulated", ".", t.TempDir(), "../rt", options{simulated: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The go command has a watchdog only for a positive timeout, which -x shows.
+	for flags, timeout := range map[string]string{"": "10m0s", "-timeout 2h": "2h0m0s"} {
+		command := exec.Command("sh", "-c", "go test -x -vet=off -run Year "+flags)
+		command.Dir, command.Env = "testdata/simulated", concat(os.Environ(), env)
+		out, _ := command.CombinedOutput()
+		for _, want := range []string{" -test.timeout=-" + timeout, "panic: test timed out after " + timeout} {
+			if !strings.Contains(string(out), want) {
+				t.Errorf("%q: expected %q in:\n%s", flags, want, out)
+			}
 		}
 	}
 }

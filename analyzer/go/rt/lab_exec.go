@@ -168,7 +168,7 @@ func Notify(real func(chan<- os.Signal, ...os.Signal)) func(chan<- os.Signal, ..
 
 func ReadMemStats(stats *runtime.MemStats) {
 	if g := Current(); g.daemon != nil {
-		Refuse(g.Scope.Test + " measures the memory of a daemon, which shares the test's heap in a simulation (leave it out with -skip)")
+		Refuse(g.Scope.Test + " measures the memory of a daemon, which shares the test's heap in a simulation")
 	}
 	runtime.ReadMemStats(stats)
 }

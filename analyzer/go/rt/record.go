@@ -50,6 +50,7 @@ var rec = newRecorder(os.Getenv("PEERSCOPE_TRACE"))
 
 func newRecorder(pattern string) *recorder {
 	r := &recorder{}
+	selectTests()
 	if pattern == "" {
 		return r
 	}

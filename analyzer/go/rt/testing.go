@@ -63,12 +63,14 @@ func Test(site *Site, position int, t TB) *TestTask {
 		return nil
 	}
 	name := t.Name()
+	skipUnlessSelected(t)
 	task := &TestTask{t: t}
 	t.Cleanup(task.cleanUp)
 
 	if isSimulated && !strings.Contains(name, "/") {
 		simulatedTestStart = nanotime()
 		beginSimulatedTest(hashString(name)+uint64(runsOfTest.get(hashString(name))), position)
+		nameSimulatedTest(t)
 	}
 
 	rec.Lock()

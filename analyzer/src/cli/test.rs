@@ -135,9 +135,10 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let end = if args.verbose { execute() } else { progress::told(status_line, execute) };
     let end = end.inspect_err(|_| _ = args.output.is_none().then(|| fs::remove_dir(&directory)))?;
     let (outcome, replays, checker) = if launcher.is_simulated() {
-        let outcome = progress::timed("checking", || launcher.check(&place, end))?;
+        let mut outcome = progress::timed("checking", || launcher.check(&place, end))?;
         let replays =
             progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), &added, args.verify))?;
+        launcher.finish_in_real_time(&place, &run, &mut outcome)?;
         (outcome, replays, launcher.finish())
     } else {
         // From here on, Ctrl-C ends a long check at once.

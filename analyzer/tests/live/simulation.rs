@@ -128,6 +128,49 @@ fn a_refusal_names_the_users_line_and_reports_no_findings() {
     expect(command.env("REFUSAL", "cannot simulate: old Go"), 2, &["old Go; run it in real time: peerscope test --"]);
 }
 
+/// `TestB` and `TestC` refuse unless they are left out. The selection of each start is logged.
+const REFUSING: &str = r#"rules=$(cat "$PEERSCOPE_SELECTION" 2>/dev/null | tr '\t\n' ':;'); echo "rules $rules" >>"$CALLS"
+    refuse() { printf "peerscope: cannot simulate: a socket\n\tdirectory /lab\n\tblamed $1\n\tfinished TestA\n"; exit 1; }
+    case $PEERSCOPE_SEED/$rules in
+    /*) record real.jsonl 2; exit $REAL ;;
+    *TestC*) record a.jsonl 1 ;;
+    *TestB*) refuse TestC ;;
+    *) record a.jsonl 1; refuse TestB ;;
+    esac"#;
+
+#[test]
+fn tests_that_cannot_be_simulated_run_in_real_time() {
+    for (verdict, status) in [("pass", 0), ("fail", 1)] {
+        let stage = Stage::new();
+        write(&stage, "a.jsonl", &test("TestA", 1, 5, "pass"));
+        write(&stage, "real.jsonl", &[test("TestB", 1, 5, verdict), test("TestC", 2, 5, "pass")].concat());
+        let mut command = with_go(&stage, "test --simulate go test", REFUSING);
+        let parts = ["ok    TestA", "ok    TestC", "in real time: 2 tests (TestB, TestC): cannot simulate: a socket"];
+        expect(command.env("REAL", status.to_string()), status, &parts);
+        let starts = [
+            "rules ",
+            "rules only::;except:TestB TestA:/lab;",
+            "rules only::;except:TestB TestC TestA TestA:/lab;",
+            "rules except:TestB TestC:/lab;",
+            "rules only::;only:TestB TestC:/lab;",
+        ];
+        assert_eq!(calls(&stage, "rules"), starts);
+    }
+}
+
+#[test]
+fn a_search_leaves_out_tests_that_cannot_be_simulated_and_does_not_pass() {
+    for search in ["soak -n 3 -j 1", "test --provoke"] {
+        for (verdict, status) in [("pass", 2), ("fail", 1)] {
+            let stage = Stage::new();
+            write(&stage, "a.jsonl", &test("TestA", 1, 5, verdict));
+            let mut command = with_go(&stage, &format!("{search} --simulate go test"), REFUSING);
+            expect(&mut command, status, &["2 tests (TestB, TestC): cannot simulate: a socket; run it in real time"]);
+            assert!(calls(&stage, "rules")[3..].iter().all(|rules| rules == "rules except:TestB TestC:/lab;"));
+        }
+    }
+}
+
 #[test]
 fn a_hang_is_cut_at_the_same_virtual_time_however_long_the_process_ran() {
     let stage = Stage::new();

@@ -1,5 +1,7 @@
 //! Builds a command once, then executes it any number of times, recorded and supervised.
 
+mod refused;
+
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io;
@@ -16,12 +18,13 @@ use peerscope_format::header::StopReason;
 use super::captured::{OUTPUT, Tail};
 use super::go::direct::Direct;
 use super::go::prebuilt::Prebuilt;
-use super::go::{self, Overlay, narrow};
+use super::go::{self, Overlay, Project, narrow};
 use super::outcome::{Checker, Outcome};
 use super::place::{self, Place};
 use super::scratch::Scratch;
 use super::simulation::hangs::{self, Watcher};
-use super::simulation::refusal;
+use super::simulation::left_out::{LeftOut, SELECTION, Selection};
+use super::simulation::refusal::{self, Refusal};
 use super::supervisor::{End, Supervisor};
 use super::{private, simulation};
 use crate::cli::os::{self, Job, Signals};
@@ -57,12 +60,29 @@ pub(crate) struct Run<'a> {
     pub(crate) has_started: Option<&'a AtomicBool>,
 }
 
-pub(crate) struct Launcher {
-    command: Vec<OsString>,
-    options: Options,
+/// One way to build the command.
+#[derive(Default)]
+struct Build {
+    is_simulated: bool,
     overlay: Option<Overlay>,
     prebuilt: Option<Prebuilt>,
     direct: Option<Direct>,
+}
+
+/// How one start of the command ended.
+struct Attempt {
+    end: End,
+    /// If there are any, nothing can be concluded from what it recorded.
+    refusals: Vec<Refusal>,
+}
+
+pub(crate) struct Launcher {
+    command: Vec<OsString>,
+    options: Options,
+    project: Option<Project>,
+    build: Build,
+    /// The tests that any run so far has found impossible to simulate.
+    left_out: Mutex<LeftOut>,
     checker: Checker,
     signals: Signals,
     /// Whether a signal has arrived. The lock lets only one thread fetch signals.
@@ -85,9 +105,11 @@ impl Launcher {
         } else if options.simulate {
             return Err(simulation::needs_go());
         }
-        let overlay = project.map(|project| project.instrument(&settings, options.simulate)).transpose();
+        let overlay = project.as_ref().map(|project| project.instrument(&settings, options.simulate)).transpose();
         let overlay = overlay.map_err(|failure| match failure {
-            Failure::Input(why) if why.starts_with(refusal::PREFIX) => refusal::failure(&why, &options, &command),
+            Failure::Input(why) if why.starts_with(refusal::PREFIX) => {
+                Failure::Input(refusal::message(&why[refusal::PREFIX.len()..], &options, &command))
+            }
             other => other,
         })?;
         let checker = Checker {
@@ -96,19 +118,19 @@ impl Launcher {
             is_test: options.first.is_none() || go::is_test(&command) || is_cargo_test(&command),
         };
         let signals = Signals::block(&[os::SIGINT, os::SIGTERM, os::SIGHUP, os::SIGQUIT]);
-        let is_interrupted = Mutex::new(false);
-        let mut launcher =
-            Launcher { command, options, overlay, prebuilt: None, direct: None, checker, signals, is_interrupted };
+        let (left_out, is_interrupted) = (Mutex::default(), Mutex::new(false));
+        let build = Build { is_simulated: options.simulate, overlay, ..Build::default() };
+        let mut launcher = Launcher { command, options, project, build, left_out, checker, signals, is_interrupted };
         if launcher.options.time_limit.is_some() {
-            launcher.prebuilt = launcher.prebuild();
-            launcher.direct = launcher.prebuilt.as_ref().and_then(Prebuilt::direct);
+            launcher.build.prebuilt = launcher.prebuild();
+            launcher.build.direct = launcher.build.prebuilt.as_ref().and_then(Prebuilt::direct);
         }
         Ok(launcher)
     }
 
     /// Returns `None` if the command is not a plain `go test` or its build fails; it then reports its own errors.
     fn prebuild(&self) -> Option<Prebuilt> {
-        let overlay = self.overlay.as_ref()?;
+        let overlay = self.build.overlay.as_ref()?;
         let is_direct = self.options.simulate && overlay.allows_direct(&self.command);
         let words = self.words(&Run { number: self.options.first, ..Run::default() });
         let (prebuilt, mut command) = Prebuilt::plan(overlay, &words, is_direct)?;
@@ -131,19 +153,29 @@ impl Launcher {
     }
 
     /// Executes the command once with its traces and output in `place`, and checks them. Runs may overlap.
+    ///
+    /// Tests that cannot be simulated are in [`Outcome::left_out`]. It is an error if that leaves nothing to run.
     pub(crate) fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
-        self.check(place, self.execute(place, run)?)
+        let outcome = self.check(place, self.execute(place, run)?)?;
+        match outcome.left_out.first() {
+            Some(tests) if outcome.tests.is_empty() && outcome.end == End::Status(0) => {
+                refused::remove_files(place, &[]);
+                Err(Failure::Input(tests.cause.clone()))
+            }
+            _ => Ok(outcome),
+        }
     }
 
     /// The second half of [`Launcher::run`]. A simulated run is first cut back to its first hang.
     pub(crate) fn check(&self, place: &Place, end: End) -> Result<Outcome, Failure> {
-        let (outcome, stall) = (self.checker.check(place, end)?, self.options.stall);
+        let (mut outcome, stall) = (self.checker.check(place, end)?, self.options.stall);
         let may_be_cut = self.options.simulate && end != End::Interrupted;
-        if !(may_be_cut && hangs::settle(&outcome, stall, end.is_failure() && go::ended_asleep(place))) {
-            return Ok(outcome);
+        if may_be_cut && hangs::settle(&outcome, stall, end.is_failure() && go::ended_asleep(place)) {
+            // The output still names the tests that ran after the hang.
+            outcome = Outcome { unrecorded: outcome.unrecorded, ..self.checker.check(place, End::Hung(stall))? };
         }
-        // The output still names the tests that ran after the hang.
-        Ok(Outcome { unrecorded: outcome.unrecorded, ..self.checker.check(place, End::Hung(stall))? })
+        self.list_left_out(&mut outcome);
+        Ok(outcome)
     }
 
     pub(crate) fn options(&self) -> &Options {
@@ -151,7 +183,7 @@ impl Launcher {
     }
 
     pub(crate) fn is_go(&self) -> bool {
-        self.overlay.is_some()
+        self.build.overlay.is_some()
     }
 
     pub(crate) fn is_simulated(&self) -> bool {
@@ -164,7 +196,7 @@ impl Launcher {
 
     /// Removes the build's files, and lets signals end the process again. No run can follow.
     pub(crate) fn release(&mut self) {
-        self.prebuilt = None;
+        self.build.prebuilt = None;
         self.signals.restore();
     }
 
@@ -176,9 +208,22 @@ impl Launcher {
 
     /// The first half of [`Launcher::run`].
     pub(crate) fn execute(&self, place: &Place, run: &Run<'_>) -> Result<End, Failure> {
+        match self.options.simulate {
+            true => self.simulate(place, run),
+            false => self.attempt(&self.build, &Selection::default(), place, run).map(|attempt| attempt.end),
+        }
+    }
+
+    /// Starts the command, and waits for it.
+    fn attempt(&self, build: &Build, selection: &Selection, place: &Place, run: &Run<'_>) -> Result<Attempt, Failure> {
         let path = place.path().join(OUTPUT);
         let unusable = |error: io::Error| Failure::Input(format!("{}: {error}", path.display()));
-        let mut command = self.command(place, run)?;
+        let mut command = self.command(build, place, run)?;
+        let selected = std::path::absolute(place.path().join("selection.txt")).map_err(unusable)?;
+        if !selection.0.is_empty() {
+            fs::write(&selected, &selection.0).map_err(unusable)?;
+            command.env(SELECTION, &selected);
+        }
         let output = private::create(&path).map_err(unusable)?;
         // The lock protects a running test from the cleanup of old runs.
         let _ = os::try_lock(&output);
@@ -186,7 +231,7 @@ impl Launcher {
         command.stdin(Stdio::null());
         command.stdout(output.try_clone().map_err(unusable)?).stderr(output.try_clone().map_err(unusable)?);
         // Other programs may share files through the temporary directory, from one run to the next.
-        let is_isolated = self.checker.is_test || self.overlay.is_some();
+        let is_isolated = self.checker.is_test || build.overlay.is_some();
         let scratch = if is_isolated { Scratch::apply(&mut command) } else { Scratch::default() };
         let job = Job::background(command, &self.signals).map_err(|error| {
             let _ = fs::remove_file(&path);
@@ -194,41 +239,43 @@ impl Launcher {
             let subject = if run.number.is_some() { program.to_string() } else { format!("cannot run `{program}`") };
             Failure::Input(format!("{subject}: {error}"))
         })?;
-        let (mut watcher, mut has_killed) = (self.options.simulate.then(|| Watcher::new(self.options.stall)), false);
+        let (mut watcher, mut has_killed) = (build.is_simulated.then(|| Watcher::new(self.options.stall)), false);
         let mut copy_output = || {
             // A closed stderr does not stop the tests.
             let _ = echo.as_mut().map(|output| io::copy(output, &mut io::stderr()));
         };
-        let stopped = self.supervise(&job, place, run, &mut || {
+        let stopped = self.supervise(build, &job, place, run, &mut || {
             copy_output();
             has_killed |= watcher.as_mut().is_some_and(|watcher| watcher.enforce(place, &job));
         });
         let status = job.finish().map_err(unusable)?;
-        let status = match &self.direct {
+        let _ = fs::remove_file(selected);
+        let status = match &build.direct {
             Some(direct) if stopped.is_none() => direct.finish(status, place.path(), &output).map_err(unusable)?,
             _ => status,
         };
         copy_output();
-        if let Some(why) = self.options.simulate.then(|| refusal::find(place.path(), &self.checker)).flatten() {
-            scratch.clear();
-            // Nothing can be concluded from what it recorded.
-            let files = fs::read_dir(place.path()).into_iter().flatten().flatten();
-            files.for_each(|file| _ = fs::remove_file(file.path()));
-            return Err(refusal::failure(&why, &self.options, &self.words(run)));
-        }
+        let refusals = if build.is_simulated { refusal::find(place.path(), &self.checker) } else { Vec::new() };
         let end = stopped.unwrap_or(End::Status(status));
-        if go::record_timeout(place, end) || stopped.is_some() || has_killed {
+        if go::record_timeout(place, end) || stopped.is_some() || has_killed || !refusals.is_empty() {
             scratch.clear();
         }
-        Ok(end)
+        Ok(Attempt { end, refusals })
     }
 
     /// Waits until the command has exited. Returns why it was killed, if it was.
-    fn supervise(&self, job: &Job, place: &Place, run: &Run<'_>, each_time: &mut dyn FnMut()) -> Option<End> {
+    fn supervise(
+        &self,
+        build: &Build,
+        job: &Job,
+        place: &Place,
+        run: &Run<'_>,
+        each_time: &mut dyn FnMut(),
+    ) -> Option<End> {
         let (begin, mut build_time) = (Instant::now(), None);
         let time_limit = self.options.time_limit.unwrap_or(Duration::MAX);
         // The stall time of a simulated run is virtual.
-        let stall = (!self.options.simulate).then_some(self.options.stall);
+        let stall = (!build.is_simulated).then_some(self.options.stall);
         let mut supervisor = Supervisor::new(stall).announcing(self.options.first.is_none());
         wait(job, || {
             each_time();
@@ -236,7 +283,7 @@ impl Launcher {
                 supervisor.kill(place, job, StopReason::Signal);
                 return Some(End::Interrupted);
             }
-            if build_time.is_none() && self.is_built(place, begin.elapsed()) {
+            if build_time.is_none() && self.is_built(build, place, begin.elapsed()) {
                 build_time = Some(begin.elapsed());
                 run.has_started.inspect(|flag| flag.store(true, Relaxed));
             }
@@ -248,11 +295,11 @@ impl Launcher {
     }
 
     /// Whether the command has finished building. One that never shows it is given a generous allowance.
-    fn is_built(&self, place: &Place, elapsed: Duration) -> bool {
+    fn is_built(&self, build: &Build, place: &Place, elapsed: Duration) -> bool {
         let is_cargo = is_cargo_test(&self.command);
-        let allowance = match &self.prebuilt {
+        let allowance = match &build.prebuilt {
             Some(_) => Duration::from_secs(5),
-            None if self.overlay.is_some() || is_cargo => Duration::from_secs(20 * 60),
+            None if build.overlay.is_some() || is_cargo => Duration::from_secs(20 * 60),
             None => Duration::ZERO,
         };
         let starts_tests = |line: &str| {
@@ -272,22 +319,23 @@ impl Launcher {
         run.test.and_then(|test| narrow::to_test(&words, test)).unwrap_or(words)
     }
 
-    fn command(&self, place: &Place, run: &Run<'_>) -> Result<Command, Failure> {
+    fn command(&self, build: &Build, place: &Place, run: &Run<'_>) -> Result<Command, Failure> {
         let with_go = || {
             let mut arguments = self.words(run);
-            let mut command = Command::new(arguments.remove(0));
-            if let Some(prebuilt) = &self.prebuilt {
+            let mut command = Command::new(build.overlay.as_ref().map_or(&*arguments[0], |it| it.program(&arguments)));
+            arguments.remove(0);
+            if let Some(prebuilt) = &build.prebuilt {
                 prebuilt.apply(&mut arguments);
             }
             command.args(arguments);
             command
         };
-        let mut command = self.direct.as_ref().map_or_else(with_go, |direct| direct.command(run.test));
+        let mut command = build.direct.as_ref().map_or_else(with_go, |direct| direct.command(run.test));
         command.env("PEERSCOPE_TRACE", place.pattern().map_err(Failure::Input)?).env("PEERSCOPE_RUN", place::mark());
-        if let Some(overlay) = &self.overlay {
+        if let Some(overlay) = &build.overlay {
             overlay.apply(&mut command, place);
         }
-        command.envs(self.direct.as_ref().map(|direct| ("PATH", &direct.path))).envs(simulation::variables(run.seed));
+        command.envs(build.direct.as_ref().map(|direct| ("PATH", &direct.path))).envs(simulation::variables(run.seed));
         command.envs(run.variables.iter().map(|(name, value)| (name, value)));
         Ok(command)
     }

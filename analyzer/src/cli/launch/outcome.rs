@@ -51,6 +51,10 @@ pub(crate) struct Outcome {
     pub(crate) files: Vec<PathBuf>,
     pub(crate) races: Vec<PathBuf>,
     pub(crate) unrecorded: Vec<Unrecorded>,
+    /// The tests that did not run, because they cannot be simulated.
+    pub(crate) left_out: Vec<Unrecorded>,
+    /// The tests that cannot be simulated and ran in real time instead.
+    pub(crate) real_time: Vec<Unrecorded>,
     /// The Rust tests without events, in a run where others have some.
     pub(crate) silent: Option<String>,
     /// Errors in the child processes of tests that passed.
@@ -80,6 +84,22 @@ impl Outcome {
         let (report, findings) = &test.findings;
         let findings = findings.iter().map(|index| self.reports[*report].findings[*index].clone()).collect();
         Report { findings, ..Report::default() }
+    }
+
+    /// Adds another run of the same command, with other tests.
+    pub(super) fn append(&mut self, mut other: Outcome) {
+        self.end = match (self.end, other.end) {
+            (End::Status(0), end) | (End::Status(_), end @ (End::Hung(_) | End::TookTooLong(_))) | (end, _) => end,
+        };
+        other.tests.iter_mut().for_each(|test| test.findings.0 += self.reports.len());
+        self.tests.extend(other.tests);
+        self.reports.extend(other.reports);
+        self.unreadable = self.unreadable.take().or(other.unreadable);
+        self.files.extend(other.files);
+        self.races.extend(other.races);
+        self.unrecorded.extend(other.unrecorded);
+        self.notes.extend(other.notes);
+        self.build_failure = self.build_failure.take().or(other.build_failure);
     }
 
     /// Whether tests ran and none of them was recorded.
@@ -122,6 +142,8 @@ impl Checker {
             files,
             races,
             unrecorded: Vec::new(),
+            left_out: Vec::new(),
+            real_time: Vec::new(),
             silent: None,
             notes: Vec::new(),
             build_failure,

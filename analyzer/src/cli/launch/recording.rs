@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::go::packages::Packages;
 use super::processes::Process;
+use super::simulation::refusal;
 use super::transcript::{PackageRun, Transcript};
 use crate::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +19,13 @@ pub(crate) struct Unrecorded {
     pub(crate) tests: Vec<String>,
     /// The Go packages for which the names of those tests are unknown.
     pub(crate) packages: Vec<String>,
+}
+
+impl Unrecorded {
+    /// Whether the tests did not run because they cannot be simulated, which leaves the verdict on the others intact.
+    pub(crate) fn is_left_out(&self) -> bool {
+        self.cause.starts_with(refusal::PREFIX)
+    }
 }
 
 impl fmt::Display for Unrecorded {

@@ -2,6 +2,7 @@
 
 mod compare;
 pub(crate) mod hangs;
+pub(crate) mod left_out;
 pub(crate) mod refusal;
 pub(crate) mod replay;
 

@@ -15,6 +15,8 @@ pub(super) struct PackageRun {
     pub(super) path: String,
     /// The top-level tests whose results were printed. Without `-v`, these are the failed ones.
     pub(super) tests: BTreeSet<String>,
+    /// The tests that the launcher did not select, which Go prints as skipped.
+    unselected: BTreeSet<String>,
     pub(super) is_verbose: bool,
     /// It crashed or exited early, so some selected tests may not have run.
     pub(super) is_aborted: bool,
@@ -74,7 +76,10 @@ impl Transcript {
             let run = self.open.entry(package).or_default();
             run.is_verbose |= !line.starts_with("--- FAIL");
             // Examples and fuzz seeds are recorded, but not as tests.
-            run.tests.extend((name.starts_with("Test") && !name.contains('/')).then(|| name.to_owned()));
+            let is_test = name.starts_with("Test") && !name.contains('/') && !run.unselected.contains(name);
+            run.tests.extend(is_test.then(|| name.to_owned()));
+        } else if let Some(name) = line.strip_prefix("peerscope: not in this run: ") {
+            self.open.entry(package).or_default().unselected.insert(name.to_owned());
         } else if line.starts_with("panic: ") || line.starts_with("fatal error: ") {
             self.open.entry(package).or_default().is_aborted = true;
         } else if line == "testing: warning: no tests to run" {

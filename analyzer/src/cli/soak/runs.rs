@@ -250,7 +250,7 @@ impl Soak<'_> {
             elapsed_ms: self.elapsed_ms(),
             cause,
             title: title.unwrap_or_default(),
-            unrecorded: unrecorded.clone(),
+            unrecorded: [&unrecorded[..], &outcome.left_out].concat(),
             untraced,
             simulated_ms: self.plan.launcher.is_simulated().then_some(outcome.simulated_ns / 1_000_000),
             replay: None,

@@ -61,7 +61,8 @@ impl Summary {
 
     /// Runs without a verdict are left out.
     fn rate(&self) -> Option<Rate> {
-        let has_verdict = |it: &Record| it.cause.is_some() || it.unrecorded.is_empty() && it.excused().is_none();
+        let is_recorded = |it: &Record| it.unrecorded.iter().all(Unrecorded::is_left_out);
+        let has_verdict = |it: &Record| it.cause.is_some() || is_recorded(it) && it.excused().is_none();
         Rate::new(self.failed(), self.numbers(has_verdict).len())
     }
 

@@ -71,7 +71,7 @@ pub(super) fn search(
             writeln!(out)?;
         }
         results.write(out, keep.then_some(&folder), verbose)?;
-        if results.exit() == Exit::Clean {
+        if results.found_nothing() {
             let runs = runs.load(Relaxed);
             writeln!(
                 out,

@@ -71,6 +71,7 @@ impl Results {
             _ if self.has_failure => None,
             _ if self.outcome.is_untraced() => Some("no test was recorded, so nothing was checked"),
             End::Status(0) if !self.outcome.unrecorded.is_empty() => Some("the check is incomplete"),
+            End::Status(0) if !self.outcome.left_out.is_empty() => Some("no errors found, but not all tests ran"),
             _ => None,
         }
     }
@@ -87,6 +88,12 @@ impl Results {
             End::Interrupted => Exit::Status(128 + os::SIGINT as u8),
             _ => Exit::Found,
         }
+    }
+
+    /// Whether all tests that ran were checked and passed.
+    pub(super) fn found_nothing(&self) -> bool {
+        let is_checked = self.outcome.unrecorded.is_empty() && self.outcome.end == End::Status(0);
+        is_checked && !self.has_failure && !self.is_irreproducible()
     }
 
     pub(super) fn need_attention(&self) -> bool {
@@ -131,6 +138,8 @@ impl Results {
     fn write_gaps(&self, out: &mut dyn Write, verbose: bool) -> io::Result<()> {
         const MAX_GAPS: usize = 5;
         self.outcome.unrecorded.iter().try_for_each(|tests| writeln!(out, "not recorded: {tests}"))?;
+        self.outcome.left_out.iter().try_for_each(|tests| writeln!(out, "not run: {tests}"))?;
+        self.outcome.real_time.iter().try_for_each(|tests| writeln!(out, "in real time: {tests}"))?;
         if let Some(tests) = &self.outcome.silent {
             writeln!(out, "not checked: {} without events", Escaped(tests))?;
         }
@@ -155,10 +164,12 @@ impl Results {
             counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.words().1)).collect();
         let unrecorded: usize = self.outcome.unrecorded.iter().map(|it| it.tests.len()).sum();
         counts.extend((unrecorded > 0).then(|| format!("{unrecorded} not recorded")));
+        let left_out: usize = self.outcome.left_out.iter().map(|it| it.tests.len()).sum();
         let simulated = self.outcome.simulated_ns;
         if let Some(last) = counts.last_mut().filter(|_| simulated > 0) {
             *last += &format!(" in {} of simulated time", duration::format(simulated));
         }
+        counts.extend((left_out > 0).then(|| format!("{left_out} not run")));
         let end = self.obstacle().map(str::to_owned).unwrap_or_else(|| match self.outcome.end {
             End::Status(0) if self.has_failure => "the command passed, but the check failed".into(),
             End::Status(0) if self.is_irreproducible() => "the command passed, but its replay differed".into(),
@@ -177,7 +188,7 @@ impl Results {
         for race in &self.outcome.races {
             writeln!(out, "races:  {}", quoted(race.with_extension("txt")))?;
         }
-        if self.outcome.reports.len() == 1 {
+        if self.outcome.reports.len() == 1 && self.outcome.real_time.is_empty() {
             return writeln!(out, "open:   peerscope view {}", quoted(directory));
         }
         for report in self.outcome.reports.iter().filter(|report| !self.has_failure || !report.findings.is_empty()) {

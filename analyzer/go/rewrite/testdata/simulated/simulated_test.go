@@ -152,3 +152,14 @@ func Example_works() {
 func TestSocket(t *testing.T)   { net.Listen("tcp", "127.0.0.1:0") }
 func TestChild(t *testing.T)    { exec.Command(os.Args[0], "-test.list=none").Run() }
 func TestDeadlock(t *testing.T) { <-make(chan int) }
+
+func TestParallelSocket(t *testing.T) {
+	t.Parallel()
+	go net.Listen("tcp", "127.0.0.1:0")
+	time.Sleep(time.Second)
+}
+
+func TestParallelBystander(t *testing.T) {
+	t.Parallel()
+	time.Sleep(time.Second)
+}

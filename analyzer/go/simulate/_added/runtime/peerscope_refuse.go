@@ -6,6 +6,29 @@ const simOutside = "the program waits for something outside the process"
 
 var simStack [32]uintptr
 
+// simTestRun is one run of a top-level test. The launcher starts the command again without those that a refusal blames.
+type simTestRun struct {
+	name    string
+	index   uint8 // The simG.test of its goroutines.
+	isOpen  bool
+	earlier *simTestRun
+}
+
+var simPackage struct {
+	directory string // Empty unless this is an instrumented test binary.
+	latest    *simTestRun
+}
+
+// PeerscopeSetPackage gives the directory of the package whose tests this process runs.
+func PeerscopeSetPackage(directory string) { simPackage.directory = directory }
+
+// PeerscopeNameTest names the test that the caller has just begun, and returns a flag to clear at its end.
+func PeerscopeNameTest(name string) *bool {
+	run := &simTestRun{name, getg().sim.test, true, simPackage.latest}
+	simPackage.latest = run
+	return &run.isOpen
+}
+
 // PeerscopeRefuse prints the line that the launcher looks for, and the caller's stack.
 func PeerscopeRefuse(cause string) {
 	pcs := simStack[:]
@@ -16,11 +39,32 @@ func PeerscopeRefuse(cause string) {
 		frame, more = frames.Next()
 		print("\t", frame.File, ":", frame.Line, "\n")
 	}
-	exit(2)
+	simBlame(getg().sim.test)
 }
 
 func simRefuse(cause string) {
 	print("\npeerscope: cannot simulate: ", cause, "\n")
+	simBlame(0)
+}
+
+// simBlame ends the process. It blames the test that has this index, or, if there is none, all that are running.
+func simBlame(index uint8) {
+	var owner *simTestRun
+	for run := simPackage.latest; run != nil && owner == nil && index != 0; run = run.earlier {
+		if run.index == index {
+			owner = run
+		}
+	}
+	if simPackage.directory != "" {
+		print("\tdirectory ", simPackage.directory, "\n")
+	}
+	for run := simPackage.latest; run != nil; run = run.earlier {
+		if run == owner || owner == nil && run.isOpen {
+			print("\tblamed ", run.name, "\n")
+		} else if !run.isOpen {
+			print("\tfinished ", run.name, "\n")
+		}
+	}
 	exit(2)
 }
 

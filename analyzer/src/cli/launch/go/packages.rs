@@ -44,6 +44,11 @@ impl Packages {
             .find(|package| package.path == name || name.strip_prefix('_').map(Path::new) == Some(&package.dir))
     }
 
+    /// The import path of the package in `directory`.
+    pub(crate) fn path_of(&self, directory: &Path) -> Option<&str> {
+        self.all.iter().find(|package| package.dir == directory).map(|package| &*package.path)
+    }
+
     /// The user's source file at a path of a stack trace, which starts with an import path under `-trimpath`.
     pub(crate) fn source(&self, path: &Path) -> Option<PathBuf> {
         let parent = path.parent()?;

@@ -4,7 +4,6 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use super::replay;
-use crate::cli::Failure;
 use crate::cli::launch::captured;
 use crate::cli::launch::launcher::Options;
 use crate::cli::launch::outcome::Checker;
@@ -12,22 +11,46 @@ use crate::cli::launch::outcome::Checker;
 /// How the runtime and the rewriter start that message.
 pub(crate) const PREFIX: &str = "cannot simulate: ";
 
-/// The refusal in the output in `directory`, with the innermost line of the user's own code.
-pub(crate) fn find(directory: &Path, checker: &Checker) -> Option<String> {
-    let mut lines = captured::lines(directory).map(|line| line.text);
-    let cause = lines.find_map(|line| Some(line.strip_prefix("peerscope: ")?.strip_prefix(PREFIX)?.to_owned()))?;
-    let own = lines.take_while(|line| line.starts_with('\t')).find_map(|frame| {
-        let (file, line) = frame.trim_start().rsplit_once(':')?;
-        let file = checker.packages.as_ref()?.source(Path::new(file))?;
-        let relative = checker.settings.options.source_root.as_ref().and_then(|root| file.strip_prefix(root).ok());
-        Some(format!(", at {}:{line}", relative.unwrap_or(&file).display()))
-    });
-    Some(format!("{PREFIX}{cause}{}", own.unwrap_or_default()))
+pub(crate) struct Refusal {
+    /// With the innermost line of the user's own code.
+    pub(crate) cause: String,
+    /// The directory of the package, if the process was an instrumented test binary.
+    pub(super) directory: Option<String>,
+    /// The top-level tests that it is attributed to; empty if it happened outside of any test.
+    pub(super) blamed: Vec<String>,
+    /// The other tests that the process had finished.
+    pub(super) finished: Vec<String>,
 }
 
-/// The error for a refusal, with the way to run `command` in real time.
-pub(crate) fn failure(why: &str, options: &Options, command: &[OsString]) -> Failure {
+/// The refusals in the output in `directory`, one for each process that gave up.
+pub(crate) fn find(directory: &Path, checker: &Checker) -> Vec<Refusal> {
+    let mut lines = captured::lines(directory).map(|line| line.text).peekable();
+    let mut refusals = Vec::new();
+    while let Some(cause) = lines.find_map(|it| Some(it.strip_prefix("peerscope: ")?.strip_prefix(PREFIX)?.to_owned()))
+    {
+        let details = Vec::from_iter(std::iter::from_fn(|| lines.next_if(|line| line.starts_with('\t'))));
+        let values = |key: &str| Vec::from_iter(details.iter().filter_map(|it| Some(it.strip_prefix(key)?.to_owned())));
+        let own = details.iter().find_map(|frame| own_line(frame, checker));
+        refusals.push(Refusal {
+            cause: cause + &own.unwrap_or_default(),
+            directory: values("\tdirectory ").pop(),
+            blamed: values("\tblamed "),
+            finished: values("\tfinished "),
+        });
+    }
+    refusals
+}
+
+fn own_line(frame: &str, checker: &Checker) -> Option<String> {
+    let (file, line) = frame.trim_start().rsplit_once(':')?;
+    let file = checker.packages.as_ref()?.source(Path::new(file))?;
+    let relative = checker.settings.options.source_root.as_ref().and_then(|root| file.strip_prefix(root).ok());
+    Some(format!(", at {}:{line}", relative.unwrap_or(&file).display()))
+}
+
+/// The message for a refusal, with the way to run `command` in real time.
+pub(crate) fn message(cause: &str, options: &Options, command: &[OsString]) -> String {
     let subcommand = if options.first.is_some() { "soak" } else { "test" };
     let command = replay::command(subcommand, &options.repeated, command);
-    Failure::Input(format!("{why}; run it in real time: {command}"))
+    format!("{PREFIX}{cause}; run it in real time: {command}")
 }

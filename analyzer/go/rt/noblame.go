@@ -1,0 +1,6 @@
+//go:build !simulation
+
+package rt
+
+func nameSimulatedPackage(string) {}
+func nameSimulatedTest(TB)        {}

@@ -1,0 +1,55 @@
+// Runs only the tests that the launcher has selected, so that those which cannot be simulated can run apart.
+
+package rt
+
+import (
+	"fmt"
+	"os"
+	"strings"
+)
+
+// selectionEnv names a file with one rule per line: `only` or `except`, top-level tests, and the directory of their
+// package, separated by tabs. A rule without a directory applies to the packages that have none of their own.
+const selectionEnv = "PEERSCOPE_SELECTION"
+
+var selection struct {
+	isOnly bool
+	tests  []string
+}
+
+// selectTests runs before the trace is created. It ends a test binary that has nothing to run.
+func selectTests() {
+	path := os.Getenv(selectionEnv)
+	// A test may start its own binary again, to run a helper.
+	os.Unsetenv(selectionEnv)
+	directory, err := os.Getwd()
+	if err != nil || !strings.HasSuffix(os.Args[0], ".test") {
+		return
+	}
+	nameSimulatedPackage(directory)
+	if path == "" {
+		return
+	}
+	rules, _ := os.ReadFile(path)
+	for _, line := range strings.Split(string(rules), "\n") {
+		if rule := strings.SplitN(line, "\t", 3); len(rule) == 3 && (rule[2] == "" || rule[2] == directory) {
+			selection.isOnly, selection.tests = rule[0] == "only", strings.Fields(rule[1])
+		}
+	}
+	if selection.isOnly && len(selection.tests) == 0 {
+		fmt.Println("testing: warning: no tests to run")
+		os.Exit(0)
+	}
+}
+
+// skipUnlessSelected ends a top-level test that is not selected, without recording it.
+func skipUnlessSelected(t TB) {
+	name, isListed := t.Name(), false
+	for _, test := range selection.tests {
+		isListed = isListed || test == name
+	}
+	if isListed != selection.isOnly && !strings.Contains(name, "/") {
+		fmt.Println("peerscope: not in this run:", name)
+		t.(interface{ SkipNow() }).SkipNow()
+	}
+}

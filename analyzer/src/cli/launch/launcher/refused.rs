@@ -1,0 +1,116 @@
+//! What the launcher does about tests that cannot be simulated.
+//!
+//! A process that gives up takes its other tests with it, so the command is started again without the test to blame. Each
+//! test's schedule depends only on the seed and its name, and so the others run as they would have.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::PathBuf;
+use std::sync::{MutexGuard, PoisonError};
+
+use super::{Attempt, Build, Launcher, Run};
+use crate::cli::launch::captured::OUTPUT;
+use crate::cli::launch::outcome::Outcome;
+use crate::cli::launch::place::Place;
+use crate::cli::launch::simulation::left_out::LeftOut;
+use crate::cli::launch::simulation::refusal::{self, PREFIX};
+use crate::cli::launch::supervisor::End;
+use crate::cli::{Failure, input, progress};
+
+/// The subdirectory of a simulated run for the tests that ran in real time.
+const REAL_TIME: &str = "real-time";
+
+impl Launcher {
+    fn left_out(&self) -> MutexGuard<'_, LeftOut> {
+        self.left_out.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Simulates all tests that allow it. Only the last start of the command leaves files.
+    pub(super) fn simulate(&self, place: &Place, run: &Run<'_>) -> Result<End, Failure> {
+        let (inputs, quiet) = (files(place), Run { echo: false, ..*run });
+        loop {
+            let mut known = self.left_out().clone();
+            let mut attempt = self.attempt(&self.build, &known.selection(false), place, run)?;
+            if attempt.refusals.is_empty() {
+                return Ok(attempt.end);
+            }
+            // Looking for further refusals among the remaining tests alone keeps the cost to one extra run of each test.
+            let mut finished = Vec::new();
+            loop {
+                remove_files(place, &inputs);
+                if attempt.end == End::Interrupted {
+                    return Ok(attempt.end);
+                }
+                self.leave_out(&attempt, &mut known, run)?;
+                let Some(untried) = known.untried(&attempt.refusals, &mut finished) else { break };
+                attempt = self.attempt(&self.build, &untried, place, &quiet)?;
+            }
+            if run.echo {
+                input::say(&["starting again without the tests that cannot be simulated"]);
+            }
+        }
+    }
+
+    /// Adds the tests that `attempt` blames to those that were `known` before it. Fails if that cannot prevent a refusal.
+    fn leave_out(&self, attempt: &Attempt, known: &mut LeftOut, run: &Run<'_>) -> Result<(), Failure> {
+        let mut is_progress = false;
+        for refusal in &attempt.refusals {
+            is_progress |= known.add(refusal);
+            self.left_out().add(refusal);
+        }
+        match attempt.refusals.first().filter(|_| !is_progress) {
+            Some(it) => Err(Failure::Input(refusal::message(&it.cause, &self.options, &self.words(run)))),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn list_left_out(&self, outcome: &mut Outcome) {
+        outcome.left_out = self.left_out().by_cause(self.checker.packages.as_ref());
+        for tests in &mut outcome.left_out {
+            tests.cause = refusal::message(&tests.cause, &self.options, &self.command);
+        }
+        if !outcome.left_out.is_empty() && outcome.reports.is_empty() && outcome.end == End::Status(0) {
+            // This explains why nothing was recorded.
+            outcome.unrecorded.retain(|it| !it.tests.is_empty() || !it.packages.is_empty());
+        }
+    }
+
+    /// Runs the tests that the simulated run in `place` has left out, in real time, and adds them to its `outcome`.
+    pub(crate) fn finish_in_real_time(
+        &self,
+        place: &Place,
+        run: &Run<'_>,
+        outcome: &mut Outcome,
+    ) -> Result<(), Failure> {
+        let left_out = self.left_out().clone();
+        let Some(project) = self.project.as_ref().filter(|_| !left_out.is_empty() && !self.is_interrupted()) else {
+            return Ok(());
+        };
+        let build = Build { overlay: Some(project.instrument(&self.checker.settings, false)?), ..Build::default() };
+        let inner = Place::new(Some(&place.path().join(REAL_TIME)), "".as_ref()).map_err(Failure::Input)?;
+        let run = Run { seed: None, variables: &[], ..*run };
+        let attempt = || self.attempt(&build, &left_out.selection(true), &inner, &run);
+        let end = if run.echo { attempt() } else { progress::timed("testing in real time", attempt) }?.end;
+        outcome.append(progress::timed("checking", || self.checker.check(&inner, end))?);
+        if end != End::Interrupted {
+            outcome.left_out.clear();
+            outcome.real_time = left_out.by_cause(self.checker.packages.as_ref());
+            outcome.real_time.iter_mut().for_each(|tests| tests.cause.insert_str(0, PREFIX));
+        }
+        append_output(&inner, place).map_err(|error| Failure::Input(format!("{}: {error}", place.path().display())))
+    }
+}
+
+fn append_output(from: &Place, to: &Place) -> io::Result<()> {
+    let mut all = File::options().append(true).open(to.path().join(OUTPUT))?;
+    io::copy(&mut File::open(from.path().join(OUTPUT))?, &mut all)?;
+    fs::remove_file(from.path().join(OUTPUT))
+}
+
+fn files(place: &Place) -> Vec<PathBuf> {
+    fs::read_dir(place.path()).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+}
+
+pub(super) fn remove_files(place: &Place, kept: &[PathBuf]) {
+    files(place).iter().filter(|file| !kept.contains(file)).for_each(|file| _ = fs::remove_file(file));
+}
