@@ -1,18 +1,24 @@
-//! Votes that were never granted. Some peers set `votedFor` when they adopt a candidate's term, and then reject its request.
+//! Writes to `votedFor` that are not votes. Some peers set it whenever they adopt a term: to a candidate whose request they then
+//! reject, or to the peer whose reply had the higher term.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
 
-use super::exchanges::is_prevote;
-use crate::collections::FxHashMap;
-use crate::facts::{Ballot, Facts};
+use super::exchanges::{is_named, is_prevote, reply_content};
+use crate::collections::{CompactSort, FxHashMap};
+use crate::facts::{Ballot, Facts, Rpc};
 use crate::model::{EventId, PeerId};
 
-/// By voter, term and candidate: the last reply, or `None` if any reply granted the vote.
-pub(crate) struct Refusals(FxHashMap<(PeerId, Term, PeerId), Option<EventId>>);
+pub(crate) struct Refusals<'f, 't> {
+    facts: &'f Facts<'t>,
+    /// By voter, term and candidate: the last reply, or `None` if any reply granted the vote.
+    replies: FxHashMap<(PeerId, Term, PeerId), Option<EventId>>,
+    /// By voter and candidate, if known: where each vote request arrived, and the last reply to it or to an earlier one.
+    requests: FxHashMap<(PeerId, Option<PeerId>), Vec<(EventId, EventId)>>,
+}
 
-impl Refusals {
-    pub(crate) fn new(facts: &Facts<'_>) -> Self {
+impl<'f, 't> Refusals<'f, 't> {
+    pub(crate) fn new(facts: &'f Facts<'t>) -> Self {
         let (trace, mut refusals) = (facts.trace(), FxHashMap::default());
         for event in trace.events_saying(&[Kind::RpcReply, Kind::MsgSend], "granted") {
             let peer = |id: Option<_>| trace.peer_of(event, id?);
@@ -32,11 +38,44 @@ impl Refusals {
                 *last = last.and((!granted).then_some(event.id()));
             }
         }
-        Refusals(refusals)
+        let mut requests: FxHashMap<_, Vec<_>> = FxHashMap::default();
+        let has_granted = |reply: &EventId| reply_content(trace.event(*reply)).is_some_and(|it| it.0.is_some());
+        let is_vote = |rpc: &Rpc<'_>| is_named(rpc.method, &["vote"]) || rpc.replies.iter().any(has_granted);
+        for rpc in facts.rpcs().delivered().filter(is_vote) {
+            let last_reply = rpc.replies.last().filter(|_| rpc.replies.len() >= rpc.recvs.len());
+            for recv in rpc.recvs {
+                let Some(voter) = trace.event(*recv).peer() else { continue };
+                let handled = (*recv, last_reply.copied().unwrap_or(EventId(u32::MAX)));
+                requests.entry((voter, rpc.caller)).or_default().push(handled);
+            }
+        }
+        for handled in requests.values_mut() {
+            handled.order();
+            (1..handled.len()).for_each(|place| handled[place].1 = handled[place].1.max(handled[place - 1].1));
+        }
+        Refusals { facts, replies: refusals, requests }
     }
 
-    /// Whether the voter rejected the candidate after `ballot`, and never granted it the vote in that term.
+    /// Whether the voter never granted the candidate its vote in that term, and either rejected it after `ballot` or had no request
+    /// from it to decide.
     pub(crate) fn cancel(&self, ballot: &Ballot) -> bool {
-        self.0.get(&(ballot.voter, ballot.term, ballot.candidate)).is_some_and(|last| *last > Some(ballot.event))
+        match self.replies.get(&(ballot.voter, ballot.term, ballot.candidate)) {
+            Some(None) => false,
+            Some(Some(refusal)) if *refusal > ballot.event => true,
+            _ => !ballot.restored && ballot.candidate != ballot.voter && self.is_unrequested(ballot),
+        }
+    }
+
+    /// Whether the trace shows that no vote request of the candidate was being handled at `ballot`.
+    fn is_unrequested(&self, ballot: &Ballot) -> bool {
+        let is_handling = |candidate| {
+            let handled = self.requests.get(&(ballot.voter, candidate)).map_or(&[][..], Vec::as_slice);
+            let earlier = &handled[..handled.partition_point(|(recv, _)| *recv < ballot.event)];
+            earlier.last().is_some_and(|(_, reply)| *reply > ballot.event)
+        };
+        // Only a program that records how it handles vote requests shows that there was none.
+        let coverage = self.facts.coverage();
+        let is_recorded = !self.replies.is_empty() && !self.requests.is_empty() && !coverage.peer(ballot.voter).lost;
+        is_recorded && !is_handling(Some(ballot.candidate)) && !is_handling(None)
     }
 }

@@ -1,6 +1,7 @@
 //! A peer votes for a candidate whose log is behind its own.
 //!
-//! The voter's log is taken as short as it may have been, the candidate's as long as it ever said in this term.
+//! The voter's log is taken as short as it may have been, the candidate's as long as it was or ever said in this term. Its request
+//! alone can understate it, because a solution may count its indexes from 0.
 
 use peerscope_format::value::{Id, LogIndex, Term};
 use peerscope_format::vocabulary::{Body, Kind};
@@ -135,8 +136,9 @@ fn judge(
         unsure.unknown.push(ballot.voter);
         return None;
     };
-    let Some(candidates) = said.get(&(ballot.candidate, ballot.term)).copied().or_else(|| own_log(facts, ballot))
-    else {
+    let said = said.get(&(ballot.candidate, ballot.term)).copied();
+    let recorded = own_log(facts, ballot).or_else(|| log_at_request(facts, ballot, said?.2));
+    let Some(candidates) = recorded.into_iter().chain(said).max_by_key(|last| (last.0, last.1)) else {
         unsure.unknown.push(ballot.candidate);
         return None;
     };
@@ -177,6 +179,13 @@ fn own_log(facts: &Facts<'_>, ballot: &Ballot) -> Option<Last> {
     let own = of_candidate.iter().rfind(|own| own.candidate == own.voter && !own.restored)?;
     let log = facts.logs().at(own.voter, own.event).filter(|log| log.is_ordered(facts, own.event))?;
     log.end().map(|(index, term)| (term, index, own.event))
+}
+
+/// The last entry that the candidate had recorded when it sent `request`.
+fn log_at_request(facts: &Facts<'_>, ballot: &Ballot, request: EventId) -> Option<Last> {
+    let is_send = facts.trace().event(request).peer() == Some(ballot.candidate);
+    let last = facts.logs().last_recorded(ballot.candidate, request).filter(|_| is_send)?.reaches()?;
+    Some((last.term?, last.index, request))
 }
 
 fn tell(facts: &Facts<'_>, ballot: &Ballot, own: &Entry, (last_term, last_index, said): Last) -> Finding {
@@ -248,6 +257,44 @@ mod tests {
 
             clean vote-for-stale-log
             "#,
+        );
+    }
+
+    #[test]
+    fn a_request_may_count_from_zero() {
+        vote(r#"{"term":1}"#, 0, 1, "clean vote-for-stale-log");
+    }
+
+    #[test]
+    fn setting_voted_for_on_stepping_down_is_a_vote_only_once_it_is_granted() {
+        let run = |granted: bool, verdict: &str| {
+            check_ended(&format!(
+                r#"
+                {{"ts":1,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{{"term":1}}]}}
+                {{"ts":2,"peer":1,"term":2,"kind":"log.append","first":1,"entries":[{{"term":1}},{{"term":2}}]}}
+                {{"ts":3,"peer":0,"term":3,"kind":"rpc.send","rpc":1,"to":2,"msg_term":3,"last_index":1,"last_term":1}}
+                {{"ts":4,"peer":2,"term":3,"kind":"role","role":"follower"}}
+                {{"ts":4,"peer":2,"term":3,"kind":"log.append","first":1,"entries":[{{"term":2}}]}}
+                {{"ts":4,"peer":2,"term":3,"kind":"rpc.recv","rpc":1}}
+                {{"ts":5,"peer":2,"term":3,"kind":"rpc.reply","rpc":1,"granted":false}}
+                {{"ts":6,"peer":1,"term":3,"kind":"vote","for":0}}
+                {}
+
+                {verdict}
+                "#,
+                if granted { GRANT } else { r#"{"ts":7,"peer":1,"kind":"log","msg":"steps down"}"# }
+            ));
+        };
+        const GRANT: &str = r#"{"ts":7,"peer":0,"term":3,"kind":"rpc.send","rpc":2,"to":1,"msg_term":3}
+            {"ts":8,"peer":1,"term":3,"kind":"rpc.recv","rpc":2}
+            {"ts":9,"peer":1,"term":3,"kind":"rpc.reply","rpc":2,"granted":true}"#;
+        run(false, "clean vote-for-stale-log");
+        run(
+            true,
+            "error vote-for-stale-log: peer 1, which has entry 2 of term 2, votes in term 3 for peer 0, whose log ends with entry 1 of term 1
+               log.append peer 1 appends entry 2 of term 2
+               rpc.send peer 0 starts an election in term 3: its log ends with entry 1 of term 1
+               vote peer 1 votes for peer 0 in term 3",
         );
     }
 

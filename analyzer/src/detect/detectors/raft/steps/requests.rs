@@ -162,11 +162,12 @@ pub(super) fn wrong_last_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<
     // Both ends may count differently from the paper, so only a changed outcome is reported.
     let voters = cx.log_end(&step.before, &cx.log_before(step)?)?;
     let scope = cx.scope(sent.peer);
+    let is_free = cx.facts.ballots().of(step.peer, term).iter().all(|ballot| ballot.candidate == sent.peer);
     let (harm, affects) = match step.accepted()? {
         true if own < voters && claimed >= voters && cx.leads(sent.peer, term) => {
             (Harm::Unsafe, vec![Object::History(scope), Object::Election(scope, term)])
         }
-        false if own >= voters && claimed < voters && cx.stays_leaderless(sent.peer, term) => {
+        false if is_free && own >= voters && claimed < voters && cx.stays_leaderless(sent.peer, term) => {
             (Harm::Stall, vec![Object::Election(scope, term)])
         }
         _ => return None,
