@@ -9,7 +9,7 @@ use peerscope_format::vocabulary::Kind;
 pub(crate) use self::messages::{Symptom, classify, number_after};
 #[allow(unused_imports)]
 pub(crate) use self::timing::assumes_timing;
-use crate::model::{Source, Trace};
+use crate::model::{Event, Source, Trace};
 
 /// Folders that hold only the course's code.
 const FOLDERS: [&str; 7] = ["labrpc", "labgob", "tester1", "kvtest1", "models1", "sockrpc", "demux"];
@@ -17,6 +17,8 @@ const FOLDERS: [&str; 7] = ["labrpc", "labgob", "tester1", "kvtest1", "models1",
 const FILES: [&str; 4] = ["config.go", "persister.go", "test.go", "proxy.go"];
 /// The folders in which `server.go` is the tester's, since 2025. In the others it is the student's.
 const WITH_TESTER_SERVER: [&str; 2] = ["raft1", "rsm"];
+
+const RETURNED_TERM: &str = "returned_term";
 
 /// The parts of `path` or `path:line`, from the file's name upwards.
 fn parts(src: &str) -> impl Iterator<Item = &str> {
@@ -52,6 +54,17 @@ pub(crate) fn is_lab(trace: &Trace) -> bool {
     trace.sources().iter().any(is_marked)
         || trace.events_of(&[Kind::TestBegin]).filter_map(|event| event.src()).any(is_map_reduce)
         || !trace.peers().is_empty() && trace.events().filter_map(|event| event.src()).any(is_provided)
+}
+
+/// The term and the claim to lead that a solution's `GetState` returned, if `event` records that they contradict the peer's state.
+pub(crate) fn wrong_state(event: Event<'_>) -> Option<(i64, bool)> {
+    event.field(RETURNED_TERM).zip(event.field("returned_leader"))
+}
+
+/// All events with a [`wrong_state`].
+pub(crate) fn wrong_states(trace: &Trace) -> impl Iterator<Item = (Event<'_>, i64, bool)> {
+    let events = trace.events_saying(&[Kind::Log], RETURNED_TERM);
+    events.filter_map(|event| wrong_state(event).map(|(term, is_leader)| (event, term, is_leader)))
 }
 
 #[cfg(test)]

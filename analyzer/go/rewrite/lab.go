@@ -36,7 +36,9 @@ func instrumentLab(p *Package) {
 	case p.Name == "labrpc":
 		p.Quiet = true
 		instrumentNetwork(p)
-	case usesLabRPC(p.Types, 2):
+	case !usesLabRPC(p.Types, 2):
+		reportUnrecognizedRaft(p, "its package does not import the course's labrpc")
+	default:
 		p.Quiet = p.Name == "tester"
 		constructor := raftConstructor(p)
 		isRaft := constructor != nil
@@ -349,11 +351,16 @@ func instrumentTester(p *Package, fn *labFunc) {
 }
 
 // instrumentBoot starts an incarnation in functions such as Make and StartKVServer.
+// bootsPeer reports whether the function has the parameters that identify a new peer.
+func (fn *labFunc) bootsPeer() bool {
+	return fn.Recv == nil && fn.params("[]*ClientEnd") != nil && fn.params("int") != nil && fn.params("Persister") != nil
+}
+
 func instrumentBoot(fn *labFunc) {
-	ends, me, disk := fn.params("[]*ClientEnd"), fn.params("int"), fn.params("Persister")
-	if ends == nil || me == nil || disk == nil || fn.Recv != nil {
+	if !fn.bootsPeer() {
 		return
 	}
+	ends, me, disk := fn.params("[]*ClientEnd"), fn.params("int"), fn.params("Persister")
 	group := append(fn.params("Tgid"), "0")[0]
 	fn.prepend("defer _ps.BootPeer(%s, %s, int(%s), %s, %s).Leave()", fn.site(), ends[0], group, me[0], disk[0])
 }

@@ -22,6 +22,7 @@ var stateParts = [][2]string{
 // It returns nil if the package does not implement Raft.
 func raftConstructor(p *Package) (found *labFunc) {
 	if findFunc(p, "Raft", "GetState") == nil {
+		reportUnrecognizedRaft(p, "no type `Raft` has a method GetState")
 		return nil
 	}
 	if found = findFunc(p, "", "Make"); found != nil {
@@ -35,12 +36,45 @@ func raftConstructor(p *Package) (found *labFunc) {
 		}
 	}
 	if found == nil {
-		p.Gap(p.Types.Scope().Lookup("Raft").Pos(), "Raft's state is not recorded: no function creates a Raft from its peers and a Persister, as Make does")
+		unrecognizedRaft(p, p.Types.Scope().Lookup("Raft"), "no function creates it from its peers and a Persister")
 	}
 	return found
 }
 
+// reportUnrecognizedRaft reports a gap if a struct of the package has Raft's term, and its vote or its commit index.
+func reportUnrecognizedRaft(p *Package, why string) {
+	for _, name := range p.Types.Scope().Names() {
+		declared, ok := p.Types.Scope().Lookup(name).(*types.TypeName)
+		if !ok {
+			continue
+		}
+		// A message or a status has such fields too, but no lock or channel.
+		var own []*binding
+		isLive := false
+		for _, field := range fieldsOf(p.Types, &binding{expr: "rf", typ: declared.Type()}) {
+			if field.leaf().Pkg() == p.Types {
+				_, isChannel := field.typ.Underlying().(*types.Chan)
+				own, isLive = append(own, field), isLive || isChannel || strings.HasSuffix(bareName(field.typ), "Mutex")
+			}
+		}
+		anyType := func(types.Type) bool { return true }
+		if isLive && bestMatch(own, isCounter, `\.(cur\w*)?term$`) != nil && bestMatch(own, anyType, `\.voted?for$`, `\.commitindex$`) != nil {
+			unrecognizedRaft(p, declared, why)
+			return
+		}
+	}
+}
+
+// unrecognizedRaft reports that no Raft detector will see a type's state. The analyzer reads the start of the text.
+func unrecognizedRaft(p *Package, declared types.Object, why string) {
+	p.Gap(declared.Pos(), fmt.Sprintf("the Raft state in `%s.%s` was not recognized: %s; keep the lab's `Raft`, `GetState` and "+
+		"`Make(peers []*labrpc.ClientEnd, me int, persister *Persister, ...)`, or write Raft events as JSON Lines", p.Name, declared.Name(), why))
+}
+
 func instrumentRaft(p *Package, constructor *labFunc) {
+	if !constructor.bootsPeer() {
+		unrecognizedRaft(p, p.Types.Scope().Lookup("Raft"), constructor.Name.Name+" does not take its peers, its index and a Persister")
+	}
 	m := inferMapping(p)
 	for _, key := range mappingKeys {
 		if b := m.keys[key]; b != nil {

@@ -394,3 +394,33 @@ func TestSnapshotDeliveredAsACommand(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"kind": "apply", "index": "2", "restored": "true"})
 	expectEvents(t, events, 1, traceEvent{"kind": "apply", "index": "3"})
 }
+
+func TestSnapshotDeliveredBeforeItReplacesTheLog(t *testing.T) {
+	events := runEditedLab(t, "	CommandIndex int\n", "	CommandIndex int; SnapshotValid bool; SnapshotIndex int\n",
+		"ApplyMsg{true, command, rf.commitIndex}", "ApplyMsg{true, command, rf.commitIndex, false, 0}",
+		"rf.followers[1].match.Add(1)", `if command == 5 {
+			rf.applyCh <- ApplyMsg{SnapshotValid: true, SnapshotIndex: 5}
+			rf.log, rf.offset, rf.commitIndex = []Entry{{Term: 2}}, 5, 5
+			return 0, 0, false
+		}`)
+	expectEvents(t, events, 1, traceEvent{"kind": "snapshot", "last_index": "5", "how": "installed"})
+	expectEvents(t, events, 0, traceEvent{"kind": "commit", "index": "5"})
+}
+
+func TestWrongGetStateIsNotAMappingFailure(t *testing.T) {
+	events := runEditedLab(t, `rf.role == "leader" }`, `rf.role == "leader" || rf.commitIndex == 4 }`,
+		"rf.offset = index + *bias", `rf.offset = index; rf.role = "follower"; rf.GetState()`)
+	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 1, traceEvent{"returned_term": "1", "returned_leader": "true"})
+}
+
+func TestUnrecognizedRaftIsAGap(t *testing.T) {
+	for source, gaps := range map[string]int{
+		"type Node struct { currentTerm, votedFor int; stop chan int }": 1,
+		"type Status struct { Term, VotedFor int }":                     0,
+	} {
+		dir := writeSources(t, t.TempDir(), map[string]string{"go.mod": "module m\ngo 1.21", "main.go": "package main\nfunc main() {}\n" + source})
+		expectEvents(t, newFixture(t, dir).sameOutput(), gaps, traceEvent{"topic": "coverage"})
+	}
+	expectEvents(t, runEditedLab(t, "me int, disk", "_ int, disk"), 1, traceEvent{"topic": "coverage"})
+}

@@ -44,7 +44,8 @@ type logShadow struct {
 	hadEntries bool
 	compaction *Site // a compaction that waits for commitIndex to reach it
 	baseTerm   int
-	delivered  int // the latest index sent to the service
+	delivered  int // the latest index sent to the service, as an entry or as a snapshot
+	applied    int // the latest index sent as an entry, which shows that the entry is committed
 	covered    int // the service has, or will get, a snapshot up to here
 }
 
@@ -252,16 +253,22 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 }
 
 // moveBase records a snapshot. One that covers only committed entries is a compaction, wherever it came from.
+// That the service already has the snapshot says nothing about the entries that it replaces.
 func (p *labPeer) moveBase(g *G, site *Site, base int) {
-	if entry := p.at(base); entry != nil && (base <= p.commit || base <= p.delivered || !p.has(PartCommit)) {
+	term := 0
+	if call := labTaskOf(g).handling; call != nil {
+		term = call.snapshotTerm
+	}
+	entry := p.at(base)
+	if entry != nil && (base <= p.commit || base <= p.applied || !p.has(PartCommit) && (term <= 0 || term == entry.term)) {
 		p.compaction, p.baseTerm = site, entry.term
 		p.entries, p.base = p.entries[base-p.base:], base
 		p.cover(g, site, base)
 		return
 	}
 	fields := []interface{}{"last_index", base, "how", "installed"}
-	if call := labTaskOf(g).handling; call != nil && call.snapshotTerm > 0 {
-		fields = append(fields, "last_term", call.snapshotTerm)
+	if term > 0 {
+		fields = append(fields, "last_term", term)
 	}
 	g.Emit(site, "snapshot", fields...)
 	p.entries, p.base, p.commit, p.covered, p.compaction, p.hadEntries = nil, base, base, base, nil, true
@@ -352,7 +359,7 @@ func validIndex(message reflect.Value, validField, indexField string) (int, bool
 func (p *labPeer) recordApply(g *G, site *Site, index int, digest interface{}) {
 	// Entries that were on their way to the service when a snapshot arrived precede that snapshot.
 	inFlight := p.delivered < index && index <= p.covered
-	if p.delivered = index; inFlight || !p.verifyApply(g, site, index, digest) {
+	if p.delivered, p.applied = index, index; inFlight || !p.verifyApply(g, site, index, digest) {
 		return
 	}
 	fields := []interface{}{"index", index, "digest", digest}

@@ -14,8 +14,10 @@ var (
 	// From then on, a disagreement is the solution's bug and is left to the detectors.
 	indexesAgree                          [2]bool
 	voteAgrees, matchAgrees, commitAgrees bool
-	roleAgrees                            [3]bool // a peer was recorded in that role
-	candidateIsUnknown                    bool    // candidates are recognized by their own vote, because the mapped constant is not theirs
+	// Whether GetState or a request has confirmed a term above 0, and the value for a leader.
+	termAgrees, leaderAgrees bool
+	roleAgrees               [3]bool // a peer was recorded in that role
+	candidateIsUnknown       bool    // candidates are recognized by their own vote, because the mapped constant is not theirs
 )
 
 // fail stops recording parts of the state, and marks the state of the running peers as unknown.
@@ -68,7 +70,8 @@ func (p *labPeer) agreement() *bool {
 	return &indexesAgree[0]
 }
 
-// LeaveGetState compares the results of GetState with the recorded term and role.
+// LeaveGetState compares the results of GetState with the recorded term and role. Once the mapping is confirmed, a
+// difference is the solution's and is recorded for the detectors.
 func (v Visit) LeaveGetState(term *int, isLeader *bool) {
 	defer v.Leave()
 	labMu.Lock()
@@ -79,20 +82,32 @@ func (v Visit) LeaveGetState(term *int, isLeader *bool) {
 	}
 	// An assignment that is not recorded yet, seen by a GetState that takes no lock.
 	defer p.recoverRead(v.g)
-	if p.state.Read(PartTerm, 0) != p.term || p.has(PartRole) && (p.state.Read(PartRole, 0) == RoleLeader) != (p.role == RoleLeader) {
+	leads := p.role == RoleLeader
+	isRecorded := p.state.Read(PartTerm, 0) == p.term && (!p.has(PartRole) || (p.state.Read(PartRole, 0) == RoleLeader) == leads)
+	if !isRecorded {
 		if p.pendingChecks++; p.pendingChecks < 5 {
 			return
 		}
 	}
 	p.pendingChecks = 0
-	if *term != p.term {
-		p.fail(v.g, v.site, allParts, "term", "GetState returned term "+strconv.Itoa(*term)+", not "+strconv.Itoa(p.term))
-	} else if p.infersRole() {
+	key, confirmed, result := "", false, ""
+	switch {
+	case *term != p.term:
+		key, confirmed, result = "term", termAgrees, "term "+strconv.Itoa(*term)+", not "+strconv.Itoa(p.term)
+	case *isLeader != leads && !p.infersRole():
+		key, confirmed, result = "role", leaderAgrees, strconv.FormatBool(*isLeader)+" for a "+roleNames[p.role]
+	default:
+		termAgrees, leaderAgrees = termAgrees || p.term > 0, leaderAgrees || leads && *isLeader
 		if *isLeader {
 			p.inferRole(v.g, v.site, RoleCandidate, RoleLeader)
 		}
-	} else if *isLeader != (p.role == RoleLeader) {
-		p.fail(v.g, v.site, allParts, "role", "GetState returned "+strconv.FormatBool(*isLeader)+" for a "+roleNames[p.role])
+		return
+	}
+	if confirmed && isRecorded {
+		v.g.Emit(v.site, "log", "msg", "GetState returns "+result, "topic", "state", "level", "warn",
+			"returned_term", *term, "returned_leader", *isLeader)
+	} else {
+		p.fail(v.g, v.site, allParts, key, "GetState returned "+result+", so either GetState or the mapping is wrong")
 	}
 }
 
@@ -201,6 +216,9 @@ func (p *labPeer) verifyRequest(g *G, call *RPC, fields []interface{}) {
 	count, _ := intField(fields, "count")
 	if call.last = -1; replicates {
 		call.last = previous + count
+	}
+	if p.ready && p.term > 0 && call.term == p.term {
+		termAgrees, leaderAgrees = true, leaderAgrees || replicates && p.role == RoleLeader
 	}
 	if p.infersRole() {
 		p.inferSender(g, call)

@@ -17,6 +17,9 @@ pub const INSTRUMENTATION: &str = "instrumentation";
 /// The start of the gap that invalidates all recorded Raft state, including the events before it.
 const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
 
+/// The start of the gap for a type that looks like Raft's state, but is not recorded.
+const UNRECOGNIZED_RAFT: &str = "the Raft state in `";
+
 /// The Raft detectors that still apply if only the mapping of the log is wrong.
 const WITHOUT_LOG: &[&str] =
     &["double-vote", "leader-without-majority", "stale-reply-acted-on", "term-regression", "two-leaders-in-term"];
@@ -39,7 +42,9 @@ pub(super) fn complete(
     check: impl FnOnce(&Options) -> Option<Report>,
 ) -> Option<Report> {
     let mut gaps: Vec<_> = recorded_gaps(trace).collect();
-    gaps.order_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING));
+    // Each package is instrumented alone, so that type may be a part of a Raft that is recorded.
+    gaps.retain(|gap| !(gap.why.starts_with(UNRECOGNIZED_RAFT) && trace.has_terms()));
+    gaps.order_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING) && !gap.why.starts_with(UNRECOGNIZED_RAFT));
     let mut options = options.clone();
     let wrong: Vec<_> = gaps.iter().filter_map(|gap| gap.why.strip_prefix(WRONG_MAPPING)).collect();
     let has_wrong_mapping = !wrong.is_empty();

@@ -3,6 +3,7 @@
 mod appends;
 mod context;
 mod crashes;
+mod get_state;
 pub(crate) mod invalid_step;
 mod requests;
 mod roles;

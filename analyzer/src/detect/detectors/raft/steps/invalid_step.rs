@@ -5,8 +5,9 @@ use peerscope_format::vocabulary::Kind;
 
 use super::context::{Context, Verdict};
 use super::rules::{Deviation, Harm, RULES};
-use super::{crashes, witnesses};
+use super::{crashes, get_state, witnesses};
 use crate::collections::BTreeMap;
+use crate::course;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::{protocol, stalls};
 use crate::detect::finding::{Class, Finding, Nature, Outcome};
@@ -58,7 +59,10 @@ them. Each finding names its rule. Deviations that did no harm are not reported 
         Kind::Persist,
     ],
     thresholds: &[REPEATS],
-    idle: |facts| stalls::no_appends(facts).and(stalls::no_votes(facts)).and(Some("no Raft request is recorded")),
+    idle: |facts| {
+        let has_none = stalls::no_appends(facts).and(stalls::no_votes(facts)).is_some();
+        (has_none && course::wrong_states(facts.trace()).next().is_none()).then_some("no Raft request is recorded")
+    },
     run,
 };
 
@@ -123,6 +127,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     }
     found.retain(|(peer, row, harm), _| worst[&(cx.scope(*peer), *row)] == *harm);
     let findings = found.into_values().flat_map(|series| series.findings).chain(crashes::check(&cx));
+    let findings = findings.chain(get_state::check(&cx, repeats));
     let mut gaps = protocol::log_gaps(facts, &[]);
     for gap in stalls::append_gaps(facts).into_iter().chain(stalls::vote_gaps(facts)) {
         if !gaps.contains(&gap) {
