@@ -22,11 +22,9 @@ use peerscope_format::vocabulary::Kind;
 
 use self::extent::Extents;
 use crate::collections::{CompactSort, FxHashMap, FxHashSet};
-use crate::diagnose::finding::{Finding, Object, Severity, TEST_FAILED};
+use crate::diagnose::finding::{Finding, Object, Severity, TASK_PANICKED, TEST_FAILED};
 use crate::facts::Facts;
 use crate::model::{ClusterId, EventId, PeerId, TestId, Trace};
-
-const TASK_PANICKED: &str = "task-panicked";
 
 /// Returns the family of a detector, such as `raft/election`.
 type Family = fn(&str) -> &'static str;

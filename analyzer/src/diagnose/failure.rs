@@ -55,6 +55,16 @@ impl<'f, 't> Failure<'f, 't> {
         let (facts, now) = (self.facts, self.event.id());
         let firsts = self.peers.iter().filter(|peer| facts.cluster_of(**peer).first() == Some(peer));
         self.stalls = firsts.filter_map(|peer| stall::find(facts, self.states, facts.cluster_of(*peer), now)).collect();
+        if self.symptom == Symptom::Hang {
+            // A run is stopped at an arbitrary moment, when a healthy cluster usually has an entry under way too.
+            let is_old = |event| elapsed(facts.trace().event(event), self.event) >= LONG_NS;
+            let states = self.states;
+            self.stalls.retain(|stall| {
+                let cluster = stall.peers.first().map_or(&[][..], |peer| facts.cluster_of(*peer));
+                let last_commit = cluster.iter().filter_map(|peer| states.get(*peer).highest_commit).max();
+                is_old(stall.since) || last_commit.is_none_or(|(_, event)| is_old(event))
+            });
+        }
         self.obstructions = Obstructions::at(facts, self.event, test_task);
     }
 
@@ -84,6 +94,11 @@ impl<'f, 't> Failure<'f, 't> {
     /// Whether it is a panic that a wrong log index can cause.
     pub(super) fn is_bad_access(&self) -> bool {
         ["out of range", "out of bounds", "nil pointer"].iter().any(|words| self.message.contains(words))
+    }
+
+    /// Whether the program ended itself after a check of its own, as `log.Fatal` does.
+    pub(super) fn is_exit(&self) -> bool {
+        self.event.field::<u64>("status").is_some()
     }
 
     /// Whether the test was already waiting at `event`.

@@ -11,6 +11,9 @@ pub(crate) const TEST_FAILED: &str = "test-failed";
 /// How the fix of a failed test begins if no finding explains it.
 pub(crate) const CAUSE_UNKNOWN: &str = "cause unknown";
 
+/// The detector that reports a panic.
+pub(crate) const TASK_PANICKED: &str = "task-panicked";
+
 /// How strong the evidence for a finding is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {

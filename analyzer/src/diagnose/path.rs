@@ -2,15 +2,15 @@
 //!
 //! The tests use a finding's events, objects and detector family, so a new detector needs no entry here.
 
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::vocabulary::{Kind, RpcReturn};
 
 use super::extent::{Extent, Extents};
 use super::failure::Failure;
 use super::hang::{LONG_NS, elapsed};
 use super::stall::{Stall, Step};
-use crate::course::Symptom;
+use crate::course::{self, Symptom};
 use crate::diagnose::finding::{Class, Finding, Object, Severity};
-use crate::model::Event;
+use crate::model::{Event, EventId};
 
 /// How directly a finding explains a failure, best first. Only the best findings become its causes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -97,6 +97,12 @@ pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect:
         // Its detector worked back from this failure, but a wrong step explains it better.
         return error(Some(Fit::Effect));
     }
+    if let Some((_, claims_to_lead)) = course::wrong_state(suspect.event) {
+        // The tester learns of leaders and terms only from GetState, and fails soon after it reads them.
+        let is_checked =
+            failure.symptom == Symptom::WrongLeader || failure.symptom == Symptom::NoLeader && !claims_to_lead;
+        return (is_checked && elapsed(suspect.event, failure.event) <= LONG_NS / 10).then_some(Fit::Decisive);
+    }
     match failure.symptom {
         Symptom::Crash => error(crash(failure, suspect)),
         Symptom::Race => error((suspect.family == "races").then_some(Fit::Decisive)),
@@ -138,7 +144,7 @@ fn blocked(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     (is_awaited || is_live && (is_deadlock || !failure.is_lab)).then_some(Fit::Decisive)
 }
 
-/// The state that a panic tripped over: the same peer's log or indexes, or the operation that it was executing.
+/// The state that a panic tripped over: the same peer's log or indexes, the reply that it got, or the operation that it was executing.
 fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     let (panic, event) = (failure.event, suspect.event);
     if suspect.acts_on(is_log) && suspect.finding.witnesses.iter().any(|witness| witness.event == panic.id()) {
@@ -147,6 +153,13 @@ fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     let is_recent = elapsed(event, panic) <= LONG_NS / 10;
     if suspect.is_service() {
         return (is_recent && event.cluster() == panic.cluster()).then_some(Fit::Step);
+    }
+    if is_recent
+        && suspect.acts_on(is_log)
+        && (failure.is_bad_access() || failure.is_exit())
+        && is_in_last_call(failure, event)
+    {
+        return Some(Fit::Step);
     }
     let peer = panic.peer().filter(|peer| event.peer() == Some(*peer) && event.incarnation() == panic.incarnation())?;
     let is_bounds = failure.is_bad_access();
@@ -162,6 +175,18 @@ fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
             .is_empty()
         && failure.input().is_empty();
     (is_beyond_log || is_bounds && (is_same_step || is_unapplied)).then_some(Fit::Step)
+}
+
+/// Whether `event` is a step of the handler whose reply the failing task was processing.
+fn is_in_last_call(failure: &Failure<'_, '_>, event: Event<'_>) -> bool {
+    let trace = failure.facts.trace();
+    let reply = failure.input().first().and_then(|input| input.typed::<RpcReturn<'_>>());
+    let Some(rpc) = reply.and_then(|reply| trace.tables().rpcs.get((), reply.rpc?)) else { return false };
+    let rpc = failure.facts.rpcs().get(rpc);
+    let encloses = |(recv, reply): (&EventId, &EventId)| {
+        trace.event(*recv).line() == event.line() && (*recv..=*reply).contains(&event.id())
+    };
+    rpc.recvs.iter().zip(rpc.replies).any(encloses)
 }
 
 /// Raft affects a client's result only through the entries that it applies.

@@ -1,9 +1,10 @@
 //! Finds the step at which a cluster stopped making progress.
 
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::vocabulary::{Body, Kind};
 
+use crate::collections::FxHashSet;
 use crate::facts::{Facts, Link, PeerState, PeerStates};
-use crate::model::{EventId, PeerId};
+use crate::model::{Event, EventId, PeerId};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
@@ -23,6 +24,10 @@ pub(super) struct Stall {
     pub(super) term: u64,
     /// The peers on which the step did not happen.
     pub(super) peers: Vec<PeerId>,
+    /// The event since which the step has been due, with the same leader and the same peers reachable.
+    pub(super) since: EventId,
+    /// Whether a majority is reachable. Without one, a correct cluster waits too.
+    pub(super) has_majority: bool,
 }
 
 pub(super) fn is_leader(state: &PeerState<'_>) -> bool {
@@ -48,10 +53,16 @@ pub(super) fn find(facts: &Facts<'_>, states: &PeerStates<'_>, cluster: &[PeerId
         last.max(state(peer).snapshot.map(|(index, _)| index)).unwrap_or(0)
     };
     let index = live.iter().map(applied).min()?.saturating_add(1);
+    let stall = |step, leader, term, peers| {
+        let has_majority = live.len() * 2 > cluster.len();
+        let mut stall = Stall { step, index, leader, term, peers, since: now, has_majority };
+        stall.since = due_since(facts, &stall, cluster, last_step.unwrap_or(now), now).unwrap_or(now);
+        Some(stall)
+    };
     let Some(leader) = live.iter().copied().filter(|peer| is_leader(state(peer))).max_by_key(|peer| state(peer).term)
     else {
         let term = live.iter().filter_map(|peer| state(peer).term).max().unwrap_or(0);
-        return Some(Stall { step: Step::Election, index, leader: None, term, peers: live });
+        return stall(Step::Election, None, term, live.clone());
     };
     if state(&leader).log_end < Some(index) {
         return None;
@@ -74,5 +85,40 @@ pub(super) fn find(facts: &Facts<'_>, states: &PeerStates<'_>, cluster: &[PeerId
         }
         false => (Step::Commit, vec![leader]),
     };
-    Some(Stall { step, index, leader: Some(leader), term: state(&leader).term.unwrap_or(0), peers })
+    stall(step, Some(leader), state(&leader).term.unwrap_or(0), peers)
+}
+
+/// The last event before `now` after which the stalled step needed time: a change of the leader or of the reachable peers, or an
+/// earlier step of the entry. Peers that stop after `teardown` do not count.
+fn due_since(facts: &Facts<'_>, stall: &Stall, cluster: &[PeerId], teardown: EventId, now: EventId) -> Option<EventId> {
+    let trace = facts.trace();
+    let leaders = facts.roles().all().iter().filter(|role| &*role.role == "leader" && cluster.contains(&role.peer));
+    let changes = leaders.flat_map(|role| role.end.filter(|end| *end <= teardown).into_iter().chain([role.begin]));
+    let is_involved = |peer: &PeerId| stall.peers.contains(peer) || stall.leader == Some(*peer);
+    let mut has_committed = FxHashSet::default();
+    let mut is_step = |event: Event<'_>| match (event.body(), event.peer()) {
+        (Body::Fault(fault), _) => {
+            (fault.what != Some("crash") || event.id() <= teardown)
+                && fault.what != Some("delay")
+                && PeerStates::affected(event, fault).iter().any(|peer| cluster.contains(peer))
+        }
+        (Body::PeerStart(_), Some(peer)) => cluster.contains(&peer),
+        (_, None) => false,
+        _ if stall.step == Step::Election => false,
+        (Body::LogAppend(body), Some(peer)) => {
+            is_involved(&peer) && body.first.is_some_and(|first| first.0 <= stall.index)
+        }
+        (Body::Commit(body), Some(peer)) => {
+            is_involved(&peer)
+                && body.index.is_some_and(|it| it.0 >= stall.index)
+                && has_committed.insert((peer, event.incarnation()))
+        }
+        (Body::Apply(_), Some(peer)) => stall.peers.contains(&peer),
+        _ => false,
+    };
+    let events = trace.events_of(&[Kind::Fault, Kind::PeerStart, Kind::LogAppend, Kind::Commit, Kind::Apply]);
+    let steps = events.take_while(|event| event.id() < now).filter(|event| is_step(*event)).map(Event::id);
+    let first_role =
+        facts.roles().all().iter().filter(|role| cluster.contains(&role.peer)).map(|role| role.begin).min();
+    steps.chain(changes).chain(first_role).filter(|event| *event < now).max()
 }

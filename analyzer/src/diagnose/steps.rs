@@ -13,6 +13,7 @@ use crate::describe::Words;
 use crate::diagnose::finding::{CAUSE_UNKNOWN, Finding, Witness};
 use crate::facts::Facts;
 use crate::model::{Event, PeerId};
+use crate::text::duration;
 
 /// The topic of the log events that follow a panic, one for each caller.
 const STACK_TOPIC: &str = "stack";
@@ -83,12 +84,14 @@ fn add(finding: &mut Finding, witnesses: impl IntoIterator<Item = Witness>) {
     finding.witnesses.order_by_key(|witness| witness.event);
 }
 
-/// Adds the path to a `test-failed` finding without a cause.
+/// Adds the path to a `test-failed` finding without a cause. A hint says only what the events that it adds show.
 pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, finding: &mut Finding) {
     let (facts, words) = (failure.facts, Words(failure.facts.trace()));
     let of_peer = |event: Event<'_>| failure.peer().is_none_or(|peer| event.peer() == Some(peer));
     let waits = &failure.obstructions;
-    let (events, advice) = match (failure.symptom, failure.stalls.first()) {
+    let is_proven =
+        |stall: &&Stall| stall.has_majority && elapsed(facts.trace().event(stall.since), failure.event) >= LONG_NS;
+    let (events, hint) = match (failure.symptom, failure.stalls.iter().find(is_proven)) {
         _ if !waits.roots.is_empty() => (Vec::new(), "start at the task that the others wait for".to_owned()),
         (_, Some(stall)) => stalled(failure, extents, stall),
         (Symptom::Divergence, _) if failure.index().is_some() => {
@@ -101,33 +104,42 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
         (Symptom::ApplyOrder | Symptom::Divergence, _) => {
             let kinds = [Kind::PeerStart, Kind::Snapshot, Kind::Commit, Kind::Apply];
             let events = failure.latest(6, |event| is(event, &kinds) && of_peer(event));
-            (events, "check how the last commits, snapshots and restarts set lastApplied".into())
+            (events, "start at the last commits, applies, snapshots and restarts, shown above".into())
         }
         (Symptom::WrongLeader, _) => {
             let terms = failure.terms();
             let in_term = |event: Event<'_>| event.term().is_some_and(|term| terms.contains(&term.0));
             let events = failure.latest(8, |event| is(event, &[Kind::Role, Kind::Vote]) && in_term(event));
-            (events, "check which votes each leader counted, and why it did not step down".into())
+            (events, "start at the last votes and role changes of that term, shown above".into())
         }
         (Symptom::Size, _) => {
             let events = [Kind::Snapshot, Kind::Persist].map(|kind| failure.latest(2, |event| is(event, &[kind])));
-            (events.concat(), "check when snapshots are taken, what they contain, and that the log is trimmed".into())
+            (events.concat(), "start at the last saved state, shown above".into())
         }
         (Symptom::RpcCount, _) => {
             let events = failure.latest(6, |event| is(event, &[Kind::RpcSend]));
-            (events, "check what triggers these requests, and which entries they carry".into())
+            (events, "start at the last requests, shown above".into())
         }
-        (Symptom::WrongValue, _) => {
-            (operations(failure), "follow the last operations from the client to their apply".into())
-        }
+        (Symptom::WrongValue, _) => (operations(failure), "start at the last client operations, shown above".into()),
         (Symptom::NoLeader | Symptom::NoAgreement, _) if facts.coverage().writes(Kind::RpcRecv) => {
             let has_entries = |event: Event<'_>| is(event, &[Kind::RpcRecv]) && event.field::<u64>("count") > Some(0);
             let mut requests = failure.latest(1, has_entries);
             requests.extend(failure.latest(1, |event| is(event, &[Kind::RpcRecv])));
             let events = requests.into_iter().flat_map(|request| round_trip(failure, request)).collect();
-            (events, "check the last requests and their replies".into())
+            (events, "start at the last requests and their replies, shown above".into())
         }
-        _ => (Vec::new(), std::mem::take(&mut finding.fix)),
+        (Symptom::Hang, _) => (
+            last_client_call(failure),
+            "a client was still sending requests: start at its last call, shown above".into(),
+        ),
+        _ => (Vec::new(), String::new()),
+    };
+    let advice = if !events.is_empty() || !waits.roots.is_empty() {
+        hint
+    } else if failure.peers.is_empty() {
+        std::mem::take(&mut finding.fix)
+    } else {
+        "read the events before the failure".into()
     };
     add(finding, events.into_iter().map(|event| witness(facts, event)));
     let longest = hang::longest_waits(facts, failure.event);
@@ -135,6 +147,15 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     add(finding, longest);
     add(finding, waits.chain.iter().take(6).map(|wait| Witness::new(wait.begin, words.waiting(facts, wait))));
     finding.fix = format!("{CAUSE_UNKNOWN}; {advice}");
+}
+
+/// The last completed call from outside the peers, if it is recent.
+fn last_client_call<'t>(failure: &Failure<'_, 't>) -> Vec<Event<'t>> {
+    let is_recent_call = |event: Event<'_>| {
+        is(event, &[Kind::RpcReturn]) && event.peer().is_none() && elapsed(event, failure.event) <= LONG_NS
+    };
+    let last = if failure.peers.is_empty() { Vec::new() } else { failure.latest(1, is_recent_call) };
+    last.into_iter().flat_map(|call| round_trip(failure, call)).collect()
 }
 
 /// The last client operation, with the earlier ones on its key.
@@ -150,7 +171,7 @@ fn operations<'t>(failure: &Failure<'_, 't>) -> Vec<Event<'t>> {
     events
 }
 
-/// All steps of the RPC that `request` delivers.
+/// All steps of the RPC that `request` is a step of.
 fn round_trip<'t>(failure: &Failure<'_, 't>, request: Event<'t>) -> Vec<Event<'t>> {
     let Some(id) = request.field::<u64>("rpc") else { return vec![request] };
     let steps = [Kind::RpcSend, Kind::RpcRecv, Kind::RpcReply, Kind::RpcReturn];
@@ -183,15 +204,29 @@ fn stalled<'t>(failure: &Failure<'_, 't>, extents: &Extents<'_, '_>, stall: &Sta
         }
         events.extend(failure.latest(1, |event| is(event, &[Kind::Progress]) && by_leader(event)));
     }
+    let since = trace.event(stall.since);
+    events.push(since);
+    let time = duration::format(elapsed(since, failure.event));
+    let term_at = |index| failure.facts.logs().at(stall.leader?, failure.event.id())?.slot(index).entry()?.term;
+    let last_term = stall.leader.and_then(|leader| term_at(failure.states.get(leader).log_end?));
     let advice = match stall.step {
-        Step::Election => {
-            format!("the election stalled, with no leader among {who}: check the election timer and RequestVote")
-        }
+        Step::Election => format!("there was no leader among {who} for the last {time}: follow their vote requests"),
         Step::Replication => {
-            format!("entry {index} did not reach {who}: check what the leader sends and how the follower replies")
+            format!(
+                "entry {index} did not reach {who} in the last {time}: follow the leader's requests and their replies"
+            )
         }
-        Step::Commit => format!("entry {index} is stored but not committed on {who}: check how commitIndex advances"),
-        Step::Apply => format!("entry {index} is committed but not applied on {who}: check what wakes the apply loop"),
+        Step::Commit
+            if last_term.is_some_and(|term| term.0 < stall.term)
+                && stall.leader.is_some_and(|it| stall.peers == [it]) =>
+        {
+            format!(
+                "{who} has led term {} for at least {time} without an entry of that term, which it needs to commit entry {index} (section 5.4.2)",
+                stall.term
+            )
+        }
+        Step::Commit => format!("entry {index} was stored but not committed on {who} for the last {time}"),
+        Step::Apply => format!("entry {index} was committed but not applied on {who} for the last {time}"),
     };
     (events, advice)
 }

@@ -24,7 +24,7 @@ pub struct Group {
     pub causes: Vec<usize>,
     /// The number of causes above it; 0 for a root cause.
     pub depth: usize,
-    /// Whether its test failed, and neither it nor its root cause is on the path to that failure.
+    /// Whether its test failed, and no link was found from it or its root cause to that failure. It may still be the cause.
     pub is_unrelated: bool,
 }
 

@@ -13,7 +13,7 @@ use crate::collections::BTreeSet;
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::gaps::{CUT_OFF, LOG_ENDS, STOPPED};
 use crate::detect::registry;
-use crate::diagnose::finding::CAUSE_UNKNOWN;
+use crate::diagnose::finding::{CAUSE_UNKNOWN, TASK_PANICKED};
 use crate::text::count;
 
 /// Where lines of running text are broken.
@@ -25,8 +25,8 @@ const MAX_ROOTS: usize = 20;
 /// The same for the consequences of one root cause.
 const MAX_CONSEQUENCES: usize = 4;
 
-/// What every format says of a [`Group`] that is unrelated.
-pub(crate) const UNRELATED: &str = "not on the path to the failure";
+/// What every format says of a [`Group`] that is unrelated. Diagnosis can miss a link, so this does not rule one out.
+pub(crate) const UNRELATED: &str = "no link to the failure was found";
 
 /// The row of [`super::FORMATS`].
 pub(super) const FORMAT: Format = Format { name: "text", write: Report::write_text };
@@ -96,7 +96,7 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
     let mut line = match groups.first().map(|group| &report.findings[group.shown]) {
         Some(first) => {
             let at = first.src().map_or_else(String::new, |src| format!(" at {}", clip(src, 120)));
-            let is_only_bug = groups[1..].iter().all(|group| group.depth > 0 || group.is_unrelated);
+            let is_only_bug = groups[1..].iter().all(|group| group.depth > 0 || is_side_finding(report, groups, group));
             let bug = &groups[..=groups[1..].iter().take_while(|group| group.depth > 0).count()];
             let unknown = if first.fix.starts_with(CAUSE_UNKNOWN) { " (cause unknown)" } else { "" };
             let label = if is_only_bug && has_proven_error(report, bug) { "root cause" } else { "first" };
@@ -123,6 +123,20 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
         line.push_str(&format!(" ({} suppressed by the program)", report.suppressed));
     }
     line
+}
+
+/// Whether `group` is unrelated and needs no attention first: it is no error, or every failure has a known cause.
+fn is_side_finding(report: &Report, groups: &[Group], group: &Group) -> bool {
+    // A panic is the failure itself, and a warning may or may not explain one.
+    let is_cause = |group: &Group| {
+        let finding = &report.findings[group.shown];
+        finding.severity == Severity::Error && ![TEST_FAILED, TASK_PANICKED].contains(&finding.detector)
+    };
+    let fails = |group: &Group| report.findings[group.shown].detector == TEST_FAILED;
+    let mut bugs = groups.chunk_by(|_, next| next.depth > 0);
+    group.is_unrelated
+        && (report.findings[group.shown].severity != Severity::Error
+            || bugs.all(|bug| !bug.iter().any(fails) || bug.iter().any(is_cause)))
 }
 
 /// Whether there is an error other than a failed test, which a warning alone may or may not explain.
@@ -160,13 +174,14 @@ fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool)
             hidden += bug.len();
             continue;
         }
+        let is_brief = !in_full && is_side_finding(report, groups, &bug[0]);
         if bug[0].is_unrelated && !is_listing_unrelated {
             pen.end()?;
-            let hint = if in_full { "" } else { " (see `check --verbose`)" };
+            let hint = if is_brief { " (see `check --verbose`)" } else { "" };
             pen.line(Ink::Faint, format_args!("{UNRELATED}{hint}:"))?;
         }
         is_listing_unrelated = bug[0].is_unrelated;
-        if is_listing_unrelated && !in_full {
+        if is_brief {
             finding::title(pen, report, &bug[0], 0)?;
             hidden += bug.len() - 1;
             continue;

@@ -16,8 +16,8 @@ fn check(events: &str, why: &str, only: &[&str]) -> Report {
     let trace = trace_from_jsonl(&format!(
         r#"{GO}{DOUBLE_VOTE}
         {events}
-        {{"ts":90,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"{why}","src":"config.go:9"}}
-        {{"ts":99,"kind":"process.end","how":"exit 1"}}"#
+        {{"ts":5000000000,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"{why}","src":"config.go:9"}}
+        {{"ts":5000000009,"kind":"process.end","how":"exit 1"}}"#
     ));
     let only = only.iter().chain(&["double-vote", "test-failed"]).map(|name| (*name).to_owned()).collect();
     report::check(&trace, &[], &Options { only, ..Options::default() })
@@ -49,8 +49,13 @@ fn an_earlier_error_off_the_path_leaves_the_cause_unknown() {
     assert_eq!(outline(&report), "test-failed -double-vote");
     assert_eq!(report.findings[0].detector, "test-failed");
     let text = text(&report);
-    for part in ["(cause unknown)", "entry 1 did not reach peers 1 and 2", "count=0", "not on the path to the failure"]
-    {
+    for part in [
+        "(cause unknown)",
+        "entry 1 did not reach peers 1 and 2",
+        "count=0",
+        "no link to the failure was found",
+        "2 votes for peer 1 in term 1",
+    ] {
         assert!(text.contains(part), "{part}: {text}");
     }
 }
@@ -100,4 +105,62 @@ fn a_task_that_outlives_its_peer_does_not_explain_a_wrong_value() {
     let events = format!("{}{stop}\n{}", sleep(5), (7..20).map(sleep).collect::<String>());
     let report = check(&events, "duplicate element x in Append result", &["task-outlives-kill"]);
     assert_eq!(outline(&report), "test-failed -double-vote -task-outlives-kill");
+}
+
+#[test]
+fn an_entry_that_is_under_way_when_the_run_is_stopped_is_no_hint() {
+    let text = |appended: u64| {
+        let events = format!(
+            r#"{{"ts":{appended},"test":"t","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}}]}}
+            {{"ts":4999999990,"test":"t","task":1,"kind":"rpc.send","rpc":1,"method":"Get","to":0}}
+            {{"ts":4999999999,"test":"t","task":1,"kind":"rpc.return","rpc":1,"method":"Get","outcome":"ok","Err":"none"}}"#
+        );
+        text(&check(&events, "test timed out", &[]))
+    };
+    let (stalled, flowing) = (text(5), text(4_999_000_000));
+    assert!(stalled.contains("entry 1 did not reach"), "{stalled}");
+    assert!(!flowing.contains("entry 1") && flowing.contains("a client was still sending"), "{flowing}");
+    assert!(flowing.contains("Err="), "{flowing}");
+}
+
+#[test]
+fn a_cluster_without_a_majority_is_no_hint() {
+    let events = r#"{"ts":5,"test":"t","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+        {"ts":6,"test":"t","kind":"fault","what":"disconnect","peers":[1,2]}"#;
+    let text = text(&check(events, "one(1) failed to reach agreement", &[]));
+    assert!(text.contains("cause unknown; read the events before the failure"), "{text}");
+}
+
+#[test]
+fn a_wrong_get_state_explains_two_leaders() {
+    let returns = |peer: u32, term: u32| {
+        let events = format!(
+            r#"{{"ts":5,"test":"t","peer":{peer},"term":2,"kind":"role","role":"follower"}}
+            {{"ts":4999999999,"test":"t","peer":{peer},"term":2,"kind":"log","returned_term":{term},"returned_leader":true}}"#
+        );
+        check(&events, "term 2 has 2 (>1) leaders", &["invalid-step"])
+    };
+    assert_eq!(outline(&returns(0, 2)), "invalid-step >test-failed -double-vote");
+    assert!(text(&returns(0, 2)).contains("GetState of peer 0 returns (2, true), but peer 0 is a follower in term 2"));
+    assert_eq!(outline(&returns(0, 1)), "test-failed -double-vote", "it did lead term 1");
+}
+
+#[test]
+fn a_wrong_step_explains_a_panic_over_its_reply() {
+    let outline = |rpc: u32| {
+        let events = format!(
+            r#"{{"ts":5,"test":"t","peer":1,"task":3,"term":0,"kind":"peer.start","how":"fresh"}}
+            {{"ts":6,"test":"t","peer":0,"task":2,"kind":"rpc.send","rpc":1,"method":"AppendEntries","to":1}}
+            {{"ts":7,"test":"t","peer":1,"task":3,"kind":"rpc.recv","rpc":1}}
+            {{"ts":8,"test":"t","peer":1,"task":3,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}}]}}
+            {{"ts":9,"test":"t","peer":1,"task":3,"term":1,"kind":"commit","index":4}}
+            {{"ts":10,"test":"t","peer":1,"task":3,"kind":"rpc.reply","rpc":1,"success":true}}
+            {{"ts":11,"test":"t","peer":0,"task":2,"kind":"rpc.return","rpc":{rpc},"outcome":"ok"}}
+            {{"ts":12,"test":"t","peer":0,"task":2,"kind":"log","topic":"panic","msg":"index out of range [4]"}}
+            {{"ts":13,"test":"t","peer":0,"task":2,"kind":"task.end","how":"panic: index out of range [4]"}}"#
+        );
+        outline(&check(&events, "", &["task-panicked", "commit-beyond-log"]))
+    };
+    assert_eq!(outline(1), "commit-beyond-log >task-panicked >test-failed -double-vote");
+    assert_eq!(outline(2), "task-panicked >test-failed -double-vote -commit-beyond-log");
 }

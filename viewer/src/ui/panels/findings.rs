@@ -238,7 +238,7 @@ fn facts_of(finding: &FindingNote, group: &Group, clock: Clock) -> String {
         facts.push_str(&format!(" · term {term}"));
     }
     if group.is_unrelated {
-        facts.push_str(" · not on the path to the failure");
+        facts.push_str(" · no link to the failure was found");
     }
     facts
 }
