@@ -117,7 +117,7 @@ pub enum Root {
 /// A task that waits, and what becomes of its chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stuck {
-    /// The wait; for a select, that of its first case.
+    /// The wait; for a select, that of one of its cases.
     pub wait: Wait,
     /// Whom it waits for; several where readers share a lock. Empty: see `root`.
     pub blockers: Vec<Blocker>,

@@ -58,16 +58,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let waits: Vec<Wait> = facts.waits().unfinished().filter(on_channel).filter(is_ours).collect();
     let users = if waits.is_empty() { Users::default() } else { Users::of(facts, &waits) };
     let kept = kept_from_others(facts);
-    // A select is reported by one case. A context is only its way out, so another channel says more.
-    let mut cases: FxHashMap<TaskId, &Wait> = FxHashMap::default();
-    for wait in &waits {
-        let is_first = facts.wait_graph().of(wait.task).is_some_and(|stuck| stuck.wait.begin == wait.begin);
-        if is_first || cases.get(&wait.task).is_some_and(|case| is_context(facts, case) && !is_context(facts, wait)) {
-            cases.insert(wait.task, wait);
-        }
-    }
-    let findings = waits.iter().filter(|wait| cases.get(&wait.task) == Some(wait)).filter_map(|wait| {
-        let (finding, had_partners) = judge(facts, &users, wait)?;
+    // A select is reported by one case. A context is only its way out, so another channel without a partner says more.
+    let mut other_cases: FxHashMap<TaskId, &Wait> = FxHashMap::default();
+    other_cases.extend(waits.iter().rev().filter(|wait| !is_context(facts, wait)).map(|wait| (wait.task, wait)));
+    let is_first = |wait: &&Wait| facts.wait_graph().of(wait.task).is_some_and(|stuck| stuck.wait.begin == wait.begin);
+    let findings = waits.iter().filter(is_first).filter_map(|first| {
+        let other = other_cases.get(&first.task).copied().filter(|_| is_context(facts, first));
+        let (wait, (finding, had_partners)) =
+            other.into_iter().chain([first]).find_map(|wait| Some((wait, judge(facts, &users, wait)?)))?;
         let suffers =
             if had_partners { Vec::from_iter(chains::culprit(facts, wait)) } else { missed(facts, &kept, wait) };
         Some(Finding { suffers, ..finding })
@@ -278,6 +276,20 @@ mod tests {
             error channel-without-partner: task 1 waits to receive from channel `ctrl-c`, on which no other task has sent, and no task in the trace can end that wait
               main.rs:1 task 1 creates channel `ctrl-c`
               main.rs:2 task 1 waits to receive from channel `ctrl-c`
+            gap channel-without-partner: the trace is truncated; later events are unknown
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_select_is_reported_by_its_channel_and_not_by_its_context() {
+        check(
+            r#"{"peerscope":1,"unit":"ns","meta":{"language":"go"}}
+            {"ts":10,"task":1,"kind":"chan.recv","chan":"ctx.Done()","select":1,"src":"main.go:2"}
+            {"ts":11,"task":1,"kind":"chan.recv","chan":"wake","select":1,"src":"main.go:3"}
+
+            error channel-without-partner: task 1 waits to receive from channel `wake`, on which no other task has sent, and no task in the trace can end that wait
+              main.go:3 task 1 waits to receive from channel `wake`
             gap channel-without-partner: the trace is truncated; later events are unknown
             "#,
         );

@@ -133,6 +133,12 @@ impl WaitGraph {
         for wait in specific.chain(nested).chain(others).filter(|wait| is_hung(wait.task)) {
             causes.culprits.entry(facts.trace().tasks().scope(wait.task)).or_insert(wait.task);
         }
+        // A select is described by the case that missed its signal.
+        for (wait, _) in &causes.missed {
+            if let Some(place) = self.place(wait.task).filter(|place| self.stuck[*place].blockers.is_empty()) {
+                self.stuck[place].wait = *wait;
+            }
+        }
         self.causes = causes;
     }
 }
