@@ -103,10 +103,7 @@ func (m lockerMethod) cachedRoute(t reflect.Type) *lockerRoute {
 	defer rec.Unlock()
 	route := lockerRoutes.get(key)
 	if route == nil {
-		// Package reflect synchronizes, which must not order the program's goroutines.
-		raceDisable()
 		route = m.route(t, 0)
-		raceEnable()
 		lockerRoutes.put(key, route)
 	}
 	return route
