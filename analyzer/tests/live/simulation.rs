@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 
 use serde_json::{Value, json};
 
@@ -130,7 +131,7 @@ fn a_refusal_names_the_users_line_and_reports_no_findings() {
 
 /// `TestB` and `TestC` refuse unless they are left out. The selection of each start is logged.
 const REFUSING: &str = r#"rules=$(cat "$PEERSCOPE_SELECTION" 2>/dev/null | tr '\t\n' ':;'); echo "rules $rules" >>"$CALLS"
-    refuse() { printf "peerscope: cannot simulate: a socket\n\tdirectory /lab\n\tblamed $1\n\tfinished TestA\n"; exit 1; }
+    refuse() { printf "peerscope: cannot simulate: a socket\n\tdirectory /\n\tblamed $1\n\tfinished TestA\n"; exit 1; }
     case $PEERSCOPE_SEED/$rules in
     /*) record real.jsonl 2; exit $REAL ;;
     *TestC*) record a.jsonl 1 ;;
@@ -138,21 +139,35 @@ const REFUSING: &str = r#"rules=$(cat "$PEERSCOPE_SELECTION" 2>/dev/null | tr '\
     *) record a.jsonl 1; refuse TestB ;;
     esac"#;
 
+fn refusing(stage: &Stage, subcommand: &str) -> Command {
+    let mut command = with_go(stage, &format!("{subcommand} --simulate go test"), REFUSING);
+    command.env("MANIFEST", json!({"packages": [{"path": "lab", "dir": "/"}]}).to_string());
+    command
+}
+
+#[test]
+fn a_test_that_ran_neither_simulated_nor_in_real_time_does_not_pass() {
+    let stage = Stage::new();
+    write(&stage, "a.jsonl", &test("TestA", 1, 5, "pass"));
+    write(&stage, "real.jsonl", &test("TestB", 1, 5, "pass"));
+    expect(&mut refusing(&stage, "test"), 2, &["in real time: 1 test (TestB)", "not run: 1 test (TestC)"]);
+}
+
 #[test]
 fn tests_that_cannot_be_simulated_run_in_real_time() {
     for (verdict, status) in [("pass", 0), ("fail", 1)] {
         let stage = Stage::new();
         write(&stage, "a.jsonl", &test("TestA", 1, 5, "pass"));
         write(&stage, "real.jsonl", &[test("TestB", 1, 5, verdict), test("TestC", 2, 5, "pass")].concat());
-        let mut command = with_go(&stage, "test --simulate go test", REFUSING);
+        let mut command = refusing(&stage, "test");
         let parts = ["ok    TestA", "ok    TestC", "in real time: 2 tests (TestB, TestC): cannot simulate: a socket"];
         expect(command.env("REAL", status.to_string()), status, &parts);
         let starts = [
             "rules ",
-            "rules only::;except:TestB TestA:/lab;",
-            "rules only::;except:TestB TestC TestA TestA:/lab;",
-            "rules except:TestB TestC:/lab;",
-            "rules only::;only:TestB TestC:/lab;",
+            "rules only::;except:TestB TestA:/;",
+            "rules only::;except:TestB TestC TestA TestA:/;",
+            "rules except:TestB TestC:/;",
+            "rules only::;only:TestB TestC:/;",
         ];
         assert_eq!(calls(&stage, "rules"), starts);
     }
@@ -164,9 +179,9 @@ fn a_search_leaves_out_tests_that_cannot_be_simulated_and_does_not_pass() {
         for (verdict, status) in [("pass", 2), ("fail", 1)] {
             let stage = Stage::new();
             write(&stage, "a.jsonl", &test("TestA", 1, 5, verdict));
-            let mut command = with_go(&stage, &format!("{search} --simulate go test"), REFUSING);
+            let mut command = refusing(&stage, search);
             expect(&mut command, status, &["2 tests (TestB, TestC): cannot simulate: a socket; run it in real time"]);
-            assert!(calls(&stage, "rules")[3..].iter().all(|rules| rules == "rules except:TestB TestC:/lab;"));
+            assert!(calls(&stage, "rules")[3..].iter().all(|rules| rules == "rules except:TestB TestC:/;"));
         }
     }
 }

@@ -22,6 +22,11 @@ pub(crate) struct Unrecorded {
 }
 
 impl Unrecorded {
+    /// Whether it names a test or a package.
+    pub(super) fn has_subject(&self) -> bool {
+        !self.tests.is_empty() || !self.packages.is_empty()
+    }
+
     /// Whether the tests did not run because they cannot be simulated, which leaves the verdict on the others intact.
     pub(crate) fn is_left_out(&self) -> bool {
         self.cause.starts_with(refusal::PREFIX)

@@ -46,7 +46,9 @@ impl Packages {
 
     /// The import path of the package in `directory`.
     pub(crate) fn path_of(&self, directory: &Path) -> Option<&str> {
-        self.all.iter().find(|package| package.dir == directory).map(|package| &*package.path)
+        let directory = directory.canonicalize().ok()?;
+        let package = self.all.iter().find(|package| package.dir.canonicalize().is_ok_and(|it| it == directory))?;
+        Some(&package.path)
     }
 
     /// The user's source file at a path of a stack trace, which starts with an import path under `-trimpath`.

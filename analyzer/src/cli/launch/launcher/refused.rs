@@ -12,6 +12,7 @@ use super::{Attempt, Build, Launcher, Run};
 use crate::cli::launch::captured::OUTPUT;
 use crate::cli::launch::outcome::Outcome;
 use crate::cli::launch::place::Place;
+use crate::cli::launch::recording::Unrecorded;
 use crate::cli::launch::simulation::left_out::LeftOut;
 use crate::cli::launch::simulation::refusal::{self, PREFIX};
 use crate::cli::launch::supervisor::End;
@@ -71,7 +72,7 @@ impl Launcher {
         }
         if !outcome.left_out.is_empty() && outcome.reports.is_empty() && outcome.end == End::Status(0) {
             // This explains why nothing was recorded.
-            outcome.unrecorded.retain(|it| !it.tests.is_empty() || !it.packages.is_empty());
+            outcome.unrecorded.retain(Unrecorded::has_subject);
         }
     }
 
@@ -91,12 +92,18 @@ impl Launcher {
         let run = Run { seed: None, variables: &[], ..*run };
         let attempt = || self.attempt(&build, &left_out.selection(true), &inner, &run);
         let end = if run.echo { attempt() } else { progress::timed("testing in real time", attempt) }?.end;
-        outcome.append(progress::timed("checking", || self.checker.check(&inner, end))?);
-        if end != End::Interrupted {
-            outcome.left_out.clear();
-            outcome.real_time = left_out.by_cause(self.checker.packages.as_ref());
-            outcome.real_time.iter_mut().for_each(|tests| tests.cause.insert_str(0, PREFIX));
+        let real = progress::timed("checking", || self.checker.check(&inner, end))?;
+        for (group, missing) in left_out.by_cause(self.checker.packages.as_ref()).into_iter().zip(&mut outcome.left_out)
+        {
+            // The command may have ended before it got to them.
+            let has_run = |name: &String| real.tests.iter().any(|test| test.name == *name);
+            let tests = Vec::from_iter(missing.tests.extract_if(.., |name| has_run(name)));
+            let packages = Vec::from_iter(missing.packages.extract_if(.., |_| !real.reports.is_empty()));
+            outcome.real_time.push(Unrecorded { cause: format!("{PREFIX}{}", group.cause), tests, packages });
         }
+        outcome.left_out.retain(Unrecorded::has_subject);
+        outcome.real_time.retain(Unrecorded::has_subject);
+        outcome.append(real);
         append_output(&inner, place).map_err(|error| Failure::Input(format!("{}: {error}", place.path().display())))
     }
 }

@@ -14,7 +14,7 @@ pub(crate) const PREFIX: &str = "cannot simulate: ";
 pub(crate) struct Refusal {
     /// With the innermost line of the user's own code.
     pub(crate) cause: String,
-    /// The directory of the package, if the process was an instrumented test binary.
+    /// The directory of the package, if the process was an instrumented test binary that ran there.
     pub(super) directory: Option<String>,
     /// The top-level tests that it is attributed to; empty if it happened outside of any test.
     pub(super) blamed: Vec<String>,
@@ -25,6 +25,7 @@ pub(crate) struct Refusal {
 /// The refusals in the output in `directory`, one for each process that gave up.
 pub(crate) fn find(directory: &Path, checker: &Checker) -> Vec<Refusal> {
     let mut lines = captured::lines(directory).map(|line| line.text).peekable();
+    let is_package = |path: &String| checker.packages.as_ref().is_some_and(|it| it.path_of(path.as_ref()).is_some());
     let mut refusals = Vec::new();
     while let Some(cause) = lines.find_map(|it| Some(it.strip_prefix("peerscope: ")?.strip_prefix(PREFIX)?.to_owned()))
     {
@@ -33,7 +34,7 @@ pub(crate) fn find(directory: &Path, checker: &Checker) -> Vec<Refusal> {
         let own = details.iter().find_map(|frame| own_line(frame, checker));
         refusals.push(Refusal {
             cause: cause + &own.unwrap_or_default(),
-            directory: values("\tdirectory ").pop(),
+            directory: values("\tdirectory ").pop().filter(is_package),
             blamed: values("\tblamed "),
             finished: values("\tfinished "),
         });
