@@ -2,6 +2,7 @@
 
 mod channels;
 mod closed;
+mod joins;
 mod mutex;
 mod provoke;
 mod rw_lock;

@@ -491,34 +491,3 @@ fn a_task_that_nobody_can_wake_says_so() {
     let forsaken: Vec<_> = pends.iter().filter(|(_, says)| says != "task.pend").collect();
     assert_eq!(forsaken, [&(2, "task.pend wakers=0".to_owned())], "{pends:?}");
 }
-
-#[test]
-fn a_join_that_is_over_keeps_no_waker() {
-    let trace = recorded_async(async {
-        let mut emptied = tokio::task::JoinSet::new();
-        emptied.spawn(async {});
-        emptied.join_next().await;
-        let mut kept = tokio::spawn(async {});
-        (&mut kept).await.expect("it ends well");
-        tokio::spawn(async {}).await.expect("it ends well");
-    });
-    let pends = trace.events().into_iter().filter(|event| event.kind() == Kind::TaskPend);
-    let pends: Vec<_> = pends.map(|event| event.says()).collect();
-    assert!(!pends.is_empty() && pends.iter().all(|says| !says.contains("wakers")), "{pends:?}");
-}
-
-#[test]
-fn an_emptied_join_set_still_wakes_its_task() {
-    recorded_async(async {
-        let (mut set, mut joined) = (tokio::task::JoinSet::new(), 0);
-        set.spawn(async {});
-        poll_fn(|context| {
-            if set.poll_join_next(context).is_ready() {
-                joined += 1;
-                set.spawn(async {});
-            }
-            if joined == 2 { Poll::Ready(()) } else { Poll::Pending }
-        })
-        .await;
-    });
-}
