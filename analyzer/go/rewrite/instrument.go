@@ -90,6 +90,9 @@ func (in *instrumenter) visit(node ast.Node) bool {
 	if in.pkg.Simulated {
 		in.simulate(node)
 	}
+	if !in.pkg.Quiet && !in.inDebug {
+		in.provocationPoints(node)
+	}
 	if !in.pkg.Quiet && !in.handled[node] {
 		in.channelOperation(node)
 	}

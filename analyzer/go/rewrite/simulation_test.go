@@ -59,9 +59,29 @@ func checkReplay(t *testing.T, run func(string, ...string) (string, []traceEvent
 	}
 }
 
+// checkPreemptedReplay repeats the checks of replay while every operation is preempted with a random rank.
+func checkPreemptedReplay(t *testing.T, run func(string, ...string) (string, []traceEvent)) {
+	plan, text := filepath.Join(t.TempDir(), "plan"), "peerscope-plan 1 1\n"
+	for _, point := range strings.Fields("lock unlock channel sync start") {
+		text += "effect=preempt\tpoint=" + point + "\n"
+	}
+	if err := os.WriteFile(plan, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	preempted := func(env string, args ...string) (string, []traceEvent) {
+		return run(env+" PEERSCOPE_PLAN="+plan, args...)
+	}
+	checkReplay(t, preempted)
+	_, plain := run("PEERSCOPE_SEED=1", "-test.run=Choices")
+	if _, events := preempted("PEERSCOPE_SEED=1", "-test.run=Choices"); len(events) <= len(plain) {
+		t.Error("no preemption was recorded")
+	}
+}
+
 func TestSimulation(t *testing.T) {
 	run := simulatedBinary(t)
 	checkReplay(t, run)
+	checkPreemptedReplay(t, run)
 	for tests, want := range map[string]string{
 		"Works|works": `^PASS\n$`,
 		"^TestSocket": `cannot simulate: the program opens a network socket\n(.*\n)*.*simulated_test.go:\d+\n(.*\n)*\tblamed TestSocket\n$`,

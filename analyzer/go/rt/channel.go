@@ -341,6 +341,7 @@ func (s *Selection) Start(blocking bool) <-chan struct{} {
 			s.cases[i].noteTimer(s.g)
 		}
 	}
+	s.g.selection = s
 	return nil
 }
 
@@ -361,6 +362,7 @@ func (g *G) blockForever(site *Site) {
 // Chose is the first statement of each case. The index of the default case is -1.
 func (s *Selection) Chose(index int) {
 	rec.Lock()
+	s.g.selection = nil
 	for i := range s.cases {
 		if op := &s.cases[i]; i != index {
 			if op.cancel(); index < 0 {
@@ -380,4 +382,16 @@ func (s *Selection) Chose(index int) {
 		s.cases[i] = channelOp{} // The channels may be collected.
 	}
 	s.g.spareSelection = s
+}
+
+// recordPanic precedes the next event of a goroutine that left a select without choosing a case. Only a send on a
+// closed channel does that.
+func (s *Selection) recordPanic() {
+	s.g.selection = nil
+	for i := range s.cases {
+		if op := &s.cases[i]; op.direction == sending && op.channel != nil && op.channel.state.closed {
+			op.finish(s.g, s.id, false)
+			return
+		}
+	}
 }

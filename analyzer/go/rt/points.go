@@ -11,7 +11,7 @@ const (
 	beforeLock    point = "lock"
 	afterUnlock   point = "unlock"
 	beforeChannel point = "channel"
-	beforeSync    point = "sync" // An operation on a Cond, WaitGroup or Once.
+	beforeSync    point = "sync" // An operation on a Cond, WaitGroup or Once; see also Shared.
 	atStart       point = "start"
 	inRequest     point = "request"
 	atHandler     point = "handler"
@@ -24,6 +24,14 @@ func (s *Site) pause(at point) {
 		step()
 	}
 	s.provoke(at)
+	s.offerTurn(at)
+}
+
+// Shared wraps an operand of an operation that synchronizes and is not recorded, such as an atomic one. It takes no
+// step, so only a preemption lets another goroutine in.
+func Shared[T any](site *Site, operand T) T {
+	site.offerTurn(beforeSync)
+	return operand
 }
 
 // Loop is called in each iteration of a for loop in a simulation, so that a loop that never blocks takes time. A loop

@@ -7,6 +7,8 @@ const isSimulated = false
 func step()                          {}
 func beginSimulatedTest(uint64, int) {}
 func nextSimulatedEvent() int64      { return 0 }
+func wouldBeOvertaken(uint64) bool   { return false }
+func preempt(uint64)                 {}
 func Refuse(string)                  {}
 
 func joinDaemon(*daemon) {}

@@ -307,6 +307,9 @@ func (s *Scope) context() uint32 {
 
 // write appends an event whose values are numbers, followed by the values of pairs.
 func (g *G) write(shape uint32, numbers []uint64, pairs []interface{}) stamp {
+	if g.selection != nil && g.descriptor == getg() {
+		g.selection.recordPanic()
+	}
 	g.waits, g.joining, g.wakeAt = g.waits[:0], nil, 0
 	eventCount++
 	g.markChanged()

@@ -10,6 +10,8 @@ const isSimulated = true
 func step()                                 { runtime.PeerscopeStep() }
 func beginSimulatedTest(key uint64, at int) { runtime.PeerscopeBeginTest(key, at) }
 func nextSimulatedEvent() int64             { return runtime.PeerscopeNext() }
+func wouldBeOvertaken(rank uint64) bool     { return runtime.PeerscopeWouldBeOvertaken(int64(rank)) }
+func preempt(rank uint64)                   { runtime.PeerscopePreempt(int64(rank)) }
 
 // Refuse ends a run that cannot be simulated.
 func Refuse(cause string) { runtime.PeerscopeRefuse(cause) }

@@ -28,6 +28,7 @@ type G struct {
 	Scope *Scope
 	Lab   interface{}
 
+	selection  *Selection // The select that it is executing.
 	descriptor uint64
 	adopted    bool // Uninstrumented code started it, so its end is not seen.
 	site       *Site

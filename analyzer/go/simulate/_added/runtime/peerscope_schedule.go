@@ -13,6 +13,8 @@ import "internal/abi"
 type simG struct {
 	isUser      bool
 	needsTurn   bool  // It gave up its turn, as opposed to being preempted by the collector.
+	isPreempted bool  // It is on its way to simPreempted.
+	isSettling  bool  // It gave up its turn only to empty Go's queues.
 	keepsTurn   int32 // Positive while it blocks only for the runtime.
 	test        uint8 // An index into sim.tests.
 	killed      *bool // Whether its simulated process has ended; nil in the real one.
@@ -73,6 +75,7 @@ func PeerscopeStep() {
 	pp, first := mp.p.ptr(), sim.due.ptr()
 	timer := simNextTimer(pp)
 	isNext := (first == nil || gp.sim.due < first.sim.due) && (timer == 0 || gp.sim.due < timer) && runqempty(pp) && sched.runq.empty()
+	isNext = isNext && simPreempted.ranked == 0
 	if isNext {
 		simAdvance(gp)
 	}
@@ -83,7 +86,7 @@ func PeerscopeStep() {
 }
 
 func simAdvance(gp *g) {
-	faketime, gp.sim.due = gp.sim.due, 0
+	faketime, gp.sim.due, gp.sim.isSettling = max(faketime, gp.sim.due), 0, false
 	sim.tests[gp.sim.test].last = faketime
 	sim.turns++
 }
@@ -119,8 +122,12 @@ func simFindRunnable() (gp *g, inheritTime, tryWakeP bool) {
 		if gp, inheritTime, tryWakeP = findQueued(); !gp.sim.needsTurn {
 			return
 		}
+		if gp.sim.isPreempted {
+			simQueuePreempted(gp)
+			continue
+		}
 		test := &sim.tests[gp.sim.test]
-		if test.runnable == 0 && test.last < faketime {
+		if test.runnable == 0 && test.last < faketime && simPreempted.ranked == 0 {
 			test.streak = 0
 		}
 		test.runnable++
@@ -140,8 +147,14 @@ func simPick(pp *p) (gp *g, again bool) {
 	if sim.isBusy {
 		return nil, false
 	}
-	gp, timer := sim.due.ptr(), simNextTimer(pp)
-	if timer != 0 && timer < maxWhen && (gp == nil || timer <= gp.sim.due) {
+	timer := simNextTimer(pp) % maxWhen
+	if first := sim.due.ptr(); simPreempted.ranked != 0 {
+		gp = simNextWhilePreempted(timer)
+	} else if first != nil && (timer == 0 || first.sim.due < timer) {
+		gp = simPop(&sim.due)
+		sim.tests[gp.sim.test].runnable--
+	}
+	if gp == nil && timer != 0 {
 		faketime, sim.byTimer = max(faketime, timer), true
 		sim.turns++
 		return nil, true
@@ -153,8 +166,6 @@ func simPick(pp *p) (gp *g, again bool) {
 		// Go's own check is off in a program that is linked with C, as with -race.
 		fatal("all goroutines are asleep - deadlock!")
 	}
-	sim.due = simMerge(gp.sim.left, gp.sim.right)
-	sim.tests[gp.sim.test].runnable--
 	if gp.sim.killed != nil && *gp.sim.killed {
 		casGToWaiting(gp, _Grunnable, waitReasonSelectNoCases)
 		return nil, true
@@ -166,6 +177,13 @@ func simPick(pp *p) (gp *g, again bool) {
 
 // PeerscopeStopWhen denies the caller and its descendants any further turn once *killed is set.
 func PeerscopeStopWhen(killed *bool) { getg().sim.killed = killed }
+
+func simPop(heap *guintptr) *g {
+	gp := heap.ptr()
+	*heap = simMerge(gp.sim.left, gp.sim.right)
+	gp.sim.left, gp.sim.right = 0, 0
+	return gp
+}
 
 func simMerge(a, b guintptr) (root guintptr) {
 	link := &root
@@ -185,7 +203,7 @@ func simMerge(a, b guintptr) (root guintptr) {
 func PeerscopeNext() int64 {
 	mp := acquirem()
 	next := simNextTimer(mp.p.ptr())
-	if sim.isBusy || !runqempty(mp.p.ptr()) || !sched.runq.empty() || sim.due != 0 {
+	if sim.isBusy || !runqempty(mp.p.ptr()) || !sched.runq.empty() || sim.due != 0 || simPreempted.ranked != 0 {
 		next = faketime
 	}
 	releasem(mp)

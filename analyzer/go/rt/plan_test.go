@@ -13,7 +13,7 @@ func delayedArrivals(t *testing.T, rules, src string, peer int) (delayed []uint6
 	}
 	p.exempt = []sourceRange{{"config.go", 10, 20}}
 	for i := 0; i < 10; i++ {
-		if nth, rule := p.arrive(&Site{key: 1, Src: src}, beforeLock, NewScope("TestA", nil, peer, 0)); rule != nil {
+		if nth, rule, _ := p.arrive(&Site{key: 1, Src: src}, beforeLock, delays, NewScope("TestA", nil, peer, 0)); rule != nil {
 			delayed = append(delayed, nth)
 		}
 	}
@@ -33,6 +33,8 @@ func TestRulesSelectArrivals(t *testing.T) {
 		{"peer=1", "a.go:1", nil},
 		{"inc=1", "a.go:1", nil},
 		{"point=unlock", "a.go:1", nil},
+		{"effect=delay-test", "a.go:1", nil},
+		{"effect=preempt", "a.go:1", nil},
 	} {
 		if got := delayedArrivals(t, "point=lock\tfor=5\t"+c.rule, c.src, 2); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%q at %s: delayed %v, want %v", c.rule, c.src, got, c.want)

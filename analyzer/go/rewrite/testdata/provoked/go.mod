@@ -1,0 +1,3 @@
+module provoked
+
+go 1.22

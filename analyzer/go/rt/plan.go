@@ -1,0 +1,187 @@
+// Reads the plan of a provoked run, and finds the rule for an arrival. docs/reference/schedule.md describes the plan.
+
+package rt
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+)
+
+const planEnv, planHeader = "PEERSCOPE_PLAN", "peerscope-plan 1 "
+
+// effect is what a rule does. Each effect counts arrivals for itself.
+type effect string
+
+const (
+	delays     effect = ""           // Any goroutine but a test's own.
+	delaysTest effect = "delay-test" // A test's own goroutine.
+	preempts   effect = "preempt"
+)
+
+// planRule selects arrivals at a point. An empty or zero field selects all.
+type planRule struct {
+	index                   int
+	at, test, cluster, peer string
+	point                   point
+	effect                  effect
+	life                    uint64 // The incarnation plus one.
+	nth, perMillion, limit  uint64
+	duration                uint64
+	rank                    uint64 // Of a preemption; drawn for each arrival if 0.
+}
+
+// sourceRange is a function in which nothing is delayed.
+type sourceRange struct {
+	file        string
+	first, last int
+}
+
+// plannedSite has the rules that may apply at a site.
+type plannedSite struct{ rules []*planRule }
+
+type runPlan struct {
+	hiddenMutex
+	seed     uint64
+	rules    []*planRule
+	exempt   []sourceRange
+	sites    table[*plannedSite]
+	arrivals table[uint64] // By line, point, test and incarnation, so a count does not depend on the rules.
+	fired    table[uint64] // By rule and test.
+}
+
+// plan is nil unless the run is provoked.
+var plan = readPlan(os.Getenv(planEnv))
+
+func readPlan(path string) *runPlan {
+	if path == "" {
+		return nil
+	}
+	var p *runPlan
+	text, err := os.ReadFile(path)
+	if err == nil {
+		p, err = parsePlan(string(text))
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "peerscope: cannot use %s=%s: %v\n", planEnv, path, err)
+		os.Exit(2)
+	}
+	return p
+}
+
+func parsePlan(text string) (*runPlan, error) {
+	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+	seed, err := strconv.ParseUint(strings.TrimPrefix(lines[0], planHeader), 10, 64)
+	if err != nil || !strings.HasPrefix(lines[0], planHeader) {
+		return nil, fmt.Errorf("line 1: expected `%sSEED`", planHeader)
+	}
+	p := &runPlan{seed: seed}
+	for i, line := range lines[1:] {
+		r := &planRule{index: i}
+		texts := map[string]*string{"at": &r.at, "point": (*string)(&r.point), "effect": (*string)(&r.effect), "test": &r.test, "cluster": &r.cluster, "peer": &r.peer}
+		numbers := map[string]*uint64{"inc": &r.life, "nth": &r.nth, "ppm": &r.perMillion, "limit": &r.limit, "for": &r.duration, "rank": &r.rank}
+		for _, field := range strings.Split(line, "\t") {
+			key, value, _ := strings.Cut(field, "=")
+			if n, err := strconv.ParseUint(value, 10, 63); numbers[key] != nil && err == nil {
+				if *numbers[key] = n; key == "inc" {
+					r.life++
+				}
+			} else if texts[key] != nil {
+				*texts[key] = value
+			} else {
+				return nil, fmt.Errorf("line %d: invalid field %q", i+2, field)
+			}
+		}
+		p.rules = push(p.rules, r)
+	}
+	return p, nil
+}
+
+// NeverDelay exempts a function of the course's tester, or one that prints debug output. It runs during initialization.
+func NeverDelay(file string, first, last int) {
+	if plan != nil {
+		plan.Lock()
+		plan.exempt = push(plan.exempt, sourceRange{file, first, last})
+		plan.Unlock()
+	}
+}
+
+func (p *runPlan) isExempt(src string) bool {
+	colon := strings.LastIndexByte(src, ':')
+	line, _ := strconv.Atoi(src[colon+1:])
+	for _, r := range p.exempt {
+		if colon > 0 && r.file == src[:colon] && r.first <= line && line <= r.last {
+			return true
+		}
+	}
+	return colon < 0
+}
+
+func (p *runPlan) rulesAt(s *Site) []*planRule {
+	site := p.sites.get(s.key)
+	if site == nil {
+		site = &plannedSite{}
+		for _, r := range p.rules {
+			if r.at == "" || r.at == s.Src {
+				site.rules = push(site.rules, r)
+			}
+		}
+		if len(site.rules) > 0 && p.isExempt(s.Src) {
+			site.rules = nil
+		}
+		p.sites.put(s.key, site)
+	}
+	return site.rules
+}
+
+func mix(sum, value uint64) uint64 {
+	x := sum*0x9e3779b97f4a7c15 + value
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+// idText formats a peer or a cluster without package fmt, whose pool of buffers would order goroutines.
+func idText(id interface{}) string {
+	if n, ok := id.(int); ok {
+		return strconv.Itoa(n)
+	}
+	text, _ := id.(string)
+	return text
+}
+
+// arrive counts an arrival. It returns its number, the first rule that applies to it, and a random number.
+func (p *runPlan) arrive(s *Site, at point, does effect, scope *Scope) (nth uint64, _ *planRule, draw uint64) {
+	p.Lock()
+	defer p.Unlock()
+	var cluster, peer string
+	var who uint64
+	for _, r := range p.rulesAt(s) {
+		if r.point != at || r.effect != does || r.test != "" && r.test != scope.Test {
+			continue
+		}
+		if nth == 0 {
+			cluster, peer = idText(scope.Cluster), idText(scope.Peer)
+			who = mix(mix(mix(mix(hashString(string(at)+string(does)), hashString(scope.Test)), hashString(cluster)), hashString(peer)), uint64(scope.Inc))
+			key := mix(who, hashString(s.Src))
+			nth = p.arrivals.get(key) + 1
+			p.arrivals.put(key, nth)
+		}
+		// The draw of a delay depends neither on the line of its rule nor on its position, which edits and shrinking
+		// change. That of a preemption is the same whether its rule names one line or all.
+		draw = mix(mix(mix(p.seed, who), r.duration), nth)
+		if r.at == "" || does == preempts {
+			draw = mix(draw, hashString(s.Src))
+		}
+		quota := mix(hashString(scope.Test), uint64(r.index))
+		switch {
+		case r.cluster != "" && r.cluster != cluster, r.peer != "" && r.peer != peer, r.life != 0 && r.life != uint64(scope.Inc)+1:
+		case r.nth != 0 && r.nth != nth, r.perMillion != 0 && draw%1e6 >= r.perMillion:
+		case r.limit == 0 || p.fired.get(quota) < r.limit:
+			p.fired.put(quota, p.fired.get(quota)+1)
+			return nth, r, draw
+		}
+	}
+	return nth, nil, 0
+}

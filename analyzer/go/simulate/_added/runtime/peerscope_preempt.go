@@ -1,0 +1,86 @@
+// Preemptions: a goroutine lets others go first, at no cost in time.
+//
+// While any goroutine is preempted, the clock all but stops, and only the goroutines of its test run. When none of them
+// can, the preempted goroutine with the lowest rank continues. No timeout can therefore expire because of a preemption.
+
+package runtime
+
+const (
+	// A test that never pauses is preempted only in the first part of each period, counted in steps. In the rest its
+	// clock runs, so a spinning goroutine can neither starve a preempted one nor wait forever for a timer.
+	simPreemptedSteps, simPreemptionPeriod = 1 << 14, 1 << 16
+
+	// A timer that is due within this many nanoseconds, such as a request without latency, is not worth a wait.
+	simInstant = 100
+)
+
+var simPreempted struct {
+	ranked guintptr // A skew heap, with the rank in place of the due time.
+	test   uint8
+}
+
+func simMayPreempt(test uint8) bool {
+	return sim.tests[test].streak%simPreemptionPeriod < simPreemptedSteps
+}
+
+// PeerscopeWouldBeOvertaken reports whether another goroutine would run if the caller were preempted with this rank.
+func PeerscopeWouldBeOvertaken(rank int64) bool {
+	gp := getg()
+	if !gp.sim.isUser || !simMayPreempt(gp.sim.test) {
+		return false
+	}
+	// Go's queues may hold the collector's workers. Empty them first, so that the answer depends only on the seed.
+	mp := acquirem()
+	pp, first := mp.p.ptr(), sim.due.ptr()
+	timer := simNextTimer(pp)
+	isSettled := runqempty(pp) && sched.runq.empty() && (timer == 0 || timer > faketime) && (first == nil || first.sim.due > faketime)
+	releasem(mp)
+	if !isSettled {
+		gp.sim.due, gp.sim.isSettling = faketime, true
+		Gosched()
+	}
+	mp = acquirem()
+	timer, next := simNextTimer(mp.p.ptr()), simPreempted.ranked.ptr()
+	releasem(mp)
+	hasRival := sim.tests[gp.sim.test].runnable > 0 || timer != 0 && timer <= faketime+simInstant || next != nil && next.sim.due < rank
+	return hasRival && simMayPreempt(gp.sim.test)
+}
+
+// PeerscopePreempt returns when no goroutine can run, except preempted ones of a higher rank. The rank is positive.
+func PeerscopePreempt(rank int64) {
+	s := &getg().sim
+	s.due, s.isPreempted = rank, true
+	Gosched()
+}
+
+func simQueuePreempted(gp *g) {
+	gp.sim.isPreempted, gp.sim.left, gp.sim.right = false, 0, 0
+	simPreempted.ranked, simPreempted.test = simMerge(simPreempted.ranked, gp.guintptr()), gp.sim.test
+}
+
+// simNextWhilePreempted removes and returns the goroutine that runs next, or nil if the timer comes first.
+func simNextWhilePreempted(timer int64) (gp *g) {
+	p := &simPreempted
+	test := &sim.tests[p.test]
+	switch {
+	case timer != 0 && timer <= faketime:
+		return nil
+	case test.runnable > 0 && simMayPreempt(p.test):
+		// Goroutines that earlier tests left behind must not change this one.
+		var others guintptr
+		for gp = simPop(&sim.due); gp.sim.test != p.test; gp = simPop(&sim.due) {
+			others = simMerge(others, gp.guintptr())
+		}
+		sim.due = simMerge(sim.due, others)
+		test.runnable--
+	case timer != 0 && timer <= faketime+simInstant && simMayPreempt(p.test):
+		return nil
+	default:
+		gp = simPop(&p.ranked)
+	}
+	// Two readings of the clock still differ. A goroutine that only looked for rivals has taken no step.
+	if gp.sim.due = faketime; !gp.sim.isSettling {
+		gp.sim.due++
+	}
+	return gp
+}
