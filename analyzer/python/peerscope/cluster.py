@@ -3,7 +3,7 @@
     python -m peerscope.cluster soak -n 1000 -o runs --scheduler tcp://head:8786 -- go test -run Figure8
     python -m peerscope.cluster check runs
 
-Each task runs the `peerscope` command for one run. Only the client writes the soak's journal, so a task that Dask
+Each task runs the `peerscope` command for a batch of runs. Only the client writes the soak's journal, so a task that Dask
 repeats after losing a worker is still counted once. The summary comes from `peerscope soak --summary`.
 """
 
@@ -15,12 +15,14 @@ import io
 import json
 import logging
 import os
+import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
 import time
 import zipfile
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import CancelledError
 from contextlib import ExitStack, contextmanager
@@ -39,9 +41,12 @@ if TYPE_CHECKING:
 __all__ = ["check", "soak"]
 
 _JOURNAL = "journal.ndjson"
+# A search learns from its earlier runs, and a simulated run can be much shorter than the start of the command. Such runs
+# therefore go in batches: of at least this size, and of about this many seconds once their speed is known.
+_MIN_BATCH, _BATCH_SECONDS = 8, 10
 _T = TypeVar("_T")
 _Json = dict[str, Any]
-_Outcome = tuple[_Json, bytes, str]  # A run's journal record, files and diagnostics.
+_Outcome = tuple[list[tuple[_Json, bytes]], str]  # Each run's journal record and files, and the diagnostics.
 _Path = str | os.PathLike[str]
 
 
@@ -80,25 +85,34 @@ def soak(
         has_failed = any(it["cause"] for it in records.values())
         kept = len(_summary(folder)["kept_passing"])
 
+        todo = deque(run for run in range(first, first + runs) if run not in records)
+        in_batches = "--simulate" in options or "--provoke" in options
+        size = _MIN_BATCH if in_batches else 1
+
         def tasks() -> Iterator[Callable[[], _Outcome]]:
-            for run in range(first, first + runs):
-                if until_failure and has_failed:
-                    return
-                if run not in records:
+            while todo and not (until_failure and has_failed):
+                share = max(len(todo) // max(sum(client.nthreads().values()), 1), _MIN_BATCH)
+                batch = _take_consecutive(todo, min(size, share))
+                for run in batch:
                     _make_room(folder, run, resume)
-                    yield partial(_soak_one, words, run, options, os.path.abspath(cwd), keep or kept < keep_passing)
+                own = ["--keep"] if keep else [f"--keep-passing={max(keep_passing - kept, 0)}"]
+                own += [f"--searched={batch.start - first}", *["--until-failure"] * until_failure]
+                yield partial(_soak_batch, words, batch, [*own, *options], os.path.abspath(cwd), folder.absolute())
 
         printed: set[str] = set()
-        for record, archive, diagnostics in _execute(client, tasks()):
+        for results, diagnostics in _execute(client, tasks()):
             sys.stderr.writelines(f"{line}\n" for line in diagnostics.splitlines() if line not in printed)
             printed.update(diagnostics.splitlines())
-            has_failed |= bool(record["cause"])
-            if record["cause"] or keep:
-                _unpack(archive, folder / str(record["run"]))
-            elif record["unchecked"] or (record["recorded"] and kept < keep_passing):
-                _unpack(archive, folder / "passed" / str(record["run"]))
-                kept += 1
-            _append(journal, record | {"elapsed_ms": round((time.monotonic() - start) * 1000)})
+            if in_batches and results:
+                size = max(_MIN_BATCH, _BATCH_SECONDS * 1000 * len(results) // max(results[-1][0]["elapsed_ms"], 1))
+            for record, archive in results:
+                has_failed |= bool(record["cause"])
+                if record["cause"] or record.get("provoked", {}).get("excused") or keep:
+                    _unpack(archive, folder / str(record["run"]))
+                elif record["unchecked"] or (record["recorded"] and kept < keep_passing):
+                    _unpack(archive, folder / "passed" / str(record["run"]))
+                    kept += 1
+                _append(journal, record | {"elapsed_ms": round((time.monotonic() - start) * 1000)})
     return _summary(folder)
 
 
@@ -214,15 +228,32 @@ def _scratch() -> tempfile.TemporaryDirectory[str]:
     return tempfile.TemporaryDirectory(dir=os.path.abspath(get_worker().local_directory))
 
 
-def _soak_one(command: list[str], run: int, options: Sequence[str], cwd: str, keep: bool) -> _Outcome:
+def _take_consecutive(todo: deque[int], most: int) -> range:
+    start = stop = todo[0]
+    while todo and todo[0] == stop and stop - start < most:
+        stop = todo.popleft() + 1
+    return range(start, stop)
+
+
+def _soak_batch(command: list[str], runs: range, options: Sequence[str], cwd: str, destination: Path) -> _Outcome:
     with _scratch() as folder:
-        own = ["--first", str(run), "-n", "1", "--keep", "-o", folder]
+        own = ["--first", str(runs.start), "-n", str(len(runs)), "-j", "1", "-o", folder]
         done = _peerscope(["soak", *own, *options, "--", *command], cwd)
         _output(done)
-        record = json.loads(Path(folder, _JOURNAL).read_bytes().splitlines()[1])
-        files = Path(folder, str(run))
-        is_wanted = keep or record["cause"] or record["unchecked"]
-        return record, _pack(files, files.iterdir() if is_wanted else []), done.stderr
+        results = []
+        for record in map(json.loads, Path(folder, _JOURNAL).read_bytes().splitlines()[1:]):
+            name = str(record["run"])
+            if "replay" in record:
+                record["replay"]["command"] = _with_schedule_in(record["replay"]["command"], folder, destination, name)
+            files = next(filter(Path.is_dir, [Path(folder, name), Path(folder, "passed", name)]), None)
+            results.append((record, _pack(files or Path(), files.iterdir() if files else [])))
+        return results, done.stderr
+
+
+def _with_schedule_in(command: str, scratch: str, destination: Path, run: str) -> str:
+    """A replay command whose schedule is the client's copy, because the worker removes its own."""
+    old, new = (str(Path(folder, run, "schedule.toml")) for folder in (scratch, destination))
+    return command.replace(shlex.quote(old), shlex.quote(new))
 
 
 def _check_one(

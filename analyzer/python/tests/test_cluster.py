@@ -102,6 +102,25 @@ def test_unrecorded_tests_have_no_verdict(client: Client, capsys: pytest.Capture
     assert "not recorded in runs 1, 2: 1 test (elects)" in capsys.readouterr().out
 
 
+# Fails if its plan has a delay, which a search adds only after it has seen a run.
+DELAYED = r"""
+exec >"$(dirname "$PEERSCOPE_TRACE")/t.jsonl"
+echo '{"peerscope":1,"unit":"ns"}'
+echo '{"ts":1,"kind":"lock.acquire","task":2,"lock":1,"src":"a.rs:2"}'
+echo '{"ts":2,"kind":"lock.release","task":2,"lock":1,"src":"a.rs:2"}'
+grep -q point "$PEERSCOPE_PLAN" || exit 0
+echo '{"ts":3,"kind":"fault","task":2,"what":"delay","point":"lock","for":5,"rule":0,"nth":1,"src":"a.rs:2"}'
+exit 1
+"""
+
+
+def test_workers_continue_a_search_and_return_its_schedules(client: Client) -> None:
+    summary = cluster.soak(["sh", "-c", DELAYED], "runs", runs=16, scheduler=client, provoke=True)
+    assert (summary["runs"], summary["failed"]) == (16, 14)
+    schedule = Path(summary["causes"][0]["simplest"]["schedule"])
+    assert schedule.is_file() and str(schedule.absolute()) in summary["causes"][0]["replay"]["command"]
+
+
 def test_returned_files_are_private(client: Client) -> None:
     cluster.soak(COMMAND, "runs", runs=3, scheduler=client)
     paths = [Path("runs"), *Path("runs").rglob("*")]
