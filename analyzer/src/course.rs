@@ -7,8 +7,7 @@ mod timing;
 use peerscope_format::vocabulary::Kind;
 
 pub(crate) use self::messages::{Symptom, classify, number_after};
-#[allow(unused_imports)]
-pub(crate) use self::timing::assumes_timing;
+pub(crate) use self::timing::{assumes_instant_kill, assumes_timing};
 use crate::model::{Event, Source, Trace};
 
 /// Folders that hold only the course's code.

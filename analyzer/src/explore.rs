@@ -1,12 +1,16 @@
 //! Chooses the runs of `--provoke`. Plain data in and out: it reads no file and starts no process.
 //!
-//! [`steering`] makes a [`plan`] from what earlier traces showed, a recorder executes it, [`fairness`] separates the
-//! program's failures from those of the delays, [`shrink`] reduces the plan, and [`schedule`] stores it.
+//! [`search`] makes the [`plan`] of each run: first with preemptions, which change only the [`order`] of tasks, and then
+//! with delays, which [`steering`] places. A recorder executes the plan. [`fairness`] decides whether a failure that
+//! needs a delay is the program's, [`shrink`] reduces the plan, and [`schedule`] stores it.
 
+mod clocks;
 mod directed;
 pub mod fairness;
+pub mod order;
 pub mod plan;
 pub mod schedule;
+pub mod search;
 pub mod shrink;
 pub mod steering;
 

@@ -13,6 +13,7 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use peerscope_analyzer::explore::search::Means;
 use peerscope_analyzer::explore::steering::Strategy;
 
 use self::journal::Record;
@@ -70,12 +71,18 @@ pub(super) struct Args {
     /// Replay each simulated run that passes, and count it as failed if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
-    /// Search for failures by delaying tasks and requests, and shrink each to the fewest delays
+    /// Search for failures by reordering tasks under --simulate, and by delaying them; shrink each failure
     #[arg(long, conflicts_with = "verify")]
     provoke: bool,
     /// Choose the delays uniformly at random, for the benchmark
     #[arg(long, hide = true, requires = "provoke")]
     uniform: bool,
+    /// Use only one stage of the search, for the benchmark
+    #[arg(long, hide = true, requires = "provoke", value_parser = ["order", "delays"])]
+    stage: Option<String>,
+    /// Continue a search whose first N runs are done elsewhere, as a cluster's worker does
+    #[arg(long, hide = true, value_name = "N", default_value = "0")]
+    searched: u64,
     /// Execute N runs in parallel [default: the number of CPUs]
     #[arg(short, value_name = "N", value_parser = count)]
     jobs: Option<usize>,
@@ -140,7 +147,11 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     let mut settings = args.selection.settings()?;
     settings.options.predict |= args.provoke && args.go.project(&args.command).is_none();
     let strategy = if args.uniform { Strategy::Uniform } else { Strategy::Steered };
-    let provoker = args.provoke.then(|| Provoker::new(strategy));
+    let means = match args.stage.as_deref() {
+        Some("order") => Means::Order,
+        None if !args.uniform => Means::Both,
+        _ => Means::Delays,
+    };
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
     let options = Options { stall, time_limit: Some(time_limit), first: Some(first), simulate, repeated };
@@ -148,7 +159,8 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     runs::all(&Plan {
         runs,
         budget,
-        provoker,
+        provoker: args.provoke.then(|| Provoker::new(&launcher, means, strategy)),
+        searched: args.searched,
         first,
         resume,
         command,

@@ -46,7 +46,7 @@ Exit status:
   0    the command passed, with no errors or denied findings
   1    the command failed or hung, or there are errors or denied findings
   2    invalid arguments, the tests could not be built, started or simulated, or a test was not recorded
-  130  interrupted before any error";
+  130  interrupted before any error, also during a search";
 
 /// Run Go or Rust tests with tracing enabled, and check each test
 #[derive(clap::Args)]
@@ -79,10 +79,10 @@ pub(super) struct Args {
     /// Replay a simulated run even if it passes, and fail if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
-    /// Search for a failure by delaying tasks and requests, for up to 30 runs or 30 seconds
+    /// Search for a failure for up to 30 seconds: by reordering tasks under --simulate, and by delaying them
     #[arg(long, conflicts_with_all = ["verify", "schedule"])]
     provoke: bool,
-    /// Inject the delays in this file from --provoke; its seed and mode are the defaults
+    /// Repeat the preemptions and delays in this file from --provoke; its seed and mode are the defaults
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
     #[command(flatten)]

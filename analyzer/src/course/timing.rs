@@ -45,11 +45,16 @@ const ASSERTIONS: &[&str] = &[
 ];
 
 /// Whether `message`, from a lab's tester, is that of an assertion that assumes timing.
-#[cfg_attr(not(test), allow(dead_code))]
 pub(crate) fn assumes_timing(message: &str) -> bool {
     let message = message.to_lowercase();
     // "apply out of order, expected index 2, got 3" contains the message of another assertion.
     !message.contains("out of order") && ASSERTIONS.iter().any(|part| message.contains(part))
+}
+
+/// Whether `message` is that of the assertion that a killed peer breaks if it still delivers an entry. The tester cannot
+/// stop a peer's goroutines, as a crash would.
+pub(crate) fn assumes_instant_kill(message: &str) -> bool {
+    message.contains("apply out of order")
 }
 
 #[cfg(test)]

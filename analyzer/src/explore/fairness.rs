@@ -1,52 +1,24 @@
-//! Separates the program's failures from those that injected delays caused.
+//! Decides whether a failure that needs a delay is the program's.
 //!
-//! A delay may reveal that something bad can happen. It cannot show that something good takes too long, because the
-//! time was ours. So a failure is excused if it depends on a clock.
+//! A delay can show that something bad is possible. It cannot show that something good takes too long, because the time
+//! was ours. So a failure is in doubt if a clock decided it. The evidence is in the events, never in the words of a
+//! message; only the labs have a list of the assertions that assume timing. A preemption spends no time, and so leaves
+//! no doubt.
+
+use std::collections::BTreeMap;
+use std::fmt;
 
 use peerscope_format::filter::PANIC_TOPIC;
-use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_format::vocabulary::Kind;
 
+use super::clocks::{self, Clocks, Decisions};
 use super::plan::{delay_events, test_name};
+use super::schedule::Sources;
+use crate::course;
 use crate::detect::finding::TEST_FAILED;
 use crate::detect::registry;
 use crate::model::{Event, Trace};
 use crate::report::FindingNote;
-
-/// Words of failure messages that measure time.
-const TIME_WORDS: &[&str] = &[
-    "timeout",
-    "timed out",
-    "time out",
-    "time limit",
-    "deadline",
-    "too long",
-    "too slow",
-    "took ",
-    "elapsed",
-    "in time",
-    "within ",
-    "never satisfied",
-    "has completed",
-];
-
-/// The safety assertions of the labs' tester. All its others assume a fast network, or a leader that stays.
-const LAB_SAFETY: &[&str] = &[
-    "(>1) leaders",
-    "but no majority",
-    "committed values do not match",
-    "commit index=",
-    "duplicate element",
-    "get wrong value",
-    "in minority completed",
-    "missing element",
-    "not linearizable",
-    "received:",
-    "two clients acquired",
-    "wrong order",
-];
-
-/// The tester reports this for a message that a killed peer delivers late, which a crashed process could not do.
-const LAB_APPLY_ORDER: &str = "apply out of order";
 
 /// The detectors outside the families `locks` and `signaling` that report a task which waits.
 const WAITING: &[&str] = &["leaked-task", "pool-exhausted", "stuck-task", "unanswered-rpc"];
@@ -55,66 +27,111 @@ const WAITING: &[&str] = &["leaked-task", "pool-exhausted", "stuck-task", "unans
 const CERTAIN: &[&str] =
     &["channel-misuse", "deadlock-cycle", "lock-never-released", "self-deadlock", "wait-group-misuse"];
 
-/// Whether the delays in `trace` may explain `finding` in a correct program.
+/// Why a delay may explain a failure of a correct program. Most carry a source line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Doubt {
+    /// A task waited while a delay was in progress.
+    Unfinished,
+    /// The run reached a time limit.
+    TimeLimit,
+    /// The lab's assertion assumes timing.
+    LabTiming,
+    /// The failing task was itself delayed.
+    TestDelayed,
+    /// The test slept here.
+    Slept(String),
+    /// A timeout won here, unlike in the run without delays.
+    Timeout(String),
+    /// The program read the clock here.
+    Deadline(String),
+}
+
+impl fmt::Display for Doubt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Doubt::Unfinished => write!(f, "a delay was still in progress when the test ended"),
+            Doubt::TimeLimit => write!(f, "the run reached a time limit"),
+            Doubt::LabTiming => write!(f, "this assertion of the tester assumes that peers and the network are fast"),
+            Doubt::TestDelayed => write!(f, "the test itself was delayed before it asserted"),
+            Doubt::Slept(at) => write!(f, "the test waited for time, not for the program, at {at}"),
+            Doubt::Timeout(at) => write!(f, "a timeout won at {at}, and does not without delays"),
+            Doubt::Deadline(at) => write!(f, "the delays can change the comparison of times at {at}"),
+        }
+    }
+}
+
+/// What clocks decided in a run without delays, by test.
+#[derive(Clone, Debug, Default)]
+pub struct Baseline(BTreeMap<Option<String>, Decisions>);
+
+impl Baseline {
+    /// Adds the tests of a trace.
+    pub fn add(&mut self, trace: &Trace) {
+        self.0.extend(clocks::read(trace).into_iter().map(|(test, clocks)| (test, clocks.decisions)));
+    }
+}
+
+/// Whether there is a [`doubt`], when nothing is known beyond the trace.
 pub fn is_excused(trace: &Trace, finding: &FindingNote) -> bool {
+    doubt(trace, finding, &Baseline::default(), &|_| None).is_some()
+}
+
+/// How the delays in `trace` may explain `finding` in a correct program, if they can.
+pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources: Sources<'_>) -> Option<Doubt> {
     let in_test = |event: &Event<'_>| finding.test.is_none() || test_name(*event) == finding.test;
     let delays: Vec<_> = delay_events(trace).filter(in_test).collect();
-    let end = trace.events_of(&[Kind::TestEnd]).filter(|_| finding.test.is_some()).find(in_test);
+    let ends = || trace.events_of(&[Kind::TestEnd]).filter(|_| finding.test.is_some()).filter(in_test);
     if finding.detector != TEST_FAILED && finding.detector != "task-panicked" {
-        let family = registry::find(finding.detector).map_or("", |detector| detector.family());
-        let waits = WAITING.contains(&finding.detector)
-            || matches!(family, "locks" | "signaling") && !CERTAIN.contains(&finding.detector);
-        let last = || end.map(Event::ts).or_else(|| trace.times().max()).unwrap_or(0);
-        return waits && {
-            let last = last();
-            delays.iter().any(|delay| end_of(*delay) >= last)
-        };
+        let last = ends().next().map(Event::ts).or_else(|| trace.times().max()).unwrap_or(0);
+        let is_unfinished = reports_wait(finding) && delays.iter().any(|delay| end_of(*delay) >= last);
+        return is_unfinished.then_some(Doubt::Unfinished);
     }
-    if let Some(panic) = rust_panic(trace, in_test) {
-        // In Rust an assertion is a panic. One in a thread or task that the test spawned is a crash.
-        let is_spawned = trace.events_of(&[Kind::TaskSpawn]).any(|spawn| match spawn.body() {
-            Body::TaskSpawn(body) => body.child.and_then(|child| trace.task_of(spawn, child)) == panic.task(),
-            _ => false,
-        });
-        let is_late = mentions(&finding.title, TIME_WORDS) || !is_spawned && follows_clock(panic);
-        return is_late && delays.iter().any(|delay| delay.id() < panic.id());
-    }
-    // The limit of a whole run also counts the delays of earlier tests.
-    let Some(end) = end.filter(|end| end.field("verdict") == Some("fail")) else {
-        let is_late = finding.detector == TEST_FAILED || mentions(&finding.title, TIME_WORDS);
-        return is_late && delay_events(trace).next().is_some();
+    let is_failure = |log: &Event<'_>| {
+        log.topic() == Some(PANIC_TOPIC) || log.topic() == Some("test") && log.level() == Some("error")
     };
-    let message: &str = end.field("why").unwrap_or_default();
+    let end = ends().find(|end| end.field("verdict") == Some("fail"));
+    let Some(failure) = trace.events_of(&[Kind::Log]).filter(is_failure).find(in_test).or(end) else {
+        // The limit of a whole run also counts the delays of earlier tests.
+        return (finding.detector == TEST_FAILED && delay_events(trace).next().is_some()).then_some(Doubt::TimeLimit);
+    };
+    let delays: Vec<_> = delays.into_iter().filter(|delay| delay.id() < failure.id()).collect();
     if delays.is_empty() {
-        return false;
+        return None;
     }
-    if message.contains(LAB_APPLY_ORDER) {
-        return delays.iter().any(|delay| outlives_peer(*delay));
+    if course::is_lab(trace) {
+        let message = end.and_then(|end| end.field("why")).unwrap_or(&*finding.title);
+        let has_zombie = course::assumes_instant_kill(message) && delays.iter().any(|delay| outlives_peer(*delay));
+        return (has_zombie || course::assumes_timing(message)).then_some(Doubt::LabTiming);
     }
-    if mentions(message, &["leak", "goroutines"]) && delays.iter().any(|delay| end_of(*delay) >= end.ts()) {
-        return true;
+    let test = test_name(failure);
+    let clocks = clocks::read(trace).remove(&test)?;
+    if delays.iter().any(|delay| delay.field("own") == Some(true) && is_assertion(failure)) {
+        return Some(Doubt::TestDelayed);
     }
-    let is_lab = delays.iter().any(|delay| trace.source(delay.source()).is_go())
-        && trace.peers().ids().any(|peer| trace.peers().scope(peer).test == end.test());
-    if is_lab && mentions(message, LAB_SAFETY) {
-        return false;
-    }
-    let is_assertion = |log: &Event<'_>| log.topic() == Some("test") && log.level() == Some("error") && in_test(log);
-    let assertion = trace.events_of(&[Kind::Log]).find(is_assertion);
-    // A message without an assertion is that of a panic or an exit.
-    let is_crash = finding.detector != TEST_FAILED || assertion.is_none() && !message.is_empty();
-    mentions(message, TIME_WORDS) || !is_crash && (is_lab || follows_clock(assertion.unwrap_or(end)))
+    let since_start = |ts: u64| ts.saturating_sub(clocks.start);
+    let spans = Vec::from_iter(delays.iter().map(|delay| since_start(delay.ts())..since_start(end_of(*delay))));
+    let plain = baseline.0.get(&test).cloned().unwrap_or_default();
+    let changed = clocks.decisions.changed(&plain, &spans, since_start(failure.ts()));
+    let changed =
+        changed.map(|(at, is_comparison)| if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(at.into()));
+    sleep_before(failure, delays[0], &clocks, sources).or(changed).or_else(|| rust_clock_reading(failure, sources))
 }
 
-/// The first panic of a test that is not written in Go.
-fn rust_panic<'t>(trace: &'t Trace, in_test: impl Fn(&Event<'t>) -> bool) -> Option<Event<'t>> {
-    let mut panics = trace.events_of(&[Kind::Log]).filter(|log| log.topic() == Some(PANIC_TOPIC));
-    panics.find(|panic| in_test(panic) && !trace.source(panic.source()).is_go())
+fn reports_wait(finding: &FindingNote) -> bool {
+    let family = registry::find(finding.detector).map_or("", |detector| detector.family());
+    WAITING.contains(&finding.detector)
+        || matches!(family, "locks" | "signaling") && !CERTAIN.contains(&finding.detector)
 }
 
-fn mentions(message: &str, words: &[&str]) -> bool {
-    let message = message.to_lowercase();
-    words.iter().any(|word| message.contains(word))
+/// Whether a failure is the test's own verdict, and not a crash of the program. In Rust, both are panics.
+fn is_assertion(failure: Event<'_>) -> bool {
+    let trace = failure.trace();
+    failure.topic() != Some(PANIC_TOPIC)
+        || !trace.source(failure.source()).is_go()
+            && !trace
+                .events_of(&[Kind::TaskSpawn])
+                .any(|spawn| spawn.field("child").and_then(|child| trace.task_of(spawn, child)) == failure.task())
 }
 
 fn end_of(delay: Event<'_>) -> u64 {
@@ -126,86 +143,47 @@ fn outlives_peer(delay: Event<'_>) -> bool {
     delay.trace().events_of(&[Kind::PeerStop]).filter(is_own).any(|stop| stop.ts() <= end_of(delay))
 }
 
-/// Whether the last wait of a task before `assertion` was ended by a clock, and not by the code under test.
-fn follows_clock(assertion: Event<'_>) -> bool {
-    let trace = assertion.trace();
-    let Some(line) = assertion.line() else { return false };
-    let mut earlier = trace.line_events(line).before(assertion.id()).iter().rev().map(|id| trace.event(id));
-    let by_clock = earlier.find_map(|event| match (event.kind()?, event.field::<&str>("outcome")) {
-        (Kind::SleepEnd | Kind::TimerFire, _) | (_, Some("timeout")) => Some(true),
-        // A library closed it, as a context does at its deadline.
-        (Kind::ChanReceived, _) if is_external(event) => Some(true),
-        (Kind::ChanReceived, None | Some("ok" | "closed")) => Some(false),
-        (Kind::GroupPass | Kind::TaskJoined | Kind::CondWake | Kind::RpcReturn, _) => Some(false),
-        _ => None,
-    });
-    by_clock.unwrap_or(false)
+/// A sleep after the first delay with which the test gave the program time: one in the test's own code, or the last wait
+/// of the task that asserts.
+fn sleep_before(failure: Event<'_>, delay: Event<'_>, clocks: &Clocks, sources: Sources<'_>) -> Option<Doubt> {
+    let trace = failure.trace();
+    let wake_ups = clocks.wake_ups.iter().filter(|id| (delay.id()..=failure.id()).contains(id));
+    let mut wake_ups = wake_ups.map(|id| trace.event(*id));
+    let is_wait_for_program = |event: &Event<'_>| {
+        matches!(
+            event.kind(),
+            Some(Kind::ChanReceived | Kind::GroupPass | Kind::TaskJoined | Kind::CondWake | Kind::RpcReturn)
+        )
+    };
+    let own = trace.line_events(failure.line()?).before(failure.id());
+    let waited = own.iter().rev().find(|id| is_wait_for_program(&trace.event(*id)));
+    let mut files = BTreeMap::new();
+    let mut is_test_code = |src: &str| {
+        let file = src.rsplit_once(':').map_or(src, |(file, _)| file);
+        let imports_testing =
+            || file.ends_with(".go") && sources(file).is_some_and(|text| text.contains("\"testing\""));
+        *files.entry(file.to_owned()).or_insert_with(|| file.ends_with("_test.go") || imports_testing())
+    };
+    // No sleep of a test excuses a crash of the program.
+    if !is_assertion(failure) && !failure.src().is_some_and(&mut is_test_code) {
+        return None;
+    }
+    let sleep = wake_ups.rfind(|event| {
+        let is_last_wait = event.task() == failure.task() && waited.is_none_or(|waited| waited <= event.id());
+        is_last_wait || event.src().is_some_and(&mut is_test_code)
+    })?;
+    Some(Doubt::Slept(sleep.src().unwrap_or("an unknown line").into()))
 }
 
-/// Whether no recorded task sends on the channel of `receive` or closes it.
-fn is_external(receive: Event<'_>) -> bool {
-    let channel = |event: Event<'_>| (event.source(), event.field::<u64>("chan"));
-    let mut uses = receive.trace().events_of(&[Kind::ChanSend, Kind::ChanSent, Kind::ChanClose]);
-    !uses.any(|event| channel(event) == channel(receive))
+/// The Rust recorder does not see a program read the clock, so this looks at the source of the function that failed.
+fn rust_clock_reading(failure: Event<'_>, sources: Sources<'_>) -> Option<Doubt> {
+    let (file, line) = failure.src()?.rsplit_once(':').filter(|(file, _)| file.ends_with(".rs"))?;
+    let source = sources(file)?;
+    let above: Vec<_> = source.lines().zip(1..=line.parse::<usize>().ok()?).collect();
+    let mut function = above.into_iter().rev().take_while(|(text, _)| !text.contains("fn "));
+    let (_, line) = function.find(|(text, _)| text.contains(".elapsed()") || text.contains("::now()"))?;
+    Some(Doubt::Deadline(format!("{file}:{line}")))
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::report::{Options, check};
-
-    const DELAY: &str = r#""kind":"fault","task":2,"what":"delay","point":"lock","for":5,"rule":0,"nth":1"#;
-    const PEER_DELAY: &str = r#""kind":"fault","task":2,"peer":0,"what":"delay","point":"lock","for":50,"rule":0"#;
-    const SLEEP: [&str; 2] = [r#""kind":"sleep","task":1,"for":10"#, r#""kind":"sleep.end","task":1"#];
-    const JOIN: &str = r#""kind":"group.pass","task":1,"group":1"#;
-
-    /// Whether a test that does `steps` and fails with `message` is excused.
-    fn excuses(steps: &[&str], message: &str) -> bool {
-        let log = format!(r#""kind":"log","task":1,"topic":"test","level":"error","msg":"{message}""#);
-        let end = format!(r#""kind":"test.end","task":1,"name":"T","verdict":"fail","why":"{message}""#);
-        let events = [&[r#""kind":"test.begin","task":1,"name":"T""#], steps, &[&log, &end]].concat();
-        let mut trace = crate::explore::trace_of(&events);
-        trace.assume("language", &"go".into());
-        let report = check(&trace, &[], &Options::default());
-        is_excused(&trace, report.findings.iter().find(|it| it.detector == TEST_FAILED).expect("a failure"))
-    }
-
-    #[test]
-    fn an_assertion_counts_if_the_test_waited_for_the_program() {
-        assert!(!excuses(&[DELAY, SLEEP[0], SLEEP[1], JOIN], "a write was made after the lease expired"));
-        assert!(excuses(&[DELAY, JOIN, SLEEP[0], SLEEP[1]], "not done"));
-        assert!(excuses(&[DELAY, JOIN], "the request took 3s"));
-        assert!(!excuses(&[DELAY, JOIN], "1 task leaked"));
-        assert!(excuses(&[JOIN, &DELAY.replace(":5,", ":500,")], "1 task leaked"));
-        assert!(excuses(&[DELAY, r#""kind":"chan.received","task":1,"chan":4"#], "no reply"));
-    }
-
-    #[test]
-    fn a_rust_assertion_counts_unless_the_test_only_slept() {
-        let excuses = |steps: &[&str], task: u32| {
-            let panic = format!(r#""kind":"log","task":{task},"topic":"panic","level":"error","msg":"left != right""#);
-            let end = r#""kind":"test.end","task":1,"name":"T","verdict":"fail","why":"left != right""#;
-            let begin = [r#""kind":"test.begin","task":1,"name":"T""#, r#""kind":"task.spawn","task":1,"child":2"#];
-            let trace = crate::explore::trace_of(&[&begin, steps, &[&panic, end]].concat());
-            let report = check(&trace, &[], &Options::default());
-            is_excused(&trace, report.findings.iter().find(|it| it.detector == TEST_FAILED).expect("a failure"))
-        };
-        assert!(excuses(&[DELAY, SLEEP[0], SLEEP[1]], 1));
-        assert!(!excuses(&SLEEP, 1));
-        assert!(!excuses(&[DELAY, SLEEP[0], SLEEP[1], JOIN], 1));
-        assert!(!excuses(&[DELAY, r#""kind":"sleep","task":2,"for":10"#, r#""kind":"sleep.end","task":2"#], 2));
-    }
-
-    #[test]
-    fn nothing_is_excused_without_a_delay() {
-        assert!(!excuses(&SLEEP, "timed out"));
-    }
-
-    #[test]
-    fn only_the_safety_assertions_of_a_lab_count() {
-        assert!(excuses(&[PEER_DELAY, JOIN], "leader rejected Start()"));
-        assert!(!excuses(&[PEER_DELAY, SLEEP[0], SLEEP[1]], "term 2 has 2 (>1) leaders"));
-        assert!(!excuses(&[PEER_DELAY], "server 0 apply out of order 3"));
-        assert!(excuses(&[PEER_DELAY, r#""kind":"peer.stop","task":1,"peer":0"#], "server 0 apply out of order 3"));
-    }
-}
+mod tests;

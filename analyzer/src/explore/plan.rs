@@ -1,10 +1,10 @@
-//! Rules that delay tasks, in the form that a recorder executes, and the delays that a trace records.
+//! Rules that delay or preempt tasks, in the form that a recorder executes, and what a trace records of them.
 
 use std::fmt;
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::model::{Event, Trace};
+use crate::model::{Event, EventId, Trace};
 use crate::text::duration;
 
 /// The environment variable that names the file of a plan.
@@ -76,27 +76,96 @@ pub struct Rule {
     pub duration_ns: u64,
 }
 
-/// "the handler at raft.go:528 is delayed by 700 ms (peer 1, arrival 3)"
-impl fmt::Display for Rule {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (subject, at) = (Point::ALL[self.point as usize].2, self.at.as_deref().unwrap_or("any line"));
-        write!(f, "{subject} at {at} is delayed by {}", duration::format(self.duration_ns))?;
+impl Rule {
+    /// "the handler at raft.go:528"
+    pub(super) fn subject(&self) -> String {
+        format!("{} at {}", Point::ALL[self.point as usize].2, self.at.as_deref().unwrap_or("any line"))
+    }
+
+    /// " (peer 1, arrival 3)"
+    fn conditions(&self, effect: Effect) -> String {
         let conditions = [
+            (effect == Effect::DelayTest).then(|| "the test's own goroutine".into()),
             self.peer.as_ref().map(|peer| format!("peer {peer}")),
             self.nth.map(|nth| format!("arrival {nth}")),
             self.per_million.map(|share| format!("{}% of arrivals", share as f64 / 1e4)),
             self.limit.map(|limit| format!("limit {limit}")),
         ];
         let conditions: Vec<_> = conditions.into_iter().flatten().collect();
-        if conditions.is_empty() { Ok(()) } else { write!(f, " ({})", conditions.join(", ")) }
+        if conditions.is_empty() { String::new() } else { format!(" ({})", conditions.join(", ")) }
     }
 }
 
-/// The file that a recorder executes: a header, then a line of tab-separated `key=value` fields for each rule.
+/// "the handler at raft.go:528 is delayed by 700 ms (peer 1, arrival 3)"
+impl fmt::Display for Rule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Injection::from(self.clone()).fmt(f)
+    }
+}
+
+/// What happens to the arrivals that a rule selects. Each effect numbers the arrivals for itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum Effect {
+    /// The task sleeps for the rule's duration. In Go, this leaves out a test's own goroutine.
+    Delay,
+    /// The same for a Go test's own goroutine.
+    DelayTest,
+    /// The task lets all others go first, while the simulated clock stands still.
+    Preempt {
+        /// Of several preempted tasks, the one with the lowest rank continues first. `None` draws it for each arrival.
+        rank: Option<u64>,
+    },
+}
+
+/// A rule with its effect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Injection {
+    /// Selects the arrivals. The duration of a preemption is 0.
+    pub rule: Rule,
+    /// What happens to them.
+    pub effect: Effect,
+}
+
+impl Injection {
+    /// Whether it changes only the order of tasks, and spends no time.
+    pub fn is_preemption(&self) -> bool {
+        matches!(self.effect, Effect::Preempt { .. })
+    }
+}
+
+impl From<Rule> for Injection {
+    fn from(rule: Rule) -> Injection {
+        Injection { rule, effect: Effect::Delay }
+    }
+}
+
+impl fmt::Display for Injection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (subject, conditions) = (self.rule.subject(), self.rule.conditions(self.effect));
+        match self.is_preemption() {
+            true => write!(f, "other tasks overtake {subject}{conditions}"),
+            false => write!(f, "{subject} is delayed by {}{conditions}", duration::format(self.rule.duration_ns)),
+        }
+    }
+}
+
+/// As [`encode_all`], for delays alone.
 pub fn encode(seed: u64, rules: &[Rule]) -> String {
+    encode_all(seed, &Vec::from_iter(rules.iter().cloned().map(Injection::from)))
+}
+
+/// The file that a recorder executes: a header, then a line of tab-separated `key=value` fields for each rule.
+pub fn encode_all(seed: u64, injections: &[Injection]) -> String {
     let mut text = format!("peerscope-plan 1 {seed}\n");
-    for rule in rules {
+    for Injection { rule, effect } in injections {
         text += &format!("point={}\tfor={}", rule.point.name(), rule.duration_ns);
+        match effect {
+            Effect::Delay => {}
+            Effect::DelayTest => text += "\teffect=delay-test",
+            Effect::Preempt { rank } => text += &format!("\teffect=preempt\trank={}", rank.unwrap_or(0)),
+        }
         for (key, value) in [("at", &rule.at), ("test", &rule.test), ("cluster", &rule.cluster), ("peer", &rule.peer)] {
             text.extend(value.as_ref().map(|value| format!("\t{key}={}", value.replace(['\t', '\n'], " "))));
         }
@@ -107,6 +176,18 @@ pub fn encode(seed: u64, rules: &[Rule]) -> String {
         text.push('\n');
     }
     text
+}
+
+/// An injection that took effect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Fired {
+    /// The position of its rule in the plan.
+    pub rule: usize,
+    /// An injection for this arrival alone.
+    pub exact: Injection,
+    /// Its `fault` event.
+    pub event: EventId,
 }
 
 /// A delay that happened.
@@ -128,21 +209,33 @@ pub(super) fn test_name(event: Event<'_>) -> Option<String> {
     event.test().map(|test| event.trace().tests().name(test).into_owned())
 }
 
-/// The delays that `trace` records, in its order.
-pub fn delays(trace: &Trace) -> Vec<Delay> {
-    let delay = |event: Event<'_>| {
-        let exact = Rule {
+/// The delays and preemptions that `trace` records, in its order.
+pub fn fired(trace: &Trace) -> Vec<Fired> {
+    let fired = |event: Event<'_>| {
+        let (point, effect) = match (event.field("point"), event.field("own")) {
+            (Some(point), Some(true)) => (point, Effect::DelayTest),
+            (Some(point), _) => (point, Effect::Delay),
+            (None, _) => (event.field("before")?, Effect::Preempt { rank: event.field("rank") }),
+        };
+        let rule = Rule {
             at: Some(event.src()?.to_owned()),
-            point: Point::from_name(event.field("point")?)?,
+            point: Point::from_name(point)?,
             test: test_name(event),
             cluster: event.cluster().map(|cluster| trace.clusters().id(cluster).to_string()),
             peer: event.peer().map(|peer| trace.peers().id(peer).to_string()),
             incarnation: event.peer().map(|_| event.incarnation()),
             nth: event.field("nth"),
-            duration_ns: event.field("for")?,
+            duration_ns: event.field("for").unwrap_or(0),
             ..Rule::default()
         };
-        Some(Delay { rule: usize::try_from(event.field::<u64>("rule")?).ok()?, exact, ts: event.ts() })
+        let position = usize::try_from(event.field::<u64>("rule")?).ok()?;
+        Some(Fired { rule: position, exact: Injection { rule, effect }, event: event.id() })
     };
-    delay_events(trace).filter_map(delay).collect()
+    trace.events_saying(&[Kind::Fault], "rule").filter_map(fired).collect()
+}
+
+/// The delays that `trace` records, in its order.
+pub fn delays(trace: &Trace) -> Vec<Delay> {
+    let delays = fired(trace).into_iter().filter(|it| !it.exact.is_preemption());
+    delays.map(|it| Delay { rule: it.rule, exact: it.exact.rule, ts: trace.event(it.event).ts() }).collect()
 }

@@ -1,16 +1,19 @@
-//! The schedule file: a seed and delays, in TOML. `docs/reference/schedule.md` describes it.
+//! The schedule file: a seed, preemptions and delays, in TOML. `docs/reference/schedule.md` describes it.
 
 use std::ops::RangeInclusive;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::plan::{Point, Rule};
+use super::plan::{Effect, Injection, Point, Rule};
 use crate::report::escape::clip;
 use crate::text::duration;
 
-const VERSION: u64 = 1;
+/// Version 2 added preemptions, and delays of a test's own goroutine.
+const VERSION: u64 = 2;
 const MAX_DELAY_NS: u64 = 3_600_000_000_000;
+const MAX_RANK: u64 = 1_000_000;
+const RANDOM: &str = "random";
 const POSITIVE: RangeInclusive<u64> = 1..=i64::MAX as u64;
 
 /// Identifies a line in a way that survives edits elsewhere.
@@ -30,7 +33,7 @@ pub struct Schedule {
     pub seed: u64,
     /// Whether it was found in a simulation.
     pub is_simulated: bool,
-    delays: Vec<(Rule, Option<Anchor>)>,
+    entries: Vec<(Injection, Option<Anchor>)>,
 }
 
 /// The text of a source file, by its name in a trace.
@@ -46,8 +49,13 @@ pub struct Invalid {
 }
 
 impl Schedule {
-    /// A schedule whose delays are anchored in the current source.
+    /// As [`Schedule::of`], for delays alone.
     pub fn new(seed: u64, is_simulated: bool, rules: &[Rule], sources: Sources<'_>) -> Schedule {
+        Schedule::of(seed, is_simulated, &Vec::from_iter(rules.iter().cloned().map(Injection::from)), sources)
+    }
+
+    /// A schedule whose injections are anchored in the current source.
+    pub fn of(seed: u64, is_simulated: bool, injections: &[Injection], sources: Sources<'_>) -> Schedule {
         let anchor = |rule: &Rule| {
             let (file, line) = split(rule.at.as_deref()?)?;
             let source = sources(file)?;
@@ -56,14 +64,24 @@ impl Schedule {
             let occurrence = same.iter().position(|other| *other == line)? as u64 + 1;
             Some(Anchor { function, text: text.to_owned(), occurrence, occurrences: same.len() as u64 })
         };
-        Schedule { seed, is_simulated, delays: rules.iter().map(|rule| (rule.clone(), anchor(rule))).collect() }
+        let mut entries = Vec::from_iter(injections.iter().map(|it| (it.clone(), anchor(&it.rule))));
+        entries.sort_by_key(|(it, _)| !it.is_preemption());
+        Schedule { seed, is_simulated, entries }
     }
 
-    /// The rules, at the lines that they have in the current source.
+    /// The rules of those [`Schedule::injections`] that are plain delays.
     ///
     /// # Errors
     /// If a line is gone or ambiguous.
     pub fn rules(&self, sources: Sources<'_>) -> Result<Vec<Rule>, String> {
+        Ok(self.injections(sources)?.into_iter().filter(|it| it.effect == Effect::Delay).map(|it| it.rule).collect())
+    }
+
+    /// The preemptions and then the delays, at the lines that they have in the current source.
+    ///
+    /// # Errors
+    /// If a line is gone or ambiguous.
+    pub fn injections(&self, sources: Sources<'_>) -> Result<Vec<Injection>, String> {
         let relocate = |rule: &Rule, anchor: &Option<Anchor>| {
             let Some((file, line)) = rule.at.as_deref().and_then(split) else { return Ok(rule.clone()) };
             let source = match sources(file) {
@@ -87,26 +105,33 @@ impl Schedule {
                 )),
             }
         };
-        let rules = self.delays.iter().zip(1..).map(|((rule, anchor), number)| {
-            relocate(rule, anchor).map_err(|why| format!("delay {number} does not fit the source: {why}"))
+        let injections = Vec::from_iter(self.entries.iter().map(|(injection, _)| injection.clone()));
+        let moved = self.entries.iter().enumerate().map(|(index, (injection, anchor))| {
+            let misfit = |why| format!("{} does not fit the source: {why}", name(&injections, index));
+            Ok(Injection { rule: relocate(&injection.rule, anchor).map_err(misfit)?, effect: injection.effect })
         });
-        rules.collect()
+        moved.collect()
     }
 
-    /// The contents of the file.
+    /// The contents of the file, in the oldest version that can express it.
     pub fn to_text(&self) -> String {
-        let Schedule { seed, is_simulated, delays } = self;
+        let Schedule { seed, is_simulated, entries } = self;
+        let version = if entries.iter().all(|(it, _)| it.effect == Effect::Delay) { 1 } else { VERSION };
         let mut out = format!(
-            "# Delays for `peerscope test --schedule`.\nversion = {VERSION}\nseed = {seed}\nsimulated = {is_simulated}\n"
+            "# A schedule for `peerscope test --schedule`.\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n"
         );
-        for (rule, anchor) in delays {
+        for (injection @ Injection { rule, effect }, anchor) in entries {
             let anchor = anchor.as_ref();
             let repeated = anchor.filter(|anchor| anchor.occurrences > 1);
             let (text, number) =
                 (|it: Option<&String>| it.map(|it| quote(it)), |it: Option<u64>| Some(it?.to_string()));
             let ns = rule.duration_ns;
             let duration = if ns % 1_000_000 == 0 { format!("{}ms", ns / 1_000_000) } else { format!("{ns}ns") };
-            out += "\n[[delay]]\n";
+            let last = match effect {
+                Effect::Preempt { rank } => ("rank", Some(rank.map_or(quote(RANDOM), |rank| rank.to_string()))),
+                _ => ("duration", Some(quote(&duration))),
+            };
+            out += &format!("\n[[{}]]\n", table(injection));
             // The last key is required, so a table that is truncated is invalid.
             for (key, value) in [
                 ("at", text(rule.at.as_ref())),
@@ -122,7 +147,8 @@ impl Schedule {
                 ("nth", number(rule.nth)),
                 ("per_million", number(rule.per_million)),
                 ("limit", number(rule.limit)),
-                ("duration", Some(quote(&duration))),
+                ("task", (*effect == Effect::DelayTest).then(|| quote("test"))),
+                last,
             ] {
                 out.extend(value.map(|value| format!("{key} = {value}\n")));
             }
@@ -140,6 +166,16 @@ impl Schedule {
             why,
         })
     }
+}
+
+fn table(injection: &Injection) -> &'static str {
+    if injection.is_preemption() { "preemption" } else { "delay" }
+}
+
+/// What a message calls one of a schedule's injections, such as "delay 2".
+pub fn name(injections: &[Injection], index: usize) -> String {
+    let own = table(&injections[index]);
+    format!("{own} {}", injections[..=index].iter().filter(|other| table(other) == own).count())
 }
 
 /// An offset in the file, and what is wrong there.
@@ -168,10 +204,7 @@ impl<'t> Keys<'t> {
 
     fn number(&mut self, key: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, Problem> {
         let limit = if *range.end() < *POSITIVE.end() { format!(" to {}", range.end()) } else { String::new() };
-        self.take(key, &format!("an integer from {}{limit}", range.start()), |value| {
-            let integer = value.as_integer()?;
-            u64::from_str_radix(integer.as_str(), integer.radix()).ok().filter(|number| range.contains(number))
-        })
+        self.take(key, &format!("an integer from {}{limit}", range.start()), |value| integer(value, &range))
     }
 
     fn require<T>(&self, key: &str, value: Option<T>) -> Result<T, Problem> {
@@ -196,25 +229,48 @@ fn parse(text: &str) -> Result<Schedule, Problem> {
     }
     let seed = keys.number("seed", 0..=u64::MAX)?;
     let is_simulated = keys.take("simulated", "true or false", DeValue::as_bool)?;
-    let tables = keys.take("delay", "[[delay]] tables", |value| {
-        let table =
-            |it: &Spanned<_>| Some(Keys { table: DeValue::as_table(it.get_ref())?.clone(), offset: it.span().start });
-        value.as_array()?.iter().map(table).collect::<Option<Vec<_>>>()
-    })?;
+    let mut entries = Vec::new();
+    for (key, is_preemption) in [("preemption", true), ("delay", false)] {
+        let tables = keys.take(key, &format!("[[{key}]] tables"), |value| {
+            let table = |it: &Spanned<_>| {
+                Some(Keys { table: DeValue::as_table(it.get_ref())?.clone(), offset: it.span().start })
+            };
+            value.as_array()?.iter().map(table).collect::<Option<Vec<_>>>().filter(|tables| !tables.is_empty())
+        })?;
+        for table in tables.into_iter().flatten() {
+            if is_preemption && is_simulated == Some(false) {
+                return Err((table.offset, "a preemption needs `simulated = true`".into()));
+            }
+            entries.push(parse_entry(table, is_preemption)?);
+        }
+    }
     keys.finish()?;
     Ok(Schedule {
         seed: keys.require("seed", seed)?,
         is_simulated: keys.require("simulated", is_simulated)?,
-        delays: keys.require("[[delay]]", tables)?.into_iter().map(parse_delay).collect::<Result<_, _>>()?,
+        entries: keys.require("[[delay]]", Some(entries).filter(|entries| !entries.is_empty()))?,
     })
 }
 
-fn parse_delay(mut keys: Keys<'_>) -> Result<(Rule, Option<Anchor>), Problem> {
-    let points = Point::ALL.map(|(_, name, _)| name).join(", ");
-    let point = keys.take("point", &format!("one of {points}"), |value| Point::from_name(value.as_str()?))?;
+/// The effect and the duration, or the name of the key that is missing.
+fn parse_effect(keys: &mut Keys<'_>, is_preemption: bool) -> Result<Result<(Effect, u64), &'static str>, Problem> {
+    if is_preemption {
+        let rank = keys.take("rank", &format!("an integer from 1 to {MAX_RANK}, or \"{RANDOM}\""), |value| {
+            if value.as_str() == Some(RANDOM) { Some(None) } else { integer(value, &(1..=MAX_RANK)).map(Some) }
+        })?;
+        return Ok(rank.map(|rank| (Effect::Preempt { rank }, 0)).ok_or("rank"));
+    }
+    let effect = keys.take("task", "\"test\"", |value| (value.as_str()? == "test").then_some(Effect::DelayTest))?;
     let duration_ns = keys.take("duration", "a duration of up to an hour, such as \"700ms\"", |value| {
         duration::parse(value.as_str()?).filter(|ns| (1..=MAX_DELAY_NS).contains(ns))
     })?;
+    Ok(duration_ns.map(|ns| (effect.unwrap_or(Effect::Delay), ns)).ok_or("duration"))
+}
+
+fn parse_entry(mut keys: Keys<'_>, is_preemption: bool) -> Result<(Injection, Option<Anchor>), Problem> {
+    let points = Point::ALL.map(|(_, name, _)| name).join(", ");
+    let point = keys.take("point", &format!("one of {points}"), |value| Point::from_name(value.as_str()?))?;
+    let effect = parse_effect(&mut keys, is_preemption)?;
     let at =
         keys.take("at", "\"FILE:LINE\"", |value| value.as_str().filter(|at| split(at).is_some()).map(str::to_owned))?;
     let (function, text) = (keys.text("function")?, keys.text("text")?);
@@ -232,11 +288,17 @@ fn parse_delay(mut keys: Keys<'_>) -> Result<(Rule, Option<Anchor>), Problem> {
         ..Rule::default()
     };
     keys.finish()?;
-    let rule =
-        Rule { point: keys.require("point", point)?, duration_ns: keys.require("duration", duration_ns)?, ..rule };
+    let point = keys.require("point", point)?;
+    let (effect, duration_ns) = effect.or_else(|key| keys.require(key, None))?;
+    let rule = Rule { point, duration_ns, ..rule };
     let anchor =
         text.map(|text| Ok(Anchor { function: keys.require("function", function)?, text, occurrence, occurrences }));
-    Ok((rule, anchor.transpose()?))
+    Ok((Injection { rule, effect }, anchor.transpose()?))
+}
+
+fn integer(value: &DeValue<'_>, range: &RangeInclusive<u64>) -> Option<u64> {
+    let integer = value.as_integer()?;
+    u64::from_str_radix(integer.as_str(), integer.radix()).ok().filter(|number| range.contains(number))
 }
 
 fn quote(text: &str) -> String {
@@ -347,7 +409,7 @@ mod tests {
     #[test]
     fn errors_name_the_line_and_the_cause() {
         for (from, to, line, why) in [
-            ("version = 1", "version = 2\nnovel = 1", 1, "upgrade Peerscope"),
+            ("version = 1", "version = 3\nnovel = 1", 1, "upgrade Peerscope"),
             ("nth = 3", "nth = 0", 17, "invalid `nth`"),
             ("nth = 3", "ntth = 3", 17, "unknown key `ntth`"),
             ("\"700ms\"", "\"700", 18, "invalid TOML"),
@@ -356,6 +418,26 @@ mod tests {
             let error = Schedule::parse(&VERSION_1.replace(from, to)).unwrap_err();
             assert!(error.line == line && error.why.contains(why), "{error:?}");
         }
+        let head = "version = 2\nseed = 1\nsimulated = false\n";
+        for (rest, why) in [
+            ("delay = []", "expected [[delay]] tables"),
+            ("", "missing `[[delay]]`"),
+            ("[[preemption]]\npoint = 'lock'\nrank = 1", "needs `simulated = true`"),
+        ] {
+            let error = Schedule::parse(&format!("{head}{rest}")).unwrap_err();
+            assert!(error.why.contains(why), "{error:?}");
+        }
+    }
+
+    #[test]
+    fn version_2_opens_whole() {
+        let schedule = Schedule::parse(include_str!("schedule-2.toml")).unwrap();
+        assert_eq!(
+            crate::explore::plan::encode_all(7, &schedule.injections(&|_| Some(SOURCE.into())).unwrap()),
+            "peerscope-plan 1 7\npoint=lock\tfor=0\teffect=preempt\trank=2\tat=raft.go:2\tnth=1\n\
+             point=channel\tfor=0\teffect=preempt\trank=0\n\
+             point=lock\tfor=1000000\teffect=delay-test\n"
+        );
     }
 
     prop_compose! {
@@ -380,6 +462,13 @@ mod tests {
         }
 
         #[test]
+        fn every_effect_is_read_back(rule in rule(), rank in of(1..=MAX_RANK)) {
+            let preemption = Injection { rule: Rule { duration_ns: 0, ..rule.clone() }, effect: Effect::Preempt { rank } };
+            let schedule = Schedule::of(1, true, &[Injection { rule, effect: Effect::DelayTest }, preemption], &|_| None);
+            prop_assert_eq!(Schedule::parse(&schedule.to_text()), Ok(schedule));
+        }
+
+        #[test]
         fn damage_never_panics(at in 0..VERSION_1.len(), removed in 0..30usize, inserted in "(?s).{0,4}|[0-9]{1,25}") {
             let text = [&VERSION_1[..at], &inserted, VERSION_1.get(at + removed..).unwrap_or("")].concat();
             match Schedule::parse(&text) {
@@ -391,7 +480,7 @@ mod tests {
         #[test]
         fn truncation_never_changes_a_delay(length in 0..VERSION_1.len()) {
             if let Ok(part) = Schedule::parse(&VERSION_1[..length]) {
-                prop_assert!(Schedule::parse(VERSION_1).unwrap().delays.starts_with(&part.delays));
+                prop_assert!(Schedule::parse(VERSION_1).unwrap().entries.starts_with(&part.entries));
             }
         }
     }

@@ -11,8 +11,9 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxBuildHasher;
 
 use super::directed;
-use super::plan::{Delay, Point, Rule};
+use super::plan::{Delay, Effect, Injection, Point, Rule};
 use crate::collections::{BTreeMap, BTreeSet, FxHashMap, FxHashSet};
+use crate::course;
 use crate::detect::finding::{Class, TEST_FAILED};
 use crate::model::{Event, Trace, granted};
 use crate::report::Report;
@@ -56,7 +57,7 @@ impl Place {
 
 #[derive(Debug, Default)]
 struct Test {
-    places: BTreeMap<(String, Point), Place>,
+    places: BTreeMap<(String, Point, Effect), Place>,
     /// By line, the longest duration of a timer or sleep.
     timers: BTreeMap<String, u64>,
     /// Hashes of the lines and lock orders seen.
@@ -68,16 +69,9 @@ struct Test {
 /// What one trace shows of one test.
 #[derive(Default)]
 struct Observed<'t> {
-    places: FxHashMap<(&'t str, Point), (u64, f64)>,
+    places: FxHashMap<(&'t str, Point, Effect), (u64, f64)>,
     timers: FxHashMap<&'t str, u64>,
     seen: FxHashSet<u64>,
-}
-
-impl<'t> Observed<'t> {
-    fn arrive(&mut self, src: &'t str, point: Point, promise: f64) {
-        let place = self.places.entry((src, point)).or_default();
-        *place = (place.0 + 1, place.1.max(promise));
-    }
 }
 
 /// What earlier runs have shown.
@@ -108,7 +102,7 @@ impl Steering {
         }
         let predictions = report.findings.iter().filter(|finding| finding.class == Class::Predicted);
         self.predicted.extend(predictions.flat_map(|it| &it.witnesses).filter_map(|witness| witness.src.clone()));
-        // Go numbers arrivals differently, because it never delays a test's own goroutine.
+        // Go numbers arrivals differently, because a test's own goroutine counts for itself.
         let is_go = trace.sources().iter().any(|source| source.is_go());
         for finding in report.findings.iter().filter(|finding| !is_go && directed::is_prediction(finding)) {
             let lines = finding.witnesses.iter().filter_map(|witness| witness.src.clone()).collect();
@@ -125,16 +119,16 @@ impl Steering {
             test.restraint = if has_failed { (test.restraint + 3).min(5) } else { test.restraint.saturating_sub(1) };
             let known = test.seen.len();
             test.seen.extend(observed.seen);
-            for ((src, point), (arrivals, promise)) in observed.places {
-                let place = test.places.entry((src.to_owned(), point)).or_default();
+            for ((src, point, effect), (arrivals, promise)) in observed.places {
+                let place = test.places.entry((src.to_owned(), point, effect)).or_default();
                 (place.arrivals, place.promise) = (place.arrivals.max(arrivals), place.promise.max(promise));
             }
             for (src, ns) in observed.timers {
                 let longest = test.timers.entry(src.to_owned()).or_default();
                 *longest = ns.max(*longest);
             }
-            for key in delayed {
-                if let Some(place) = test.places.get_mut(&key) {
+            for ((src, point, _), place) in test.places.iter_mut() {
+                if delayed.iter().any(|it| it.0 == *src && it.1 == *point) {
                     place.hits += 1;
                     place.discoveries += u32::from(test.seen.len() > known);
                 }
@@ -142,8 +136,12 @@ impl Steering {
         }
     }
 
-    /// The rules of the next run. A steered search has none until it has seen a run.
+    /// The rules of the next run, except for a Go test's own goroutine. A steered search has none until it has seen a run.
     pub fn plan(&mut self, seed: u64) -> Vec<Rule> {
+        self.injections(seed).into_iter().filter(|it| it.effect == Effect::Delay).map(|it| it.rule).collect()
+    }
+
+    pub(super) fn injections(&mut self, seed: u64) -> Vec<Injection> {
         // Predictions take turns, and leave every fifth run to the general search.
         self.streak = (self.streak + 1) % 5 * u32::from(!self.directed.is_empty());
         if self.streak > 0
@@ -151,29 +149,29 @@ impl Steering {
         {
             let rules = plans.pop_front().unwrap_or_default();
             self.directed.extend((!plans.is_empty()).then_some(plans));
-            return rules;
+            return rules.into_iter().map(Injection::from).collect();
         }
         let mut random = Random(seed);
         let mut rules = Vec::new();
         if self.strategy == Strategy::Uniform {
             for (point, ..) in Point::ALL.iter().flat_map(|point| [*point; 4]) {
                 let duration_ns = (1 + random.below(1000)) * MILLISECOND;
-                rules.push(Rule { point, per_million: Some(5_000), duration_ns, ..Rule::default() });
+                rules.push(Rule { point, per_million: Some(5_000), duration_ns, ..Rule::default() }.into());
             }
         }
         for (name, test) in self.tests.iter_mut() {
             let boost = |src: &String| if self.predicted.contains(src) { 8.0 } else { 1.0 };
-            let mut weights: Vec<_> = test.places.iter().map(|((src, _), it)| it.weight() * boost(src)).collect();
+            let mut weights: Vec<_> = test.places.iter().map(|((src, ..), it)| it.weight() * boost(src)).collect();
             let timers = Vec::from_iter(test.timers.values().copied());
             for _ in 0..=random.below(3) {
                 let Some(index) = random.weighted(&weights) else { break };
-                let Some(((src, point), place)) = test.places.iter_mut().nth(index) else { break };
+                let Some(((src, point, effect), place)) = test.places.iter_mut().nth(index) else { break };
                 weights[index] = 0.0;
                 place.tries += 1;
                 let expected = ([2, 6, 20, 60][random.below(4) as usize] >> test.restraint).max(1);
                 // Delaying every arrival at a busy point shifts all tasks alike, and reorders nothing.
                 let most = if place.arrivals > 3 { 500_000 } else { 900_000 };
-                rules.push(Rule {
+                let rule = Rule {
                     at: Some(src.clone()),
                     point: *point,
                     test: name.clone(),
@@ -181,7 +179,8 @@ impl Steering {
                     limit: Some(2 * expected),
                     duration_ns: random.duration(&timers),
                     ..Rule::default()
-                });
+                };
+                rules.push(Injection { rule, effect: *effect });
             }
         }
         rules
@@ -204,10 +203,13 @@ fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
     let mut last_holder = FxHashMap::default();
     let test_tasks: FxHashSet<_> = trace.events_of(&[Kind::TestBegin]).filter_map(Event::task).collect();
     let with_peers: FxHashSet<_> = trace.peers().ids().map(|peer| trace.peers().scope(peer).test).collect();
+    let is_lab = course::is_lab(trace);
     for event in trace.events() {
         let (Some(kind), Some(src), Some(task)) = (event.kind(), event.src(), event.task()) else { continue };
-        // Among peers, a task without one belongs to the tester or to a client.
-        let is_outsider = with_peers.contains(&event.test()) && (event.peer().is_none() || is_tester(src));
+        let is_go = trace.source(event.source()).is_go();
+        // Among the peers of a lab, a task without one belongs to the tester or to a client.
+        let has_tester = (is_lab || !is_go) && with_peers.contains(&event.test());
+        let is_outsider = has_tester && (event.peer().is_none() || is_lab && course::is_tester_file(src));
         if matches!(kind, Kind::Fault | Kind::Log) || is_outsider && kind != Kind::RpcSend {
             continue;
         }
@@ -219,26 +221,31 @@ fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
                 *longest = ns.max(*longest);
             }
         }
-        if test_tasks.contains(&task) {
-            continue;
-        }
+        let effect = match test_tasks.contains(&task) {
+            true if is_lab || !is_go => continue,
+            true => Effect::DelayTest,
+            false => Effect::Delay,
+        };
+        let mut arrive = |src, point, promise: f64| {
+            let place = test.places.entry((src, point, effect)).or_default();
+            *place = (place.0 + 1, place.1.max(promise));
+        };
         test.seen.insert(FxBuildHasher.hash_one((src, kind as u32)));
         let progress = tasks.entry(task).or_default();
         // The Rust recorder has no points after an unlock or in the network, but has them at shared variables.
-        let is_go = trace.source(event.source()).is_go();
         if let Some(release) = progress.release.take().filter(|_| is_go) {
             match kind {
                 // The next point is at the same place in the order of events, and closer to the stale use.
                 Kind::LockAcquire | Kind::LockWait => {}
-                Kind::RpcSend | Kind::ChanSend | Kind::ChanSent => test.arrive(release, Point::Unlock, 1.0),
-                _ => test.arrive(release, Point::Unlock, 0.2),
+                Kind::RpcSend | Kind::ChanSend | Kind::ChanSent | Kind::ChanRecv => arrive(release, Point::Unlock, 1.0),
+                _ => arrive(release, Point::Unlock, 0.2),
             }
         }
         match kind {
             Kind::LockAcquire => {
                 // No prediction covers the lock orders of async tasks.
                 let is_nested = !is_go && progress.held > 0;
-                test.arrive(src, Point::Lock, if progress.has_released || is_nested { 6.0 } else { 1.0 });
+                arrive(src, Point::Lock, if progress.has_released || is_nested { 6.0 } else { 1.0 });
                 progress.held += u32::from(granted(event.field("outcome")));
                 let previous = last_holder.insert((event.source(), event.field::<u64>("lock")), src);
                 test.seen.insert(FxBuildHasher.hash_one((previous, src)));
@@ -246,15 +253,15 @@ fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
             Kind::LockRelease => {
                 *progress = Progress { has_released: true, held: progress.held.saturating_sub(1), release: Some(src) }
             }
-            Kind::ChanSent => test.arrive(src, Point::Channel, if progress.has_released { 3.0 } else { 1.0 }),
-            Kind::CondWait | Kind::VarRead | Kind::VarWrite if !is_go => test.arrive(src, Point::Sync, 1.0),
+            Kind::ChanSent => arrive(src, Point::Channel, if progress.has_released { 3.0 } else { 1.0 }),
+            Kind::CondWait | Kind::VarRead | Kind::VarWrite if !is_go => arrive(src, Point::Sync, 1.0),
             Kind::ChanClose | Kind::RpcSend | Kind::RpcRecv if !is_go => {}
-            Kind::ChanClose => test.arrive(src, Point::Channel, 1.0),
-            Kind::ChanReceived => test.arrive(src, Point::Channel, 0.5),
-            Kind::CondNotify | Kind::GroupAdd | Kind::GroupDone => test.arrive(src, Point::Sync, 0.3),
-            Kind::TaskBegin => test.arrive(src, Point::Start, 1.0),
-            Kind::RpcSend => test.arrive(src, Point::Request, 6.0),
-            Kind::RpcRecv => test.arrive(src, Point::Handler, 2.0),
+            Kind::ChanClose => arrive(src, Point::Channel, 1.0),
+            Kind::ChanReceived => arrive(src, Point::Channel, 0.5),
+            Kind::CondNotify | Kind::GroupAdd | Kind::GroupDone => arrive(src, Point::Sync, 0.3),
+            Kind::TaskBegin => arrive(src, Point::Start, 1.0),
+            Kind::RpcSend => arrive(src, Point::Request, 6.0),
+            Kind::RpcRecv => arrive(src, Point::Handler, 2.0),
             _ => {}
         }
         match kind {
@@ -268,16 +275,11 @@ fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
     tests.into_iter().map(|(test, seen)| (test.map(|test| trace.tests().name(test).into_owned()), seen)).collect()
 }
 
-/// Whether a line belongs to the labs' tester or network.
-fn is_tester(src: &str) -> bool {
-    ["_test.go:", "config.go:", "labrpc/", "tester1/"].iter().any(|part| src.contains(part))
-}
-
 /// SplitMix64.
-struct Random(u64);
+pub(super) struct Random(pub(super) u64);
 
 impl Random {
-    fn below(&mut self, bound: u64) -> u64 {
+    pub(super) fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let x = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let x = (x ^ x >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -293,13 +295,17 @@ impl Random {
     }
 
     /// Mostly one to three periods of a timer, with two significant digits. Half of the time it is the longest timer,
-    /// which a delay must exceed to let a timeout happen.
+    /// which a delay must exceed to let a timeout happen. One delay in five is exactly one period, so that the task
+    /// meets whatever that timer wakes.
     fn duration(&mut self, timers: &[u64]) -> u64 {
         let timer = match timers.iter().max() {
             None => [1, 10, 100][self.below(3) as usize] * MILLISECOND,
             Some(longest) if self.below(2) == 0 => *longest,
             Some(_) => timers[self.below(timers.len() as u64) as usize],
         };
+        if self.below(5) == 0 {
+            return timer;
+        }
         let ms = (timer * (60 + self.below(240)) / 100 / MILLISECOND).max(1);
         (ms - ms % 10u64.pow(ms.ilog10().saturating_sub(1))) * MILLISECOND
     }
@@ -333,6 +339,6 @@ mod tests {
             }
         }
         assert!(counts["a.go:20"] > 2 * counts["a.go:30"], "{counts:?}");
-        assert!(!counts.contains_key("a.go:5"), "the test's own task is not delayed");
+        assert!(!counts.contains_key("a.go:5"), "the test's own task has rules of its own");
     }
 }

@@ -7,8 +7,8 @@ use serde_json::json;
 use crate::common::Stage;
 use crate::test_command::{expect, with_go};
 
-/// Records `delayed.jsonl` if the plan has a rule, and `plain.jsonl` otherwise.
-const SCRIPT: &str = r#"if grep -q point "$PEERSCOPE_PLAN"; then name=delayed; else name=plain; fi
+/// Records `delayed.jsonl` if the plan has a delay, and `plain.jsonl` otherwise.
+const SCRIPT: &str = r#"if grep -v preempt "$PEERSCOPE_PLAN" | grep -q point; then name=delayed; else name=plain; fi
 record $name.jsonl 1; ! grep -q fail $name.jsonl"#;
 
 /// Writes a test in which a task takes a lock, and which fails with `why` unless that is empty.
@@ -22,7 +22,7 @@ fn write(stage: &Stage, name: &str, why: &str) {
     );
     let verdict = if why.is_empty() { "pass" } else { "fail" };
     events.push(json!({"kind": "test.end", "task": 1, "name": "TestA", "verdict": verdict, "why": why}));
-    let mut text = json!({"peerscope": 1, "meta": {"language": "go", "simulated": true}}).to_string();
+    let mut text = json!({"peerscope": 1, "meta": {"language": "go", "simulated": true, "lab": true}}).to_string();
     for (ts, mut event) in events.into_iter().enumerate() {
         (event["ts"], event["test"]) = (json!(ts), json!("TestA"));
         text += &format!("\n{event}");
@@ -45,7 +45,11 @@ fn a_provoked_failure_leads_with_its_delay_and_has_a_schedule() {
         "fails when the lock acquisition at lab.go:2 is delayed by 7 ms (arrival 1)",
         "replay: peerscope test --simulate --seed 2 --schedule runs/2/schedule.toml -- go test",
     ];
-    expect(&mut with_go(&stage, "soak --simulate --provoke -j 1 -n 2 -o runs go test", SCRIPT), 1, &parts);
+    expect(
+        &mut with_go(&stage, "soak --simulate --provoke --stage delays -j 1 -n 2 -o runs go test", SCRIPT),
+        1,
+        &parts,
+    );
     expect(&mut stage.peerscope(&["soak", "--summary", "runs"]), 1, &parts);
     expect(&mut with_go(&stage, "test --provoke go test", SCRIPT), 1, &["failed again in 5 of 5 runs"]);
 
@@ -54,19 +58,34 @@ fn a_provoked_failure_leads_with_its_delay_and_has_a_schedule() {
     expect(&mut replay("record plain.jsonl 1"), 2, &["delay 1 of the schedule never fired"]);
     fs::write(stage.path("lab.go"), "func write() {\n}\n").unwrap();
     expect(&mut replay(SCRIPT), 2, &["schedule.toml: delay 1 does not fit the source"]);
-    fs::write(stage.path("runs/2/schedule.toml"), "version = 2").unwrap();
-    expect(&mut replay(SCRIPT), 2, &["schedule.toml:1: schedule version 2 is newer"]);
+    fs::write(stage.path("runs/2/schedule.toml"), "version = 3").unwrap();
+    expect(&mut replay(SCRIPT), 2, &["schedule.toml:1: schedule version 3 is newer"]);
 }
 
 #[test]
-fn a_timeout_counts_only_if_it_needs_no_delay() {
-    let stage = stage("timed out");
-    let soak = |script| with_go(&stage, "soak --simulate --provoke -j 1 -n 3 go test", script);
-    expect(&mut soak(SCRIPT), 0, &["none failed", "not counted: 2 runs", "timed out"]);
-    write(&stage, "slow", "timed out");
+fn a_timing_assertion_is_shown_and_counts_only_if_it_needs_no_delay() {
+    let why = "expected one leader, got none";
+    let stage = stage(why);
+    let soak = |out: &str, script| {
+        with_go(&stage, &format!("soak --simulate --provoke --stage delays -j 1 -n 3 -o {out} go test"), script)
+    };
+    let parts =
+        ["none failed", "2 runs: fails only with delays", why, "delayed by 7 ms", "--schedule runs/2/schedule.toml"];
+    expect(&mut soak("runs", SCRIPT), 0, &parts);
+    expect(&mut stage.peerscope(&["check", "runs/2"]), 1, &[why]);
+    expect(&mut with_go(&stage, "test --provoke go test", SCRIPT), 0, &["fails only with delays", why, "replay: "]);
+    write(&stage, "slow", why);
     let script =
         SCRIPT.replace("else name=plain", r#"elif [ "$PEERSCOPE_SEED" = 3 ]; then name=slow; else name=plain"#);
-    expect(&mut soak(&script), 1, &["1 failed", "not counted: 1 run", "fails with no delay at all"]);
+    expect(&mut soak("more", &script), 1, &["1 failed", "1 run: fails only with delays", "fails with no delay at all"]);
+}
+
+#[test]
+fn an_interrupted_search_does_not_pass() {
+    // The second run interrupts the search, which is its parent.
+    let script = r#"record plain.jsonl 1; if [ "$PEERSCOPE_SEED" = 2 ]; then kill -INT $PPID; fi"#;
+    let command = "test --simulate --provoke --seed 1 go test";
+    expect(&mut with_go(&stage(""), command, script), 130, &["the search was interrupted"]);
 }
 
 #[test]

@@ -56,7 +56,7 @@ pub(super) struct Record {
 }
 
 impl Record {
-    /// The failure that injected delays caused. Such a run has neither failed nor passed.
+    /// The failure that injected delays may have caused. Such a run has neither failed nor passed.
     pub(super) fn excused(&self) -> Option<&str> {
         self.provoked.as_ref()?.excused.as_deref()
     }

@@ -33,6 +33,8 @@ pub(super) struct Plan {
     pub(super) runs: Option<usize>,
     pub(super) budget: Option<Duration>,
     pub(super) provoker: Option<Provoker>,
+    /// How many runs of the search come before this soak's first.
+    pub(super) searched: u64,
     pub(super) first: usize,
     pub(super) resume: bool,
     /// The command as typed, which identifies the soak.
@@ -98,10 +100,9 @@ pub(super) fn all(plan: &Plan) -> Result<Summary, Failure> {
         Summary { elapsed_ms, is_interrupted, ..soak.summary.into_inner().unwrap_or_else(PoisonError::into_inner) };
     let is_wanted = plan.keep || plan.keep_passing.is_some() || plan.resume;
     let is_complete = result.is_ok() && !summary.is_interrupted;
-    let is_clean = summary
-        .records
-        .values()
-        .all(|record| record.cause.is_none() && !record.unchecked && record.unrecorded.is_empty());
+    let is_clean = summary.records.values().all(|record| {
+        record.cause.is_none() && record.excused().is_none() && !record.unchecked && record.unrecorded.is_empty()
+    });
     if summary.records.is_empty() || is_complete && is_clean && !is_wanted {
         // On Windows, an open file can keep its directory from being removed.
         drop(soak.journal);
@@ -154,9 +155,11 @@ impl Soak<'_> {
         let run = Run { number: Some(number), seed, variables, ..Run::default() };
         let executed = match &plan.provoker {
             None => plan.launcher.run(&place, &run).map(|outcome| (outcome, None)),
-            Some(provoker) => provoker
-                .run(&plan.launcher, &folder, &run, number as u64)
-                .map(|(outcome, verdict)| (outcome, Some(verdict))),
+            Some(provoker) => {
+                let position = plan.searched.saturating_add((number - plan.first) as u64);
+                let executed = provoker.run(&plan.launcher, &folder, &run, (position, number as u64));
+                executed.map(|(outcome, verdict)| (outcome, Some(verdict)))
+            }
         };
         let (outcome, provoked) = executed.inspect_err(|_| place.leave())?;
         if outcome.end == End::Interrupted {
@@ -184,10 +187,14 @@ impl Soak<'_> {
         if record.cause.is_some() && plan.until_failure {
             self.enough.store(true, Relaxed);
         }
-        if record.cause.is_none() && !plan.keep {
+        if let Some(provoked) = record.provoked.as_ref().filter(|it| it.excused.is_some()) {
+            // In a lab, most runs can fail like this. The schedules of the later ones still repeat them.
+            if !provoked.is_first_excused() && !plan.keep {
+                layout::traces(&folder).iter().try_for_each(fs::remove_file).map_err(unusable)?;
+            }
+        } else if record.cause.is_none() && !plan.keep {
             let limit = plan.keep_passing.unwrap_or(KEEP_PASSING);
-            let has_passed = record.recorded && record.excused().is_none();
-            if has_passed && self.passing.fetch_add(1, Relaxed) < limit || record.unchecked {
+            if record.recorded && self.passing.fetch_add(1, Relaxed) < limit || record.unchecked {
                 layout::keep_passed(&plan.folder, number).map_err(unusable)?;
             } else {
                 fs::remove_dir_all(&folder).map_err(unusable)?;

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use peerscope_analyzer::explore::plan::{self, Delay, Rule};
+use peerscope_analyzer::explore::plan::{self, Fired, Injection};
 use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::read;
@@ -33,7 +33,7 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
     file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(unusable(path))
 }
 
-fn sources(launcher: &Launcher) -> impl Fn(&str) -> Option<String> {
+pub(super) fn sources(launcher: &Launcher) -> impl Fn(&str) -> Option<String> {
     let root = launcher.checker().settings.options.source_root.clone().unwrap_or_default();
     move |file| read_text(&root.join(file)).ok()
 }
@@ -44,18 +44,18 @@ pub(crate) fn load(path: &Path) -> Result<Schedule, Failure> {
 }
 
 /// The rules of the schedule from `path`, at their lines in the source that `launcher` has built.
-pub(crate) fn fit(path: &Path, schedule: &Schedule, launcher: &Launcher) -> Result<Vec<Rule>, Failure> {
-    schedule.rules(&sources(launcher)).map_err(|why| Failure::Input(format!("{}: {why}", path.display())))
+pub(crate) fn fit(path: &Path, schedule: &Schedule, launcher: &Launcher) -> Result<Vec<Injection>, Failure> {
+    schedule.injections(&sources(launcher)).map_err(|why| Failure::Input(format!("{}: {why}", path.display())))
 }
 
-pub(super) fn save(folder: &Path, seed: u64, rules: &[Rule], launcher: &Launcher) -> Result<(), Failure> {
-    write(&folder.join(SCHEDULE), &Schedule::new(seed, launcher.is_simulated(), rules, &sources(launcher)).to_text())
+pub(super) fn save(folder: &Path, seed: u64, rules: &[Injection], launcher: &Launcher) -> Result<(), Failure> {
+    write(&folder.join(SCHEDULE), &Schedule::of(seed, launcher.is_simulated(), rules, &sources(launcher)).to_text())
 }
 
 /// Writes a plan to the directory of a run, and returns the environment variable that names it.
-pub(crate) fn install(folder: &Path, seed: u64, rules: &[Rule]) -> Result<(&'static str, String), Failure> {
+pub(crate) fn install(folder: &Path, seed: u64, rules: &[Injection]) -> Result<(&'static str, String), Failure> {
     let path = std::path::absolute(folder.join(PLAN)).map_err(unusable(folder))?;
-    write(&path, &plan::encode(seed, rules))?;
+    write(&path, &plan::encode_all(seed, rules))?;
     Ok((plan::VARIABLE, path.to_string_lossy().into_owned()))
 }
 
@@ -64,7 +64,7 @@ pub(super) fn trace_of(report: &Report) -> Option<Trace> {
     Some(read::read(&files).ok()?.0)
 }
 
-/// The delays that happened in a run.
-pub(crate) fn delays(reports: &[Report]) -> Vec<Delay> {
-    reports.iter().filter_map(trace_of).flat_map(|trace| plan::delays(&trace)).collect()
+/// The delays and preemptions that happened in a run.
+pub(crate) fn fired(reports: &[Report]) -> Vec<Fired> {
+    reports.iter().filter_map(trace_of).flat_map(|trace| plan::fired(&trace)).collect()
 }

@@ -10,6 +10,7 @@ use serde::Serialize;
 use super::causes::Cause;
 use super::journal::{Record, Records};
 use super::layout;
+use super::provoke::Provocation;
 use super::schedules::SCHEDULE;
 use crate::cli::launch::captured::OUTPUT;
 use crate::cli::launch::recording::Unrecorded;
@@ -103,7 +104,8 @@ impl Summary {
         let verdict = self.verdict();
         let interrupted = if self.is_interrupted { ", then interrupted" } else { "" };
         writeln!(out, "{} in {}.{} s{interrupted}: {verdict}", runs(all), ms / 1000, ms % 1000 / 100)?;
-        if let Some(Rate { estimate, low, high }) = self.rate() {
+        // A search aims at failures, so its share of them says nothing about ordinary runs.
+        if let Some(Rate { estimate, low, high }) = self.rate().filter(|_| self.injected().is_none()) {
             let digits = all.ilog10().saturating_sub(1) as usize;
             let [estimate, low, high] = [estimate, low, high].map(|share| format!("{:.digits$}%", share * 100.0));
             writeln!(out, "failure rate: {estimate} (95% confidence interval: {low} to {high})")?;
@@ -126,7 +128,12 @@ impl Summary {
             let what = "trace files in subdirectories or without a header";
             writeln!(out, "not checked: {what}, from {}; kept in {folder}", names(&unchecked))?;
         }
-        self.write_delays(out)?;
+        if let Some((preemptions, delays)) = self.injected() {
+            if preemptions > 0 {
+                writeln!(out, "preemptions: {preemptions}")?;
+            }
+            writeln!(out, "delays injected: {delays}")?;
+        }
         for (cause, group) in self.groups() {
             writeln!(out, "\n{}: {}", runs(group.len()), Escaped(cause))?;
             let example = simplest(&group);
@@ -146,6 +153,7 @@ impl Summary {
                 _ => writeln!(out, "  next: {}", Escaped(first.join(OUTPUT).display()))?,
             }
         }
+        self.write_excused(out)?;
         if self.records.values().any(Record::has_failing_trace) && !self.kept_passing().is_empty() {
             writeln!(out, "\ncompare with passing runs: peerscope diff {folder}")?;
         }
@@ -155,22 +163,32 @@ impl Summary {
         Ok(())
     }
 
-    /// The number of delays, if the runs were provoked.
-    fn injected(&self) -> Option<usize> {
-        self.records
-            .values()
-            .filter_map(|record| Some(record.provoked.as_ref()?.injected))
-            .reduce(usize::saturating_add)
+    /// The numbers of preemptions and delays, if the runs were provoked.
+    fn injected(&self) -> Option<(usize, usize)> {
+        let counts = self.records.values().filter_map(|record| record.provoked.as_ref());
+        counts.map(|it| (it.preempted, it.injected)).reduce(|a, b| (a.0.saturating_add(b.0), a.1.saturating_add(b.1)))
     }
 
-    fn write_delays(&self, out: &mut dyn Write) -> io::Result<()> {
-        if let Some(injected) = self.injected() {
-            writeln!(out, "delays injected: {injected}")?;
+    /// The runs that fail only with delays, by cause. Each group begins with a run whose traces are kept.
+    fn excused(&self) -> Vec<Vec<(&Record, &Provocation)>> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for record in self.records.values() {
+            if let Some(provoked) = record.provoked.as_ref().filter(|it| it.excused.is_some()) {
+                groups.entry(&provoked.excused_cause).or_default().push((record, provoked));
+            }
         }
-        if let Some(example) = self.records.values().find_map(Record::excused) {
-            let excused = runs(self.numbers(|record| record.excused().is_some()).len());
-            writeln!(out, "not counted: {excused} in which the delays broke a timing assumption, such as")?;
-            writeln!(out, "  {}", Escaped(clip(example, 200)))?;
+        let mut groups = Vec::from_iter(groups.into_values());
+        groups.iter_mut().for_each(|group| group.order_by_key(|(_, it)| (!it.is_first_excused(), it.needed)));
+        groups
+    }
+
+    fn write_excused(&self, out: &mut dyn Write) -> io::Result<()> {
+        for group in self.excused() {
+            let (record, provoked) = group[0];
+            provoked.write_excused(out, &format!("{}: ", runs(group.len())), record.replay.as_ref())?;
+            if provoked.is_first_excused() {
+                writeln!(out, "  next: peerscope check {}", quoted(layout::of_run(&self.folder, record.run)))?;
+            }
         }
         Ok(())
     }
@@ -193,12 +211,22 @@ impl Summary {
             #[serde(skip_serializing_if = "Vec::is_empty")]
             verified: Vec<usize>,
             #[serde(skip_serializing_if = "Option::is_none")]
-            provoked: Option<ProvokedDto>,
+            provoked: Option<ProvokedDto<'c>>,
         }
         #[derive(Serialize)]
-        struct ProvokedDto {
+        struct ProvokedDto<'c> {
+            preemptions: usize,
             delays: usize,
             excused: Vec<usize>,
+            only_with_delays: Vec<ExcusedDto<'c>>,
+        }
+        #[derive(Serialize)]
+        struct ExcusedDto<'c> {
+            title: Option<&'c str>,
+            why: Option<&'c str>,
+            delays: &'c [String],
+            runs: Vec<usize>,
+            replay: Option<&'c Replay>,
         }
         #[derive(Serialize)]
         struct SimplestDto<'c> {
@@ -256,6 +284,13 @@ impl Summary {
             });
             CauseDto { detector, src, title, runs, simplest, replay: replay_of(&group) }
         });
+        let only_with_delays = self.excused().into_iter().map(|group| ExcusedDto {
+            title: group[0].1.excused.as_deref(),
+            why: group[0].1.doubt.as_deref(),
+            delays: &group[0].1.delays,
+            runs: group.iter().map(|(record, _)| record.run).collect(),
+            replay: group[0].0.replay.as_ref(),
+        });
         let dto = Dto {
             runs: self.records.len(),
             failed: self.failed(),
@@ -267,9 +302,12 @@ impl Summary {
             kept_passing: self.kept_passing(),
             unchecked: self.numbers(|record| record.unchecked),
             unrecorded: self.unrecorded().into_iter().map(|(tests, runs)| UnrecordedDto { tests, runs }).collect(),
-            provoked: self
-                .injected()
-                .map(|delays| ProvokedDto { delays, excused: self.numbers(|it| it.excused().is_some()) }),
+            provoked: self.injected().map(|(preemptions, delays)| ProvokedDto {
+                preemptions,
+                delays,
+                excused: self.numbers(|it| it.excused().is_some()),
+                only_with_delays: only_with_delays.collect(),
+            }),
             simulated_ms: self.simulated_ms(),
             verified: self.verified(),
         };

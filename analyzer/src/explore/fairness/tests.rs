@@ -1,0 +1,128 @@
+use super::*;
+use crate::report::{Options, check};
+
+/// An event's time in milliseconds, and its fields.
+type Step<'s> = (u64, &'s str);
+
+/// Task 2 is delayed from 1 ms to 600 ms. Task 1 is the test's own.
+const DELAY: Step<'_> = (1, r#""kind":"fault","task":2,"what":"delay","point":"lock","for":599000000,"rule":0"#);
+const WAIT: Step<'_> = (1, r#""kind":"group.wait","task":1,"group":1"#);
+const JOINED: Step<'_> = (700, r#""kind":"group.pass","task":1,"group":1"#);
+const SELECT: [&str; 2] = [
+    r#""kind":"chan.recv","task":3,"chan":1,"select":1,"src":"lib.go:7""#,
+    r#""kind":"timer.set","task":3,"timer":1,"select":1,"src":"lib.go:9""#,
+];
+const EXPIRES: &str = r#""kind":"timer.fire","task":3,"timer":1,"select":1,"src":"lib.go:9""#;
+const RECEIVES: &str = r#""kind":"chan.received","task":3,"chan":1,"seq":1,"select":1,"src":"lib.go:7""#;
+
+fn trace(meta: &str, steps: &[Step<'_>]) -> Trace {
+    let mut steps = [&[(0, r#""kind":"test.begin","task":1,"name":"T""#)], steps].concat();
+    steps.sort_by_key(|step| step.0);
+    let lines = steps.iter().map(|(ms, fields)| format!("{{\"ts\":{},\"test\":\"T\",{fields}}}\n", ms * 1_000_000));
+    crate::testing::trace_from_jsonl(&format!("{{\"peerscope\":1,\"meta\":{{{meta}}}}}\n{}", String::from_iter(lines)))
+}
+
+/// The doubt about a test that does `steps` and fails at 700 ms, and that does `plain` without delays.
+fn doubt_in(meta: &str, steps: &[Step<'_>], plain: &[Step<'_>], message: &str) -> Option<Doubt> {
+    let (topic, src) = if meta.contains("go") { ("test", "a_test.go:3") } else { ("panic", "a.rs:3") };
+    let log = format!(r#""kind":"log","task":1,"topic":"{topic}","level":"error","msg":"{message}","src":"{src}""#);
+    let end = format!(r#""kind":"test.end","task":1,"name":"T","verdict":"fail","why":"{message}""#);
+    let failing = trace(meta, &[steps, &[(700, &log), (700, &end)]].concat());
+    let report = check(&failing, &[], &Options::default());
+    let mut baseline = Baseline::default();
+    baseline.add(&trace(meta, plain));
+    let failure = report.findings.iter().find(|it| it.detector == TEST_FAILED).expect("a failure");
+    let source = format!("fn test() {{\n    {message}\n    assert!(ok);\n}}\n");
+    doubt(&failing, failure, &baseline, &|file| (file == "a.rs").then(|| source.clone()))
+}
+
+/// As [`doubt_in`], for a Go test that waits for the program while it is delayed. The message must not matter.
+fn doubt_of(steps: &[Step<'_>], plain: &[Step<'_>]) -> Option<Doubt> {
+    doubt_in(r#""language":"go""#, &[&[DELAY, WAIT], steps, &[JOINED]].concat(), plain, "timed out")
+}
+
+/// A `select` from `begin` that ends at `end` with `how`.
+fn select(begin: u64, end: u64, how: &str) -> [Step<'_>; 3] {
+    [(begin, SELECT[0]), (begin, SELECT[1]), (end, how)]
+}
+
+#[test]
+fn a_failure_counts_if_no_clock_took_part_whatever_its_message() {
+    assert_eq!(doubt_of(&[], &[]), None);
+    assert_eq!(doubt_of(&select(1, 600, RECEIVES), &select(1, 2, RECEIVES)), None);
+}
+
+#[test]
+fn a_timeout_is_ours_unless_it_also_wins_without_delays() {
+    let (timeout, ours) = (select(1, 500, EXPIRES), Some(Doubt::Timeout("lib.go:9".into())));
+    assert_eq!(doubt_of(&timeout, &select(1, 2, RECEIVES)), ours);
+    assert_eq!(doubt_of(&timeout, &timeout), None);
+    assert_eq!(doubt_of(&timeout, &select(400, 900, EXPIRES)), ours, "it came too early");
+    assert_eq!(doubt_of(&select(600, 650, EXPIRES), &select(1, 51, EXPIRES)), None, "it was only postponed");
+}
+
+#[test]
+fn a_ticker_is_no_timeout_even_if_the_delay_gives_it_more_ticks() {
+    let ticks = |count: u64| Vec::from_iter((0..count).flat_map(|n| select(100 * n, 100 * n + 100, EXPIRES)));
+    assert_eq!(doubt_of(&ticks(6), &ticks(3)), None);
+}
+
+#[test]
+fn a_comparison_of_times_is_ours_if_it_comes_out_differently() {
+    let compared = |result| format!(r#""kind":"log","task":3,"topic":"clock","compared":{result},"src":"lease.go:4""#);
+    let (late, early) = (compared(true), compared(false));
+    assert_eq!(doubt_of(&[(650, &late)], &[(2, &early)]), Some(Doubt::Deadline("lease.go:4".into())));
+    assert_eq!(doubt_of(&[(650, &early)], &[(2, &early)]), None);
+}
+
+#[test]
+fn a_context_expires_unless_it_is_cancelled_first() {
+    let cancel = r#""kind":"log","task":3,"topic":"clock","deadline":1,"src":"ctx.go:4""#;
+    let set = format!(r#"{cancel},"after":2000000"#);
+    let in_time = [(1, &*set), (2, cancel)];
+    assert_eq!(doubt_of(&[(1, &set)], &in_time), Some(Doubt::Timeout("ctx.go:4".into())));
+    assert_eq!(doubt_of(&in_time, &in_time), None);
+}
+
+#[test]
+fn a_sleep_matters_only_in_the_test() {
+    let sleep = |src: &str| ["sleep", "sleep.end"].map(|kind| format!(r#""kind":"{kind}","task":3,"src":"{src}""#));
+    let [begin, end] = sleep("lib.go:5");
+    assert_eq!(doubt_of(&[(1, &begin), (6, &end)], &[]), None);
+    let [begin, end] = sleep("a_test.go:5");
+    assert_eq!(doubt_of(&[(1, &begin), (6, &end)], &[]), Some(Doubt::Slept("a_test.go:5".into())));
+}
+
+#[test]
+fn a_wait_in_a_library_is_a_sleep_unless_a_task_ended_it() {
+    let go = r#""language":"go""#;
+    assert_eq!(doubt_in(go, &[DELAY], &[], "leak"), Some(Doubt::Slept("a_test.go:3".into())));
+    assert_eq!(doubt_in(go, &[DELAY, (700, r#""kind":"task.end","task":2"#)], &[], "wrong"), None);
+}
+
+#[test]
+fn an_assertion_of_a_delayed_test_is_in_doubt_and_none_without_a_delay_is() {
+    let (go, own) = (r#""language":"go""#, DELAY.1.replace(r#""task":2"#, r#""task":1,"own":true"#));
+    assert_eq!(doubt_in(go, &[(1, &own)], &[], "wrong"), Some(Doubt::TestDelayed));
+    assert_eq!(doubt_in(go, &select(1, 500, EXPIRES), &[], "timed out"), None);
+}
+
+#[test]
+fn a_rust_test_that_reads_the_clock_is_in_doubt() {
+    let steps = [DELAY, WAIT, JOINED];
+    assert_eq!(doubt_in("", &steps, &[], "let ok = sum == 2;"), None);
+    assert_eq!(doubt_in("", &steps, &[], "let ok = start.elapsed() < LIMIT;"), Some(Doubt::Deadline("a.rs:2".into())));
+}
+
+#[test]
+fn every_assertion_of_a_lab_counts_unless_it_assumes_timing() {
+    let delay = DELAY.1.replace(r#""task":2"#, r#""task":2,"peer":0"#);
+    let doubt = |more: &[Step<'_>], message| {
+        doubt_in(r#""language":"go","lab":true"#, &[&[(1, &*delay)], more].concat(), &[], message)
+    };
+    assert_eq!(doubt(&[], "leader rejected Start()"), Some(Doubt::LabTiming));
+    assert_eq!(doubt(&select(1, 500, EXPIRES), "a message of the next edition"), None);
+    assert_eq!(doubt(&[], "server 0 apply out of order 3"), None);
+    let stop = (5, r#""kind":"peer.stop","task":1,"peer":0"#);
+    assert_eq!(doubt(&[stop], "server 0 apply out of order 3"), Some(Doubt::LabTiming));
+}

@@ -1,0 +1,124 @@
+//! Search by order: which preemptions to try, and how to describe those that a failure needs.
+//!
+//! The strategy is the basic form of partial-order sampling (Yuan, Yang and Gu, CAV 2018). Every operation gets a random
+//! rank when its task reaches it, and the one with the lowest rank runs next. A task is then overtaken by `k` operations
+//! in a row with probability 1/(k+1), where a uniform choice of task gives 1/2^k.
+
+use peerscope_format::vocabulary::Kind;
+
+use super::plan::{Effect, Fired, Injection, Point, Rule};
+use crate::model::{Event, EventId, Trace};
+
+/// How many events of the preempted task, and of those that overtake it, are searched for a conflict.
+const OWN_EVENTS: usize = 50;
+const OTHER_EVENTS: usize = 50_000;
+
+/// The plan of a run. Its seed decides the ranks.
+pub(super) fn sample() -> Vec<Injection> {
+    let everywhere =
+        |point| Injection { rule: Rule { point, ..Rule::default() }, effect: Effect::Preempt { rank: None } };
+    Vec::from(Point::ALL.map(|(point, ..)| everywhere(point)))
+}
+
+/// One injection for each line at which a rule of `plan` has fired. Together they repeat the run.
+pub fn by_line(plan: &[Injection], fired: &[Fired]) -> Vec<Injection> {
+    let mut seen = std::collections::BTreeSet::new();
+    let mut lines = Vec::new();
+    for it in fired {
+        let Some(mut injection) = plan.get(it.rule).cloned() else { continue };
+        // The draws of a delay depend on whether its rule names a line.
+        if injection.is_preemption() {
+            injection.rule.at.clone_from(&it.exact.rule.at);
+            injection.rule.test.clone_from(&it.exact.rule.test);
+        }
+        if seen.insert((it.rule, injection.rule.at.clone(), injection.rule.test.clone())) {
+            lines.push(injection);
+        }
+    }
+    lines
+}
+
+/// What an operation is called, and the field that names its object.
+fn operation(event: Event<'_>) -> Option<(&'static str, &'static str)> {
+    Some(match event.kind()? {
+        Kind::LockAcquire => ("the critical section", "lock"),
+        Kind::ChanSend | Kind::ChanSent => ("the send", "chan"),
+        Kind::ChanRecv | Kind::ChanReceived => ("the receive", "chan"),
+        Kind::ChanClose => ("the close", "chan"),
+        Kind::CondWait => ("the wait", "cond"),
+        Kind::CondNotify => ("the notification", "cond"),
+        Kind::GroupAdd => ("the Add", "group"),
+        Kind::GroupDone => ("the Done", "group"),
+        Kind::GroupWait | Kind::GroupPass => ("the Wait", "group"),
+        _ => return None,
+    })
+}
+
+fn object(event: Event<'_>) -> Option<(&'static str, u64)> {
+    let (_, field) = operation(event)?;
+    Some((field, event.field(field)?))
+}
+
+fn words(event: Event<'_>) -> Option<String> {
+    Some(format!("{} at {}", operation(event)?.0, event.src()?))
+}
+
+/// What an injection did in `trace`. For a preemption: "the close at bus.go:25 runs before the send at bus.go:42".
+pub fn describe(trace: &Trace, fired: &Fired) -> String {
+    let preemption = Some(trace.event(fired.event)).filter(|_| fired.exact.is_preemption());
+    preemption.and_then(|it| overtaking(it, &fired.exact.rule)).unwrap_or_else(|| fired.exact.to_string())
+}
+
+/// Names the preempted task's next operation on an object that another task used meanwhile.
+fn overtaking(preemption: Event<'_>, rule: &Rule) -> Option<String> {
+    let trace = preemption.trace();
+    let own = || {
+        let later = std::iter::successors(trace.next_in_line(preemption.id()), |id| trace.next_in_line(*id));
+        later.take(OWN_EVENTS).map(|id| trace.event(id))
+    };
+    // If the process ended first, there is no next event.
+    let resumed = own().next().map_or(trace.len() as u32, |event| event.id().0);
+    let meanwhile = (preemption.id().0..resumed).take(OTHER_EVENTS).map(|id| trace.event(EventId(id)));
+    let others: Vec<_> = meanwhile.filter(|it| it.test() == preemption.test() && object(*it).is_some()).collect();
+    let conflict = |event: Event<'_>| {
+        let other = others.iter().rfind(|other| object(**other) == object(event))?;
+        Some(format!("{} runs before {}", words(*other)?, words(event)?))
+    };
+    // The preempted operation may be one that is not recorded, such as an atomic one.
+    let is_recorded = own().next().is_some_and(|next| operation(next).is_some());
+    let is_own_operation = rule.point != Point::Sync || own().next().is_some_and(|next| next.src() == preemption.src());
+    own().filter(|_| is_recorded && is_own_operation).find_map(conflict)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explore::{plan, trace_of};
+
+    const PREEMPTION: &str =
+        r#""kind":"fault","task":2,"what":"preempt","before":"channel","rank":5,"rule":2,"nth":1,"src":"bus.go:41""#;
+
+    fn described(events: &[&str]) -> String {
+        let trace = trace_of(&[&[PREEMPTION], events].concat());
+        describe(&trace, &plan::fired(&trace)[0])
+    }
+
+    #[test]
+    fn a_preemption_is_described_by_the_operations_that_it_swapped() {
+        let close = r#""kind":"chan.close","task":1,"chan":7,"src":"bus.go:25""#;
+        let unrelated = r#""kind":"chan.close","task":1,"chan":8,"src":"bus.go:26""#;
+        let send = r#""kind":"chan.sent","task":2,"chan":7,"outcome":"closed","src":"bus.go:42""#;
+        assert_eq!(described(&[close, unrelated, send]), "the close at bus.go:25 runs before the send at bus.go:42");
+        assert_eq!(
+            described(&[unrelated, send]),
+            "other tasks overtake the channel operation at bus.go:41 (arrival 1)"
+        );
+    }
+
+    #[test]
+    fn a_rule_for_all_lines_is_split_into_those_where_it_fired() {
+        let trace = trace_of(&[PREEMPTION, PREEMPTION, &PREEMPTION.replace(":41", ":50")]);
+        let lines = by_line(&sample(), &plan::fired(&trace));
+        assert_eq!(Vec::from_iter(lines.iter().filter_map(|it| it.rule.at.as_deref())), ["bus.go:41", "bus.go:50"]);
+    }
+}

@@ -1,0 +1,82 @@
+//! The stages of a search: one plain run, then preemptions, then delays.
+//!
+//! Preemptions come first because every failure that they show is real, while one that needs a delay may not be. They
+//! need a simulation, so a search in real time begins with delays.
+
+use super::order;
+use super::plan::{self, Injection};
+use super::steering::{Random, Steering, Strategy};
+use crate::model::Trace;
+use crate::report::Report;
+
+/// The first stage covers about this many events, so a small test gets many runs, and a long one leaves time for delays.
+const FIRST_STAGE_EVENTS: u64 = 100_000;
+const FIRST_STAGE_RUNS: std::ops::RangeInclusive<u64> = 2..=100;
+
+/// What a search may inject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Means {
+    /// Preemptions, and then delays too.
+    Both,
+    /// Preemptions alone.
+    Order,
+    /// Delays alone.
+    Delays,
+}
+
+/// What a search has learned from its runs.
+#[derive(Debug)]
+pub struct Search {
+    means: Means,
+    steering: Steering,
+    /// The size of the first trace.
+    events: Option<u64>,
+}
+
+impl Search {
+    /// Before any run.
+    pub fn new(means: Means, strategy: Strategy) -> Search {
+        Search { means, steering: Steering::new(strategy), events: None }
+    }
+
+    /// Learns from a run.
+    pub fn learn(&mut self, trace: &Trace, report: &Report) {
+        self.events.get_or_insert(trace.len() as u64);
+        self.steering.learn(trace, report, &plan::delays(trace));
+    }
+
+    /// The plan of the run at this position in the search, from 0.
+    pub fn plan(&mut self, position: u64, seed: u64) -> Vec<Injection> {
+        let mut random = Random(!seed);
+        let first_stage = FIRST_STAGE_EVENTS / self.events.unwrap_or(0).max(1);
+        let is_first_stage = position <= first_stage.clamp(*FIRST_STAGE_RUNS.start(), *FIRST_STAGE_RUNS.end());
+        match self.means {
+            Means::Delays => self.steering.injections(seed),
+            _ if position == 0 => Vec::new(),
+            Means::Order => order::sample(),
+            Means::Both if is_first_stage || self.events.is_none() => order::sample(),
+            // Some failures need a delay to bring two tasks together, and then a preemption.
+            Means::Both if random.below(2) == 0 => [order::sample(), self.steering.injections(seed)].concat(),
+            Means::Both => self.steering.injections(seed),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_plain_run_is_followed_by_preemptions_and_then_by_delays() {
+        let trace = crate::explore::trace_of(&[r#""kind":"lock.acquire","task":2,"lock":1,"src":"a.go:3""#]);
+        let mut search = Search::new(Means::Both, Strategy::Steered);
+        assert_eq!(search.plan(0, 1), []);
+        search.learn(&trace, &Report::default());
+        for position in 1..200 {
+            let plan = search.plan(position, position);
+            assert!(!plan.is_empty());
+            assert_eq!(plan.iter().all(Injection::is_preemption), position <= 100, "{position}");
+        }
+    }
+}
