@@ -19,7 +19,11 @@ import (
 
 // simulatedBinary builds the tests of testdata/simulated, and returns a function that runs them.
 func simulatedBinary(t *testing.T, flags ...string) func(env string, args ...string) (string, []traceEvent) {
-	f := &fixture{t: t, dir: "testdata/simulated"}
+	return simulatedBinaryOf(t, "testdata/simulated", flags...)
+}
+
+func simulatedBinaryOf(t *testing.T, dir string, flags ...string) func(env string, args ...string) (string, []traceEvent) {
+	f := &fixture{t: t, dir: dir}
 	var err error
 	if f.env, _, err = prepare(f.dir, f.dir, t.TempDir(), "../rt", options{simulated: true}); err != nil {
 		t.Fatal(err)
@@ -84,7 +88,7 @@ func TestSimulation(t *testing.T) {
 	checkPreemptedReplay(t, run)
 	for tests, want := range map[string]string{
 		"Works|works": `^PASS\n$`,
-		"^TestSocket": `cannot simulate: the program opens a network socket\n(.*\n)*.*simulated_test.go:\d+\n(.*\n)*\tblamed TestSocket\n$`,
+		"^TestSocket": `cannot simulate: the program opens a socket that .*\n(.*\n)*.*simulated_test.go:\d+\n(.*\n)*\tblamed TestSocket\n$`,
 		"Year|Child":  `cannot simulate: the program starts a child process\n(.*\n)*\tdirectory .*\n\tblamed TestChild\n\tfinished TestWorksForAYear\n$`,
 		"Parallel":    `cannot simulate: (.*\n)*\tdirectory .*\n\tblamed TestParallelSocket\n$`,
 		"Deadlock":    `all goroutines are asleep`,

@@ -70,7 +70,6 @@ func outsideEdits(goos, goarch string) []edit {
 	}
 	return []edit{
 		refuse("exec_unix.go", "forkExec", "starts a child process"),
-		refuse("syscall_unix.go", "Socket", "opens a network socket"),
 		refuse(kill, "Kill", "sends a signal"),
 		atStart("runtime/cpuprof.go", "SetCPUProfileRate", `PeerscopeRefuse("the program records a CPU profile")`),
 		atStart("runtime/trace.go", "StartTrace", `PeerscopeRefuse("the program records an execution trace")`),

@@ -34,7 +34,7 @@ func TestChild(t *testing.T) {
 
 func TestSocket(t *testing.T) {
 	t.Run("listen", func(t *testing.T) {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		listener, err := net.Listen("unixpacket", t.TempDir()+"/s")
 		if err != nil {
 			t.Fatal(err)
 		}

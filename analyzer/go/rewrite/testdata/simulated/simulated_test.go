@@ -149,13 +149,13 @@ func Example_works() {
 	// Output: captured
 }
 
-func TestSocket(t *testing.T)   { net.Listen("tcp", "127.0.0.1:0") }
+func TestSocket(t *testing.T)   { net.Listen("unixpacket", "@simulated") }
 func TestChild(t *testing.T)    { exec.Command(os.Args[0], "-test.list=none").Run() }
 func TestDeadlock(t *testing.T) { <-make(chan int) }
 
 func TestParallelSocket(t *testing.T) {
 	t.Parallel()
-	go net.Listen("tcp", "127.0.0.1:0")
+	go net.Listen("unixpacket", "@simulated")
 	time.Sleep(time.Second)
 }
 
