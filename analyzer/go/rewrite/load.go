@@ -243,6 +243,12 @@ func (v *view) check(u unit, info *types.Info) (p *Package, err error) {
 	if u.path == u.pkg.ImportPath && len(u.pkg.CgoFiles) > 0 {
 		trees = v.resolveCgo(u.pkg, &config, trees)
 	}
+	if u.path == runtimePath {
+		// Its private declarations use names that only the simulator's package runtime has.
+		config.Error = func(error) {}
+		p.Types, _ = config.Check(u.path, v.fset, trees, info)
+		return p, nil
+	}
 	p.Types, err = config.Check(u.path, v.fset, trees, info)
 	return p, err
 }
