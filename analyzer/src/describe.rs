@@ -5,7 +5,7 @@ pub(crate) mod raft;
 use peerscope_format::vocabulary::Body;
 
 use crate::collections::CompactSort;
-use crate::facts::{Facts, Wait, WaitOn};
+use crate::facts::{Facts, Socket, Wait, WaitOn};
 use crate::model::{EventId, LockId, PeerId, RpcId, TaskId, Trace};
 use crate::text::enumerate;
 
@@ -162,6 +162,16 @@ impl Words<'_> {
             WaitOn::Sleep { .. } => "for a sleep to end".into(),
             WaitOn::Condition(condition) => {
                 format!("on condition `{}`", tables.conditions.name(condition))
+            }
+            WaitOn::Channel { channel, sends } if facts.sockets().of(on).is_some() => {
+                let action = match (facts.sockets().of(on), sends) {
+                    (Some(Socket::Listener), _) => "accept a connection on",
+                    (Some(Socket::Datagram), true) => "send a datagram from",
+                    (Some(Socket::Datagram), false) => "receive a datagram on",
+                    (_, true) => "write to a connection of",
+                    (_, false) => "read from a connection of",
+                };
+                format!("to {action} `{}`", tables.channels.name(channel))
             }
             WaitOn::Channel { channel, sends: true } => {
                 format!("to send on channel `{}`", tables.channels.name(channel))

@@ -47,6 +47,7 @@ use self::sync::conditions::Notified;
 use self::sync::groups;
 #[doc(hidden)]
 pub use self::sync::holds::{Hold, Holds, Mode, Policy};
+pub(crate) use self::sync::sockets::{Socket, Sockets};
 #[doc(hidden)]
 pub use self::sync::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
 pub(crate) use self::sync::wait_graph::{Cancelled, Misdirected, Unpolled, blocked_thread, doubts, queued_in, wanted};
@@ -80,6 +81,7 @@ struct Cache<'t> {
     holds: OnceLock<Holds<'t>>,
     waits: OnceLock<Waits<'t>>,
     wait_graph: OnceLock<WaitGraph>,
+    sockets: OnceLock<Sockets>,
     roles: OnceLock<Roles>,
     rounds: OnceLock<raft::rounds::Rounds>,
     rpcs: OnceLock<Rpcs<'t>>,
@@ -165,6 +167,11 @@ impl<'t> Facts<'t> {
             clusters
         });
         &clusters[&peers.scope(peer)]
+    }
+
+    /// The channels that are sockets, and the peers that are listeners.
+    pub(crate) fn sockets(&self) -> &Sockets {
+        self.cache.sockets.get_or_init(|| Sockets::new(self.trace))
     }
 
     /// When peers were killed.

@@ -24,7 +24,7 @@ type Package struct {
 	Map             map[string]string // The -map options.
 	Quiet           bool              // Instrument only go statements, tests and exits.
 	Simulated       bool
-	rpcValues       bool // Record the contents of net/rpc calls.
+	rpcValues       bool // Record the contents of net/rpc and HTTP calls.
 	testPositions   map[string]int
 	mapping         []string
 }

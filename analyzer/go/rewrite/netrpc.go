@@ -25,6 +25,12 @@ func (l *loader) recordsRPCValues() bool {
 }
 
 func instrumentNetRPC(p *Package) {
+	if p.rpcValues {
+		p.Files[0].Append("func init() { _ps.RecordRPCValues() }")
+	}
+	if p.Simulated {
+		return // The standard library reports the calls itself.
+	}
 	registered := map[string]bool{}
 	for _, fn := range labFuncs(p) {
 		eachNode(fn.Body, func(node ast.Node, _ ast.Stmt) {
@@ -40,7 +46,7 @@ func instrumentNetRPC(p *Package) {
 			if listed("Register RegisterName", callee.Name()) {
 				registered[bareName(p.Info.TypeOf(call.Args[len(call.Args)-1]))] = true
 			} else if callee.Name() == "Call" && method != nil && p.Info.TypeOf(method.X).String() == "*net/rpc.Client" {
-				fn.file.Wrap(method.X, fmt.Sprintf("_ps.NetRPCClient(%s, %t, ", fn.file.Site(call.Pos()), p.rpcValues), ")")
+				fn.file.Wrap(method.X, fmt.Sprintf("_ps.NetRPCClient(%s, ", fn.file.Site(call.Pos())), ")")
 			}
 		})
 	}
@@ -48,7 +54,7 @@ func instrumentNetRPC(p *Package) {
 		params, results := fn.params(""), fn.sig.Results()
 		if registered[fn.owner()] && fn.Name.IsExported() && fn.sig.Params().Len() == 2 && len(params) == 2 &&
 			results.Len() == 1 && bareName(results.At(0).Type()) == "error" {
-			fn.prepend("defer _ps.HandleNetRPC(%s, %t, %q, %s).Reply(%s)", fn.site(), p.rpcValues, fn.owner()+"."+fn.Name.Name, params[0], params[1])
+			fn.prepend("defer _ps.HandleNetRPC(%s, %q, %s).Reply(%s)", fn.site(), fn.owner()+"."+fn.Name.Name, params[0], params[1])
 		}
 	}
 }

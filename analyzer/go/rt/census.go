@@ -68,7 +68,7 @@ func takeCensuses() {
 				g.clearChanged()
 			}
 		}
-		untracked := runtime.NumGoroutine() - trackedTasks
+		untracked := runtime.NumGoroutine() - trackedTasks + socketWakers()
 		if untracked < 0 {
 			untracked = 0
 		}

@@ -136,6 +136,9 @@ func (op *channelOp) finish(g *G, selectID uint64, ok bool) {
 	case op.channel.state.external:
 		op.cancel()
 		g.record(op.site, chanEnd[op.direction], op.channel.id, 0, selectID)
+		if op.direction == receiving {
+			g.receivedFrom(op.channel.owner)
+		}
 	default:
 		state := &op.channel.state
 		seq := state.finish(op.direction, &op.ticket)

@@ -1,11 +1,17 @@
-// Calls of net/rpc. They are log lines, because a request has no room for an id that would pair its two ends.
+// Calls of net/rpc in real time. They are log lines, because a request has no room for an id that would pair its two
+// ends. A simulation pairs them by their sockets; see calls.go.
 
 package rt
 
 import "reflect"
 
-// netRPCLine is a log line in two forms. Requests and replies can hold passwords, and an error can quote them, so the
-// short form has only the method.
+// Requests and replies can hold passwords, and an error can quote them.
+var recordsRPCValues bool
+
+// RecordRPCValues runs during package initialization if the user wants the contents of calls.
+func RecordRPCValues() { recordsRPCValues = true }
+
+// netRPCLine is a log line in two forms. The short one has only the method.
 type netRPCLine struct {
 	short, full *kind
 	field       string
@@ -28,13 +34,12 @@ var (
 
 // NetRPC is one end of a call.
 type NetRPC struct {
-	site       *Site
-	withValues bool
-	method     string
+	site   *Site
+	method string
 }
 
 func (r NetRPC) record(line netRPCLine, value func() interface{}) {
-	if r.withValues {
+	if recordsRPCValues {
 		Current().step(r.site, line.full, "method", r.method, line.field, value())
 	} else {
 		Current().step(r.site, line.short, "method", r.method)
@@ -42,7 +47,7 @@ func (r NetRPC) record(line netRPCLine, value func() interface{}) {
 }
 
 func (r NetRPC) recordMessage(line netRPCLine, message interface{}) {
-	r.record(line, func() interface{} { return messageValue(message) })
+	r.record(line, func() interface{} { return messageValue(reflect.ValueOf(message)) })
 }
 
 type netRPCCaller interface {
@@ -56,8 +61,8 @@ type TracedClient struct {
 }
 
 // NetRPCClient wraps the receiver of Call.
-func NetRPCClient(site *Site, withValues bool, client netRPCCaller) TracedClient {
-	return TracedClient{NetRPC{site: site, withValues: withValues}, client}
+func NetRPCClient(site *Site, client netRPCCaller) TracedClient {
+	return TracedClient{NetRPC{site: site}, client}
 }
 
 // Call records the request and its outcome.
@@ -74,8 +79,8 @@ func (c TracedClient) Call(method string, request, reply interface{}) error {
 }
 
 // HandleNetRPC records the start of a handler.
-func HandleNetRPC(site *Site, withValues bool, method string, request interface{}) NetRPC {
-	r := NetRPC{site, withValues, method}
+func HandleNetRPC(site *Site, method string, request interface{}) NetRPC {
+	r := NetRPC{site, method}
 	r.recordMessage(netRPCHandle, request)
 	return r
 }
@@ -84,8 +89,8 @@ func HandleNetRPC(site *Site, withValues bool, method string, request interface{
 func (r NetRPC) Reply(reply interface{}) { r.recordMessage(netRPCReply, reply) }
 
 // messageValue describes a request or a reply, which the goroutine owns.
-func messageValue(message interface{}) interface{} {
-	v := indirect(reflect.ValueOf(message))
+func messageValue(message reflect.Value) interface{} {
+	v := indirect(message)
 	switch {
 	case v.Kind() == reflect.Struct:
 		return withLeaves(nil, v, 0, true)

@@ -12,3 +12,6 @@ func preempt(uint64)                 {}
 func Refuse(string)                  {}
 
 func joinDaemon(*daemon) {}
+
+func socketWakers() int           { return 0 }
+func (*G) receivedFrom(reference) {}

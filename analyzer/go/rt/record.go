@@ -269,6 +269,7 @@ type Scope struct {
 	Lab           interface{}
 	term          uint64 // The term plus one; 0 if unknown.
 	id            uint32
+	isListener    bool // The peer is only known as the address that it listens on.
 }
 
 // NewScope returns a scope whose term is unknown. An empty test and a nil cluster or peer are unknown too.

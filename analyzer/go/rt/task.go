@@ -35,9 +35,10 @@ type G struct {
 	test       *TestRun
 	daemon     *daemon
 	joining    *G
-	loopWork   int    // The weight of the loop iterations since its last step.
-	changedAt  int    // Its position in changedTasks plus one, or 0.
-	wakeAt     uint64 // When a sleep or a timer ends its wait, or 0.
+	lastSocket interface{} // The simulated socket that it or its parent has last accepted or read.
+	loopWork   int         // The weight of the loop iterations since its last step.
+	changedAt  int         // Its position in changedTasks plus one, or 0.
+	wakeAt     uint64      // When a sleep or a timer ends its wait, or 0.
 
 	isProven, isDaemon bool // It is known to be blocked forever; it may wait forever.
 	waitsOnPurpose     bool // It is in `select {}`.
@@ -137,7 +138,7 @@ func newTask(site *Site, parent *G) *G {
 	taskCount++
 	g := &G{ID: taskCount, Scope: processScope, site: site}
 	if parent != nil {
-		g.Scope, g.test, g.daemon = parent.Scope, parent.test, parent.daemon
+		g.Scope, g.test, g.daemon, g.lastSocket = parent.Scope, parent.test, parent.daemon, parent.lastSocket
 	}
 	return g
 }
@@ -205,11 +206,15 @@ func (g *G) Run(body func()) {
 	g.run(body)
 }
 
-func (g *G) run(body func()) {
+func (g *G) start() {
 	rec.Lock()
 	g.attach()
 	unstartedTasks--
 	rec.Unlock()
+}
+
+func (g *G) run(body func()) {
+	g.start()
 	returned := false
 	defer g.finish(&returned)
 	g.site.pause(atStart)

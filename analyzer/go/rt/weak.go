@@ -12,6 +12,9 @@ type reference struct{ to weak.Pointer[byte] }
 
 func refer(to unsafe.Pointer) reference { return reference{weak.Make((*byte)(to))} }
 
+// pointer returns nil once the object was collected.
+func (r reference) pointer() unsafe.Pointer { return unsafe.Pointer(r.to.Value()) }
+
 // alive first compares the address with the weak pointer's handle, which Go clears before it reuses
 // the memory. That avoids the span lookup of Value.
 func (r reference) alive(address uint64) bool {

@@ -11,6 +11,12 @@ const FIXES: &[(&str, &str)] = &[
     ("; otherwise mark it as a daemon", ""),
 ];
 
+/// The same, for a program without Raft.
+const GENERAL_FIXES: &[(&str, &str)] = &[
+    ("check that the term and role are unchanged", "check that the state is unchanged"),
+    ("check that currentTerm and the role have not changed", "check that the state has not changed"),
+];
+
 const MAPPING: &str = "run `peerscope test --print-mapping`, and name the missing fields under [go] in peerscope.toml";
 
 pub(super) fn apply(trace: &Trace, outcome: &mut Outcome) {
@@ -22,7 +28,7 @@ pub(super) fn apply(trace: &Trace, outcome: &mut Outcome) {
             finding.fix =
                 "a nil channel blocks forever; make the channel, or check that the map lookup found one".into();
         }
-        for (phrase, replacement) in FIXES {
+        for (phrase, replacement) in FIXES.iter().chain(if trace.has_terms() { &[] } else { GENERAL_FIXES }) {
             if finding.fix.contains(phrase) {
                 finding.fix = finding.fix.replace(phrase, replacement);
             }

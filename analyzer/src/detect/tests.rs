@@ -19,5 +19,6 @@ mod raft_variants;
 mod replies;
 mod reviewed;
 mod shuffled;
+mod sockets;
 mod stopping;
 mod terms;

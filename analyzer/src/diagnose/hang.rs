@@ -39,7 +39,7 @@ impl Obstructions {
         let is_send = |wait: &Wait| matches!(wait.on, WaitOn::Channel { sends: true, .. });
         let is_obstructed = |stuck: &&Stuck| {
             let begin = trace.event(stuck.wait.begin);
-            let is_live = begin.peer().is_some() && !facts.stops().killed(begin, failure.id());
+            let is_live = facts.is_of_node(begin) && !facts.stops().killed(begin, failure.id());
             let is_ours = begin.test().is_none() || begin.test() == failure.test();
             is_live && is_ours && stuck.via.is_some() && is_long(&stuck.wait)
         };
@@ -75,6 +75,8 @@ pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witnes
         let begin = trace.event(wait.begin);
         stopped.map_or_else(|| elapsed(begin, failure), |end| end.saturating_sub(begin.ts()))
     };
+    let awaited: FxHashSet<WaitOn> = graph.stuck().iter().map(|stuck| stuck.wait.on).collect();
+    let has_nodes = trace.peers().ids().any(|peer| !facts.sockets().is_listener(peer));
     let is_notable = |stuck: &&Stuck| {
         let (wait, begin) = (&stuck.wait, trace.event(stuck.wait.begin));
         let is_ours = begin.test().is_none() || begin.test() == failure.test();
@@ -82,7 +84,8 @@ pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witnes
         let is_obstructed = matches!(wait.on, WaitOn::Lock(_) | WaitOn::Channel { sends: true, .. });
         let is_ordinary = matches!(wait.on, WaitOn::Sleep { .. } | WaitOn::Join(_) | WaitOn::Rpc(_) | WaitOn::Poll)
             || trace.lifetime(wait.task).daemon
-            || !trace.peers().is_empty() && (!is_obstructed || facts.stops().killed(begin, failure.id()));
+            || facts.sockets().is_idle(trace, wait, |on| awaited.contains(&on))
+            || has_nodes && (!is_obstructed || facts.stops().killed(begin, failure.id()));
         is_ours && !is_ordinary && lasted(wait) >= LONG_NS / 4
     };
     let mut starts = Vec::from_iter(graph.stuck().iter().filter(is_notable));
@@ -123,7 +126,7 @@ pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
         let begin = trace.event(wait.begin);
         let is_worker = *root == Root::Standstill
             && via.is_none()
-            && begin.peer().is_none()
+            && !facts.is_of_node(begin)
             && !tests.contains_key(&wait.task)
             && blocked.contains(&Object::Task(wait.task))
             && facts.outlook(graph, wait.task) == Outlook::Hung;

@@ -3,5 +3,6 @@
 pub(crate) mod conditions;
 pub(crate) mod groups;
 pub(crate) mod holds;
+pub(crate) mod sockets;
 pub(crate) mod wait_graph;
 pub(crate) mod waits;

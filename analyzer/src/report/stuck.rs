@@ -191,7 +191,7 @@ impl StuckReport {
         let graph = earlier.as_ref().unwrap_or_else(|| facts.wait_graph());
         let words = Words(trace);
         let until = Until { last: at.unwrap_or(last), now };
-        let deeds = (!from_slots).then(|| LastDeeds::of(trace, graph, until.last));
+        let deeds = (!from_slots).then(|| LastDeeds::of(&facts, graph, until.last));
         let fatal = live.map(|_| graph.fatal_hangs(&facts)).unwrap_or_default();
         let mut hidden = chains::hidden_causes(&facts, graph);
         let (mut waiting, mut running) = (Vec::new(), Vec::new());
@@ -215,7 +215,7 @@ impl StuckReport {
             note.is_fatal = note.outlook == Outlook::Hung && fatal.contains(&task);
             let sought = stuck.filter(|stuck| matches!(stuck.root, Root::Unknown | Root::Standstill));
             let wait = sought.map(|stuck| stuck.wait);
-            note.last_deed = wait.and_then(|wait| deeds.as_ref()?.in_words(trace, wait.on, wait.begin));
+            note.last_deed = wait.and_then(|wait| deeds.as_ref()?.in_words(&facts, wait.on, wait.begin));
             note.reason = hidden.remove(&task).filter(|_| note.outlook == Outlook::Hung);
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }

@@ -5,16 +5,21 @@ use peerscope_format::vocabulary::{Body, Kind};
 
 use crate::collections::FxHashMap;
 use crate::describe::Words;
-use crate::facts::{WaitGraph, WaitOn};
-use crate::model::{Event, EventId, Trace};
+use crate::facts::{Facts, Wait, WaitGraph, WaitOn};
+use crate::model::{Event, EventId};
 use crate::text::duration::timestamp;
 
 /// By what is waited for: the last deed that ended such a wait, or would have.
-pub(super) struct LastDeeds(FxHashMap<WaitOn, Option<EventId>>);
+pub(super) struct LastDeeds {
+    last: FxHashMap<WaitOn, Option<EventId>>,
+    /// The traffic of a socket is not recorded, so these are the waits for one.
+    sockets: FxHashMap<WaitOn, Wait>,
+}
 
 impl LastDeeds {
     /// Those up to `at`, for all who wait in `graph`.
-    pub(super) fn of(trace: &Trace, graph: &WaitGraph, at: EventId) -> LastDeeds {
+    pub(super) fn of(facts: &Facts<'_>, graph: &WaitGraph, at: EventId) -> LastDeeds {
+        let trace = facts.trace();
         let for_anybody = |on: &WaitOn| {
             matches!(on, WaitOn::Channel { .. } | WaitOn::Condition(_) | WaitOn::Group(_) | WaitOn::Semaphore(_))
         };
@@ -27,11 +32,17 @@ impl LastDeeds {
                 *known = Some(event.id());
             }
         }
-        LastDeeds(last)
+        let sockets = graph.stuck().iter().filter(|stuck| facts.sockets().of(stuck.wait.on).is_some());
+        LastDeeds { last, sockets: sockets.map(|stuck| (stuck.wait.on, stuck.wait)).collect() }
     }
 
     /// What is known of those who could end the wait for `on` that began with `begin`.
-    pub(super) fn in_words(&self, trace: &Trace, on: WaitOn, begin: EventId) -> Option<String> {
+    pub(super) fn in_words(&self, facts: &Facts<'_>, on: WaitOn, begin: EventId) -> Option<String> {
+        let trace = facts.trace();
+        if self.sockets.contains_key(&on) {
+            let other = self.sockets.get(&facts.sockets().opposite(on)?)?;
+            return Some(format!("at the other end, {}", Words(trace).waiting(facts, other)));
+        }
         let (did, never) = match on {
             WaitOn::Channel { sends: false, .. } => ("sent on it", "no task has sent on it"),
             WaitOn::Channel { sends: true, .. } => ("received from it", "no task has received from it"),
@@ -40,7 +51,7 @@ impl LastDeeds {
             WaitOn::Semaphore(_) => ("released permits", "no task has released permits"),
             _ => return None,
         };
-        let Some(last) = *self.0.get(&on)? else { return Some(never.into()) };
+        let Some(last) = *self.last.get(&on)? else { return Some(never.into()) };
         let event = trace.event(last);
         let has_ended = event.task().is_some_and(|task| trace.lifetime(task).end.is_some());
         let ended = if has_ended { ", which has ended," } else { "" };

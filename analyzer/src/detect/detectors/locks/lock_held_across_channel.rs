@@ -103,7 +103,7 @@ fn places<'t>(facts: &Facts<'t>) -> (Places<'t>, bool) {
     for event in facts.trace().events_of(&[Kind::ChanSend, Kind::ChanRecv]) {
         let Some(wait) = facts.waits().began_at(event.id()) else { continue };
         let WaitOn::Channel { channel, sends } = wait.on else { continue };
-        if may_end_otherwise(event) {
+        if may_end_otherwise(event) || facts.sockets().of(wait.on).is_some() {
             continue;
         }
         for hold in facts.holds().held_by_task_at(wait.task, wait.begin) {

@@ -34,6 +34,7 @@ pub const DETECTOR: Detector = Detector {
         what_it_is: "\
 A task acquires an exclusive lock, sends a request to another peer, and still holds the lock when the reply arrives or \
 the trace ends. Sending without waiting for the reply is not reported, nor is a lock that the other tasks never use. \
+For `net/rpc` and HTTP calls, only a lock that a handler also needs is reported. \
 Holding a lock while waiting for another task that makes the call is equally harmful, but is not detected.",
         why_it_matters: "\
 The network and the other peer now determine how long the lock is held, which delays RPC handlers, heartbeats and \
@@ -79,6 +80,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut cases = by_place(facts, rpcs.flat_map(|rpc| cases(facts, &rpc)));
     let private = LazyCell::new(|| private_locks(facts));
     cases.retain(|cases| !cases.iter().all(|case| private.contains(&case.hold.lock)));
+    // A general-purpose client often serializes its calls on purpose. That harms no one else unless a handler needs the lock.
+    let of_handlers = LazyCell::new(|| locks_of_handlers(facts));
+    let is_general = |case: &Kept<Call>| facts.trace().event(case.begin).field::<&str>("protocol").is_some();
+    cases.retain(|cases| !cases.iter().all(|case| is_general(case) && !of_handlers.contains(&case.hold.lock)));
     let findings = cases.into_iter().filter_map(|cases| tell(facts, cases)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(locks_unseen(facts));
@@ -105,6 +110,17 @@ fn private_locks(facts: &Facts<'_>) -> FxHashSet<LockId> {
     }
     by_lock.retain(|_, (peer, sole)| sole.is_some() && by_peer[peer].is_none());
     by_lock.into_keys().collect()
+}
+
+/// The locks that the tasks which handle requests acquire or wait for.
+fn locks_of_handlers(facts: &Facts<'_>) -> FxHashSet<LockId> {
+    let handlers: FxHashSet<_> = facts.trace().events_of(&[Kind::RpcRecv]).filter_map(Event::task).collect();
+    let held = handlers.iter().flat_map(|task| facts.holds().of_task(*task)).map(|hold| hold.lock);
+    let wanted = facts.waits().on_locks().filter_map(|wait| match wait.on {
+        WaitOn::Lock(lock) if handlers.contains(&wait.task) => Some(lock),
+        _ => None,
+    });
+    held.chain(wanted).collect()
 }
 
 /// The exclusive holds under which the call was sent and which lasted until its answer was there.
@@ -170,7 +186,7 @@ fn locks_unseen(facts: &Facts<'_>) -> Option<Gap> {
     let (trace, coverage) = (facts.trace(), facts.coverage());
     let blind = |peer: &PeerId| {
         let covered = coverage.peer(*peer);
-        covered.writes(Kind::RpcSend) && !covered.writes(Kind::LockAcquire)
+        covered.writes(Kind::RpcSend) && !covered.writes(Kind::LockAcquire) && !facts.sockets().is_listener(*peer)
     };
     let mut peers: Vec<_> = trace.peers().ids().filter(blind).collect();
     if !peers.is_empty() && coverage.writes(Kind::LockAcquire) {

@@ -44,8 +44,11 @@ Spawn the task for the other end first. To buffer the value, give the channel ca
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     // A daemon may wait for work as long as the process lives.
-    let on_channel =
-        |wait: &Wait| matches!(wait.on, WaitOn::Channel { .. }) && !facts.trace().lifetime(wait.task).daemon;
+    let on_channel = |wait: &Wait| {
+        matches!(wait.on, WaitOn::Channel { .. })
+            && !facts.trace().lifetime(wait.task).daemon
+            && facts.sockets().of(wait.on).is_none()
+    };
     let causes = facts.wait_graph().causes();
     let in_cycles = causes.knots.iter().filter(|knot| knot.len() > 1).flatten();
     let explained: FxHashSet<TaskId> = in_cycles

@@ -59,6 +59,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         // What can never end has a detector of its own; nor is it a leak that a dead peer's task still waits.
         stuck.root == Root::Unknown && !task.daemon && object_of(stuck.wait.on).is_some() && stops.of(begin).is_none()
     });
+    // The other end of a socket may be read or closed by code that is not recorded.
+    let waits = waits.filter(|stuck| facts.sockets().of(stuck.wait.on).is_none());
     let waits: Vec<&Stuck> = waits.collect();
     if waits.is_empty() {
         return Outcome::new(proven(facts), missing_parts(facts));
@@ -69,7 +71,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         match trace.event(stuck.wait.begin).test().and_then(|test| ends.get(&test)).filter(|(_, passed)| *passed) {
             // What several tests use, as a pool of workers, outlives them.
             Some(_) if used.of_wait(stuck).is_some_and(|of| of.is_shared) => None,
-            Some((end, _)) => has_undelivered_value(trace, stuck).then(|| {
+            Some((end, _)) => has_undelivered_value(facts, stuck).then(|| {
                 let begin = trace.event(stuck.wait.begin);
                 let may_be_received = begin.test().is_some_and(|test| busy.contains(&test))
                     || trace.source(begin.source()).expects_callbacks();
@@ -87,7 +89,7 @@ fn proven(facts: &Facts<'_>) -> Vec<Finding> {
     let (trace, graph, words) = (facts.trace(), facts.wait_graph(), Words(facts.trace()));
     let is_leak = |stuck: &&Stuck| {
         let (task, begin) = (stuck.wait.task, trace.event(stuck.wait.begin));
-        graph.is_proven(task) && is_idle(facts, task) && !trace.lifetime(task).daemon && begin.peer().is_none()
+        graph.is_proven(task) && is_idle(facts, task) && !trace.lifetime(task).daemon && !facts.is_of_node(begin)
     };
     let leaks = Vec::from_iter(graph.stuck().iter().filter(is_leak));
     let mut behind: FxHashMap<TaskId, &Stuck> = FxHashMap::default();
@@ -155,8 +157,9 @@ fn busy_tests(facts: &Facts<'_>, used: &Used) -> FxHashSet<TestId> {
 }
 
 /// Whether the task is blocked in a send. Idle workers and the tasks of peers are ordinary leftovers of a test.
-fn has_undelivered_value(trace: &Trace, stuck: &Stuck) -> bool {
-    matches!(stuck.wait.on, WaitOn::Channel { sends: true, .. }) && trace.event(stuck.wait.begin).peer().is_none()
+fn has_undelivered_value(facts: &Facts<'_>, stuck: &Stuck) -> bool {
+    matches!(stuck.wait.on, WaitOn::Channel { sends: true, .. })
+        && !facts.is_of_node(facts.trace().event(stuck.wait.begin))
 }
 
 /// What a wait is for, whichever end of it; nothing if somebody is known who can end it.

@@ -2,7 +2,7 @@
 
 use peerscope_format::vocabulary::{Body, Kind};
 
-use crate::collections::CompactSort;
+use crate::collections::{CompactSort, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{self, LONGEST_STORY, finish, hold, tell};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -91,7 +91,7 @@ fn is_obstructed(facts: &Facts<'_>, stuck: &Stuck) -> bool {
     match stuck.wait.on {
         WaitOn::Lock(_) | WaitOn::Join(_) | WaitOn::Group(_) | WaitOn::Channel { sends: true, .. } => true,
         // Every peer has an applier that idles on one.
-        WaitOn::Condition(_) => facts.trace().event(stuck.wait.begin).peer().is_none(),
+        WaitOn::Condition(_) => !facts.is_of_node(facts.trace().event(stuck.wait.begin)),
         _ => false,
     }
 }
@@ -117,7 +117,7 @@ fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
     let left = if chains::shows_all(facts, asleep[0]) { "no task" } else { "no recorded task" };
     let title = format!("{}, and {left} can end the wait", enumerate(&parts));
     let fix = "find the task that should have sent, notified or called `done`, and check why it ended or blocked first";
-    let fix = chains::or_mark(facts, asleep[0], fix);
+    let fix = socket_fix(facts, asleep).map_or_else(|| chains::or_mark(facts, asleep[0], fix), String::from);
     let deed = asleep.iter().map(|stuck| stuck.wait.begin).max().unwrap_or(EventId(0));
     let mut finding = Finding::new(chains::class_if_hung(facts, asleep[0]), Nature::Violation, deed, title, fix);
     asleep.iter().take(LONGEST_STORY).for_each(|stuck| tell(facts, &stuck.wait, None, &mut finding));
@@ -126,6 +126,22 @@ fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
     finding.suffers = asleep.iter().map(|stuck| (Object::Task(stuck.wait.task), stuck.wait.begin)).collect();
     finding.suffers.extend(chains::culprit(facts, &asleep[0].wait));
     finding
+}
+
+/// The advice for a standstill in which a task waits for a connection.
+fn socket_fix(facts: &Facts<'_>, asleep: &[&Stuck]) -> Option<&'static str> {
+    let awaited: FxHashSet<WaitOn> = asleep.iter().map(|stuck| stuck.wait.on).collect();
+    let mut opposed = asleep.iter().filter_map(|stuck| facts.sockets().opposite(stuck.wait.on));
+    match opposed.find(|on| awaited.contains(on)) {
+        Some(WaitOn::Channel { sends: true, .. }) => {
+            Some("both ends of a connection write and its buffers are full: read in another task while writing")
+        }
+        Some(_) => Some("both ends of a connection read: check which one should write, flush or close first"),
+        None => asleep
+            .iter()
+            .all(|stuck| facts.sockets().of(stuck.wait.on).is_some())
+            .then_some("find the task that should have used or closed the other end of the socket, or set a deadline"),
+    }
 }
 
 /// A task that waits, perhaps over others, for an async one that nobody can wake.

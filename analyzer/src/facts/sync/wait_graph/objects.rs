@@ -73,6 +73,10 @@ impl Objects {
     /// Whether `wait` can end without another task of the trace doing anything more.
     pub(super) fn ends_unaided(&self, moment: &Moment<'_, '_>, wait: &Wait) -> bool {
         let given = &self.given[&object(wait.on)];
+        if moment.facts.sockets().of(wait.on).is_some() {
+            // Its traffic is not recorded. The census counts data in flight and deadlines as wakers.
+            return moment.process(wait.task).census.is_none();
+        }
         let is_asleep = moment.schedule.asleep.contains(&wait.task) || moment.process(wait.task).ends_parked(wait.task);
         let is_next = self.first[&wait.on] == *wait || given.is_for_all;
         let awaits_more = is_next && moment.schedule.has_all_wakers.contains(&wait.task);
@@ -119,6 +123,10 @@ impl Objects {
         };
         tasks.extend(self.unclaimed(moment, on).map(|(first, _)| first.task));
         (!tasks.is_empty() && !given.is_external).then_some(tasks)
+    }
+
+    pub(super) fn is_awaited(&self, on: WaitOn) -> bool {
+        self.first.contains_key(&on)
     }
 
     pub(super) fn last_use(&self, on: WaitOn) -> Option<EventId> {

@@ -57,8 +57,8 @@ impl WaitGraph {
             let (wait, end) = (&stuck.wait, self.ends[place].last as usize);
             let (last, source) = (&self.stuck[end].wait, trace.tasks().scope(wait.task));
             // Joining an idle daemon is how a server's main thread waits; daemons also queue for their shared receiver.
-            let may_idle = trace.lifetime(wait.task).daemon || matches!(stuck.via, Some(Blocker::Child(_)));
-            let ends_in_daemon = trace.lifetime(last.task).daemon && !is_in_knot[end] && last.on != WaitOn::Poll;
+            let may_idle = moment.may_last(wait) || matches!(stuck.via, Some(Blocker::Child(_)));
+            let ends_in_daemon = moment.may_last(last) && !is_in_knot[end] && last.on != WaitOn::Poll;
             let doubt = match stuck.root {
                 Root::Cycle(cycle) => return cycles[cycle],
                 Root::HolderEnded { task, acquire } => {
@@ -99,6 +99,12 @@ impl WaitGraph {
 }
 
 impl Moment<'_, '_> {
+    /// Whether it is no bug if `wait` never ends: it is a daemon's, or a server's for work.
+    fn may_last(&self, wait: &Wait) -> bool {
+        let trace = self.facts.trace();
+        trace.lifetime(wait.task).daemon || self.facts.sockets().is_idle(trace, wait, |on| self.objects.is_awaited(on))
+    }
+
     /// Whether `wait` has outlasted `doubt`.
     fn settles(&self, doubt: &str, wait: &Wait, awake: &[bool]) -> bool {
         let process = self.process(wait.task);
@@ -118,7 +124,7 @@ impl Moment<'_, '_> {
     fn has_outlived_its_test(&self, wait: &Wait) -> bool {
         let begin = self.facts.trace().event(wait.begin);
         let has_ended = |test| self.tests.get(&test).is_some_and(|(end, _)| *end <= self.now);
-        let is_long_of_peer = begin.peer().is_some() && self.is_long_ago(wait.begin);
+        let is_long_of_peer = self.facts.is_of_node(begin) && self.is_long_ago(wait.begin);
         !is_long_of_peer && begin.test().map_or(self.process(wait.task).has_exited, has_ended)
     }
 

@@ -32,7 +32,7 @@ impl WaitGraph {
         let is_needed = |stuck: &Stuck| {
             let (task, begin) = (stuck.wait.task, trace.event(stuck.wait.begin));
             let is_main = trace.lifetime(task).spawn.is_none() && trace.tasks().name(task) == "main";
-            let is_of_live_peer = begin.peer().is_some()
+            let is_of_live_peer = facts.is_of_node(begin)
                 && facts.stops().of(begin).is_none()
                 && begin.test().is_none_or(|test| !ended.contains_key(&test));
             is_main || tests.contains(&task) || is_of_live_peer

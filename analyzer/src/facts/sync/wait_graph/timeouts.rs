@@ -42,7 +42,9 @@ impl Moment<'_, '_> {
 
     /// Whether the wait itself says that it ends when its time is over.
     pub(super) fn says_limit(&self, wait: &Wait) -> bool {
-        let limit = match self.facts.trace().event(wait.begin).body() {
+        let begin = self.facts.trace().event(wait.begin);
+        let limit = match begin.body() {
+            Body::RpcSend(_) => begin.field("limit"),
             Body::LockWait(body) => body.limit,
             Body::CondWait(body) => body.limit,
             Body::ChanSend(body) => body.limit,

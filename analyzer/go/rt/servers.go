@@ -1,0 +1,61 @@
+//go:build simulation
+
+// A listener with its connections is a peer. The labs have peers of their own.
+
+package rt
+
+import "strconv"
+
+// netServer is an address that a test listens on, with all listeners that have had it.
+type netServer struct {
+	address   string
+	scope     *Scope
+	site      *Site // Of the first listener.
+	isStarted bool
+}
+
+var (
+	netServers     table[*netServer] // By test and address.
+	netServerCount table[int]        // By test.
+)
+
+// serverAt is called for each new listener. Servers are numbered, because addresses can differ between replays. Their
+// ids are no numbers, because the program may give those to peers of its own.
+func serverAt(address string) *netServer {
+	g := Current()
+	if isLab || g.daemon != nil {
+		return nil
+	}
+	test := hashString(g.Scope.Test)
+	key := mix(test, hashString(address))
+	if netServers.get(key) == nil {
+		number := netServerCount.get(test)
+		netServerCount.put(test, number+1)
+		scope := NewScope(g.Scope.Test, nil, "server-"+strconv.Itoa(number), 0)
+		scope.isListener = true
+		netServers.put(key, &netServer{address: shortAddress(address), scope: scope, site: userSite(g)})
+	}
+	return netServers.get(key)
+}
+
+// admit makes a goroutine, and those that it starts from now on, part of the server. The goroutine of a test plays all
+// parts, and a peer that the program has declared says more than an address. It is called with the recorder's lock.
+func (s *netServer) admit(g *G) {
+	if s == nil || g.isTestOrMain() || g.Scope.Peer != nil && !g.Scope.isListener {
+		return
+	}
+	if g.Scope = s.scope; !s.isStarted && s.scope.isListener {
+		s.isStarted = true
+		g.emit(s.site, "peer.start", "how", "fresh", "listener", s.address)
+	}
+}
+
+// shortAddress omits the directory of a Unix socket, which is usually a temporary one.
+func shortAddress(address string) string {
+	for i := len(address) - 1; i >= 0; i-- {
+		if address[i] == '/' {
+			return address[i+1:]
+		}
+	}
+	return address
+}

@@ -1,0 +1,93 @@
+package http
+
+import (
+	"context"
+	"errors"
+	"time"
+	_ "unsafe" // For go:linkname.
+)
+
+// peerscopeCalls is set by Peerscope's runtime, which documents the methods.
+//
+//go:linkname peerscopeCalls peerscope.calls
+var peerscopeCalls any
+
+type peerscopeRecorder interface {
+	NewTask(name string) any
+	RunTask(task any, body func())
+	NewClient() any
+	EnterReader(client any) any
+	EnterWriter(client any) any
+	EnterServer(connection any) any
+	Leave(role any)
+
+	SendHTTP(client any, verb, path, query string, limit time.Duration) any
+	ReturnHTTP(call any, status int, outcome string)
+	HandleHTTP(role any, verb, path, query string) any
+	ReplyHTTP(call any, status int, outcome string)
+}
+
+func peerscope() peerscopeRecorder {
+	if recorder, ok := peerscopeCalls.(peerscopeRecorder); ok {
+		return recorder
+	}
+	return peerscopeOff{}
+}
+
+func (pc *persistConn) peerscopeSend(req *Request) any {
+	limit := pc.t.ResponseHeaderTimeout
+	if deadline, ok := req.Context().Deadline(); ok && (limit <= 0 || time.Until(deadline) < limit) {
+		limit = max(time.Until(deadline), 1)
+	}
+	return peerscope().SendHTTP(pc.peerscope, valueOrDefault(req.Method, "GET"), req.URL.Path, req.URL.RawQuery, limit)
+}
+
+func peerscopeReturn(call any, resp **Response, err *error) {
+	var limited interface{ Timeout() bool }
+	switch {
+	case *err == nil && *resp != nil:
+		peerscope().ReturnHTTP(call, (*resp).StatusCode, "ok")
+	case errors.As(*err, &limited) && limited.Timeout():
+		peerscope().ReturnHTTP(call, 0, "timeout")
+	case errors.Is(*err, context.Canceled) || errors.Is(*err, errRequestCanceled):
+		peerscope().ReturnHTTP(call, 0, "cancelled")
+	default:
+		peerscope().ReturnHTTP(call, 0, "error")
+	}
+}
+
+func (c *conn) peerscopeRead(ctx context.Context) (*response, error) {
+	role := peerscope().EnterServer(c)
+	defer peerscope().Leave(role)
+	w, err := c.readRequest(ctx)
+	if err == nil {
+		c.peerscope = peerscope().HandleHTTP(role, w.req.Method, w.req.URL.Path, w.req.URL.RawQuery)
+	}
+	return w, err
+}
+
+// peerscopeAwait waits for the next request on a connection that is kept alive.
+func (c *conn) peerscopeAwait() error {
+	defer peerscope().Leave(peerscope().EnterServer(c))
+	_, err := c.bufr.Peek(4)
+	return err
+}
+
+func (c *conn) peerscopeReply(status int, outcome string) {
+	peerscope().ReplyHTTP(c.peerscope, status, outcome)
+}
+
+// peerscopeOff serves a program that does not record.
+type peerscopeOff struct{}
+
+func (peerscopeOff) NewTask(string) any                                      { return nil }
+func (peerscopeOff) RunTask(_ any, body func())                              { body() }
+func (peerscopeOff) NewClient() any                                          { return nil }
+func (peerscopeOff) EnterReader(any) any                                     { return nil }
+func (peerscopeOff) EnterWriter(any) any                                     { return nil }
+func (peerscopeOff) EnterServer(any) any                                     { return nil }
+func (peerscopeOff) Leave(any)                                               {}
+func (peerscopeOff) SendHTTP(any, string, string, string, time.Duration) any { return nil }
+func (peerscopeOff) ReturnHTTP(any, int, string)                             {}
+func (peerscopeOff) HandleHTTP(any, string, string, string) any              { return nil }
+func (peerscopeOff) ReplyHTTP(any, int, string)                              {}
