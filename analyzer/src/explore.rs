@@ -1,12 +1,13 @@
 //! Chooses the runs of `--provoke`. Plain data in and out: it reads no file and starts no process.
 //!
 //! [`search`] makes the [`plan`] of each run: first with preemptions, which change only the [`order`] of tasks, and then
-//! with delays, which [`steering`] places. A recorder executes the plan. [`fairness`] decides whether a failure that
+//! with delays, which [`steering`] places, and faults of the [`network`]. A recorder executes the plan. [`fairness`] decides whether a failure that
 //! needs a delay is the program's, [`shrink`] reduces the plan, and [`schedule`] stores it.
 
 mod clocks;
 mod directed;
 pub mod fairness;
+pub mod network;
 pub mod order;
 pub mod plan;
 pub mod schedule;

@@ -171,7 +171,7 @@ func (p *runPlan) arrive(s *Site, at point, does effect, scope *Scope) (nth uint
 		// The draw of a delay depends neither on the line of its rule nor on its position, which edits and shrinking
 		// change. That of a preemption is the same whether its rule names one line or all.
 		draw = mix(mix(mix(p.seed, who), r.duration), nth)
-		if r.at == "" || does == preempts {
+		if r.at == "" && (does == delays || does == delaysTest) || does == preempts {
 			draw = mix(draw, hashString(s.Src))
 		}
 		quota := mix(hashString(scope.Test), uint64(r.index))

@@ -74,6 +74,8 @@ pub(super) struct Args {
     /// Search for failures by reordering tasks under --simulate, and by delaying them; shrink each failure
     #[arg(long, conflicts_with = "verify")]
     provoke: bool,
+    #[command(flatten)]
+    search: provoke::Args,
     /// Choose the delays uniformly at random, for the benchmark
     #[arg(long, hide = true, requires = "provoke")]
     uniform: bool,
@@ -159,7 +161,7 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     runs::all(&Plan {
         runs,
         budget,
-        provoker: args.provoke.then(|| Provoker::new(&launcher, means, strategy)),
+        provoker: args.provoke.then(|| Provoker::new(&launcher, means, strategy, args.search)),
         searched: args.searched,
         first,
         resume,

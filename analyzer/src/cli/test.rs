@@ -22,7 +22,7 @@ use super::launch::place::Place;
 use super::launch::simulation::replay::Replay;
 use super::launch::{cache, go, private, simulation};
 use super::selection::Selection;
-use super::soak::schedules;
+use super::soak::{provoke, schedules};
 use super::{Exit, Failure, args, output, progress};
 use crate::collections::{BTreeSet, CompactSort};
 
@@ -82,6 +82,8 @@ pub(super) struct Args {
     /// Search for a failure for up to 30 seconds: by reordering tasks under --simulate, and by delaying them
     #[arg(long, conflicts_with_all = ["verify", "schedule"])]
     provoke: bool,
+    #[command(flatten)]
+    search: provoke::Args,
     /// Repeat the preemptions and delays in this file from --provoke; its seed and mode are the defaults
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
@@ -118,7 +120,13 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         schedule.as_ref().map_or(Ok(Vec::new()), |(path, schedule)| schedules::fit(path, schedule, &launcher))?;
     let directory = args.output.as_deref().map_or_else(directory_in_cache, empty_directory)?;
     if args.provoke {
-        return provoked::search(&launcher, &directory, seed, (args.keep || args.output.is_some(), args.verbose));
+        return provoked::search(
+            &launcher,
+            args.search,
+            &directory,
+            seed,
+            (args.keep || args.output.is_some(), args.verbose),
+        );
     }
     let plan = schedule.as_ref().map(|(_, it)| schedules::install(&directory, it.seed, &rules)).transpose()?;
     let added = Vec::from_iter(schedule.iter().flat_map(|(path, _)| ["--schedule".into(), path.as_os_str().into()]));

@@ -136,7 +136,7 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     };
     let advice = if !events.is_empty() || !waits.roots.is_empty() {
         hint
-    } else if failure.peers.is_empty() {
+    } else if failure.peers.is_empty() || !facts.trace().has_terms() {
         std::mem::take(&mut finding.fix)
     } else {
         "read the events before the failure".into()

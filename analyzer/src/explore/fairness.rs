@@ -17,7 +17,7 @@ use super::schedule::Sources;
 use crate::course;
 use crate::detect::finding::TEST_FAILED;
 use crate::detect::registry;
-use crate::model::{Event, Trace};
+use crate::model::{Event, EventId, Trace};
 use crate::report::FindingNote;
 
 /// The detectors outside the families `locks` and `signaling` that report a task which waits.
@@ -115,7 +115,7 @@ pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources:
     let changed = clocks.decisions.changed(&plain, &spans, since_start(failure.ts()));
     let changed =
         changed.map(|(at, is_comparison)| if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(at.into()));
-    sleep_before(failure, delays[0], &clocks, sources).or(changed).or_else(|| rust_clock_reading(failure, sources))
+    sleep_before(failure, &delays, &clocks, sources).or(changed).or_else(|| rust_clock_reading(failure, sources))
 }
 
 fn reports_wait(finding: &FindingNote) -> bool {
@@ -143,11 +143,28 @@ fn outlives_peer(delay: Event<'_>) -> bool {
     delay.trace().events_of(&[Kind::PeerStop]).filter(is_own).any(|stop| stop.ts() <= end_of(delay))
 }
 
-/// A sleep after the first delay with which the test gave the program time: one in the test's own code, or the last wait
-/// of the task that asserts.
-fn sleep_before(failure: Event<'_>, delay: Event<'_>, clocks: &Clocks, sources: Sources<'_>) -> Option<Doubt> {
+/// Whether a delay held a task between two critical sections of one lock, while another task took that lock.
+fn splits_critical_sections(delay: Event<'_>) -> bool {
+    let trace = delay.trace();
+    let lock = |event: Event<'_>, kind| event.field::<u64>("lock").filter(|_| event.kind() == Some(kind));
+    let neighbor = |step: fn(&Trace, EventId) -> Option<EventId>| {
+        let events = std::iter::successors(Some(delay.id()), |id| step(trace, *id)).map(|id| trace.event(id));
+        events.into_iter().find(|event| !matches!(event.kind(), Some(Kind::Fault | Kind::Log | Kind::LockWait)))
+    };
+    let (Some(before), Some(after)) = (neighbor(Trace::previous_in_line), neighbor(Trace::next_in_line)) else {
+        return false;
+    };
+    let released = lock(before, Kind::LockRelease);
+    let mut between = (delay.id().0..after.id().0).map(|id| lock(trace.event(EventId(id)), Kind::LockAcquire));
+    released.is_some() && lock(after, Kind::LockAcquire) == released && between.any(|other| other == released)
+}
+
+/// A sleep with which the test gave the program time, and in which the delays took it: the last wait of the task that
+/// asserts, or one in the test's own code.
+fn sleep_before(failure: Event<'_>, delays: &[Event<'_>], clocks: &Clocks, sources: Sources<'_>) -> Option<Doubt> {
     let trace = failure.trace();
-    let wake_ups = clocks.wake_ups.iter().filter(|id| (delay.id()..=failure.id()).contains(id));
+    let first = delays.iter().find(|delay| end_of(**delay) > delay.ts())?;
+    let wake_ups = clocks.wake_ups.iter().filter(|id| (first.id()..=failure.id()).contains(id));
     let mut wake_ups = wake_ups.map(|id| trace.event(*id));
     let is_wait_for_program = |event: &Event<'_>| {
         matches!(
@@ -168,9 +185,11 @@ fn sleep_before(failure: Event<'_>, delay: Event<'_>, clocks: &Clocks, sources: 
     if !is_assertion(failure) && !failure.src().is_some_and(&mut is_test_code) {
         return None;
     }
+    // Tests also sleep to start their tasks in a certain order. That does not excuse a check that is stale when it is used.
+    let is_stale_check = delays.iter().all(|delay| splits_critical_sections(*delay));
     let sleep = wake_ups.rfind(|event| {
         let is_last_wait = event.task() == failure.task() && waited.is_none_or(|waited| waited <= event.id());
-        is_last_wait || event.src().is_some_and(&mut is_test_code)
+        is_last_wait || !is_stale_check && event.src().is_some_and(&mut is_test_code)
     })?;
     Some(Doubt::Slept(sleep.src().unwrap_or("an unknown line").into()))
 }

@@ -4,6 +4,7 @@ use std::fmt;
 
 use peerscope_format::vocabulary::Kind;
 
+use super::network::Fault;
 use crate::model::{Event, EventId, Trace};
 use crate::text::duration;
 
@@ -116,6 +117,8 @@ pub enum Effect {
         /// Of several preempted tasks, the one with the lowest rank continues first. `None` draws it for each arrival.
         rank: Option<u64>,
     },
+    /// A write to a simulated socket goes wrong. The rule's line is that at which the server listens.
+    Network(Fault),
 }
 
 /// A rule with its effect.
@@ -144,9 +147,15 @@ impl From<Rule> for Injection {
 impl fmt::Display for Injection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (subject, conditions) = (self.rule.subject(), self.rule.conditions(self.effect));
-        match self.is_preemption() {
-            true => write!(f, "other tasks overtake {subject}{conditions}"),
-            false => write!(f, "{subject} is delayed by {}{conditions}", duration::format(self.rule.duration_ns)),
+        let duration = duration::format(self.rule.duration_ns);
+        match self.effect {
+            Effect::Delay | Effect::DelayTest => write!(f, "{subject} is delayed by {duration}{conditions}"),
+            Effect::Preempt { .. } => write!(f, "other tasks overtake {subject}{conditions}"),
+            Effect::Network(fault) => {
+                let (at, what) = (self.rule.at.as_deref().unwrap_or("any line"), Fault::ALL[fault as usize].2);
+                let duration = if fault.has_duration() { format!(" {duration}") } else { String::new() };
+                write!(f, "a write to or from the server at {at} {what}{duration}{conditions}")
+            }
         }
     }
 }
@@ -165,6 +174,7 @@ pub fn encode_all(seed: u64, injections: &[Injection]) -> String {
             Effect::Delay => {}
             Effect::DelayTest => text += "\teffect=delay-test",
             Effect::Preempt { rank } => text += &format!("\teffect=preempt\trank={}", rank.unwrap_or(0)),
+            Effect::Network(fault) => text += &format!("\teffect={}", fault.name()),
         }
         for (key, value) in [("at", &rule.at), ("test", &rule.test), ("cluster", &rule.cluster), ("peer", &rule.peer)] {
             text.extend(value.as_ref().map(|value| format!("\t{key}={}", value.replace(['\t', '\n'], " "))));
@@ -214,7 +224,9 @@ pub fn fired(trace: &Trace) -> Vec<Fired> {
     let fired = |event: Event<'_>| {
         let (point, effect) = match (event.field("point"), event.field("own")) {
             (Some(point), Some(true)) => (point, Effect::DelayTest),
-            (Some(point), _) => (point, Effect::Delay),
+            (Some(point), _) => {
+                (point, event.field("network").and_then(Fault::from_name).map_or(Effect::Delay, Effect::Network))
+            }
             (None, _) => (event.field("before")?, Effect::Preempt { rank: event.field("rank") }),
         };
         let rule = Rule {
@@ -236,6 +248,6 @@ pub fn fired(trace: &Trace) -> Vec<Fired> {
 
 /// The delays that `trace` records, in its order.
 pub fn delays(trace: &Trace) -> Vec<Delay> {
-    let delays = fired(trace).into_iter().filter(|it| !it.exact.is_preemption());
+    let delays = fired(trace).into_iter().filter(|it| matches!(it.exact.effect, Effect::Delay | Effect::DelayTest));
     delays.map(|it| Delay { rule: it.rule, exact: it.exact.rule, ts: trace.event(it.event).ts() }).collect()
 }

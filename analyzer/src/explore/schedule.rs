@@ -1,17 +1,19 @@
-//! The schedule file: a seed, preemptions and delays, in TOML. `docs/reference/schedule.md` describes it.
+//! The schedule file: a seed, preemptions, delays and network faults, in TOML. `docs/reference/schedule.md` describes it.
 
 use std::ops::RangeInclusive;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use super::network::Fault;
 use super::plan::{Effect, Injection, Point, Rule};
 use crate::report::escape::clip;
 use crate::text::duration;
 
-/// Version 2 added preemptions, and delays of a test's own goroutine.
+/// Version 2 added preemptions, network faults, and delays of a test's own goroutine.
 const VERSION: u64 = 2;
 const MAX_DELAY_NS: u64 = 3_600_000_000_000;
+const TABLES: [&str; 3] = ["preemption", "delay", "fault"];
 const MAX_RANK: u64 = 1_000_000;
 const RANDOM: &str = "random";
 const POSITIVE: RangeInclusive<u64> = 1..=i64::MAX as u64;
@@ -65,7 +67,7 @@ impl Schedule {
             Some(Anchor { function, text: text.to_owned(), occurrence, occurrences: same.len() as u64 })
         };
         let mut entries = Vec::from_iter(injections.iter().map(|it| (it.clone(), anchor(&it.rule))));
-        entries.sort_by_key(|(it, _)| !it.is_preemption());
+        entries.sort_by_key(|(it, _)| TABLES.iter().position(|name| *name == table(it)));
         Schedule { seed, is_simulated, entries }
     }
 
@@ -77,7 +79,7 @@ impl Schedule {
         Ok(self.injections(sources)?.into_iter().filter(|it| it.effect == Effect::Delay).map(|it| it.rule).collect())
     }
 
-    /// The preemptions and then the delays, at the lines that they have in the current source.
+    /// The preemptions, the delays and the network faults, at the lines that they have in the current source.
     ///
     /// # Errors
     /// If a line is gone or ambiguous.
@@ -129,13 +131,15 @@ impl Schedule {
             let duration = if ns % 1_000_000 == 0 { format!("{}ms", ns / 1_000_000) } else { format!("{ns}ns") };
             let last = match effect {
                 Effect::Preempt { rank } => ("rank", Some(rank.map_or(quote(RANDOM), |rank| rank.to_string()))),
+                Effect::Network(fault) => ("kind", Some(quote(fault.name()))),
                 _ => ("duration", Some(quote(&duration))),
             };
+            let is_fault = matches!(effect, Effect::Network(_));
             out += &format!("\n[[{}]]\n", table(injection));
             // The last key is required, so a table that is truncated is invalid.
             for (key, value) in [
                 ("at", text(rule.at.as_ref())),
-                ("point", Some(quote(rule.point.name()))),
+                ("point", (!is_fault).then(|| quote(rule.point.name()))),
                 ("function", text(anchor.map(|it| &it.function))),
                 ("text", text(anchor.map(|it| &it.text))),
                 ("occurrence", number(repeated.map(|it| it.occurrence))),
@@ -148,6 +152,7 @@ impl Schedule {
                 ("per_million", number(rule.per_million)),
                 ("limit", number(rule.limit)),
                 ("task", (*effect == Effect::DelayTest).then(|| quote("test"))),
+                ("duration", (is_fault && ns > 0).then(|| quote(&duration))),
                 last,
             ] {
                 out.extend(value.map(|value| format!("{key} = {value}\n")));
@@ -169,7 +174,11 @@ impl Schedule {
 }
 
 fn table(injection: &Injection) -> &'static str {
-    if injection.is_preemption() { "preemption" } else { "delay" }
+    match injection.effect {
+        Effect::Preempt { .. } => TABLES[0],
+        Effect::Delay | Effect::DelayTest => TABLES[1],
+        Effect::Network(_) => TABLES[2],
+    }
 }
 
 /// What a message calls one of a schedule's injections, such as "delay 2".
@@ -230,7 +239,7 @@ fn parse(text: &str) -> Result<Schedule, Problem> {
     let seed = keys.number("seed", 0..=u64::MAX)?;
     let is_simulated = keys.take("simulated", "true or false", DeValue::as_bool)?;
     let mut entries = Vec::new();
-    for (key, is_preemption) in [("preemption", true), ("delay", false)] {
+    for key in TABLES {
         let tables = keys.take(key, &format!("[[{key}]] tables"), |value| {
             let table = |it: &Spanned<_>| {
                 Some(Keys { table: DeValue::as_table(it.get_ref())?.clone(), offset: it.span().start })
@@ -238,10 +247,10 @@ fn parse(text: &str) -> Result<Schedule, Problem> {
             value.as_array()?.iter().map(table).collect::<Option<Vec<_>>>().filter(|tables| !tables.is_empty())
         })?;
         for table in tables.into_iter().flatten() {
-            if is_preemption && is_simulated == Some(false) {
-                return Err((table.offset, "a preemption needs `simulated = true`".into()));
+            if key != "delay" && is_simulated == Some(false) {
+                return Err((table.offset, format!("a {key} needs `simulated = true`")));
             }
-            entries.push(parse_entry(table, is_preemption)?);
+            entries.push(parse_entry(table, key)?);
         }
     }
     keys.finish()?;
@@ -252,25 +261,36 @@ fn parse(text: &str) -> Result<Schedule, Problem> {
     })
 }
 
-/// The effect and the duration, or the name of the key that is missing.
-fn parse_effect(keys: &mut Keys<'_>, is_preemption: bool) -> Result<Result<(Effect, u64), &'static str>, Problem> {
-    if is_preemption {
+/// The point, the effect and the duration of an entry of this table, or the name of the key that is missing.
+fn parse_effect(keys: &mut Keys<'_>, table: &str) -> Result<Result<(Point, Effect, u64), &'static str>, Problem> {
+    let duration = |keys: &mut Keys<'_>| {
+        let ns = keys.take("duration", "a duration of up to an hour, such as \"700ms\"", |value| {
+            duration::parse(value.as_str()?).filter(|ns| (1..=MAX_DELAY_NS).contains(ns))
+        });
+        ns.map(|ns| ns.ok_or("duration"))
+    };
+    if table == "fault" {
+        let kinds = Fault::ALL.map(|(_, name, _)| name).join(", ");
+        let fault = keys.take("kind", &format!("one of {kinds}"), |value| Fault::from_name(value.as_str()?))?;
+        let ns = if fault.is_none_or(Fault::has_duration) { duration(keys)? } else { Ok(0) };
+        return Ok(fault.ok_or("kind").and_then(|fault| Ok((Point::Request, Effect::Network(fault), ns?))));
+    }
+    let points = Point::ALL.map(|(_, name, _)| name).join(", ");
+    let point = keys.take("point", &format!("one of {points}"), |value| Point::from_name(value.as_str()?))?;
+    let rest = if table == "preemption" {
         let rank = keys.take("rank", &format!("an integer from 1 to {MAX_RANK}, or \"{RANDOM}\""), |value| {
             if value.as_str() == Some(RANDOM) { Some(None) } else { integer(value, &(1..=MAX_RANK)).map(Some) }
         })?;
-        return Ok(rank.map(|rank| (Effect::Preempt { rank }, 0)).ok_or("rank"));
-    }
-    let effect = keys.take("task", "\"test\"", |value| (value.as_str()? == "test").then_some(Effect::DelayTest))?;
-    let duration_ns = keys.take("duration", "a duration of up to an hour, such as \"700ms\"", |value| {
-        duration::parse(value.as_str()?).filter(|ns| (1..=MAX_DELAY_NS).contains(ns))
-    })?;
-    Ok(duration_ns.map(|ns| (effect.unwrap_or(Effect::Delay), ns)).ok_or("duration"))
+        rank.map(|rank| (Effect::Preempt { rank }, 0)).ok_or("rank")
+    } else {
+        let effect = keys.take("task", "\"test\"", |value| (value.as_str()? == "test").then_some(Effect::DelayTest))?;
+        duration(keys)?.map(|ns| (effect.unwrap_or(Effect::Delay), ns))
+    };
+    Ok(point.ok_or("point").and_then(|point| rest.map(|(effect, ns)| (point, effect, ns))))
 }
 
-fn parse_entry(mut keys: Keys<'_>, is_preemption: bool) -> Result<(Injection, Option<Anchor>), Problem> {
-    let points = Point::ALL.map(|(_, name, _)| name).join(", ");
-    let point = keys.take("point", &format!("one of {points}"), |value| Point::from_name(value.as_str()?))?;
-    let effect = parse_effect(&mut keys, is_preemption)?;
+fn parse_entry(mut keys: Keys<'_>, table: &str) -> Result<(Injection, Option<Anchor>), Problem> {
+    let effect = parse_effect(&mut keys, table)?;
     let at =
         keys.take("at", "\"FILE:LINE\"", |value| value.as_str().filter(|at| split(at).is_some()).map(str::to_owned))?;
     let (function, text) = (keys.text("function")?, keys.text("text")?);
@@ -288,8 +308,7 @@ fn parse_entry(mut keys: Keys<'_>, is_preemption: bool) -> Result<(Injection, Op
         ..Rule::default()
     };
     keys.finish()?;
-    let point = keys.require("point", point)?;
-    let (effect, duration_ns) = effect.or_else(|key| keys.require(key, None))?;
+    let (point, effect, duration_ns) = effect.or_else(|key| keys.require(key, None))?;
     let rule = Rule { point, duration_ns, ..rule };
     let anchor =
         text.map(|text| Ok(Anchor { function: keys.require("function", function)?, text, occurrence, occurrences }));
@@ -436,7 +455,9 @@ mod tests {
             crate::explore::plan::encode_all(7, &schedule.injections(&|_| Some(SOURCE.into())).unwrap()),
             "peerscope-plan 1 7\npoint=lock\tfor=0\teffect=preempt\trank=2\tat=raft.go:2\tnth=1\n\
              point=channel\tfor=0\teffect=preempt\trank=0\n\
-             point=lock\tfor=1000000\teffect=delay-test\n"
+             point=lock\tfor=1000000\teffect=delay-test\n\
+             point=request\tfor=20000000\teffect=late\tnth=3\n\
+             point=request\tfor=0\teffect=split\n"
         );
     }
 
@@ -462,9 +483,13 @@ mod tests {
         }
 
         #[test]
-        fn every_effect_is_read_back(rule in rule(), rank in of(1..=MAX_RANK)) {
+        fn every_effect_is_read_back(rule in rule(), rank in of(1..=MAX_RANK), fault in 0..Fault::ALL.len()) {
+            let fault = Fault::ALL[fault].0;
+            let duration_ns = rule.duration_ns * u64::from(fault.has_duration());
+            let write = Rule { point: Point::Request, duration_ns, ..rule.clone() };
+            let fault = Injection { rule: write, effect: Effect::Network(fault) };
             let preemption = Injection { rule: Rule { duration_ns: 0, ..rule.clone() }, effect: Effect::Preempt { rank } };
-            let schedule = Schedule::of(1, true, &[Injection { rule, effect: Effect::DelayTest }, preemption], &|_| None);
+            let schedule = Schedule::of(1, true, &[fault, Injection { rule, effect: Effect::DelayTest }, preemption], &|_| None);
             prop_assert_eq!(Schedule::parse(&schedule.to_text()), Ok(schedule));
         }
 

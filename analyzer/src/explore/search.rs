@@ -1,8 +1,9 @@
-//! The stages of a search: one plain run, then preemptions, then delays.
+//! The stages of a search: one plain run, then preemptions, then delays and network faults.
 //!
 //! Preemptions come first because every failure that they show is real, while one that needs a delay may not be. They
 //! need a simulation, so a search in real time begins with delays.
 
+use super::network::{Fault, Network};
 use super::order;
 use super::plan::{self, Injection};
 use super::steering::{Random, Steering, Strategy};
@@ -30,6 +31,7 @@ pub enum Means {
 pub struct Search {
     means: Means,
     steering: Steering,
+    network: Network,
     /// The size of the first trace.
     events: Option<u64>,
 }
@@ -37,12 +39,19 @@ pub struct Search {
 impl Search {
     /// Before any run.
     pub fn new(means: Means, strategy: Strategy) -> Search {
-        Search { means, steering: Steering::new(strategy), events: None }
+        Search { means, steering: Steering::new(strategy), network: Network::default(), events: None }
+    }
+
+    /// Also tries these faults, which a healthy test may assume never happen.
+    pub fn with_faults(mut self, faults: Vec<Fault>) -> Search {
+        self.network.requested = faults;
+        self
     }
 
     /// Learns from a run.
     pub fn learn(&mut self, trace: &Trace, report: &Report) {
         self.events.get_or_insert(trace.len() as u64);
+        self.network.learn(trace);
         self.steering.learn(trace, report, &plan::delays(trace));
     }
 
@@ -52,14 +61,22 @@ impl Search {
         let first_stage = FIRST_STAGE_EVENTS / self.events.unwrap_or(0).max(1);
         let is_first_stage = position <= first_stage.clamp(*FIRST_STAGE_RUNS.start(), *FIRST_STAGE_RUNS.end());
         match self.means {
-            Means::Delays => self.steering.injections(seed),
+            Means::Delays => self.second_stage(&mut random, seed),
             _ if position == 0 => Vec::new(),
             Means::Order => order::sample(),
             Means::Both if is_first_stage || self.events.is_none() => order::sample(),
             // Some failures need a delay to bring two tasks together, and then a preemption.
-            Means::Both if random.below(2) == 0 => [order::sample(), self.steering.injections(seed)].concat(),
-            Means::Both => self.steering.injections(seed),
+            Means::Both if random.below(2) == 0 => [order::sample(), self.second_stage(&mut random, seed)].concat(),
+            Means::Both => self.second_stage(&mut random, seed),
         }
+    }
+
+    fn second_stage(&mut self, random: &mut Random, seed: u64) -> Vec<Injection> {
+        if !self.network.is_used() || random.below(2) == 0 {
+            return self.steering.injections(seed);
+        }
+        let duration_ns = self.steering.duration(random);
+        vec![self.network.plan(random, duration_ns)]
     }
 }
 

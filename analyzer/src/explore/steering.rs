@@ -141,6 +141,11 @@ impl Steering {
         self.injections(seed).into_iter().filter(|it| it.effect == Effect::Delay).map(|it| it.rule).collect()
     }
 
+    /// The length of a delay that is not tied to one test.
+    pub(super) fn duration(&self, random: &mut Random) -> u64 {
+        random.duration(&Vec::from_iter(self.tests.values().flat_map(|test| test.timers.values().copied())))
+    }
+
     pub(super) fn injections(&mut self, seed: u64) -> Vec<Injection> {
         // Predictions take turns, and leave every fifth run to the general search.
         self.streak = (self.streak + 1) % 5 * u32::from(!self.directed.is_empty());

@@ -8,7 +8,9 @@ use std::fs;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use peerscope_analyzer::explore::fairness::Baseline;
+use peerscope_analyzer::explore::network::Fault;
 use peerscope_analyzer::explore::plan::Injection;
 use peerscope_analyzer::explore::search::{Means, Search};
 use peerscope_analyzer::explore::steering::Strategy;
@@ -33,6 +35,20 @@ const SHOWN: usize = 5;
 const NOTHING_TO_DELAY: &str = "--provoke has nothing to delay, because the command recorded no trace; in Rust, use the \
     locks, channels and tasks of the peerscope crate; add `--go always` if the command builds Go code";
 
+/// The options of a search that `test` and `soak` share.
+#[derive(clap::Args)]
+#[group(skip)]
+pub(crate) struct Args {
+    /// Also break simulated connections during --provoke, which a healthy test may not survive
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', requires = "provoke", requires = "simulate")]
+    #[arg(value_parser = PossibleValuesParser::new(["reset", "partition"]).try_map(fault))]
+    faults: Vec<Fault>,
+}
+
+fn fault(name: String) -> Result<Fault, &'static str> {
+    Fault::from_name(&name).ok_or("expected reset or partition")
+}
+
 /// What the runs of one search share.
 pub(crate) struct Provoker {
     search: Mutex<Search>,
@@ -42,9 +58,9 @@ pub(crate) struct Provoker {
 
 impl Provoker {
     /// `means` applies to a simulation. In real time there are only delays.
-    pub(crate) fn new(launcher: &Launcher, means: Means, strategy: Strategy) -> Provoker {
+    pub(crate) fn new(launcher: &Launcher, means: Means, strategy: Strategy, args: Args) -> Provoker {
         let means = if launcher.is_simulated() { means } else { Means::Delays };
-        Provoker { search: Mutex::new(Search::new(means, strategy)), shrunk: Mutex::default() }
+        Provoker { search: Mutex::new(Search::new(means, strategy).with_faults(args.faults)), shrunk: Mutex::default() }
     }
 
     /// Executes `run`, at this position in the search, in the empty directory `folder`. Leaves the execution that it

@@ -18,7 +18,7 @@ use super::results::Results;
 use crate::cli::launch::captured::Tail;
 use crate::cli::launch::launcher::{Launcher, Run};
 use crate::cli::launch::outcome::Outcome;
-use crate::cli::soak::provoke::{Provoker, Verdict};
+use crate::cli::soak::provoke::{self, Provoker, Verdict};
 use crate::cli::soak::schedules;
 use crate::cli::{Exit, Failure, os, output, progress};
 
@@ -69,11 +69,12 @@ impl Others {
 /// Searches until a run fails, and prints that run, or else the first. Each run has a subdirectory of `directory`.
 pub(super) fn search(
     launcher: &Launcher,
+    args: provoke::Args,
     directory: &Path,
     seed: Option<u64>,
     (keep, verbose): (bool, bool),
 ) -> Result<Exit, Failure> {
-    let (provoker, runs) = (Provoker::new(launcher, Means::Both, Strategy::Steered), AtomicU64::new(0));
+    let (provoker, runs) = (Provoker::new(launcher, Means::Both, Strategy::Steered, args), AtomicU64::new(0));
     let most = if launcher.is_simulated() { SIMULATED_RUNS } else { REAL_RUNS };
     let one = || {
         let index = runs.fetch_add(1, Relaxed);

@@ -94,6 +94,17 @@ fn a_sleep_matters_only_in_the_test() {
 }
 
 #[test]
+fn a_sleep_that_orders_tasks_does_not_excuse_a_stale_check() {
+    let lock = |kind: &str, task: u32| format!(r#""kind":"lock.{kind}","task":{task},"lock":1"#);
+    let [acquire, release, other_acquires, other_releases] =
+        [lock("acquire", 2), lock("release", 2), lock("acquire", 3), lock("release", 3)];
+    let sleep = ["sleep", "sleep.end"].map(|kind| format!(r#""kind":"{kind}","task":3,"src":"a_test.go:5""#));
+    let own = [(0, &*acquire), (0, &release), (600, &acquire), (1, &sleep[0]), (300, &sleep[1])];
+    assert_eq!(doubt_of(&own, &[]), Some(Doubt::Slept("a_test.go:5".into())));
+    assert_eq!(doubt_of(&[&own[..], &[(300, &other_acquires), (300, &other_releases)]].concat(), &[]), None);
+}
+
+#[test]
 fn a_wait_in_a_library_is_a_sleep_unless_a_task_ended_it() {
     let go = r#""language":"go""#;
     assert_eq!(doubt_in(go, &[DELAY], &[], "leak"), Some(Doubt::Slept("a_test.go:3".into())));

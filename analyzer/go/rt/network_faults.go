@@ -1,0 +1,120 @@
+//go:build simulation
+
+// Injects the network faults of a plan into simulated sockets. A fault's line is that at which the server listens.
+
+package rt
+
+import (
+	"runtime"
+	"strconv"
+	"time"
+)
+
+const (
+	arrivesLate effect = "late"
+	isSplit     effect = "split"
+	isLost      effect = "lose"
+	isRepeated  effect = "repeat"
+	resets      effect = "reset"
+	partitions  effect = "partition"
+)
+
+// server is a listener or a bound datagram socket.
+type server struct {
+	site     *Site
+	cutUntil uint64 // The end of its partition.
+}
+
+var (
+	servers              table[*server] // By socket.
+	hasSent              [2]bool        // On a stream, and as a datagram.
+	protocolNames        = [2]string{"streams", "datagrams"}
+	faultsOfEachProtocol = [2][]effect{{resets, partitions, arrivesLate, isSplit}, {partitions, isLost, arrivesLate, isRepeated}}
+)
+
+func init() {
+	if plan != nil {
+		runtime.PeerscopeOnSend = chooseFault
+	}
+}
+
+// serverOf returns the server that a socket belongs to, or nil.
+func serverOf(s *runtime.PeerscopeSocket) *server {
+	if s.Listener != nil {
+		s = s.Listener
+	}
+	known := servers.get(s.ID)
+	if known == nil && s.Origin != nil {
+		known = &server{}
+		frames := runtime.CallersFrames(s.Origin)
+		for more := true; more && known.site == nil; {
+			var frame runtime.Frame
+			if frame, more = frames.Next(); isUserFrame(frame) {
+				known.site = frameSite(frame)
+			}
+		}
+		servers.put(s.ID, known)
+	}
+	return known
+}
+
+func chooseFault(from, to *runtime.PeerscopeSocket, size int) (fault runtime.PeerscopeFault) {
+	g, target, protocol := Current(), serverOf(to), 0
+	if to.IsDatagram {
+		protocol = 1
+	}
+	sender := serverOf(from)
+	if target == nil {
+		target = sender
+	}
+	if target == nil || target.site == nil || g.test != nil && g.test.ended {
+		return fault
+	}
+	if !hasSent[protocol] {
+		hasSent[protocol] = true
+		rec.Lock()
+		if rec.open {
+			rec.meta(protocolNames[protocol], true)
+		}
+		rec.Unlock()
+	}
+	for _, does := range faultsOfEachProtocol[protocol] {
+		// A Unix socket never loses, repeats or reorders a datagram, and one byte cannot be split.
+		if to.IsUnix && to.IsDatagram || does == isSplit && size < 2 {
+			continue
+		}
+		nth, rule, draw := plan.arrive(target.site, inRequest, does, g.Scope)
+		if rule == nil {
+			continue
+		}
+		switch does {
+		case arrivesLate:
+			fault.Late = int64(rule.duration)
+		case isSplit:
+			fault.SplitAt = 1 + int(draw>>32)%(size-1)
+		case isLost:
+			fault.IsLost = true
+		case isRepeated:
+			fault.IsRepeated = true
+		case resets:
+			fault.Resets = true
+		case partitions:
+			target.cutUntil = now() + rule.duration
+		}
+		detail := "network fault `" + string(does) + "` at " + target.site.Src
+		if rule.duration > 0 {
+			detail += " for " + strconv.FormatFloat(float64(rule.duration)/1e6, 'f', -1, 64) + " ms"
+		}
+		g.Emit(target.site, "fault", "what", "network", "detail", detail, "point", string(inRequest), "network", string(does), "for", rule.duration, "rule", rule.index, "nth", nth)
+	}
+	for _, end := range [2]*server{sender, target} {
+		// TCP sends again until the partition heals.
+		if end != nil && end.cutUntil > now()+uint64(fault.Late) {
+			fault.Late, fault.IsLost, fault.IsRepeated = int64(end.cutUntil-now()), true, false
+		}
+	}
+	if fault.Late > 0 {
+		AfterFunc(time.Duration(fault.Late), to.Wake)
+	}
+	return fault
+}
