@@ -37,7 +37,7 @@ func instrumentLab(p *Package) {
 		p.Quiet = true
 		instrumentNetwork(p)
 	case !usesLabRPC(p.Types, 2):
-		reportUnrecognizedRaft(p, "its package does not import the course's labrpc")
+		instrumentNode(p)
 	default:
 		p.Quiet = p.Name == "tester"
 		constructor := raftConstructor(p)

@@ -41,7 +41,7 @@ func (m *stateMapping) declareRelays() {
 	for known := -1; known < len(requests); {
 		known = len(requests)
 		for _, fn := range labFuncs(m.p) {
-			if fn.isTester() || fn.owner() == "Persister" {
+			if m.isTester(fn) || fn.owner() == "Persister" {
 				continue
 			}
 			if lines[fn.file] == nil {
@@ -217,7 +217,7 @@ func (m *stateMapping) inputsOf(fn *labFunc, list ...ast.Expr) (found inputs) {
 	visit := func(node ast.Node) bool {
 		switch n := node.(type) {
 		case *ast.SelectorExpr:
-			if m.parameterOf(fn, n.X) >= 0 && bareName(m.p.Info.TypeOf(n.X)) != "Raft" {
+			if m.parameterOf(fn, n.X) >= 0 && !m.isRaft(m.p.Info.TypeOf(n.X)) {
 				found |= fromOwnWork
 			}
 		case *ast.CallExpr:
@@ -229,7 +229,7 @@ func (m *stateMapping) inputsOf(fn *labFunc, list ...ast.Expr) (found inputs) {
 		case *ast.Ident:
 			switch v, _ := m.p.Info.Uses[n].(*types.Var); {
 			case v == nil || v.IsField() || v.Parent() == m.p.Types.Scope():
-			case v == fn.sig.Recv() || bareName(v.Type()) == "Raft":
+			case v == fn.sig.Recv() || m.isRaft(v.Type()):
 				found |= fromState
 			case m.parameterOf(fn, n) >= 0:
 				found |= fromParameter

@@ -32,11 +32,20 @@ type objectSet map[types.Object]bool
 // stateMapping binds the keys that were inferred or configured.
 type stateMapping struct {
 	p          *Package
+	raft       *types.TypeName
+	isNode     bool // it is not the Raft of a lab
+	storeCalls []*storeCall
 	bodies     map[types.Object]*labFunc
 	pointers   map[types.Object]ast.Expr // local variables that hold the address of a field
 	keys       map[string]*binding
 	problems   []string
 	predicates objectSet // the boolean functions that handlers call
+}
+
+func (m *stateMapping) method(name string) *labFunc { return findFunc(m.p, m.raft.Name(), name) }
+
+func (m *stateMapping) isTester(fn *labFunc) bool {
+	return fn.file.isTest() || !m.isNode && fn.isTester()
 }
 
 func hasBasic(t types.Type, info types.BasicInfo) bool {
@@ -95,7 +104,7 @@ func fieldsOf(pkg *types.Package, root *binding) []*binding {
 			outer = &binding{outer.expr + ".(*" + bareName(only) + ")", only, outer.path}
 		}
 		fields, ok := pointee(outer.typ).Underlying().(*types.Struct)
-		if name := bareName(outer.typ); !ok || len(outer.path) > 3 || at > 0 && (name == "Raft" || name == "Persister") {
+		if name := bareName(outer.typ); !ok || len(outer.path) > 3 || at > 0 && (name == "Raft" || name == "Persister" || root.expr == "rf" && name == bareName(root.typ)) {
 			continue
 		}
 		for i := 0; i < fields.NumFields(); i++ {
@@ -165,7 +174,7 @@ func (m *stateMapping) reach(fn *labFunc, seen map[*labFunc]bool, visit func(ast
 
 func (m *stateMapping) eachSolutionNode(visit func(ast.Node)) {
 	for _, fn := range labFuncs(m.p) {
-		if !fn.isTester() {
+		if !m.isTester(fn) {
 			eachNode(fn.Body, func(node ast.Node, _ ast.Stmt) { visit(node) })
 		}
 	}
@@ -206,8 +215,17 @@ func (m *stateMapping) evaluate(text string) (*binding, error) {
 	prelude := ""
 	if log := m.keys["log"]; log != nil {
 		prelude = "entry := " + log.expr + "[0]; _ = entry;"
+	} else if entry := m.storedEntry(); entry != nil && strings.HasPrefix(text, "entry.") {
+		for _, field := range fieldsOf(m.p.Types, &binding{expr: "entry", typ: entry}) {
+			if field.expr == text {
+				return field, nil
+			}
+		}
 	}
-	fn, err := parser.ParseExprFrom(m.p.Fset, "", "func(rf *Raft, peer int) {"+prelude+"_ = "+text+"}", 0)
+	if field := m.fieldOfGetter(text); field != nil {
+		return field, nil
+	}
+	fn, err := parser.ParseExprFrom(m.p.Fset, "", "func(rf *"+m.raft.Name()+", peer int) {"+prelude+"_ = "+text+"}", 0)
 	if err != nil {
 		return nil, err
 	}
@@ -222,7 +240,7 @@ func (m *stateMapping) evaluate(text string) (*binding, error) {
 		id, _ := node.(*ast.Ident)
 		switch used := info.Uses[id].(type) {
 		case *types.Func:
-			err = fmt.Errorf("expected fields, not a call of %s", used.Name())
+			err = fmt.Errorf("expected fields, or a getter that returns one field, not a call of %s", used.Name())
 		case *types.Const:
 			b.path = append(b.path, used)
 		case *types.Var:
@@ -233,6 +251,35 @@ func (m *stateMapping) evaluate(text string) (*binding, error) {
 		return true
 	})
 	return b, err
+}
+
+var getterCall = regexp.MustCompile(`^rf\.([\pL\pN_]+)\(\)$`)
+
+// fieldOfGetter resolves `rf.getTerm()` to the one field that the getter returns, under a lock or atomically.
+// Calling it instead would take its lock, possibly within the critical section that is being recorded.
+func (m *stateMapping) fieldOfGetter(text string) *binding {
+	match := getterCall.FindStringSubmatch(text)
+	if match == nil {
+		return nil
+	}
+	method, _, _ := types.LookupFieldOrMethod(m.raft.Type(), true, m.p.Types, match[1])
+	computes := false
+	m.reach(m.bodies[method], map[*labFunc]bool{}, func(node ast.Node) {
+		switch node.(type) {
+		case *ast.BinaryExpr, *ast.IndexExpr, *ast.IfStmt, *ast.SwitchStmt:
+			computes = true
+		}
+	})
+	var found []*binding
+	for _, field := range m.usedBy(m.bodies[method]).filter(ownFields(m.p, m.raft.Type())) {
+		if isEnum(field.typ) && (found == nil || field.leaf() != found[0].leaf()) {
+			found = append(found, field)
+		}
+	}
+	if computes || len(found) != 1 {
+		return nil
+	}
+	return found[0]
 }
 
 // bind sets key to its configured expression, or else to the best candidate.
@@ -250,7 +297,7 @@ func (m *stateMapping) bind(key string, candidates []*binding, suits func(types.
 	case err != nil:
 	case !suits(b.typ):
 		err = fmt.Errorf("unsupported type %s", bareName(b.typ))
-	case b.path == nil && key != "leader" && key != "candidate":
+	case b.path == nil && !listed("leader candidate stopped", key):
 		err = fmt.Errorf("expected a field")
 	default:
 		m.keys[key] = b
@@ -275,7 +322,10 @@ func (m *stateMapping) roleValues() (values []*binding) {
 			}
 		}
 	}
-	for _, fn := range append([]*labFunc{findFunc(m.p, "Raft", "GetState")}, labFuncs(m.p)...) {
+	for _, fn := range append([]*labFunc{m.method("GetState")}, labFuncs(m.p)...) {
+		if fn == nil {
+			continue
+		}
 		eachNode(fn.Body, func(node ast.Node, _ ast.Stmt) {
 			switch n := node.(type) {
 			case *ast.BinaryExpr:
@@ -293,11 +343,11 @@ func (m *stateMapping) roleValues() (values []*binding) {
 			constants = append(constants, &binding{name, c.Type(), []types.Object{c}})
 		}
 	}
-	return append(append(values, m.usedBy(findFunc(m.p, "Raft", "GetState")).filter(constants)...), constants...)
+	return append(append(values, m.usedBy(m.method("GetState")).filter(constants)...), constants...)
 }
 
 func (m *stateMapping) inferElection(fields []*binding) {
-	reported := m.usedBy(findFunc(m.p, "Raft", "GetState"))
+	reported := m.usedBy(m.method("GetState"))
 	likely := append(reported.filter(fields), fields...)
 	m.bind("term", likely, isCounter, `\.(cur\w*)?term(id|num)?$`, `term$`, `epoch`)
 	m.bind("role", reported.filter(fields), isEnum, `(role|state|status|identity|type|mode)$`, `isleader$`)
@@ -316,26 +366,51 @@ func (m *stateMapping) inferElection(fields []*binding) {
 			m.reject(key, "GetState does not use "+b.leaf().Name())
 		}
 	}
-	m.bind("vote", fields, isVote, `voted?(for|to|4)\w*$`, `\.voted(id|peer|candidate\w*|server)?$`, `\.(my|last|cur\w*)?vote(id|e)?$`)
+	if m.keys["vote_call"] != nil {
+		return
+	}
+	m.bind("vote", fields, func(t types.Type) bool { return isVote(t) || m.isNode && isID(pointee(t)) }, `voted?(for|to|4)\w*$`, `\.voted(id|peer|candidate\w*|server)?$`, `\.(my|last|cur\w*)?vote(id|e)?$`)
 }
 
 func (m *stateMapping) inferLog(fields []*binding) {
-	started := m.usedBy(findFunc(m.p, "Raft", "Start"))
+	started := m.usedBy(m.method("Start"))
 	// A map from which AppendEntries deletes nothing keeps old entries past the end of the log.
-	allowMap := m.p.Map["log"] != "" || m.usedBy(findFunc(m.p, "Raft", "AppendEntries"))[types.Universe.Lookup("delete")]
+	allowMap := m.p.Map["log"] != "" || m.usedBy(m.method("AppendEntries"))[types.Universe.Lookup("delete")]
 	suits := func(t types.Type) bool { return isLog(t) && (allowMap || !isMap(pointee(t))) }
-	m.bind("log", append(started.filter(fields), fields...), suits, `\.(logs?|(log)?entries)$`, `log|entr`, ".")
+	patterns := []string{`\.(logs?|(log)?entries)$`, `log|entr`, "."}
+	if m.isNode {
+		patterns, suits = patterns[:1], func(t types.Type) bool {
+			entry := fieldsOf(m.p.Types, &binding{expr: "entry", typ: elementOf(pointee(t))})
+			return (m.p.Map["log"] != "" && entry != nil || bestMatch(entry, isCounter, `term$`) != nil) && (allowMap || !isMap(pointee(t)))
+		}
+	}
+	entryType := m.storedEntry()
+	if entryType == nil {
+		m.bind("log", append(started.filter(fields), fields...), suits, patterns...)
+	}
 	if log := m.keys["log"]; log != nil {
 		if pointee(log.typ) != log.typ {
 			log.expr, log.typ = "(*"+log.expr+")", pointee(log.typ)
 		}
-		entry := fieldsOf(m.p.Types, &binding{expr: "entry", typ: elementOf(log.typ)})
+		entryType = elementOf(log.typ)
+	}
+	if entryType != nil {
+		entry := fieldsOf(m.p.Types, &binding{expr: "entry", typ: entryType})
 		m.bind("entry_term", entry, isCounter, `\.term$`, `\.(command|log|entry)term$`, `term|epoch`)
 		if _, configured := m.p.Map["entry_term"]; m.keys["entry_term"] == nil && !configured {
 			m.keys["entry_term"] = onlyNumber(entry)
 		}
-		m.bind("entry_command", entry, types.IsInterface, `command|cmd`, ".")
+		if m.isNode {
+			m.bind("entry_command", entry, func(t types.Type) bool {
+				return isID(t) || isBytes(t) || types.IsInterface(t) && (m.p.Map["entry_command"] != "" || !importsJSON(m.p))
+			}, `\.(command|cmd|data)$`)
+		} else {
+			m.bind("entry_command", entry, types.IsInterface, `command|cmd`, ".")
+		}
 		m.bind("entry_index", entry, isCounter, `\.(log|entry)?(index|idx)$`, `commandindex`, `index|idx`)
+		if m.keys["append_call"] != nil && (m.keys["entry_term"] == nil || m.keys["entry_index"] == nil) {
+			m.reject("append_call", "its entries need an `entry_term` and an `entry_index`")
+		}
 	}
 	m.bind("snapshot_index", fields, isCounter, `rf\.last(includ|snap)\w*(index|idx)$`, `(includ|snap|compact).*(index|idx)$`,
 		`(base|offset)(index|idx)?$`, `(first|start|head)(log)?(index|idx)$|index0$|logstart$|lastincluded?$|\.x$`)
@@ -376,7 +451,7 @@ func (m *stateMapping) inferLogEnd(fields []*binding) {
 	})
 	var candidates []*binding
 	if overwrites && !truncates {
-		candidates = m.usedBy(findFunc(m.p, "Raft", "Start")).filter(fields)
+		candidates = m.usedBy(m.method("Start")).filter(fields)
 	}
 	m.bind("log_end", candidates, func(t types.Type) bool { return hasBasic(t, types.IsInteger) }, `\.(last|next)(log|entry)?(index|idx)$`)
 	if end := m.keys["log_end"]; end != nil && m.p.Map["log_end"] == "" && strings.HasPrefix(strings.ToLower(end.leaf().Name()), "next") {
@@ -388,6 +463,10 @@ func (m *stateMapping) inferLogEnd(fields []*binding) {
 func (m *stateMapping) inferProgress(fields []*binding) {
 	var candidates []*binding
 	for _, b := range fields {
+		// Outside the labs, a position in a slice need not be an id.
+		if id := m.keys["id"]; m.isNode && (id == nil || !isCounter(id.typ) || !isMap(b.typ) && id.leaf().Name() != "me") {
+			continue
+		}
 		if isPerPeer(b.typ) {
 			candidates = append(candidates, b)
 		} else if table, ok := b.typ.Underlying().(*types.Map); !ok || table.Key() == types.Typ[types.Int] {
@@ -403,22 +482,43 @@ func (m *stateMapping) inferProgress(fields []*binding) {
 	}
 }
 
-func inferMapping(p *Package) *stateMapping {
-	m := &stateMapping{p: p, bodies: map[types.Object]*labFunc{}, pointers: map[types.Object]ast.Expr{}, keys: map[string]*binding{}, predicates: objectSet{}}
+func newMapping(p *Package, raft *types.TypeName) *stateMapping {
+	m := &stateMapping{p: p, raft: raft, bodies: map[types.Object]*labFunc{}, pointers: map[types.Object]ast.Expr{}, keys: map[string]*binding{}, predicates: objectSet{}}
 	for _, fn := range labFuncs(p) {
 		m.bodies[p.Info.Defs[fn.Name]] = fn
 	}
+	return m
+}
+
+// inferMapping maps the Raft of a lab.
+func inferMapping(p *Package) *stateMapping {
+	m := newMapping(p, p.Types.Scope().Lookup("Raft").(*types.TypeName))
+	m.infer()
+	return m
+}
+
+func (m *stateMapping) infer() {
+	p, keys := m.p, mappingKeys
 	m.eachSolutionNode(m.notePointer)
+	fields := fieldsOf(p.Types, &binding{expr: "rf", typ: m.raft.Type()})
+	if m.isNode {
+		keys, fields = concat(nodeKeys, keys), ownFields(p, m.raft.Type())
+	}
 	for key := range p.Map {
-		if known := strings.Join(mappingKeys, ", "); key != waitsKey && key != rpcValuesKey && !strings.Contains(" "+known+",", " "+key+",") {
+		if known := strings.Join(keys, ", "); key != waitsKey && key != rpcValuesKey && !strings.Contains(" "+known+",", " "+key+",") {
 			m.reject(key, "expected one of the keys "+known)
 		}
 	}
 	sort.Strings(m.problems)
-	fields := fieldsOf(p.Types, &binding{expr: "rf", typ: p.Types.Scope().Lookup("Raft").Type()})
+	if m.isNode {
+		m.bindStoreCalls()
+	}
 	m.inferElection(fields)
 	m.inferLog(fields)
 	m.inferLogEnd(fields)
+	if m.isNode {
+		m.inferIdentity(fields)
+	}
 	m.inferProgress(fields)
 	for _, need := range [][2]string{
 		{"term", "rf.FIELD"}, {"role", "rf.FIELD"}, {"leader", "CONSTANT"}, {"vote", "rf.FIELD"}, {"log", "rf.SLICE"},
@@ -427,6 +527,10 @@ func inferMapping(p *Package) *stateMapping {
 		key := need[0]
 		follows := key == "leader" && m.keys["role"] == nil || key == "entry_term" && m.keys["log"] == nil
 		effect := " and is not recorded"
+		if call := map[string]string{"vote": "vote_call", "log": "append_call"}[key]; m.isNode && call != "" {
+			follows, effect = p.Map[call] != "", effect+" (in a store, it needs `"+call+"`)"
+		}
+		follows = follows || m.isNode && strings.HasSuffix(key, "_index")
 		if (key == "role" || key == "leader") && m.keys["term"] != nil {
 			effect = ", so roles are inferred from requests"
 		}
@@ -435,5 +539,4 @@ func inferMapping(p *Package) *stateMapping {
 				"Raft's `%s` was not found%s; add `%[1]s = %[3]q` under [go] in peerscope.toml", key, effect, need[1]))
 		}
 	}
-	return m
 }

@@ -22,7 +22,9 @@ var stateParts = [][2]string{
 // It returns nil if the package does not implement Raft.
 func raftConstructor(p *Package) (found *labFunc) {
 	if findFunc(p, "Raft", "GetState") == nil {
-		reportUnrecognizedRaft(p, "no type `Raft` has a method GetState")
+		if declared := findRaftType(p); declared != nil {
+			unrecognizedRaft(p, declared, "no type `Raft` has a method GetState", labRemedy)
+		}
 		return nil
 	}
 	if found = findFunc(p, "", "Make"); found != nil {
@@ -36,52 +38,35 @@ func raftConstructor(p *Package) (found *labFunc) {
 		}
 	}
 	if found == nil {
-		unrecognizedRaft(p, p.Types.Scope().Lookup("Raft"), "no function creates it from its peers and a Persister")
+		unrecognizedRaft(p, p.Types.Scope().Lookup("Raft"), "no function creates it from its peers and a Persister", labRemedy)
 	}
 	return found
 }
 
-// reportUnrecognizedRaft reports a gap if a struct of the package has Raft's term, and its vote or its commit index.
-func reportUnrecognizedRaft(p *Package, why string) {
-	for _, name := range p.Types.Scope().Names() {
-		declared, ok := p.Types.Scope().Lookup(name).(*types.TypeName)
-		if !ok {
-			continue
-		}
-		// A message or a status has such fields too, but no lock or channel.
-		var own []*binding
-		isLive := false
-		for _, field := range fieldsOf(p.Types, &binding{expr: "rf", typ: declared.Type()}) {
-			if field.leaf().Pkg() == p.Types {
-				_, isChannel := field.typ.Underlying().(*types.Chan)
-				own, isLive = append(own, field), isLive || isChannel || strings.HasSuffix(bareName(field.typ), "Mutex")
-			}
-		}
-		anyType := func(types.Type) bool { return true }
-		if isLive && bestMatch(own, isCounter, `\.(cur\w*)?term$`) != nil && bestMatch(own, anyType, `\.voted?for$`, `\.commitindex$`) != nil {
-			unrecognizedRaft(p, declared, why)
-			return
-		}
-	}
-}
+const labRemedy = "keep the lab's `Raft`, `GetState` and `Make(peers []*labrpc.ClientEnd, me int, persister *Persister, ...)`, " +
+	"or write Raft events as JSON Lines"
 
 // unrecognizedRaft reports that no Raft detector will see a type's state. The analyzer reads the start of the text.
-func unrecognizedRaft(p *Package, declared types.Object, why string) {
-	p.Gap(declared.Pos(), fmt.Sprintf("the Raft state in `%s.%s` was not recognized: %s; keep the lab's `Raft`, `GetState` and "+
-		"`Make(peers []*labrpc.ClientEnd, me int, persister *Persister, ...)`, or write Raft events as JSON Lines", p.Name, declared.Name(), why))
+func unrecognizedRaft(p *Package, declared types.Object, why, remedy string) {
+	p.Gap(declared.Pos(), fmt.Sprintf("the Raft state in `%s.%s` was not recognized: %s; %s", p.Name, declared.Name(), why, remedy))
+}
+
+// print adds a key to the output of -print-mapping.
+func (m *stateMapping) print(key string) {
+	value := "none"
+	if b := m.keys[key]; b != nil {
+		value = b.expr
+	}
+	m.p.Mapping(fmt.Sprintf("%s = %q", key, value))
 }
 
 func instrumentRaft(p *Package, constructor *labFunc) {
 	if !constructor.bootsPeer() {
-		unrecognizedRaft(p, p.Types.Scope().Lookup("Raft"), constructor.Name.Name+" does not take its peers, its index and a Persister")
+		unrecognizedRaft(p, p.Types.Scope().Lookup("Raft"), constructor.Name.Name+" does not take its peers, its index and a Persister", labRemedy)
 	}
 	m := inferMapping(p)
 	for _, key := range mappingKeys {
-		if b := m.keys[key]; b != nil {
-			p.Mapping(fmt.Sprintf("%s = %q", key, b.expr))
-		} else {
-			p.Mapping(key + ` = "none"`)
-		}
+		m.print(key)
 	}
 	if m.keys["leader"] == nil {
 		m.keys["role"] = nil
@@ -242,14 +227,19 @@ func (m *stateMapping) overlaps(target ast.Expr, b *binding, whole bool) bool {
 
 func (m *stateMapping) written(node ast.Node) string {
 	targets := m.targets(node)
-	return m.parts(func(b *binding) bool {
+	isWritten := func(b *binding) bool {
 		for _, target := range targets {
 			if m.overlaps(target, b, true) {
 				return true
 			}
 		}
 		return false
-	})
+	}
+	// Copies of a configuration have the same inner fields, so only the Raft's own field counts.
+	if members := m.keys["members"]; members != nil && isWritten(&binding{path: members.path[:1]}) {
+		return m.parts(isWritten) + "|_ps.PartMembers"
+	}
+	return m.parts(isWritten)
 }
 
 func (m *stateMapping) instrumentBody(fn *labFunc) {
@@ -282,10 +272,10 @@ func (m *stateMapping) instrumentBody(fn *labFunc) {
 		if isDecoding(name) {
 			f.Insert(in.Pos(), "_ps.Restores("+f.Site(node.Pos())+");")
 		}
-		if strings.HasPrefix(name, "Persister.Save") && name != "Persister.SaveSnapshot" && !strings.Contains(f.Text(node), "ReadRaftState") {
+		if !m.isNode && strings.HasPrefix(name, "Persister.Save") && name != "Persister.SaveSnapshot" && !strings.Contains(f.Text(node), "ReadRaftState") {
 			after("Persisted", "")
 		}
-		if send, ok := node.(*ast.SendStmt); ok && bareName(m.p.Info.TypeOf(send.Value)) == "ApplyMsg" {
+		if send, ok := node.(*ast.SendStmt); ok && m.isApplyMessage(m.p.Info.TypeOf(send.Value)) {
 			if channel := types.ExprString(send.Chan); !strings.ContainsAny(channel, "(<") {
 				f.Insert(in.Pos(), "_ps.Applying("+channel+");")
 			}
@@ -304,7 +294,7 @@ func (m *stateMapping) countsVote(node ast.Node) bool {
 		return false
 	}
 	field, ok := targets[0].(*ast.SelectorExpr)
-	return ok && bareName(m.p.Info.TypeOf(field.X)) == "Raft" && strings.Contains(strings.ToLower(field.Sel.Name), "vote")
+	return ok && m.isRaft(m.p.Info.TypeOf(field.X)) && strings.Contains(strings.ToLower(field.Sel.Name), "vote")
 }
 
 // countsStrictly recognizes `if matchIndex[i] > index { count++ }`.
@@ -334,7 +324,7 @@ func (m *stateMapping) encoded() string {
 			name := calledName(m.p, node)
 			encodes = encodes || strings.HasSuffix(name, ".Encode") || strings.Contains(name, ".Marshal")
 		})
-		if !encodes || fn.isTester() {
+		if !encodes || m.isTester(fn) {
 			continue
 		}
 		var logged ast.Node
@@ -384,7 +374,7 @@ func (m *stateMapping) reader(key string) (code string) {
 	case key == "log":
 		return "return len(" + b.expr + ")"
 	case key == "role":
-		for _, role := range [][2]string{{"leader", "RoleLeader"}, {"candidate", "RoleCandidate"}} {
+		for _, role := range [][2]string{{"leader", "RoleLeader"}, {"candidate", "RoleCandidate"}, {"stopped", "RoleStopped"}} {
 			if value := m.keys[role[0]]; value != nil && isCounter(b.typ) {
 				code += fmt.Sprintf("if %s == %s { return _ps.%s };", m.number(key), m.number(role[0]), role[1])
 			} else if value != nil {
@@ -437,14 +427,16 @@ func (m *stateMapping) nilGuards(key string, perPeer bool) (code string) {
 func (m *stateMapping) accessors() string {
 	cases, entry, copyLog := "", "", ""
 	for _, part := range stateParts {
-		if m.keys[part[0]] != nil {
+		if m.keys[part[0]] != nil && !(m.isNode && part[0] == "vote") {
 			cases += "case " + part[1] + ": " + m.nilGuards(part[0], false) + m.reader(part[0]) + "\n"
 		}
 	}
 	if log := m.keys["log"]; log != nil {
 		command, address := "nil", "&"
 		if b := m.keys["entry_command"]; b != nil {
-			command = b.expr
+			if command = b.expr; isBytes(b.typ) {
+				command = "string(" + b.expr + ")"
+			}
 		}
 		if element := elementOf(log.typ); pointee(element) != element {
 			address = ""
@@ -460,12 +452,16 @@ func (m *stateMapping) accessors() string {
 				} } }`, log.expr, values)
 		}
 	}
-	conditional := findFunc(m.p, "Raft", "CondInstallSnapshot")
+	conditional := m.method("CondInstallSnapshot")
 	return fmt.Sprintf(`
 type _psEntry struct{ term, index int; command interface{} }
-type _psState struct{ rf *Raft; log []_psEntry }
+type _psState struct{ rf *%s; log []_psEntry }
 
-func (*_psState) Form() _ps.RaftForm { return _ps.RaftForm{Mapped: %s, Encoded: %s, Indexed: %t, Conditional: %t, StrictMatch: %t} }
+func (*_psState) Form() _ps.RaftForm {
+	_form := _ps.RaftForm{Mapped: %s, Encoded: %s, Indexed: %t, Conditional: %t, StrictMatch: %t, %s}
+	_form.Mapped |= _form.Stored
+	return _form
+}
 
 //go:norace
 func (_s *_psState) Read(_part _ps.Parts, _i int) int { rf := _s.rf; _ = rf; switch _part { %s }; return -1 }
@@ -475,6 +471,6 @@ func (_s *_psState) Entry(_i int) (int, int, interface{}) { rf := _s.rf; _ = rf;
 
 //go:norace
 func (_s *_psState) CopyLog() { rf := _s.rf; _ = rf; %s }
-`, m.parts(func(*binding) bool { return true }), m.encoded(), m.keys["entry_index"] != nil,
-		conditional != nil && len(conditional.Body.List) > 1, m.countsStrictly(), cases, entry, copyLog)
+`, m.raft.Name(), m.parts(func(*binding) bool { return true }), m.encoded(), m.keys["entry_index"] != nil,
+		conditional != nil && len(conditional.Body.List) > 1, m.countsStrictly(), m.storeForm(), cases, entry, copyLog)
 }

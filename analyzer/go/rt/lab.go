@@ -34,6 +34,11 @@ type labNet struct {
 	clientCalls                    int // in progress
 	requests, operations           queue
 	layout                         logLayout // as reported by peers in other processes
+
+	// Outside the labs, each cluster is a network.
+	group       string
+	highestTerm int
+	isUnchecked bool
 }
 
 // labServer is a peer across its incarnations.
@@ -43,6 +48,8 @@ type labServer struct {
 	id, inc          int
 	up, disconnected bool
 	peer             *labPeer // nil if it runs in another process
+	name             string   // outside the labs, its id as text
+	isNumbered       bool     // that id is its number
 }
 
 // labPeer is one incarnation.
@@ -51,6 +58,8 @@ type labPeer struct {
 	scope   *Scope
 	site    *Site
 	ends    []uintptr
+	members []int
+	node    *raftNode // nil in the labs
 	disk    interface{}
 	stopped bool
 	raftShadow
@@ -74,6 +83,7 @@ type labTask struct {
 	applying, inClerk  bool
 	modelSteps         int
 	service            *serviceTask
+	storeArguments     [2]interface{}
 	replyWasPassed     bool // reply came through a channel
 }
 
@@ -119,6 +129,7 @@ func forgetNet(g *G) {
 		previousReceivers = net.receivers
 	}
 	labNets.del(hashString(g.Scope.Test))
+	forgetClusters(g.Scope.Test)
 }
 
 // previousReceivers outlives its test, because requests that are in flight still change the state of its peers.
@@ -488,7 +499,7 @@ func (s *labServer) boot(g *G, site *Site, ends reflect.Value, disk interface{})
 	for i := range members {
 		members[i], p.ends = i, append(p.ends, ends.Index(i).Pointer())
 	}
-	if s.inc > 0 {
+	if p.members = members; s.inc > 0 {
 		how = "restarted"
 	}
 	emitIn(g, p.scope, site, "peer.start", "how", how, "members", members)

@@ -194,6 +194,9 @@ func (p *labPeer) recordInitialLog(g *G, restored bool) {
 		}
 		return
 	}
+	if p.node != nil && p.scope.Inc == 0 && p.has(PartCommit) && p.state.Read(PartCommit, 0) == -1 {
+		layout |= zeroBased
+	}
 	base := p.readBase(length, 0)
 	skip := p.placeholders(base, length)
 	if skip > 1 {
@@ -311,7 +314,15 @@ func labSend(g *G, site *Site, value interface{}) {
 	}
 	flushState(g, false)
 	message := reflect.ValueOf(value)
-	if !labTaskOf(g).applying || !p.has(partApply) || message.Kind() != reflect.Struct || message.Type().Name() != "ApplyMsg" {
+	if !labTaskOf(g).applying || !p.has(partApply) || message.Kind() != reflect.Struct {
+		return
+	}
+	if p.node != nil && message.FieldByName("Index").IsValid() && message.FieldByName("Command").IsValid() {
+		labTaskOf(g).applying = false
+		p.applyEntry(g, site, message)
+		return
+	}
+	if message.Type().Name() != "ApplyMsg" {
 		return
 	}
 	labMu.Lock()

@@ -26,6 +26,7 @@ const (
 	PartMatch
 	partApply
 	PartEnd // the last index, where the slice can be longer than the log
+	PartMembers
 
 	electionParts = PartTerm | PartRole | PartVote
 	progressParts = PartNext | PartMatch
@@ -39,16 +40,19 @@ const (
 	RoleCandidate
 	RoleLeader
 	RoleNotLeader
+	RoleStopped
 )
 
 var roleNames = [...]string{"follower", "candidate", "leader"}
 
 // RaftForm is what the rewriter found out about a solution.
 type RaftForm struct {
-	Mapped, Encoded Parts
-	Indexed         bool // entries store their index
-	Conditional     bool // CondInstallSnapshot can refuse a snapshot that was delivered
-	StrictMatch     bool // the commit rule counts followers whose matchIndex is greater than the index
+	Mapped, Encoded                     Parts
+	Stored                              Parts  // written by calls of a store, and so never read
+	EntryTerm, EntryIndex, EntryCommand string // the fields of a stored entry
+	Indexed                             bool   // entries store their index
+	Conditional                         bool   // CondInstallSnapshot can refuse a snapshot that was delivered
+	StrictMatch                         bool   // the commit rule counts followers whose matchIndex is greater than the index
 }
 
 // RaftState reads a solution's state. The rewriter generates its implementation.
@@ -96,6 +100,9 @@ func labRelease(g *G, _ *Site, _ unsafe.Pointer) {
 }
 
 func labSpawn(parent, _ *G) {
+	if p := labPeerOf(parent); p != nil && p.node != nil && !p.ready {
+		p.startNode(parent)
+	}
 	flushState(parent, false)
 	if t, ok := parent.Lab.(*labTask); ok && t.dirty == 0 {
 		takeReply(parent, nil)
@@ -104,7 +111,9 @@ func labSpawn(parent, _ *G) {
 
 func (p *labPeer) has(part Parts) bool { return p.Mapped&^unverified&part != 0 }
 
-func (t *labTask) site(part Parts) *Site { return t.sites[bits.TrailingZeros16(uint16(part))] }
+func partPosition(part Parts) int { return bits.TrailingZeros16(uint16(part)) }
+
+func (t *labTask) site(part Parts) *Site { return t.sites[partPosition(part)] }
 
 // BindRaft is called in Make once the persistent state has been read.
 func BindRaft(raft interface{}, state RaftState, applyCh interface{}) {
@@ -116,7 +125,7 @@ func BindRaft(raft interface{}, state RaftState, applyCh interface{}) {
 	}
 	net.receivers.put(addressOf(reflect.ValueOf(raft)), p)
 	p.state, p.RaftForm, p.applyCh = state, state.Form(), addressOf(reflect.ValueOf(applyCh))
-	p.progress = make([][2]int, len(p.ends))
+	p.progress = make([][2]int, len(p.members))
 	p.Mapped |= partApply
 	if !p.has(PartTerm) {
 		unverified = allParts
@@ -130,10 +139,16 @@ func BindRaft(raft interface{}, state RaftState, applyCh interface{}) {
 func WroteState(site *Site, parts Parts) {
 	g := Current()
 	p, t := labPeerOf(g), labTaskOf(g)
-	if p == nil || !p.ready {
+	if p == nil || !p.ready && p.node == nil {
 		return
 	}
-	if site = decidedAt(site, RelayWrite); parts&PartEnd != 0 {
+	if site = decidedAt(site, RelayWrite); p.node != nil {
+		p.wrote(g, site, parts)
+		if parts &^= PartMembers; parts == 0 || !p.ready {
+			return
+		}
+	}
+	if parts&PartEnd != 0 {
 		parts = parts&^PartEnd | PartLog
 	}
 	if t.dirty&PartLog == 0 && parts&PartLog != 0 {
@@ -181,15 +196,17 @@ func flushState(g *G, final bool) {
 		dirty &^= progressParts
 	}
 	// The log and its offset change in separate statements.
-	if half := dirty & (PartLog | PartOffset); !final && (half == PartOffset || half == PartLog && t.snapshot > 0 && p.has(PartOffset)) ||
-		!final && half == 0 && t.snapshot > p.base {
+	if half := dirty & (PartLog | PartOffset); !final && p.Stored&PartLog == 0 &&
+		(half == PartOffset || half == PartLog && t.snapshot > 0 && p.has(PartOffset) || half == 0 && t.snapshot > p.base) {
 		dirty &= electionParts
 	}
 	t.dirty &^= dirty
 	if dirty&electionParts != 0 && p.has(PartTerm) {
 		p.recordElection(g, t, dirty)
 	}
-	if dirty&(PartLog|PartOffset) != 0 && p.has(PartLog) {
+	if dirty&PartOffset != 0 && p.has(PartLog&p.Stored) {
+		p.recordStoredSnapshot(g, t)
+	} else if dirty&(PartLog|PartOffset) != 0 && p.has(PartLog) {
 		p.recordLog(g, t, dirty)
 	}
 	if dirty&progressParts != 0 && p.has(progressParts) && !p.stopped {
@@ -236,7 +253,10 @@ func (p *labPeer) readMatch(i int) int {
 }
 
 func (p *labPeer) readVote() int {
-	if vote := p.state.Read(PartVote, 0); vote >= 0 && vote < len(p.ends) {
+	if p.node != nil {
+		return p.server.net.numberOf(p.node.Vote())
+	}
+	if vote := p.state.Read(PartVote, 0); vote >= 0 && vote < len(p.members) {
 		return vote
 	}
 	return -1
@@ -255,7 +275,7 @@ func (p *labPeer) recordInitial(g *G) {
 	}
 	p.term, p.vote = p.state.Read(PartTerm, 0), -1
 	p.scope.SetTerm(int64(p.term))
-	restored := p.scope.Inc > 0
+	restored := p.scope.Inc > 0 || p.node != nil && p.term > 0
 	if !restored || p.restoreSite == nil {
 		p.restoreSite = p.site
 	}
@@ -263,12 +283,14 @@ func (p *labPeer) recordInitial(g *G) {
 		g.Emit(p.site, "term")
 	} else {
 		g.Emit(p.restoreSite, "term", "restored", true)
-		if p.has(PartVote) && p.term > 0 {
+		if p.has(PartVote&^p.Stored) && p.term > 0 {
 			p.vote, p.voteTerm = p.readVote(), p.term
 			g.Emit(p.restoreSite, "vote", "for", p.voteField(), "restored", true)
 		}
 	}
-	if p.has(PartLog) {
+	if p.has(PartLog & p.Stored) {
+		p.recordInitialStore(g)
+	} else if p.has(PartLog) {
 		p.recordInitialLog(g, restored)
 	}
 	g.Emit(p.site, "role", "role", roleNames[p.role])
@@ -291,7 +313,7 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 		if role = RoleFollower; vote == p.server.id && (p.role != RoleLeader || term != p.term) {
 			role = RoleCandidate
 		}
-	} else if dirty&PartRole != 0 {
+	} else if dirty&PartRole != 0 && now != RoleStopped {
 		role = now
 	}
 	newTerm := term != p.term
@@ -341,12 +363,13 @@ func CountedVote(site *Site) {
 func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
 	all := p.elected && t.held > 0 && dirty&PartNext != 0
 	p.elected = false
-	for i, old := range p.progress {
+	for position, old := range p.progress {
+		i := p.members[position]
 		now := [2]int{p.absolute(p.state.Read(PartNext, i)), p.readMatch(i)}
 		replied := t.reply != nil && t.reply.other == i && !t.reply.isVote()
 		// A back-off that leaves nextIndex unchanged is recorded too: it explains a follower that never catches up.
 		backsOff := replied && dirty&progressParts == PartNext
-		if p.progress[i] = now; i == p.server.id || p.role != RoleLeader || now == old && !all && !backsOff {
+		if p.progress[position] = now; i == p.server.id || p.role != RoleLeader || now == old && !all && !backsOff {
 			continue
 		}
 		site, fields := t.site(PartNext), []interface{}{"of", i}

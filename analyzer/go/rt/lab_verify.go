@@ -148,7 +148,7 @@ func (p *labPeer) indexKey() string {
 // verifyVote checks the first vote before it is recorded: it names the sender of the request, or the candidate itself.
 // A vote that is missing says nothing about the mapping.
 func (p *labPeer) verifyVote(g *G, t *labTask) bool {
-	if !voteAgrees && (t.handling != nil || p.role == RoleCandidate) {
+	if !voteAgrees && (t.handling != nil && (p.node == nil || t.handling.other >= 0) || t.handling == nil && p.role == RoleCandidate) {
 		candidate := p.server.id
 		if t.handling != nil {
 			candidate = t.handling.other
@@ -162,7 +162,7 @@ func (p *labPeer) verifyVote(g *G, t *labTask) bool {
 
 // missedElection notes that a peer acts as leader although none was ever recorded. Once may be a write in progress.
 func (p *labPeer) missedElection(g *G, site *Site, evidence string) {
-	if p.missedElections++; p.missedElections > len(p.ends) {
+	if p.missedElections++; p.missedElections > len(p.members) {
 		p.fail(g, site, allParts, "role", evidence+" on a peer that was never seen to become leader")
 	}
 }
@@ -185,7 +185,7 @@ func (p *labPeer) verifyRole(g *G, call *RPC) {
 // matchMayBeExclusive holds until the first acknowledgement, if the solution counts as if matchIndex were exclusive.
 // Without such a sign, a matchIndex that exceeds the acknowledgement by one is a bug.
 func (p *labPeer) matchMayBeExclusive() bool {
-	return !matchAgrees && (p.StrictMatch || layout&exclusiveCommit != 0)
+	return !matchAgrees && p.node == nil && (p.StrictMatch || layout&exclusiveCommit != 0)
 }
 
 // verifyMatch compares the first matchIndex that follows a reply with the last entry of its request.

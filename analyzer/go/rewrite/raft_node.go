@@ -1,0 +1,242 @@
+// Recognizes a Raft outside the labs: its type, and the fields that identify a peer and its cluster.
+
+package main
+
+import (
+	"fmt"
+	"go/ast"
+	"go/types"
+	"strings"
+)
+
+// nodeKeys are the settings that only a Raft outside the labs has.
+var nodeKeys = []string{"type", "id", "members", "voter", "stopped", "vote_call", "append_call", "truncate_call", "last_index", "last_term"}
+
+func anyType(types.Type) bool { return true }
+
+func isID(t types.Type) bool { return hasBasic(t, types.IsInteger|types.IsString) }
+
+func isBytes(t types.Type) bool {
+	slice, ok := t.Underlying().(*types.Slice)
+	return ok && types.Identical(slice.Elem(), types.Typ[types.Byte])
+}
+
+// ownFields lists the fields under a type that its own package declares.
+func ownFields(p *Package, t types.Type) (own []*binding) {
+	for _, field := range fieldsOf(p.Types, &binding{expr: "rf", typ: t}) {
+		if field.leaf().Pkg() == p.Types {
+			own = append(own, field)
+		}
+	}
+	return own
+}
+
+var idPatterns = []string{`^rf\.(me|id|self|(my|self|local|node|server|peer)id)$`, `^rf\.(conf|config|cfg|opts|options)\.(local|node)?id$`}
+
+// findRaftType returns the configured type, or else the struct that has Raft's term, and its vote or its commit index.
+// Of the structs that contain each other, it is the innermost one with an id.
+func findRaftType(p *Package) (found *types.TypeName) {
+	if name := p.Map["type"]; name != "" {
+		found, _ = p.Types.Scope().Lookup(strings.TrimPrefix(name, p.Name+".")).(*types.TypeName)
+		return found
+	}
+	best := 0
+	for _, name := range p.Types.Scope().Names() {
+		declared, ok := p.Types.Scope().Lookup(name).(*types.TypeName)
+		if !ok || declared.IsAlias() {
+			continue
+		}
+		// A message or a status has such fields too, but no lock or channel.
+		own, isLive := ownFields(p, declared.Type()), false
+		for _, field := range own {
+			_, isChannel := field.typ.Underlying().(*types.Chan)
+			isLive = isLive || isChannel || strings.HasSuffix(bareName(field.typ), "Mutex")
+		}
+		term := bestMatch(own, isCounter, `\.(cur\w*)?term$`)
+		if !isLive || term == nil || bestMatch(own, anyType, `\.voted?for$`, `\.commitindex$`) == nil {
+			continue
+		}
+		rank := 10 - len(term.path)
+		if bestMatch(own, isID, idPatterns...) != nil {
+			rank += 10
+		}
+		if rank > best {
+			found, best = declared, rank
+		}
+	}
+	return found
+}
+
+// instrumentNode records the package's Raft, or reports why it cannot.
+func instrumentNode(p *Package) {
+	declared := findRaftType(p)
+	if declared == nil {
+		return
+	}
+	m := newMapping(p, declared)
+	m.isNode = true
+	m.infer()
+	for _, key := range concat(nodeKeys, mappingKeys) {
+		m.print(key)
+	}
+	var missing []string
+	for _, key := range []string{"id", "members", "term", "role", "leader"} {
+		if m.keys[key] == nil && (key != "leader" || m.keys["role"] != nil) {
+			missing = append(missing, "`"+key+"`")
+		}
+	}
+	switch {
+	case missing != nil:
+		for _, problem := range m.problems {
+			if strings.HasPrefix(problem, "invalid") {
+				p.Gap(declared.Pos(), problem)
+			}
+		}
+		unrecognizedRaft(p, declared, "found no "+strings.Join(missing, ", "),
+			"run `peerscope test --print-mapping`, and name what is missing under [go] in peerscope.toml")
+	case m.constructors() == nil:
+		unrecognizedRaft(p, declared, "no function creates it", fmt.Sprintf("assign `&%s{...}` or `new(%[1]s)` to a variable", declared.Name()))
+	default:
+		m.instrumentNode()
+	}
+}
+
+// inferIdentity binds the keys that the labs take from their tester.
+func (m *stateMapping) inferIdentity(fields []*binding) {
+	m.keys["type"] = &binding{expr: m.raft.Name()}
+	m.bind("id", fields, isID, idPatterns...)
+	if m.keys["role"] != nil {
+		m.bind("stopped", m.roleValues(), isEnum, `(dead|shutdown|stopped|killed)"?$`)
+	}
+	if m.keys["append_call"] != nil {
+		m.bind("last_index", fields, isCounter, `\.last(log|entry)?(index|idx)$`)
+		m.bind("last_term", fields, isCounter, `\.last(log|entry)?term$`)
+	}
+	id := m.keys["id"]
+	if id == nil {
+		return
+	}
+	if strings.Contains(m.p.Map["members"], "[peer]") {
+		m.bind("members", nil, isID)
+		m.bind("voter", nil, func(t types.Type) bool { return hasBasic(t, types.IsBoolean) })
+		return
+	}
+	// A list that changes may be that of the connections. Only a setting makes it the membership.
+	var constant []*binding
+	for _, b := range fields {
+		if !m.changesAfterConstruction(b) {
+			constant = append(constant, b)
+		}
+	}
+	m.bind("members", constant, func(t types.Type) bool { return m.memberLoop(t) != "" },
+		`^rf\.((conf|config|cfg|opts|options)\.)?(peer|member|node|server|voter|other)(id)?s$`, `^rf\.cluster$`)
+}
+
+// memberLoop returns the variables of a range statement over a list of members, or "" if t is not one.
+func (m *stateMapping) memberLoop(t types.Type) string {
+	id := m.keys["id"]
+	isLikeID := func(t types.Type) bool {
+		return isID(t) && hasBasic(t, types.IsString) == hasBasic(id.typ, types.IsString)
+	}
+	switch list := t.Underlying().(type) {
+	case *types.Map:
+		if isLikeID(list.Key()) {
+			return "peer"
+		}
+	case *types.Slice:
+		if isLikeID(list.Elem()) {
+			return "_, peer"
+		} else if id.leaf().Name() == "me" && isCounter(id.typ) { // As in the labs, it is a position in the list.
+			return "peer"
+		}
+	}
+	return ""
+}
+
+func (m *stateMapping) changesAfterConstruction(b *binding) (changes bool) {
+	if _, isSlice := b.typ.Underlying().(*types.Slice); !isSlice && !isMap(b.typ) {
+		return false
+	}
+	for _, fn := range labFuncs(m.p) {
+		if m.isTester(fn) || m.allocation(fn) != nil {
+			continue
+		}
+		eachNode(fn.Body, func(node ast.Node, _ ast.Stmt) {
+			for _, target := range m.targets(node) {
+				_, setsElement := target.(*ast.IndexExpr)
+				keepsIDs := setsElement && !isMap(b.typ) && !isID(elementOf(b.typ))
+				changes = changes || !keepsIDs && m.overlaps(target, b, false)
+			}
+		})
+	}
+	return changes
+}
+
+func (m *stateMapping) isRaft(t types.Type) bool {
+	return t != nil && types.Identical(pointee(t), m.raft.Type())
+}
+
+// allocation returns the statement of fn that puts a new Raft in a variable.
+func (m *stateMapping) allocation(fn *labFunc) *ast.AssignStmt {
+	for _, stmt := range fn.Body.List {
+		assign, ok := stmt.(*ast.AssignStmt)
+		if !ok || len(assign.Lhs) != 1 || !m.isRaft(m.p.Info.TypeOf(assign.Rhs[0])) {
+			continue
+		}
+		value := assign.Rhs[0]
+		if address, ok := value.(*ast.UnaryExpr); ok {
+			value = address.X
+		}
+		_, isLiteral := value.(*ast.CompositeLit)
+		if id, ok := assign.Lhs[0].(*ast.Ident); ok && id.Name != "_" && (isLiteral || calledName(m.p, value) == "new") {
+			return assign
+		}
+	}
+	return nil
+}
+
+func (m *stateMapping) constructors() (found []*labFunc) {
+	for _, fn := range labFuncs(m.p) {
+		if !m.isTester(fn) && (m.allocation(fn) != nil || m.returnedLiteral(fn) != nil) {
+			found = append(found, fn)
+		}
+	}
+	return found
+}
+
+// returnedLiteral returns the `&Raft{...}` of fn's last statement, if that is a return.
+func (m *stateMapping) returnedLiteral(fn *labFunc) ast.Expr {
+	if len(fn.Body.List) == 0 {
+		return nil
+	}
+	if last, ok := fn.Body.List[len(fn.Body.List)-1].(*ast.ReturnStmt); ok && len(last.Results) > 0 {
+		if address, ok := last.Results[0].(*ast.UnaryExpr); ok && m.isRaft(m.p.Info.TypeOf(address)) {
+			if _, isLiteral := address.X.(*ast.CompositeLit); isLiteral {
+				return address
+			}
+		}
+	}
+	return nil
+}
+
+// senderField returns the field that names the candidate or the leader, if t is one of Raft's requests.
+func (m *stateMapping) senderField(t types.Type) string {
+	fields := fieldsOf(m.p.Types, &binding{expr: "m", typ: t})
+	isSender := func(t types.Type) bool { return isID(t) || isBytes(t) }
+	sender := bestMatch(fields, isSender, `^m\.(candidate|leader)(id|name|addr)?$`)
+	if sender == nil || !sender.leaf().Exported() || bestMatch(fields, isCounter, `^m\.term$`) == nil ||
+		bestMatch(fields, anyType, `^m\.(prev|last)\w*term$`) == nil {
+		return ""
+	}
+	return sender.leaf().Name()
+}
+
+// importsJSON reports whether commands may travel as JSON, which changes the types inside an interface.
+func importsJSON(p *Package) bool {
+	for _, imported := range p.Types.Imports() {
+		if strings.Contains(imported.Name(), "json") {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func traceNodes(t *testing.T, name string, settings map[string]string) (*fixture, []traceEvent) {
+	f := &fixture{t: t, dir: "testdata/nodes/" + name, out: t.TempDir(), options: options{overrides: settings}}
+	f.rewrite()
+	_, events := f.trace("test", "-vet=off", "-count=1")
+	return f, events
+}
+
+// expectGaps checks that there is one coverage gap for each text, in that order.
+func expectGaps(t *testing.T, events []traceEvent, texts ...string) {
+	t.Helper()
+	var gaps []string
+	for _, event := range events {
+		if event["topic"] == "coverage" {
+			gaps = append(gaps, event["msg"])
+		}
+	}
+	for i, text := range texts {
+		if i >= len(gaps) || !strings.Contains(gaps[i], text) {
+			t.Errorf("gap %d lacks %q: %q", i, text, gaps)
+		}
+	}
+	if len(gaps) > len(texts) {
+		t.Errorf("unexpected gaps: %q", gaps[len(texts):])
+	}
+}
+
+func TestRaftInFieldsNeedsNoSettings(t *testing.T) {
+	f, events := traceNodes(t, "fields", nil)
+	expectGaps(t, events, f.lineOf("node_test.go", "follower.currentTerm = 0")+" in `TestSetsState`", "makes up a request")
+	for _, pattern := range []traceEvent{
+		{"context": "TestRestart//2", "kind": "peer.start", "members": "1,2"},
+		{"context": "TestRestart//2", "kind": "vote", "for": "1"},
+		{"context": "TestRestart//2", "kind": "log.append", "first": "1", "entries": "term:1,digest:0,term:1,digest:7"},
+		{"context": "TestRestart//1", "kind": "commit", "index": "2"},
+		{"context": "TestRestart//1", "kind": "apply", "index": "1"},
+		{"context": "TestRestart//1", "kind": "apply", "index": "2", "digest": "7"},
+		{"context": "TestRestart//1", "kind": "peer.stop"},
+		{"context": "TestRestart//1", "kind": "peer.start", "how": "restarted"},
+		{"context": "TestRestart//1", "kind": "vote", "for": "1", "restored": "true"},
+		{"context": "TestClusters//1", "kind": "peer.start", "how": "restarted"},
+		{"context": "TestClusters/1/1", "kind": "role", "role": "leader"},
+		{"context": "TestClusters/2/1", "kind": "role", "role": "leader"},
+		{"context": "TestClusters/2/2", "kind": "vote", "for": "1"},
+		{"context": "TestSetsState//2", "kind": "vote"},
+		{"context": "TestMakesUpRequest//2", "kind": "vote"},
+	} {
+		expectEvents(t, events, 1, pattern)
+	}
+}
+
+func TestWrongSettingIsFoundByTheRequests(t *testing.T) {
+	_, events := traceNodes(t, "fields", map[string]string{"term": "rf.ordinal"})
+	if !strings.Contains(fmt.Sprint(events), "failed verification: a request has term 1") {
+		t.Error("the mapping passed its verification")
+	}
+}
+
+func storeSettings() map[string]string {
+	return map[string]string{
+		"type": "Node", "term": "rf.getEra()", "id": "rf.address", "members": "rf.view.all[peer].Address", "voter": "rf.view.all[peer].Votes",
+		"vote_call": "rf.saveVote(term, candidate)", "append_call": "rf.store.Put(entries)", "truncate_call": "rf.store.Drop(first, last)",
+	}
+}
+
+func TestRaftInAStore(t *testing.T) {
+	_, events := traceNodes(t, "stored", storeSettings())
+	expectGaps(t, events)
+	for _, pattern := range []traceEvent{
+		{"context": "TestSteps//0", "kind": "peer.start", "name": "a", "members": "0"},
+		{"context": "TestSteps//1", "kind": "peer.start", "name": "b"},
+		{"context": "TestSteps/1/0", "kind": "peer.start", "name": "c"},
+		{"kind": "vote", "for": "0"},
+		{"kind": "config", "voters": "0", "learners": "1"},
+		{"kind": "log.append"},
+		{"kind": "snapshot", "last_index": "1", "how": "taken"},
+		{"kind": "log.truncate"},
+		{"kind": "log.truncate", "from": "3"},
+		{"kind": "peer.stop"},
+	} {
+		expectEvents(t, events, 1, pattern)
+	}
+}
+
+func TestInvalidSettingsNameTheRemedy(t *testing.T) {
+	settings := storeSettings()
+	delete(settings, "members")
+	settings["vote_call"], settings["append_call"], settings["truncate_call"] = "rf.saveVote(candidate)", "rf.store.Add(entries)", "rf.store.Drop(a, b)"
+	_, events := traceNodes(t, "stored", settings)
+	expectGaps(t, events, "expected 2 arguments", "has no method Add", "unknown argument a", "`stored.Node` was not recognized: found no `members`")
+}

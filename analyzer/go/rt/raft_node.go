@@ -1,0 +1,186 @@
+// The life of a Raft outside the labs, where no tester starts, names or stops the peers.
+
+package rt
+
+import "reflect"
+
+// NodeState reads the state of a Raft outside the labs. Ids are integers, strings or bytes.
+type NodeState interface {
+	RaftState
+	ID() interface{}
+	Vote() interface{}
+	Members() (voters, learners []interface{})
+	// LastStored returns the last entry of a log in a store, as far as fields hold it, and otherwise -1.
+	LastStored() (index, term int)
+}
+
+// raftNode is what a peer outside the labs has in addition.
+type raftNode struct {
+	NodeState
+	address          uint64
+	arguments        []interface{} // of its constructor; a restart passes some of them again
+	applyCh          interface{}
+	isBuilt, spawned bool
+	voters, learners []int
+}
+
+var nodes table[*labPeer] // by the address of the Raft; guarded by labMu
+
+// NewNode follows the allocation of a Raft. Its scope has no peer until the Raft starts.
+func NewNode(site *Site, raft interface{}, state NodeState, applyCh interface{}, arguments ...interface{}) Visit {
+	g := Current()
+	if !Enabled() {
+		return visit(g, nil, site)
+	}
+	node := &raftNode{NodeState: state, address: addressOf(reflect.ValueOf(raft)), arguments: arguments, applyCh: applyCh}
+	p := &labPeer{server: &labServer{net: &labNet{}}, site: site, node: node, scope: NewScope(g.Scope.Test, nil, nil, 0)}
+	p.scope.Lab = p
+	labMu.Lock()
+	defer labMu.Unlock()
+	nodes.put(node.address, p)
+	return visit(g, p, site)
+}
+
+// BuiltNode follows the constructor's last write to the state.
+func BuiltNode() {
+	g := Current()
+	if p := labPeerOf(g); p != nil && p.node != nil {
+		if p.node.isBuilt = true; p.node.spawned {
+			p.startNode(g)
+		}
+	}
+}
+
+// startNode starts the incarnation when the Raft first acts: it starts a goroutine, handles a request or campaigns.
+// Until then, the program may still be naming it or restoring its state.
+func (p *labPeer) startNode(g *G) {
+	labMu.Lock()
+	defer labMu.Unlock()
+	if p.node.spawned = true; p.ready || !p.node.isBuilt {
+		return
+	}
+	defer p.recoverRead(g)
+	p.ready, p.state, p.RaftForm = true, p.node.NodeState, p.node.Form()
+	if p.applyCh = addressOf(reflect.ValueOf(p.node.applyCh)); p.applyCh != 0 {
+		p.Mapped |= partApply
+	}
+	s := p.findServer(g)
+	previous, how := s.peer, "fresh"
+	if previous != nil {
+		s.stop(g)
+		how = "restarted"
+	}
+	s.start(g)
+	p.server, s.peer = s, p
+	rec.Lock()
+	p.scope.Test, p.scope.Cluster, p.scope.Peer, p.scope.Inc, p.scope.id = s.net.test, s.net.cluster(s.group), s.id, s.inc, 0
+	rec.Unlock()
+	p.readMembers()
+	fields := []interface{}{"how", how}
+	if len(p.node.voters) > 0 {
+		fields = append(fields, "members", p.node.voters)
+	}
+	if !s.isNumbered {
+		fields = append(fields, "name", s.name)
+	}
+	g.Emit(p.site, "peer.start", fields...)
+	if s.net.isUnchecked {
+		p.uncheck(g, p.site)
+	} else if p.state.Read(PartRole, 0) == RoleLeader {
+		s.net.uncheck(g, p.site, "a peer starts as leader, without an election")
+	}
+	s.net.reportFailure(p.site)
+	if previous != nil && p.Stored&PartLog != 0 {
+		p.inheritLog(previous)
+	}
+	p.recordInitial(g)
+}
+
+// wrote handles the writes that start, reconfigure or stop a peer.
+func (p *labPeer) wrote(g *G, site *Site, parts Parts) {
+	defer p.recoverUnlocked(g)
+	if parts&PartRole != 0 {
+		switch role := p.node.Read(PartRole, 0); {
+		case role == RoleStopped:
+			p.stopNode(g)
+		case !p.ready && p.node.isBuilt && (role == RoleCandidate || role == RoleLeader):
+			p.startNode(g)
+		}
+	}
+	if p.ready && parts&PartMembers != 0 {
+		p.recordMembers(g, site)
+	}
+}
+
+func (p *labPeer) recoverUnlocked(g *G) {
+	if recover() != nil {
+		labMu.Lock()
+		defer labMu.Unlock()
+		p.fail(g, p.site, allParts, "role", "reading a mapped field panicked")
+	}
+}
+
+func (p *labPeer) stopNode(g *G) {
+	flushState(g, true)
+	labMu.Lock()
+	defer labMu.Unlock()
+	if p.ready && !p.stopped {
+		p.server.stop(g)
+	}
+}
+
+// NodeVisit is a call of a method of a Raft. The goroutine acts for that peer until the call returns.
+type NodeVisit struct {
+	Visit
+	outerRequest *RPC
+	handles      bool
+}
+
+// EnterNode starts a call.
+func EnterNode(raft interface{}) NodeVisit {
+	g, address := Current(), addressOf(reflect.ValueOf(raft))
+	p := labPeerOf(g)
+	if p == nil || p.node == nil || p.node.address != address {
+		flushState(g, false)
+		labMu.Lock()
+		p = nodes.get(address)
+		labMu.Unlock()
+	}
+	return NodeVisit{Visit: visit(g, p, nil)}
+}
+
+// Leave ends the call. A helper that returns to its own peer may have left the state half written.
+func (v NodeVisit) Leave() {
+	if v.handles || v.g.Scope != v.outer {
+		v.Visit.Leave()
+	}
+	if v.handles {
+		labTaskOf(v.g).handling = v.outerRequest
+	}
+}
+
+// Stop ends a call that stops the peer.
+func (v NodeVisit) Stop() {
+	if v.peer != nil {
+		v.peer.stopNode(v.g)
+	}
+	v.Leave()
+}
+
+// applyEntry records a message with a `Command` and an `Index`. No-op entries need not be delivered.
+func (p *labPeer) applyEntry(g *G, site *Site, message reflect.Value) {
+	labMu.Lock()
+	defer labMu.Unlock()
+	index := integerOf(message.FieldByName("Index")) + layout.count(zeroBased)
+	for next := p.delivered + 1; next < index && p.at(next) != nil && p.at(next).command == nil; next++ {
+		p.recordApply(g, site, next, p.at(next).digest)
+	}
+	p.recordApply(g, site, index, commandDigest(message.FieldByName("Command").Interface()))
+}
+
+func integerOf(v reflect.Value) int {
+	if v.CanUint() {
+		return int(v.Uint())
+	}
+	return int(v.Int())
+}
