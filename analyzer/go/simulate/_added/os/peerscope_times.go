@@ -1,0 +1,68 @@
+// Replaces each modification time that the kernel sets with the time of the virtual clock. The time is stored in the
+// file itself, so renames, hard links and Chtimes need no bookkeeping. Nothing here takes a step or draws a number.
+
+package os
+
+import (
+	"syscall"
+	"time"
+)
+
+// simStampIf stamps a regular file that has just been written.
+func (f *File) simStampIf(isWritten bool) {
+	if !isWritten || f.stdoutOrErr {
+		return
+	}
+	f.pfd.RawControl(func(fd uintptr) {
+		var stat syscall.Stat_t
+		if syscall.Fstat(int(fd), &stat) == nil && stat.Mode&syscall.S_IFMT == syscall.S_IFREG {
+			simSetTimes(fd, time.Now().UnixNano())
+		}
+	})
+}
+
+// simWatch returns a function that stamps the files and directories that have been created or modified since.
+func simWatch(paths ...string) func() {
+	before := make([]FileInfo, len(paths))
+	for i, path := range paths {
+		before[i], _ = statNolog(path)
+	}
+	return func() {
+		now := syscall.NsecToTimespec(time.Now().UnixNano())
+		for i, path := range paths {
+			after, err := statNolog(path)
+			if err == nil && after.Mode().Type()&^ModeDir == 0 && (before[i] == nil || !after.ModTime().Equal(before[i].ModTime())) {
+				syscall.UtimesNano(path, []syscall.Timespec{now, now})
+			}
+		}
+	}
+}
+
+func simWatchIn(root string, paths ...string) func() {
+	for i, path := range paths {
+		paths[i] = root + "/" + path
+	}
+	return simWatch(paths...)
+}
+
+// simParent returns the directory that has the entry for path.
+func simParent(path string) string {
+	end := len(path)
+	for end > 1 && path[end-1] == '/' {
+		end--
+	}
+	for end > 0 && path[end-1] != '/' {
+		end--
+	}
+	if end == 0 {
+		return "."
+	}
+	return path[:end]
+}
+
+func simWithParents(path string) []string {
+	if parent := simParent(path); parent != path {
+		return append(simWithParents(parent), path)
+	}
+	return []string{path}
+}

@@ -1,0 +1,12 @@
+package os
+
+import (
+	"syscall"
+	"unsafe"
+)
+
+// simSetTimes is futimens, which package syscall lacks.
+func simSetTimes(fd uintptr, ns int64) {
+	times := [2]syscall.Timespec{syscall.NsecToTimespec(ns), syscall.NsecToTimespec(ns)}
+	syscall.Syscall6(syscall.SYS_UTIMENSAT, fd, 0, uintptr(unsafe.Pointer(&times)), 0, 0, 0)
+}
