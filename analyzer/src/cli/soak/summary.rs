@@ -52,11 +52,13 @@ impl Summary {
 
     /// The failure counts in words. A run that was not recorded in full cannot be said to have passed.
     pub(super) fn verdict(&self) -> String {
+        let are_left_out = self.unrecorded().keys().all(|tests| tests.is_left_out());
+        let tests = if are_left_out { "tests not run" } else { "unrecorded tests" };
         match (self.failed(), self.numbers(|record| !record.unrecorded.is_empty()).len()) {
             (0, 0) => "none failed".into(),
             (failed, 0) => format!("{failed} failed"),
-            (0, incomplete) => format!("{incomplete} with unrecorded tests"),
-            (failed, incomplete) => format!("{failed} failed, {incomplete} with unrecorded tests"),
+            (0, incomplete) => format!("{incomplete} with {tests}"),
+            (failed, incomplete) => format!("{failed} failed, {incomplete} with {tests}"),
         }
     }
 
@@ -118,7 +120,8 @@ impl Summary {
         }
         let unrecorded = self.unrecorded();
         for (tests, runs) in &unrecorded {
-            writeln!(out, "not recorded in {}: {tests}", names(runs))?;
+            let what = if tests.is_left_out() { "not run" } else { "not recorded" };
+            writeln!(out, "{what} in {}: {tests}", names(runs))?;
         }
         if all > 0 && unrecorded.is_empty() && !self.records.values().any(|record| record.recorded) {
             writeln!(out, "no traces, so only exit statuses were checked: is it instrumented with peerscope?")?;
