@@ -21,6 +21,7 @@ mod merge;
 #[cfg(feature = "testing")]
 mod of_test;
 mod outline;
+mod parts;
 mod problem;
 mod progress;
 mod runs;
@@ -160,7 +161,10 @@ pub fn open_with(
     });
     notes.extend(clusters::separate(files.iter_mut().map(|(_, file)| file)));
     let starts: Vec<_> = files.iter().map(|(_, file)| clocks::moment(&file.image.header)).collect();
-    let unread: Vec<_> = std::iter::zip(files, clocks::begins_of(&starts))
+    let offsets = parts::offsets(&Vec::from_iter(files.iter().map(|(_, file)| &file.image)));
+    let begins =
+        std::iter::zip(clocks::begins_of(&starts), offsets).map(|(begin, offset)| begin.saturating_add(offset));
+    let unread: Vec<_> = std::iter::zip(files, begins)
         .map(|((input, file), begin_ns)| {
             Unread::new(input.path.display().to_string(), file.image, file.problems, begin_ns)
         })

@@ -18,12 +18,14 @@ type manifestPackage struct {
 	Dir      string   `json:"dir"`
 	Tests    []string `json:"tests"`
 	Untraced string   `json:"untraced"`
+	// Each test can run in a process of its own.
+	Independent bool `json:"independent"`
 }
 
 func (r *rewriter) writeManifest() error {
 	packages := []manifestPackage{}
 	for _, pkg := range r.packages {
-		packages = append(packages, manifestPackage{pkg.ImportPath, pkg.Dir, testNames(pkg), r.untraced[pkg]})
+		packages = append(packages, manifestPackage{pkg.ImportPath, pkg.Dir, testNames(pkg), r.untraced[pkg], hasIndependentTests(pkg)})
 	}
 	manifest, _ := json.Marshal(map[string]interface{}{"packages": packages})
 	return writeIfChanged(filepath.Join(r.out, "manifest.json"), manifest)

@@ -32,7 +32,7 @@ type recorder struct {
 	open                bool
 	events, definitions chunk
 	shapes, contexts    uint32
-	ids                 uint64
+	ids, idBase         uint64
 	last                stamp
 	sites               table[*Site]
 }
@@ -45,6 +45,9 @@ type stamp struct {
 
 // parentEnv passes the id of a traced process to its descendants.
 const parentEnv = "PEERSCOPE_PARENT"
+
+// idsPerPart separates the ids of messages in a suite whose tests run in several processes.
+const idsPerPart = 100_000_000
 
 var rec = newRecorder(os.Getenv("PEERSCOPE_TRACE"))
 
@@ -67,6 +70,10 @@ func newRecorder(pattern string) *recorder {
 	if isSimulated {
 		r.meta("simulated", true)
 		r.meta("seed", os.Getenv("PEERSCOPE_SEED"))
+		if part, _ := strconv.Atoi(os.Getenv("PEERSCOPE_PART")); part > 0 {
+			r.meta("part", part)
+			r.idBase = uint64(part-1) * idsPerPart
+		}
 	} else {
 		r.meta("monotonic_start", r.file.started)
 	}
@@ -91,11 +98,11 @@ func Enabled() bool { return rec.file.mapped != nil }
 
 func now() uint64 { return uint64(nanotime() - rec.file.started) }
 
-// NextID returns a number that is unique in the process.
+// NextID returns a number that is unique in the process, and among the parts of a simulated suite.
 func NextID() uint64 {
 	rec.Lock()
 	defer rec.Unlock()
-	return rec.nextID()
+	return rec.idBase + rec.nextID()
 }
 
 func (r *recorder) nextID() uint64 {

@@ -1,5 +1,7 @@
 //! Option values that several commands share.
 
+use std::num::NonZeroUsize;
+
 use peerscope_analyzer::query::Query;
 
 use super::Failure;
@@ -33,6 +35,16 @@ pub(crate) type Names = Vec<String>;
 pub(crate) fn names(text: &str) -> Result<Names, String> {
     let names: Names = text.split(',').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect();
     if names.is_empty() { Err("expected one or more names, separated by commas".into()) } else { Ok(names) }
+}
+
+/// Parses a number of at least 1.
+pub(crate) fn count(text: &str) -> Result<usize, &'static str> {
+    text.parse().map(NonZeroUsize::get).map_err(|_| "expected a positive integer")
+}
+
+/// The default of `-j`.
+pub(crate) fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, NonZeroUsize::get)
 }
 
 /// Parses a duration with a unit.

@@ -9,7 +9,6 @@ pub(super) mod schedules;
 mod summary;
 
 use std::ffi::OsString;
-use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -54,13 +53,13 @@ pub(super) struct Args {
     #[arg(value_name = "CMD", required_unless_present = "summary", trailing_var_arg = true, value_hint = clap::ValueHint::CommandWithArguments)]
     command: Vec<OsString>,
     /// Run the program N times [default: 100, or no limit with --for]
-    #[arg(short = 'n', value_name = "N", value_parser = count)]
+    #[arg(short = 'n', value_name = "N", value_parser = args::count)]
     runs: Option<usize>,
     /// Start no more runs after this long, not counting the build
     #[arg(long = "for", value_name = "TIME", value_parser = args::duration)]
     budget: Option<Duration>,
     /// Number the runs from N, for example to repeat one seed
-    #[arg(long, value_name = "N", default_value = "1", value_parser = count)]
+    #[arg(long, value_name = "N", default_value = "1", value_parser = args::count)]
     first: usize,
     /// Run Go code in virtual time, with the run's number as the seed of its schedule
     #[arg(long)]
@@ -86,7 +85,7 @@ pub(super) struct Args {
     #[arg(long, hide = true, value_name = "N", default_value = "0")]
     searched: u64,
     /// Execute N runs in parallel [default: the number of CPUs]
-    #[arg(short, value_name = "N", value_parser = count)]
+    #[arg(short, value_name = "N", value_parser = args::count)]
     jobs: Option<usize>,
     /// Start no more runs after the first failure
     #[arg(long)]
@@ -155,7 +154,7 @@ fn execute(args: Args) -> Result<Summary, Failure> {
         _ => Means::Delays,
     };
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
-    let at_once = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, NonZeroUsize::get));
+    let at_once = args.jobs.unwrap_or_else(args::cores);
     let options = Options { stall, time_limit: Some(time_limit), first: Some(first), simulate, repeated };
     let launcher = Launcher::new(args.command, &args.go, settings, options)?;
     runs::all(&Plan {
@@ -189,10 +188,6 @@ pub(super) fn kept_runs(folder: &Path) -> Result<Option<[Runs; 2]>, Failure> {
         let kept = runs.into_iter().filter_map(|run| layout::find(folder, run));
         kept.map(|run| layout::traces(&run)).filter(|files| !files.is_empty()).collect()
     })))
-}
-
-fn count(text: &str) -> Result<usize, &'static str> {
-    text.parse().map(NonZeroUsize::get).map_err(|_| "expected a positive integer")
 }
 
 /// A folder that no other soak has.

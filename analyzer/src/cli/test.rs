@@ -76,6 +76,11 @@ pub(super) struct Args {
     print_mapping: bool,
     #[command(flatten)]
     simulation: simulation::Args,
+    /// Simulate N tests at a time, each in its own process; 1 keeps a package's tests in one process [default: the number of
+    /// CPUs]
+    #[arg(short, value_name = "N", value_parser = args::count, requires = "simulate")]
+    #[arg(conflicts_with_all = ["provoke", "schedule"])]
+    jobs: Option<usize>,
     /// Replay a simulated run even if it passes, and fail if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
@@ -116,6 +121,12 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     };
     let mut launcher = Launcher::new(args.command, &args.go, settings, options)?;
     let seed = args.simulation.choose_seed();
+    // The rules of a schedule were found in one process.
+    let may_split = args.simulation.simulate && args.jobs != Some(1) && !args.provoke && schedule.is_none();
+    let jobs = may_split.then(|| args.jobs.unwrap_or_else(args::cores));
+    if may_split {
+        launcher.prepare_parts();
+    }
     let rules =
         schedule.as_ref().map_or(Ok(Vec::new()), |(path, schedule)| schedules::fit(path, schedule, &launcher))?;
     let directory = args.output.as_deref().map_or_else(directory_in_cache, empty_directory)?;
@@ -137,18 +148,19 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         let last = Tail::read(&directory).0.lines().last().unwrap_or_default().replace('\t', " ");
         format!("{phase}, {} s  {}", begin.elapsed().as_secs(), clip(&Escaped(last).to_string(), 48))
     };
-    let run =
-        Run { seed, variables: plan.as_slice(), echo: args.verbose, has_started: Some(&has_started), ..Run::default() };
-    let execute = || launcher.execute(&place, &run);
-    let end = if args.verbose { execute() } else { progress::told(status_line, execute) };
-    let end = end.inspect_err(|_| _ = args.output.is_none().then(|| fs::remove_dir(&directory)))?;
+    let (variables, has_started) = (plan.as_slice(), Some(&has_started));
+    let run = Run { seed, variables, echo: args.verbose, has_started, jobs, ..Run::default() };
+    let remove_if_empty = |_: &Failure| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
     let (outcome, replays, checker) = if launcher.is_simulated() {
-        let mut outcome = progress::timed("checking", || launcher.check(&place, end))?;
+        let all = || launcher.execute_and_check(&place, &run).inspect_err(remove_if_empty);
+        let mut outcome = if args.verbose { all() } else { progress::told(status_line, all) }?;
         let replays =
             progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), &added, args.verify))?;
         launcher.finish_in_real_time(&place, &run, &mut outcome)?;
         (outcome, replays, launcher.finish())
     } else {
+        let execute = || launcher.execute(&place, &run).inspect_err(remove_if_empty);
+        let end = if args.verbose { execute() } else { progress::told(status_line, execute) }?;
         // From here on, Ctrl-C ends a long check at once.
         launcher.release();
         let outcome = progress::timed("checking", || launcher.checker().check(&place, end))?;

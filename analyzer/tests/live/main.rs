@@ -6,6 +6,7 @@ mod agreement;
 mod common;
 mod follow;
 mod interrupted;
+mod parts;
 mod programs;
 mod provoke;
 mod run;

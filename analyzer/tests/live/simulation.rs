@@ -11,14 +11,14 @@ use crate::test_command::{calls, expect, with_go};
 
 const SECOND: u64 = 1_000_000_000;
 
-fn write(stage: &Stage, file: &str, events: &[Value]) {
+pub(crate) fn write(stage: &Stage, file: &str, events: &[Value]) {
     let meta = json!({"language": "go", "simulated": true, "program": "lab.test"});
     let lines = [json!({"peerscope": 1, "unit": "ns", "meta": meta})].into_iter().chain(events.iter().cloned());
     fs::write(stage.path(file), Vec::from_iter(lines.map(|line| line.to_string())).join("\n")).unwrap();
 }
 
 /// A test that starts at a second, which is also the ID of its task and its lock. It takes the lock after `delay` ns.
-fn test(name: &str, second: u64, delay: u64, verdict: &str) -> Vec<Value> {
+pub(crate) fn test(name: &str, second: u64, delay: u64, verdict: &str) -> Vec<Value> {
     let events = [
         (0, json!({"kind": "test.begin", "name": name})),
         (0, json!({"kind": "log", "msg": format!("0xc000{second}0000")})),

@@ -207,11 +207,7 @@ pub(super) fn record_timeout(place: &Place, end: End) -> bool {
         return false;
     };
     // A virtual clock jumps to the limit, without a census on the way.
-    let parts = limit.trim_start_matches(" after ").split_inclusive(['h', 'm', 's']);
-    let limit_ns = match limit.ends_with("ms") {
-        true => 0,
-        false => parts.filter_map(duration::parse).fold(0, u64::saturating_add),
-    };
+    let limit_ns = duration_ns(limit.trim_start_matches(" after "));
     let testers = place.files().into_iter().filter(|file| Process::read(file.clone()).parent().is_none());
     let unfinished = testers.filter_map(|file| {
         let (trace, _) = read::read(std::slice::from_ref(&file)).ok()?;
@@ -226,6 +222,12 @@ pub(super) fn record_timeout(place: &Place, end: End) -> bool {
         let _ = Stopped::new(*at_ns, StopReason::TimeLimit).write_to(&mut file);
     }
     true
+}
+
+/// Parses a duration as Go prints it, such as `1h2m0.5s` or `300ms`. Anything else is 0.
+fn duration_ns(text: &str) -> u64 {
+    let sum = || text.split_inclusive(['h', 'm', 's']).filter_map(duration::parse).fold(0, u64::saturating_add);
+    duration::parse(text).unwrap_or_else(sum)
 }
 
 /// Whether Go ended the program because no goroutine could run any more.

@@ -1,5 +1,6 @@
 //! Builds a command once, then executes it any number of times, recorded and supervised.
 
+mod parts;
 mod refused;
 
 use std::ffi::{OsStr, OsString};
@@ -58,6 +59,12 @@ pub(crate) struct Run<'a> {
     pub(crate) echo: bool,
     /// Is set when the build is over.
     pub(crate) has_started: Option<&'a AtomicBool>,
+    /// Run the tests of a simulated suite in processes of their own, this many at a time. See [`Launcher::prepare_parts`].
+    pub(crate) jobs: Option<usize>,
+    /// Restricts the command to the package of this test binary.
+    pub(crate) binary: Option<&'a Direct>,
+    /// How much of the time limit other parts of the suite have used.
+    pub(crate) spent: Duration,
 }
 
 /// One way to build the command.
@@ -66,7 +73,15 @@ struct Build {
     is_simulated: bool,
     overlay: Option<Overlay>,
     prebuilt: Option<Prebuilt>,
-    direct: Option<Direct>,
+    /// One for each package with tests, if they can run without Go.
+    binaries: Vec<Direct>,
+}
+
+impl Build {
+    /// The binary that `run` starts instead of the command.
+    fn direct<'b>(&'b self, run: &Run<'b>) -> Option<&'b Direct> {
+        run.binary.or(self.binaries.first().filter(|_| self.binaries.len() == 1))
+    }
 }
 
 /// How one start of the command ended.
@@ -122,10 +137,16 @@ impl Launcher {
         let build = Build { is_simulated: options.simulate, overlay, ..Build::default() };
         let mut launcher = Launcher { command, options, project, build, left_out, checker, signals, is_interrupted };
         if launcher.options.time_limit.is_some() {
-            launcher.build.prebuilt = launcher.prebuild();
-            launcher.build.direct = launcher.build.prebuilt.as_ref().and_then(Prebuilt::direct);
+            launcher.build_binaries();
         }
         Ok(launcher)
+    }
+
+    fn build_binaries(&mut self) {
+        self.build.prebuilt = self.prebuild();
+        if let Some((prebuilt, packages)) = self.build.prebuilt.as_ref().zip(self.checker.packages.as_ref()) {
+            self.build.binaries = prebuilt.direct(packages);
+        }
     }
 
     /// Returns `None` if the command is not a plain `go test` or its build fails; it then reports its own errors.
@@ -156,13 +177,21 @@ impl Launcher {
     ///
     /// Tests that cannot be simulated are in [`Outcome::left_out`]. It is an error if that leaves nothing to run.
     pub(crate) fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
-        let outcome = self.check(place, self.execute(place, run)?)?;
+        let outcome = self.execute_and_check(place, run)?;
         match outcome.left_out.first() {
             Some(tests) if outcome.tests.is_empty() && outcome.end == End::Status(0) => {
                 refused::remove_files(place, &[]);
                 Err(Failure::Input(tests.cause.clone()))
             }
             _ => Ok(outcome),
+        }
+    }
+
+    /// As [`Launcher::run`], even if all tests are left out.
+    pub(crate) fn execute_and_check(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
+        match run.jobs.filter(|_| run.test.is_none()).and_then(|_| self.parts()) {
+            Some(parts) => self.run_parts(&parts, place, run),
+            None => self.check(place, self.execute(place, run)?),
         }
     }
 
@@ -250,7 +279,7 @@ impl Launcher {
         });
         let status = job.finish().map_err(unusable)?;
         let _ = fs::remove_file(selected);
-        let status = match &build.direct {
+        let status = match build.direct(run) {
             Some(direct) if stopped.is_none() => direct.finish(status, place.path(), &output).map_err(unusable)?,
             _ => status,
         };
@@ -287,7 +316,8 @@ impl Launcher {
                 build_time = Some(begin.elapsed());
                 run.has_started.inspect(|flag| flag.store(true, Relaxed));
             }
-            match supervisor.enforce(place, job, build_time.map_or(Duration::MAX, |it| it.saturating_add(time_limit))) {
+            let left = time_limit.saturating_sub(run.spent);
+            match supervisor.enforce(place, job, build_time.map_or(Duration::MAX, |it| it.saturating_add(left))) {
                 Some(End::TookTooLong(_)) => Some(End::TookTooLong(time_limit)),
                 end => end,
             }
@@ -330,12 +360,12 @@ impl Launcher {
             command.args(arguments);
             command
         };
-        let mut command = build.direct.as_ref().map_or_else(with_go, |direct| direct.command(run.test));
+        let mut command = build.direct(run).map_or_else(with_go, |direct| direct.command(run.test));
         command.env("PEERSCOPE_TRACE", place.pattern().map_err(Failure::Input)?).env("PEERSCOPE_RUN", place::mark());
         if let Some(overlay) = &build.overlay {
             overlay.apply(&mut command, place);
         }
-        command.envs(build.direct.as_ref().map(|direct| ("PATH", &direct.path))).envs(simulation::variables(run.seed));
+        command.envs(build.direct(run).map(|direct| ("PATH", &direct.path))).envs(simulation::variables(run.seed));
         command.envs(run.variables.iter().map(|(name, value)| (name, value)));
         Ok(command)
     }

@@ -27,6 +27,9 @@ use crate::collections::{BTreeMap, BTreeSet};
 /// The subdirectory of a run for the child processes of tests that passed, which a later `check` must not count either.
 pub(crate) const CHILDREN: &str = "children";
 
+/// Why a command that passed has recorded nothing.
+pub(super) const NO_MATCH: &str = "no test matches the filter";
+
 /// One execution of a test.
 pub(crate) struct Test {
     pub(crate) name: String,
@@ -63,9 +66,34 @@ pub(crate) struct Outcome {
     pub(crate) build_failure: Option<Tail>,
     /// The virtual time that its simulated processes covered.
     pub(crate) simulated_ns: u64,
+    /// Whether tests ran in processes of their own, each with its own report.
+    pub(crate) is_split: bool,
+    /// Whether all tests are known to have run, even if one of them was stopped.
+    pub(crate) has_run_all: bool,
 }
 
 impl Outcome {
+    /// A run that has recorded nothing.
+    pub(super) fn new(end: End) -> Outcome {
+        Outcome {
+            end,
+            tests: Vec::new(),
+            reports: Vec::new(),
+            unreadable: None,
+            files: Vec::new(),
+            races: Vec::new(),
+            unrecorded: Vec::new(),
+            left_out: Vec::new(),
+            real_time: Vec::new(),
+            silent: None,
+            notes: Vec::new(),
+            build_failure: None,
+            simulated_ns: 0,
+            is_split: false,
+            has_run_all: false,
+        }
+    }
+
     pub(crate) fn has_failed(&self, options: &Options) -> bool {
         self.end.is_failure() || self.reports.iter().any(|report| report.fails(options))
     }
@@ -100,6 +128,7 @@ impl Outcome {
         self.unrecorded.extend(other.unrecorded);
         self.notes.extend(other.notes);
         self.build_failure = self.build_failure.take().or(other.build_failure);
+        self.simulated_ns = self.simulated_ns.saturating_add(other.simulated_ns);
     }
 
     /// Whether tests ran and none of them was recorded.
@@ -134,21 +163,7 @@ impl Checker {
         }
         let has_failed = matches!(end, End::Status(1..));
         let build_failure = (builds && has_failed).then(|| build_failure(&transcript, place, &files)).flatten();
-        let mut outcome = Outcome {
-            end,
-            tests: Vec::new(),
-            reports: Vec::new(),
-            unreadable: None,
-            files,
-            races,
-            unrecorded: Vec::new(),
-            left_out: Vec::new(),
-            real_time: Vec::new(),
-            silent: None,
-            notes: Vec::new(),
-            build_failure,
-            simulated_ns: 0,
-        };
+        let mut outcome = Outcome { files, races, build_failure, ..Outcome::new(end) };
         let add = |group| self.add(group, place, &transcript, &mut recorded, &mut outcome);
         outcome.unreadable = groups.into_iter().try_for_each(add).err();
         if outcome.unreadable.is_none() {
@@ -212,9 +227,7 @@ impl Checker {
         outcome.unrecorded = recorded.missing(transcript, self.packages.as_ref(), self.is_test);
         if outcome.end == End::Status(0) && outcome.unrecorded.is_empty() && outcome.tests.is_empty() {
             if transcript.has_unmatched_filter && transcript.packages.is_empty() {
-                outcome
-                    .unrecorded
-                    .push(Unrecorded { cause: "no test matches the filter".into(), ..Unrecorded::default() });
+                outcome.unrecorded.push(Unrecorded { cause: NO_MATCH.into(), ..Unrecorded::default() });
             } else if self.is_test && outcome.reports.is_empty() {
                 outcome.unrecorded.push(Recorded::nothing());
             }

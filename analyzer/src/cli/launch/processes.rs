@@ -47,6 +47,15 @@ impl Process {
         }
     }
 
+    /// Its place among the processes of a simulated suite.
+    pub(super) fn part(&self) -> Option<u64> {
+        if let Some(Value::U64(part)) = self.header.meta("part") { Some(*part) } else { None }
+    }
+
+    pub(super) fn is_lab(&self) -> bool {
+        self.header.meta("lab") == Some(&true.into())
+    }
+
     /// Whether it is a lab's server, which belongs to the test that started it.
     fn is_daemon(&self) -> bool {
         self.header.meta("daemon") == Some(&true.into())

@@ -22,6 +22,22 @@ pub(crate) struct Unrecorded {
 }
 
 impl Unrecorded {
+    /// Joins the entries that have the same cause.
+    pub(super) fn by_cause(all: Vec<Unrecorded>) -> Vec<Unrecorded> {
+        let mut causes = BTreeMap::<_, (BTreeSet<_>, BTreeSet<_>)>::new();
+        for Unrecorded { cause, tests, packages } in all {
+            let known = causes.entry(cause).or_default();
+            known.0.extend(tests);
+            known.1.extend(packages);
+        }
+        let entry = |(cause, (tests, packages))| Unrecorded {
+            cause,
+            tests: Vec::from_iter(tests),
+            packages: Vec::from_iter(packages),
+        };
+        causes.into_iter().map(entry).collect()
+    }
+
     /// Whether it names a test or a package.
     pub(super) fn has_subject(&self) -> bool {
         !self.tests.is_empty() || !self.packages.is_empty()

@@ -6,6 +6,7 @@ use std::path::Path;
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::facts::WAITING_KINDS;
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
+use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
 use peerscope_analyzer::report::verdicts::Verdict;
 use peerscope_analyzer::report::{Options, Report, duration};
 
@@ -124,7 +125,8 @@ impl Results {
             let notes = if notes.is_empty() { String::new() } else { format!(" ({})", notes.join(", ")) };
             writeln!(out, "{:<4}  {}{notes}", verdict.words().0, Escaped(clip(name, 200)))?;
         }
-        for report in self.outcome.reports.iter().filter(|report| !report.findings.is_empty()) {
+        let stories = self.stories();
+        for report in &stories {
             writeln!(out)?;
             report.write_story(out, output::style())?;
         }
@@ -132,7 +134,19 @@ impl Results {
         self.write_gaps(out, verbose)?;
         writeln!(out, "{}", self.summary())?;
         self.replays.iter().try_for_each(|replay| replay.write(out, ""))?;
-        kept.map_or(Ok(()), |directory| self.write_paths(out, directory))
+        kept.map_or(Ok(()), |directory| self.write_paths(out, directory, &stories))
+    }
+
+    /// The reports with findings. Those of a split suite are joined, so that a bug in many tests is described once.
+    fn stories(&self) -> Vec<Report> {
+        let mut reports = Vec::from_iter(self.outcome.reports.iter().filter(|it| !it.findings.is_empty()).cloned());
+        if self.outcome.is_split && reports.len() > 1 {
+            let others = reports.split_off(1);
+            others.into_iter().for_each(|report| reports[0].append(report));
+            let witnesses = reports[0].findings.iter_mut().flat_map(|finding| &mut finding.witnesses);
+            witnesses.for_each(|witness| witness.run = 0);
+        }
+        reports
     }
 
     fn write_gaps(&self, out: &mut dyn Write, verbose: bool) -> io::Result<()> {
@@ -145,7 +159,15 @@ impl Results {
         }
         self.outcome.notes.iter().try_for_each(|note| writeln!(out, "note: {}", Escaped(clip(note, 600))))?;
         let mut seen = BTreeSet::new();
-        let gaps = self.outcome.reports.iter().flat_map(|report| &report.gaps);
+        let gaps = self.outcome.reports.iter().enumerate();
+        let gaps = gaps.flat_map(|(index, report)| report.gaps.iter().map(move |gap| (index, gap)));
+        // The tests of a split suite word the same gap differently, each for its own peers.
+        let mut first = BTreeMap::new();
+        let is_per_detector = self.outcome.is_split && !verbose;
+        let gaps = gaps.filter_map(|(index, gap)| {
+            let is_first = gap.detector == INSTRUMENTATION || *first.entry(gap.detector).or_insert(index) == index;
+            (is_first || !is_per_detector).then_some(gap)
+        });
         let mut gaps = gaps.filter(|gap| seen.insert(&gap.why));
         for gap in gaps.by_ref().take(if verbose { usize::MAX } else { MAX_GAPS }) {
             let separator = if gap.advice.is_empty() { "" } else { "; " };
@@ -178,20 +200,33 @@ impl Results {
                 format!("the command failed ({}) and recorded nothing", self.outcome.end)
             }
             End::Status(_) => format!("the command failed ({})", self.outcome.end),
+            end if self.outcome.has_run_all => format!("a test was stopped ({end})"),
             end => format!("the command was stopped ({end}), so any later tests did not run"),
         });
         if counts.is_empty() { end } else { format!("{}; {end}", counts.join(", ")) }
     }
 
-    fn write_paths(&self, out: &mut dyn Write, directory: &Path) -> io::Result<()> {
+    fn write_paths(&self, out: &mut dyn Write, directory: &Path, stories: &[Report]) -> io::Result<()> {
         writeln!(out, "output: {}", quoted(directory.join(OUTPUT)))?;
         for race in &self.outcome.races {
             writeln!(out, "races:  {}", quoted(race.with_extension("txt")))?;
         }
-        if self.outcome.reports.len() == 1 && self.outcome.real_time.is_empty() {
+        let is_clean_suite = self.outcome.is_split && stories.is_empty();
+        if (self.outcome.reports.len() == 1 || is_clean_suite) && self.outcome.real_time.is_empty() {
             return writeln!(out, "open:   peerscope view {}", quoted(directory));
         }
-        for report in self.outcome.reports.iter().filter(|report| !self.has_failure || !report.findings.is_empty()) {
+        // Of a split suite, only the traces that the root causes are shown from.
+        let mut shown = BTreeSet::new();
+        for story in stories {
+            let roots = story.groups().into_iter().filter(|group| group.depth == 0);
+            let witnesses = roots.flat_map(|group| &story.findings[group.shown].witnesses);
+            shown.extend(witnesses.map(|witness| &story.traces[witness.trace].path));
+        }
+        let is_listed = |report: &&Report| match self.outcome.is_split && !stories.is_empty() {
+            true => report.traces.iter().any(|trace| shown.contains(&trace.path)),
+            false => !self.has_failure || !report.findings.is_empty(),
+        };
+        for report in self.outcome.reports.iter().filter(is_listed) {
             let files: Vec<_> = report.traces.iter().map(|trace| quoted(Path::new(&trace.path))).collect();
             writeln!(out, "open:   peerscope view {}", files.join(" "))?;
         }

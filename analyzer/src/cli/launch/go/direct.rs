@@ -2,10 +2,12 @@
 
 use std::ffi::OsString;
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
+use super::packages::Packages;
 use super::{flags, narrow};
 use crate::cli::launch::captured::{self, Tail};
 
@@ -19,7 +21,7 @@ pub(crate) struct Direct {
     directory: String,
     /// Go adds its own directory to `PATH`.
     pub(crate) path: String,
-    package: String,
+    pub(crate) package: String,
 }
 
 impl Direct {
@@ -32,18 +34,40 @@ impl Direct {
             && !arguments.iter().any(|word| word.to_str().is_none_or(|word| word.contains("{run}")))
     }
 
-    /// Reads the call and the output of the build in `folder`. Returns `None` unless exactly one package has tests.
-    pub(super) fn read(folder: &Path) -> Option<Direct> {
+    /// Reads the calls and the output of the build in `folder`, in the order in which Go prints the packages.
+    pub(super) fn read(folder: &Path, packages: &Packages) -> Option<Vec<Direct>> {
         let files = fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path());
-        let calls = Vec::from_iter(files.filter(|file| file.extension().is_some_and(|it| it == "call")));
-        let [call] = &calls[..] else { return None };
+        let calls = files.filter(|file| file.extension().is_some_and(|it| it == "call"));
+        let mut calls = calls.map(|call| Direct::of_call(folder, &call)).collect::<Option<Vec<_>>>()?;
+        let name = |line: captured::Line| Some(line.text.strip_prefix("ok  \t")?.split('\t').next()?.to_owned());
+        let mut all = Vec::new();
+        for package in captured::lines(folder).filter_map(name) {
+            let directory = packages.find(&package).and_then(|it| it.dir.canonicalize().ok());
+            let is_only = all.is_empty() && calls.len() == 1;
+            let at =
+                calls.iter().position(|call| is_only || Path::new(&call.directory).canonicalize().ok() == directory)?;
+            all.push(Direct { package, ..calls.swap_remove(at) });
+        }
+        calls.is_empty().then_some(all)
+    }
+
+    fn of_call(folder: &Path, call: &Path) -> Option<Direct> {
         let call = fs::read_to_string(call).ok()?;
         let mut words = call.split_terminator('\0').map(str::to_owned);
         let (directory, path) = (words.next()?, words.next()?);
         let binary = Some(folder.join(Path::new(&words.next()?).file_name()?)).filter(|binary| binary.is_file())?;
-        let mut lines = captured::lines(folder);
-        let package = lines.find_map(|line| Some(line.text.strip_prefix("ok  \t")?.split('\t').next()?.to_owned()))?;
-        Some(Direct { binary, arguments: words.collect(), directory, path, package })
+        Some(Direct { binary, arguments: words.collect(), directory, path, package: String::new() })
+    }
+
+    /// Whether [`Direct::command`] can select one test.
+    pub(crate) fn can_narrow(&self) -> bool {
+        narrow::with_filter(self.arguments.clone(), "").is_some()
+    }
+
+    /// The `-timeout` of the tests, which the wrapper of `go` has negated.
+    pub(crate) fn timeout(&self) -> Option<Duration> {
+        let text = self.arguments.iter().rev().find_map(|word| word.strip_prefix("-test.timeout="))?;
+        Some(Duration::from_nanos(super::duration_ns(text.trim_start_matches('-')))).filter(|it| !it.is_zero())
     }
 
     /// The call of the binary, for all selected tests or for one.
@@ -66,5 +90,21 @@ impl Direct {
             _ => writeln!(output, "\nexit status {status}\nFAIL\t{package}\t(simulated)"),
         }?;
         Ok(i32::from(status != 0))
+    }
+
+    /// The last lines of a binary that exits by itself, with those that [`Direct::finish`] adds.
+    pub(crate) fn result(&self, has_failed: bool) -> String {
+        let start = if has_failed { "FAIL\n\nexit status 1\nFAIL" } else { "PASS\n\nok  " };
+        format!("{start}\t{}\t(simulated)\n", self.package)
+    }
+
+    /// The length of a finished `output` without the package's result.
+    pub(crate) fn start_of_result(&self, output: &mut File) -> io::Result<u64> {
+        let endings = [self.result(true), self.result(false), format!("FAIL\t{}\t(simulated)\n", self.package)];
+        let (length, mut tail) = (output.metadata()?.len(), Vec::new());
+        output.seek(SeekFrom::Start(length.saturating_sub(endings[0].len() as u64)))?;
+        output.read_to_end(&mut tail)?;
+        let ending = endings.iter().find(|ending| tail.ends_with(ending.as_bytes()));
+        Ok(length.saturating_sub(ending.map_or(0, |it| it.len() as u64)))
     }
 }

@@ -17,6 +17,9 @@ pub(crate) struct Package {
     /// Why it is not instrumented; empty if it is.
     #[serde(default)]
     pub(crate) untraced: String,
+    /// Whether its source allows each test to run in a process of its own.
+    #[serde(default)]
+    independent: bool,
 }
 
 pub(crate) struct Packages {
@@ -58,6 +61,20 @@ impl Packages {
         Some(package.dir.join(path.file_name()?)).filter(|file| file.is_file())
     }
 
+    /// The selected tests of the package with this name, if there are several and they can run at the same time.
+    pub(crate) fn independent_tests(&self, name: &str) -> Option<Vec<String>> {
+        self.find(name).and_then(|package| self.independent_of(package))
+    }
+
+    pub(crate) fn any_independent(&self) -> bool {
+        self.all.iter().any(|package| self.independent_of(package).is_some())
+    }
+
+    fn independent_of(&self, package: &Package) -> Option<Vec<String>> {
+        let is_allowed = package.independent && package.untraced.is_empty() && !self.filter.as_ref()?.sets_order;
+        self.selected(package).filter(|tests| is_allowed && tests.len() > 1)
+    }
+
     /// The tests of `package` that the command runs, if that is known.
     pub(crate) fn selected(&self, package: &Package) -> Option<Vec<String>> {
         let mut tests = package.tests.clone().unwrap_or_default();
@@ -74,6 +91,8 @@ impl Packages {
 struct Filter {
     run: Vec<Regex>,
     skip: Vec<Regex>,
+    /// Whether the command asks for an order of its tests or packages.
+    sets_order: bool,
 }
 
 impl Filter {
@@ -93,6 +112,8 @@ impl Filter {
                 "run" => filter.run = compile(false)?,
                 "skip" => filter.skip = compile(true)?,
                 "failfast" | "list" => return None,
+                "shuffle" => filter.sets_order |= value != "off",
+                "p" => filter.sets_order |= value == "1",
                 _ => {}
             }
         }

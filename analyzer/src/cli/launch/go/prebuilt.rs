@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::process::{self, Command, Stdio};
 
 use super::direct::{self, Direct};
+use super::packages::Packages;
 use super::{Overlay, flags, program_name};
 use crate::cli::launch::captured::OUTPUT;
 use crate::cli::launch::{cache, private};
@@ -48,9 +49,9 @@ impl Prebuilt {
         Some((prebuilt, build))
     }
 
-    /// How to run the tests without Go, once they are built.
-    pub(crate) fn direct(&self) -> Option<Direct> {
-        Direct::read(&self.directory)
+    /// How to run the tests without Go, once they are built; empty if that is not possible.
+    pub(crate) fn direct(&self, packages: &Packages) -> Vec<Direct> {
+        Direct::read(&self.directory, packages).unwrap_or_default()
     }
 
     /// Makes `go` with these arguments use the binaries.

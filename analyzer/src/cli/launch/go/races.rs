@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use peerscope_analyzer::model::{Event, Trace};
 use peerscope_analyzer::read;
 use peerscope_analyzer::vocabulary::{Body, Kind};
+use peerscope_format::value;
 use peerscope_import::go::race_events;
 use serde_json::{Value, json};
 
@@ -74,9 +75,10 @@ fn convert_log(log: &Path, recorded: &Path, root: &Path, out: &Path) -> io::Resu
 /// A header with the clock of the process's own trace.
 fn header(trace: &Trace) -> Value {
     let header = trace.sources().first().map(|source| source.header.clone()).unwrap_or_default();
+    let part = if let Some(value::Value::U64(part)) = header.meta("part") { Some(json!({"part": part})) } else { None };
     json!({
         "peerscope": 1, "unit": "ns", "start": header.start, "host": header.host, "boot": header.boot,
-        "clock": header.clock, "monotonic_start": header.monotonic_start(),
+        "clock": header.clock, "monotonic_start": header.monotonic_start(), "meta": part,
     })
 }
 

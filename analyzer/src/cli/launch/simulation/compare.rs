@@ -40,7 +40,7 @@ fn traces<'f>(files: &'f [PathBuf], test: Option<&'f str>) -> impl Iterator<Item
     let mut files: Vec<_> = files.iter().collect();
     files.order_by_cached_key(|file| {
         let process = Process::read(file.to_path_buf());
-        (["directory", "program"].map(|key| process.meta(key).map(str::to_owned)), process_of(file))
+        (["directory", "program"].map(|key| process.meta(key).map(str::to_owned)), process.part(), process_of(file))
     });
     let traces = files.into_iter().filter_map(|file| Some(read::read(slice::from_ref(file)).ok()?.0));
     traces.filter(move |trace| {

@@ -91,7 +91,13 @@ impl Replay {
             if narrowed.difference.is_none() {
                 return Ok(narrowed);
             }
-            whole.needs_suite = outcome.tests.iter().any(|other| other.name != test.name).then(|| test.name.clone());
+            if !outcome.is_split && outcome.tests.iter().any(|other| other.name != test.name) {
+                // A schedule implies one process.
+                if launcher.may_split() && !options.iter().any(|word| word == "--schedule") {
+                    whole = Replay::new(launcher, run, outcome, &[options, &["-j".into(), "1".into()]].concat());
+                }
+                whole.needs_suite = Some(test.name.clone());
+            }
         }
         whole.compared(launcher, run, (place, outcome), id)
     }
@@ -105,7 +111,8 @@ impl Replay {
     ) -> Result<Replay, Failure> {
         let directory = Temporary(place.path().join("replay"));
         let again = Place::new(Some(&directory.0), Path::new("")).map_err(Failure::Input)?;
-        let repeated = launcher.run(&again, &Run { echo: false, has_started: None, ..*run })?;
+        let jobs = run.jobs.filter(|_| outcome.is_split);
+        let repeated = launcher.run(&again, &Run { echo: false, has_started: None, jobs, ..*run })?;
         if matches!(repeated.end, End::Interrupted | End::TookTooLong(_)) {
             return Ok(self);
         }

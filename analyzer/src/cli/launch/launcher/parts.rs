@@ -1,0 +1,161 @@
+//! Runs a simulated suite on several cores.
+//!
+//! A *part* is one process, which a worker runs and then checks: a test, or a package whose tests must stay together. The
+//! parts depend only on the source and the command, and so the result does not depend on the number of workers.
+
+mod files;
+
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use self::files::Folders;
+use super::{Launcher, Run};
+use crate::cli::launch::go::direct::Direct;
+use crate::cli::launch::outcome::{NO_MATCH, Outcome};
+use crate::cli::launch::place::{self, Place};
+use crate::cli::launch::processes::Process;
+use crate::cli::launch::recording::Unrecorded;
+use crate::cli::launch::supervisor::{End, ns};
+use crate::cli::{Failure, input};
+use crate::collections::{BTreeSet, CompactSort};
+
+/// The environment variable with the number of a part, from 1. The recorder copies it to the trace.
+const PART: &str = "PEERSCOPE_PART";
+
+pub(super) struct Part<'l> {
+    binary: &'l Direct,
+    /// `None` for all tests of the package.
+    test: Option<String>,
+}
+
+impl Part<'_> {
+    fn shares_binary(&self, other: &Part<'_>) -> bool {
+        std::ptr::eq(self.binary, other.binary)
+    }
+}
+
+impl Launcher {
+    /// Whether the source and the command allow some package's tests to run apart.
+    pub(crate) fn may_split(&self) -> bool {
+        let is_direct = self.build.overlay.as_ref().is_some_and(|overlay| overlay.allows_direct(&self.command));
+        self.options.simulate && is_direct && self.checker.packages.as_ref().is_some_and(|it| it.any_independent())
+    }
+
+    /// Builds what a run with [`Run::jobs`] needs. Without that, it is one start of the command.
+    pub(crate) fn prepare_parts(&mut self) {
+        if self.options.time_limit.is_none() && self.may_split() {
+            self.build_binaries();
+        }
+    }
+
+    /// The parts in the order of `go test`; `None` if the command would start the same processes.
+    pub(super) fn parts(&self) -> Option<Vec<Part<'_>>> {
+        let (packages, mut parts) = (self.checker.packages.as_ref()?, Vec::new());
+        for binary in &self.build.binaries {
+            match packages.independent_tests(&binary.package).filter(|_| binary.can_narrow()) {
+                Some(tests) => parts.extend(tests.into_iter().map(|test| Part { binary, test: Some(test) })),
+                None => parts.push(Part { binary, test: None }),
+            }
+        }
+        (parts.len() > self.build.binaries.len()).then_some(parts)
+    }
+
+    /// Runs and checks the parts, and leaves their files in `place` as if they were of one command.
+    pub(super) fn run_parts(&self, parts: &[Part<'_>], place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
+        let (folders, begin) = (Folders::new(place, parts, run.echo)?, Instant::now());
+        let outcomes = self.run_each(parts, &folders, run, begin)?;
+        let stop = self
+            .reason_to_stop(begin)
+            .filter(|end| outcomes.len() < parts.len() || outcomes.iter().any(|outcome| outcome.end == *end));
+        if stop.is_none()
+            && let Some(mut whole) = self.second_opinion(parts, &outcomes, &folders, run, begin)?
+        {
+            folders.adopt_whole(&mut whole)?;
+            return Ok(whole);
+        }
+        let mut all = Outcome { is_split: true, has_run_all: stop.is_none(), ..Outcome::new(End::Status(0)) };
+        for (index, mut outcome) in outcomes.into_iter().enumerate() {
+            folders.adopt(index, &mut outcome)?;
+            all.has_run_all &= parts[index].test.is_some() || matches!(outcome.end, End::Status(_));
+            all.append(outcome);
+        }
+        all.end = stop.unwrap_or(all.end);
+        all.unrecorded = Unrecorded::by_cause(all.unrecorded);
+        all.unrecorded.retain(|it| it.cause != NO_MATCH || all.tests.is_empty());
+        self.list_left_out(&mut all);
+        Ok(all)
+    }
+
+    /// Returns the outcomes of the parts that were started, which are the first ones.
+    fn run_each(
+        &self,
+        parts: &[Part<'_>],
+        folders: &Folders<'_>,
+        run: &Run<'_>,
+        begin: Instant,
+    ) -> Result<Vec<Outcome>, Failure> {
+        let (next, mark) = (AtomicUsize::new(0), place::mark());
+        let run_one = |index: usize, Part { binary, test }: &Part<'_>| {
+            let own = [(PART, (index + 1).to_string()), ("PEERSCOPE_RUN", mark.clone())];
+            let (variables, place) = (&[run.variables, &own].concat(), folders.create(index)?);
+            let (binary, test, spent) = (Some(*binary), test.as_deref(), begin.elapsed());
+            let end = self.simulate(&place, &Run { binary, test, variables, spent, echo: false, ..*run })?;
+            folders.add_output(index, end)?;
+            self.check(&place, end)
+        };
+        let take = || {
+            let index = self.reason_to_stop(begin).is_none().then(|| next.fetch_add(1, Relaxed))?;
+            let result = run_one(index, parts.get(index)?);
+            Some((index, result.inspect_err(|_| next.store(parts.len(), Relaxed))))
+        };
+        let workers = run.jobs.unwrap_or(1).min(parts.len());
+        let done = crate::parallel::repeat(workers, || Vec::from_iter(std::iter::from_fn(take)));
+        let mut done = Vec::from_iter(done.into_iter().flatten());
+        done.order_by_key(|(index, _)| *index);
+        done.into_iter().map(|(_, outcome)| outcome).collect()
+    }
+
+    fn reason_to_stop(&self, begin: Instant) -> Option<End> {
+        let limit = self.options.time_limit.filter(|limit| begin.elapsed() >= *limit);
+        self.is_interrupted().then_some(End::Interrupted).or(limit.map(End::TookTooLong))
+    }
+
+    /// Starts the command as it is, if that may give another verdict than the parts. Returns its outcome if it does.
+    fn second_opinion(
+        &self,
+        parts: &[Part<'_>],
+        outcomes: &[Outcome],
+        folders: &Folders<'_>,
+        run: &Run<'_>,
+        begin: Instant,
+    ) -> Result<Option<Outcome>, Failure> {
+        let options = &self.checker.settings.options;
+        let done = Vec::from_iter(parts.iter().zip(outcomes));
+        // A test can need what an earlier one leaves behind, or use the same file as another. Those of the labs do not.
+        let is_lab = |outcome: &Outcome| outcome.files.iter().any(|file| Process::read(file.clone()).is_lab());
+        let failed = done.iter().filter(|(_, outcome)| outcome.has_failed(options) && !is_lab(outcome));
+        let suspects = BTreeSet::from_iter(failed.filter_map(|(part, _)| part.test.as_ref()));
+        // `go test -timeout` applies to the sum of a package's tests.
+        let is_late = !outcomes.iter().any(|outcome| outcome.has_failed(options))
+            && done.chunk_by(|one, next| one.0.shares_binary(next.0)).any(|package| {
+                let total = package.iter().map(|(_, outcome)| outcome.simulated_ns).fold(0, u64::saturating_add);
+                package.len() > 1 && total >= ns(package[0].0.binary.timeout().unwrap_or(Duration::MAX))
+            });
+        if suspects.is_empty() && !is_late {
+            return Ok(None);
+        }
+        let place = folders.create(parts.len())?;
+        let whole = self.check(&place, self.simulate(&place, &Run { echo: false, spent: begin.elapsed(), ..*run })?)?;
+        let failed = BTreeSet::from_iter(whole.failed_tests(options).map(|test| &test.name));
+        let cleared = whole.tests.iter().find(|test| suspects.contains(&test.name) && !failed.contains(&test.name));
+        let why = match cleared {
+            _ if is_late => "together, the tests reach the -timeout of `go test`".into(),
+            Some(test) if !matches!(whole.end, End::Interrupted | End::TookTooLong(_)) => {
+                format!("{} fails only in a process of its own", test.name)
+            }
+            _ => return Ok(None),
+        };
+        input::say(&[format!("{why}, so the results are from one process per package, as with -j 1")]);
+        Ok(Some(whole))
+    }
+}

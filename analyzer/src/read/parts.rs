@@ -1,0 +1,43 @@
+//! The parts of a simulated suite: processes that ran at the same time, each with a virtual clock that starts at zero.
+//! They are read as if one had run after the other.
+
+use peerscope_format::value::Value;
+use peerscope_format::wire::Image;
+
+use crate::collections::BTreeMap;
+
+/// For each image, the total length of the parts before its own, in ns; 0 if it is not of a part.
+pub(super) fn offsets(images: &[&Image]) -> Vec<u64> {
+    let part = |image: &Image| if let Some(Value::U64(part)) = image.header.meta("part") { Some(*part) } else { None };
+    let mut times = BTreeMap::<u64, u64>::new();
+    for (part, image) in images.iter().filter_map(|image| Some((part(image)?, image))) {
+        let time = times.entry(part).or_default();
+        *time = length(image).max(*time);
+    }
+    let mut end = 0_u64;
+    for time in times.values_mut() {
+        (*time, end) = (end, end.saturating_add(*time).saturating_add(1));
+    }
+    images.iter().map(|image| part(image).map_or(0, |part| times[&part])).collect()
+}
+
+fn length(image: &Image) -> u64 {
+    let last = image.chunks.iter().rev().find_map(|chunk| image.records(chunk).flatten().last());
+    let stopped = image.header.stopped().map_or(0, |stopped| stopped.at_ns);
+    last.map_or(0, |record| image.clock().ns(record.ticks)).max(stopped)
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_format::json;
+
+    #[test]
+    fn parts_follow_each_other_and_files_of_one_part_start_together() {
+        let images = [(r#""part":7"#, 5), (r#""part":2"#, 30), (r#""part":2"#, 10), ("", 99)].map(|(meta, ts)| {
+            let text =
+                format!("{{\"peerscope\":1,\"unit\":\"ns\",\"meta\":{{{meta}}}}}\n{{\"ts\":{ts},\"kind\":\"log\"}}\n");
+            json::read(&mut text.as_bytes()).unwrap().0
+        });
+        assert_eq!(super::offsets(&images.each_ref()), [31, 0, 0, 0]);
+    }
+}

@@ -1,0 +1,92 @@
+//! A simulated suite whose tests run in processes of their own. Shell scripts stand in for Go and for the test binary.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+use serde_json::json;
+
+use crate::common::Stage;
+use crate::simulation::{test, write};
+use crate::test_command::{calls, expect, with_go};
+
+/// Runs the test that its arguments select, or `all`. It first evaluates the variable of that name.
+const BINARY: &str = r#"#!/bin/sh
+    name=all; case $* in *^Test*) name=$(echo "$*" | sed 's/.*^\(Test.\).*/\1/') ;; esac
+    echo "binary $name" >>"$CALLS"; echo "output of $name"; eval "eval \"\$$name\""
+    "$CLI" convert $name.jsonl "${PEERSCOPE_TRACE%/*}/lab.test.$$.pscope"
+    if grep -q '"fail"' $name.jsonl; then echo FAIL; exit 1; else echo PASS; fi"#;
+
+/// Prepares three tests. `TestB` has these verdicts when it runs alone and in the suite.
+fn suite(alone: &str, together: &str) -> Stage {
+    let stage = Stage::new();
+    for (name, verdict) in [("TestA", "pass"), ("TestB", alone), ("TestC", "pass")] {
+        write(&stage, &format!("{name}.jsonl"), &test(name, 1, 5, verdict));
+    }
+    let all = [test("TestA", 1, 5, "pass"), test("TestB", 2, 5, together), test("TestC", 3, 5, "pass")];
+    write(&stage, "all.jsonl", &all.concat());
+    fs::write(stage.path("lab.test"), BINARY).unwrap();
+    fs::set_permissions(stage.path("lab.test"), fs::Permissions::from_mode(0o700)).unwrap();
+    stage
+}
+
+fn run(stage: &Stage, arguments: &str) -> Command {
+    let mut command = with_go(stage, &format!("test --simulate --seed 1 {arguments}"), "./lab.test \"$@\"");
+    let build = r#"cp lab.test "$3"; eval "${4#-exec=} /gone/lab.test $FLAGS"; printf 'ok  \tlab\t0s\n'"#;
+    let (dir, tests) = (stage.path("").canonicalize().unwrap(), ["TestA", "TestB", "TestC"]);
+    let manifest = json!({"packages": [{"path": "lab", "dir": dir, "tests": tests, "independent": true}]});
+    command.env("BUILD", build).env("MANIFEST", manifest.to_string());
+    command
+}
+
+#[test]
+fn results_and_output_are_in_order_when_a_later_test_ends_first() {
+    let stage = suite("pass", "pass");
+    assert!(Command::new("mkfifo").arg(stage.path("gate")).status().unwrap().success());
+    let mut command = run(&stage, "-j 2 -o out go test");
+    command.env("TestA", "cat gate").env("TestC", ": >gate");
+    let lines = "ok    TestA (900 ns)\nok    TestB (900 ns)\nok    TestC (900 ns)\n";
+    expect(&mut command, 0, &[lines, "3 passed in 3 s of simulated time", "open:   peerscope view out\n"]);
+    let output = fs::read_to_string(stage.path("out/output.txt")).unwrap();
+    assert_eq!(output, "output of TestA\noutput of TestB\noutput of TestC\nPASS\n\nok  \tlab\t(simulated)\n");
+    let files = stage.files("out");
+    assert!(files.len() == 4 && files[1].starts_with("lab.TestB."), "{files:?}");
+}
+
+#[test]
+fn one_process_runs_all_tests_on_request() {
+    for arguments in ["-j 1 go test", "go test -failfast", "go test -shuffle=on", "go test -json"] {
+        let stage = suite("pass", "pass");
+        expect(&mut run(&stage, arguments), 0, &["3 passed"]);
+        assert_eq!(calls(&stage, "binary"), ["binary all"], "{arguments}");
+    }
+}
+
+#[test]
+fn a_failure_counts_unless_the_test_passes_in_its_suite() {
+    let parts = ["FAIL  TestB", "ok    TestC", "-- go test -run '^TestB$'\n", "verified", "view out/lab.TestB."];
+    expect(&mut run(&suite("fail", "fail"), "-o out go test"), 1, &parts);
+    let stage = suite("fail", "pass");
+    expect(&mut run(&stage, "-o out go test"), 0, &["TestB fails only in a process of its own", "3 passed"]);
+    assert_eq!(stage.files("out").len(), 2);
+}
+
+#[test]
+fn a_failure_that_needs_other_tests_is_replayed_in_one_process() {
+    expect(&mut run(&suite("pass", "fail"), "-j 1 go test"), 1, &["--seed 1 -j 1 -- go test\n", "verified"]);
+}
+
+#[test]
+fn a_crash_fails_the_run_and_later_tests_get_a_verdict() {
+    let stage = suite("pass", "pass");
+    let mut command = run(&stage, "go test");
+    command.env("TestA", "echo 'panic: early'; exit 2").env("all", "exit 2");
+    expect(&mut command, 1, &["panic: early", "ok    TestB", "ok    TestC"]);
+}
+
+#[test]
+fn the_timeout_of_go_applies_to_the_sum_of_the_tests() {
+    let stage = suite("pass", "fail");
+    expect(run(&stage, "go test").env("FLAGS", "-test.timeout=-4s"), 0, &[]);
+    expect(run(&stage, "go test").env("FLAGS", "-test.timeout=-2s"), 1, &["reach the -timeout", "FAIL  TestB"]);
+}
