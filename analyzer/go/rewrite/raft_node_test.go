@@ -50,6 +50,7 @@ func TestRaftInFieldsNeedsNoSettings(t *testing.T) {
 		{"context": "TestClusters/2/1", "kind": "role", "role": "leader"},
 		{"context": "TestClusters/2/2", "kind": "vote", "for": "1"},
 		{"context": "TestSetsState//2", "kind": "vote"},
+		{"context": "TestSetsState//2", "kind": "peer.stop", "how": "detached"},
 		{"context": "TestMakesUpRequest//2", "kind": "vote"},
 	} {
 		expectEvents(t, events, 1, pattern)

@@ -27,6 +27,7 @@ func init() {
 // netClient is the calling end of a connection.
 type netClient struct {
 	socket   *netSocket // nil until it is first used, and for another transport such as net.Pipe.
+	callee   *Scope     // The Raft that handled its latest call.
 	unread   []*netCall
 	written  int
 	isPaired bool // A server without a socket is known to read its requests.
@@ -216,7 +217,10 @@ func (call *netCall) send(client interface{}, fields []interface{}) {
 		call.client = &netClient{} // It was made before this package was initialized.
 	}
 	call.caller = callEnd{g.Scope, userSite(g)}
-	if s := call.client.socket; s != nil && s.other != nil && s.other.isAccepted && s.other.server != nil {
+	if hasRaft() {
+		leaveRaft(g)
+		call.callee.scope = call.client.callee
+	} else if s := call.client.socket; s != nil && s.other != nil && s.other.isAccepted && s.other.server != nil {
 		call.callee.scope = s.other.server.scope
 	}
 	g.Emit(call.caller.site, "rpc.send", call.event(g, "to", call.callee.scope, fields)...)
@@ -239,6 +243,7 @@ func (call *netCall) reply(fields []interface{}) {
 // returnTo is called with the recorder's lock.
 func (call *netCall) returnTo(g *G) {
 	g.emit(call.caller.site, "rpc.return", call.event(g, "from", call.callee.scope, call.result)...)
+	call.returnToRaft(g)
 }
 
 // NewTask is a go statement of the standard library. Unlike one of the user's, it takes no step.

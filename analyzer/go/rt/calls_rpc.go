@@ -79,6 +79,7 @@ type servedRPC struct {
 func (callHooks) HandleRPC(served interface{}, function, receiver, request reflect.Value) {
 	if call, ok := served.(*servedRPC); ok {
 		call.isHandled = true
+		call.enterRaft(receiver)
 		call.receive(functionSite(function.UnsafePointer()), call.requestFields(request))
 	}
 }

@@ -260,7 +260,9 @@ func (s *labServer) stopAs(g *G, how string) {
 	} else {
 		os.Setenv(s.envName(), strconv.Itoa(s.inc))
 	}
-	emitIn(g, scope, nil, "peer.stop", "how", how)
+	if !s.net.isUnchecked {
+		emitIn(g, scope, nil, "peer.stop", "how", how)
+	}
 }
 
 // NetMakeNetwork starts a new set of peers. Each Net function runs first in the labrpc function of the same name.

@@ -243,7 +243,6 @@ func (net *labNet) uncheck(g *G, site *Site, why string) {
 		return
 	}
 	net.isUnchecked = true
-	// The analyzer reads the start of this text.
 	test := ""
 	if net.test != "" {
 		test = " in `" + net.test + "`"
@@ -251,13 +250,25 @@ func (net *labNet) uncheck(g *G, site *Site, why string) {
 	Gap(site, "Raft's rules after "+site.Src+test+", where "+why)
 	for _, s := range net.servers {
 		if s.peer != nil {
-			s.peer.uncheck(g, site)
+			s.peer.detach(g, site)
 		}
 	}
 }
 
-func (p *labPeer) uncheck(g *G, site *Site) {
+// detach ends a peer in the trace. Its goroutines continue without a peer. Unlike `lost`, this does not weaken the
+// checks of other clusters.
+func (p *labPeer) detach(g *G, site *Site) {
+	if !p.stopped {
+		emitIn(g, p.scope, site, "peer.stop", "how", "detached")
+	}
 	p.Mapped = 0
 	p.scope.SetTerm(-1)
-	emitIn(g, p.scope, site, "lost", "why", "unchecked Raft cluster")
+	p.rename(nil, nil, 0)
+}
+
+// rename changes the peer of a scope that goroutines already have.
+func (p *labPeer) rename(cluster, peer interface{}, inc int) {
+	rec.Lock()
+	defer rec.Unlock()
+	p.scope.Test, p.scope.Cluster, p.scope.Peer, p.scope.Inc, p.scope.id = p.server.net.test, cluster, peer, inc, 0
 }

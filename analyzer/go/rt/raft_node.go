@@ -18,13 +18,18 @@ type NodeState interface {
 type raftNode struct {
 	NodeState
 	address          uint64
+	pointer          reflect.Type
 	arguments        []interface{} // of its constructor; a restart passes some of them again
 	applyCh          interface{}
 	isBuilt, spawned bool
 	voters, learners []int
 }
 
-var nodes table[*labPeer] // by the address of the Raft; guarded by labMu
+// labMu guards these.
+var (
+	nodes        table[*labPeer] // by the address of the Raft
+	raftPointers []reflect.Type
+)
 
 // NewNode follows the allocation of a Raft. Its scope has no peer until the Raft starts.
 func NewNode(site *Site, raft interface{}, state NodeState, applyCh interface{}, arguments ...interface{}) Visit {
@@ -32,12 +37,13 @@ func NewNode(site *Site, raft interface{}, state NodeState, applyCh interface{},
 	if !Enabled() {
 		return visit(g, nil, site)
 	}
-	node := &raftNode{NodeState: state, address: addressOf(reflect.ValueOf(raft)), arguments: arguments, applyCh: applyCh}
+	node := &raftNode{NodeState: state, address: addressOf(reflect.ValueOf(raft)), pointer: reflect.TypeOf(raft), arguments: arguments, applyCh: applyCh}
 	p := &labPeer{server: &labServer{net: &labNet{}}, site: site, node: node, scope: NewScope(g.Scope.Test, nil, nil, 0)}
 	p.scope.Lab = p
 	labMu.Lock()
 	defer labMu.Unlock()
 	nodes.put(node.address, p)
+	raftPointers = push(without(raftPointers, node.pointer), node.pointer)
 	return visit(g, p, site)
 }
 
@@ -70,12 +76,17 @@ func (p *labPeer) startNode(g *G) {
 		s.stop(g)
 		how = "restarted"
 	}
-	s.start(g)
+	if p.state.Read(PartRole, 0) == RoleLeader {
+		s.net.uncheck(g, p.site, "a peer starts as leader, without an election")
+	}
 	p.server, s.peer = s, p
-	rec.Lock()
-	p.scope.Test, p.scope.Cluster, p.scope.Peer, p.scope.Inc, p.scope.id = s.net.test, s.net.cluster(s.group), s.id, s.inc, 0
-	rec.Unlock()
 	p.readMembers()
+	if s.net.isUnchecked {
+		p.Mapped, s.up = 0, true
+		return
+	}
+	s.start(g)
+	p.rename(s.net.cluster(s.group), s.id, s.inc)
 	fields := []interface{}{"how", how}
 	if len(p.node.voters) > 0 {
 		fields = append(fields, "members", p.node.voters)
@@ -84,11 +95,6 @@ func (p *labPeer) startNode(g *G) {
 		fields = append(fields, "name", s.name)
 	}
 	g.Emit(p.site, "peer.start", fields...)
-	if s.net.isUnchecked {
-		p.uncheck(g, p.site)
-	} else if p.state.Read(PartRole, 0) == RoleLeader {
-		s.net.uncheck(g, p.site, "a peer starts as leader, without an election")
-	}
 	s.net.reportFailure(p.site)
 	if previous != nil && p.Stored&PartLog != 0 {
 		p.inheritLog(previous)

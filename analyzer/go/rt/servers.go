@@ -1,6 +1,6 @@
 //go:build simulation
 
-// A listener with its connections is a peer. The labs have peers of their own.
+// A listener with its connections is a peer. The labs and other Rafts have peers of their own.
 
 package rt
 
@@ -8,10 +8,11 @@ import "strconv"
 
 // netServer is an address that a test listens on, with all listeners that have had it.
 type netServer struct {
-	address   string
-	scope     *Scope
-	site      *Site // Of the first listener.
-	isStarted bool
+	address      string
+	scope        *Scope
+	site         *Site // Of the first listener.
+	isStarted    bool
+	yieldsToRaft bool // Its test has a Raft, whose peers are the ones that count.
 }
 
 var (
@@ -41,7 +42,10 @@ func serverAt(address string) *netServer {
 // admit makes a goroutine, and those that it starts from now on, part of the server. The goroutine of a test plays all
 // parts, and a peer that the program has declared says more than an address. It is called with the recorder's lock.
 func (s *netServer) admit(g *G) {
-	if s == nil || g.isTestOrMain() || g.Scope.Peer != nil && !g.Scope.isListener {
+	if s == nil {
+		return
+	}
+	if s.yieldsToRaft = s.yieldsToRaft || hasRaft(); s.yieldsToRaft || g.isTestOrMain() || g.Scope.Peer != nil && !g.Scope.isListener {
 		return
 	}
 	if g.Scope = s.scope; !s.isStarted && s.scope.isListener {

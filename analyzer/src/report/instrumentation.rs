@@ -20,9 +20,6 @@ const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
 /// The start of the gap for a type that looks like Raft's state, but is not recorded.
 const UNRECOGNIZED_RAFT: &str = "the Raft state in `";
 
-/// The start of the gap for a cluster whose state is no longer recorded. Its earlier events are valid.
-const UNCHECKED_CLUSTER: &str = "Raft's rules after ";
-
 /// The Raft detectors that still apply if only the mapping of the log is wrong.
 const WITHOUT_LOG: &[&str] =
     &["double-vote", "leader-without-majority", "stale-reply-acted-on", "term-regression", "two-leaders-in-term"];
@@ -66,7 +63,7 @@ pub(super) fn complete(
         // Advice to add Rust macros does not apply.
         report.gaps.iter_mut().filter(|gap| gap.advice.contains('!')).for_each(|gap| gap.advice = "");
     }
-    if has_wrong_mapping || gaps.iter().any(|gap| gap.why.starts_with(UNCHECKED_CLUSTER)) {
+    if has_wrong_mapping {
         // The runtime marks the state that it stops recording as lost.
         report.gaps.retain(|gap| gap.peers.is_empty() || !gap.why.ends_with(LOST));
     }
