@@ -271,7 +271,7 @@ func (m *stateMapping) fieldOfGetter(text string) *binding {
 		}
 	})
 	var found []*binding
-	for _, field := range m.usedBy(m.bodies[method]).filter(ownFields(m.p, m.raft.Type())) {
+	for _, field := range m.usedBy(m.bodies[method]).filter(ownFields(m.raft)) {
 		if isEnum(field.typ) && (found == nil || field.leaf() != found[0].leaf()) {
 			found = append(found, field)
 		}
@@ -502,7 +502,7 @@ func (m *stateMapping) infer() {
 	m.eachSolutionNode(m.notePointer)
 	fields := fieldsOf(p.Types, &binding{expr: "rf", typ: m.raft.Type()})
 	if m.isNode {
-		keys, fields = concat(nodeKeys, keys), ownFields(p, m.raft.Type())
+		keys, fields = concat(nodeKeys, keys), ownFields(m.raft)
 	}
 	for key := range p.Map {
 		if known := strings.Join(keys, ", "); key != waitsKey && key != rpcValuesKey && !strings.Contains(" "+known+",", " "+key+",") {

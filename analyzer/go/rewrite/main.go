@@ -86,7 +86,7 @@ func prepare(dir, base, out, runtimeSource string, chosen options) (env []string
 		return nil, "", err
 	}
 	r := rewriteAll(l)
-	if err = r.checkWaits(); err != nil {
+	if err = errors.Join(r.checkWaits(), r.checkRaftType()); err != nil {
 		return nil, "", err
 	}
 	if err = p.writeOverlay(r.files); err != nil {

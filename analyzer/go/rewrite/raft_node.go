@@ -22,9 +22,9 @@ func isBytes(t types.Type) bool {
 }
 
 // ownFields lists the fields under a type that its own package declares.
-func ownFields(p *Package, t types.Type) (own []*binding) {
-	for _, field := range fieldsOf(p.Types, &binding{expr: "rf", typ: t}) {
-		if field.leaf().Pkg() == p.Types {
+func ownFields(declared *types.TypeName) (own []*binding) {
+	for _, field := range fieldsOf(declared.Pkg(), &binding{expr: "rf", typ: declared.Type()}) {
+		if field.leaf().Pkg() == declared.Pkg() {
 			own = append(own, field)
 		}
 	}
@@ -33,21 +33,48 @@ func ownFields(p *Package, t types.Type) (own []*binding) {
 
 var idPatterns = []string{`^rf\.(me|id|self|(my|self|local|node|server|peer)id)$`, `^rf\.(conf|config|cfg|opts|options)\.(local|node)?id$`}
 
-// findRaftType returns the configured type, or else the struct that has Raft's term, and its vote or its commit index.
-// Of the structs that contain each other, it is the innermost one with an id.
-func findRaftType(p *Package) (found *types.TypeName) {
+// findRaftType returns the configured type, or else the inferred one.
+func findRaftType(p *Package) *types.TypeName {
 	if name := p.Map["type"]; name != "" {
-		found, _ = p.Types.Scope().Lookup(strings.TrimPrefix(name, p.Name+".")).(*types.TypeName)
+		found, _ := p.Types.Scope().Lookup(strings.TrimPrefix(name, p.Name+".")).(*types.TypeName)
 		return found
 	}
+	return inferRaftType(p.Types)
+}
+
+// checkRaftType rejects a `type` that no package declares, which would otherwise turn off the Raft detectors silently.
+func (r *rewriter) checkRaftType() error {
+	if name := r.overrides["type"]; name != "" && name != "none" && len(r.mapping) == 0 && len(r.untraced) == 0 {
+		return fmt.Errorf("invalid `type = %q` under [go] in peerscope.toml: expected a struct of this module, or \"none\"", name)
+	}
+	return nil
+}
+
+// reportImportedRaft reports a gap for a Raft in a dependency, whose source is not instrumented.
+func reportImportedRaft(p *Package) {
+	for _, imported := range p.Types.Imports() {
+		host, _, _ := strings.Cut(imported.Path(), "/")
+		if p.Map["type"] != "" || rewrittenPackages[imported.Path()] || !strings.Contains(host, ".") {
+			continue
+		}
+		if declared := inferRaftType(imported); declared != nil {
+			unrecognizedRaft(p, declared, imported.Path()+" is outside your module",
+				"add a copy of it to a go.work, or set `type = \"none\"` under [go] in peerscope.toml")
+		}
+	}
+}
+
+// inferRaftType returns the struct that has Raft's term, and its vote or its commit index. Of the structs that contain
+// each other, it is the innermost one with an id.
+func inferRaftType(pkg *types.Package) (found *types.TypeName) {
 	best := 0
-	for _, name := range p.Types.Scope().Names() {
-		declared, ok := p.Types.Scope().Lookup(name).(*types.TypeName)
+	for _, name := range pkg.Scope().Names() {
+		declared, ok := pkg.Scope().Lookup(name).(*types.TypeName)
 		if !ok || declared.IsAlias() {
 			continue
 		}
 		// A message or a status has such fields too, but no lock or channel.
-		own, isLive := ownFields(p, declared.Type()), false
+		own, isLive := ownFields(declared), false
 		for _, field := range own {
 			_, isChannel := field.typ.Underlying().(*types.Chan)
 			isLive = isLive || isChannel || strings.HasSuffix(bareName(field.typ), "Mutex")
@@ -71,6 +98,7 @@ func findRaftType(p *Package) (found *types.TypeName) {
 func instrumentNode(p *Package) {
 	declared := findRaftType(p)
 	if declared == nil {
+		reportImportedRaft(p)
 		return
 	}
 	m := newMapping(p, declared)
@@ -106,7 +134,7 @@ func (m *stateMapping) inferIdentity(fields []*binding) {
 	m.keys["type"] = &binding{expr: m.raft.Name()}
 	m.bind("id", fields, isID, idPatterns...)
 	if m.keys["role"] != nil {
-		m.bind("stopped", m.roleValues(), isEnum, `(dead|shutdown|stopped|killed)"?$`)
+		m.bind("stopped", m.roleValues(), isEnum, `^"?(state|role|raft)?(dead|shutdown|stopped|killed)(state)?"?$`)
 	}
 	if m.keys["append_call"] != nil {
 		m.bind("last_index", fields, isCounter, `\.last(log|entry)?(index|idx)$`)

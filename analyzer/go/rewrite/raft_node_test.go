@@ -97,3 +97,18 @@ func TestInvalidSettingsNameTheRemedy(t *testing.T) {
 	_, events := traceNodes(t, "stored", settings)
 	expectGaps(t, events, "expected 2 arguments", "has no method Add", "unknown argument a", "`stored.Node` was not recognized: found no `members`")
 }
+
+func TestRaftThatIsOutOfReach(t *testing.T) {
+	dir := writeSources(t, t.TempDir(), map[string]string{
+		"go.mod":      "module m\ngo 1.21\nrequire example.com/raft v0.0.0\nreplace example.com/raft => ./lib",
+		"main.go":     "package main\nimport _ \"example.com/raft\"\nfunc main() {}",
+		"lib/go.mod":  "module example.com/raft",
+		"lib/raft.go": "package raft\ntype Node struct { currentTerm, votedFor int; stop chan int }",
+	})
+	f := newFixture(t, dir)
+	expectGaps(t, f.sameOutput(), "example.com/raft is outside your module")
+	_, _, err := prepare(dir, dir, f.out, "../rt", options{overrides: map[string]string{"type": "Absent"}})
+	if err == nil || !strings.Contains(err.Error(), "invalid `type") {
+		t.Errorf("got %v", err)
+	}
+}

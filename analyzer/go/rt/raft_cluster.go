@@ -151,6 +151,10 @@ func (p *labPeer) findServer(g *G) *labServer {
 	}
 	if found == nil {
 		found = &labNet{test: p.scope.Test, group: strconv.Itoa(count)}
+		// Each process numbers the names for itself, so the clusters of a program's processes must stay apart.
+		if name, isNumbered := peerName(p.node.ID()); !isNumbered && found.test == "" {
+			found.group = name
+		}
 		nodeClusters = push(nodeClusters, found)
 	} else if best == reusesID {
 		found.uncheck(g, p.site, "a peer with new storage reuses the id of a stopped one")

@@ -39,9 +39,10 @@ func (v NodeVisit) Handles(site *Site, request interface{}, sender string) NodeV
 // recorded state, because the sender may still be in the critical section that changed them.
 func (p *labPeer) verifyHandled(g *G, call *RPC, replicates bool, count int) {
 	defer p.recoverRead(g)
-	net, hasEntries := p.server.net, false
+	net, hasEntries, isRemote := p.server.net, false, false
 	for _, s := range net.servers {
 		if s.peer == nil || s.peer.state == nil {
+			isRemote = isRemote || s.id == call.other
 			continue
 		}
 		term := s.peer.state.Read(PartTerm, 0)
@@ -57,8 +58,8 @@ func (p *labPeer) verifyHandled(g *G, call *RPC, replicates bool, count int) {
 		highest++ // A pre-vote is for the next term.
 	}
 	switch {
-	case call.term > highest && termAgrees:
-		net.uncheck(g, call.site, "a request comes from no recorded peer")
+	case isRemote, call.term > highest && termAgrees:
+		net.uncheck(g, call.site, "a request comes from no peer of this process")
 	case call.term > highest:
 		p.fail(g, call.site, allParts, "term", "a request has term "+strconv.Itoa(call.term)+", which no peer in this process has reached")
 	case replicates && !leaderAgrees:
