@@ -147,7 +147,9 @@ impl Words<'_> {
     pub(crate) fn lock(self, facts: &Facts<'_>, lock: LockId, named: Option<PeerId>) -> String {
         let locks = self.0.locks();
         let id = if facts.holds().has_namesake(lock) { format!(" ({})", locks.id(lock)) } else { String::new() };
-        let owner = facts.holds().owner(lock).filter(|owner| Some(*owner) != named);
+        // A listener's handlers also use the locks of the code around it.
+        let is_doubtful = |owner: PeerId| named.is_none() && facts.sockets().is_listener(owner);
+        let owner = facts.holds().owner(lock).filter(|owner| Some(*owner) != named && !is_doubtful(*owner));
         let owner = owner.map_or_else(String::new, |owner| format!(" of {}", self.peer(owner)));
         format!("lock `{}`{id}{owner}", locks.name(lock))
     }

@@ -29,7 +29,7 @@ func TestSimulatedCallsArePaired(t *testing.T) {
 		}
 		expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
 		calls := callsOf(events)
-		if len(calls) != 15+7 {
+		if len(calls) != 15+7+3 {
 			t.Errorf("found %d calls", len(calls))
 		}
 		for _, steps := range calls {
@@ -55,13 +55,15 @@ func TestSimulatedCallsArePaired(t *testing.T) {
 			{9, traceEvent{"kind": "rpc.recv", "src": f.lineOf("calls_test.go", ") RequestVote(")}},
 			{9, traceEvent{"kind": "rpc.return", "granted": "true", "context": "TestRPC//"}},
 			{6, traceEvent{"kind": "rpc.return", "outcome": "error", "protocol": "net/rpc", "msg_term": ""}},
-			{5, traceEvent{"kind": "rpc.recv", "context": "TestRPC//server-1"}},
+			{5, traceEvent{"kind": "rpc.recv", "context": "TestRPC//s1"}},
 			{5, traceEvent{"kind": "rpc.recv", "context": "TestRPC//"}},
-			{2, traceEvent{"kind": "rpc.recv", "method": "POST /proxied", "context": "TestHTTP//server-0", "from": "server-1"}},
+			{2, traceEvent{"kind": "rpc.recv", "method": "POST /proxied", "context": "TestHTTP//s0", "from": "s1"}},
 			{1, traceEvent{"kind": "rpc.reply", "method": "POST /abort", "outcome": "error"}},
 			{1, traceEvent{"kind": "rpc.return", "method": "GET /slow", "outcome": "timeout"}},
+			{1, traceEvent{"kind": "rpc.send", "context": "TestService//s0", "to": "s1"}},
+			{2, traceEvent{"kind": "rpc.send", "context": "TestService//"}},
 			{1, traceEvent{"kind": "chan.received", "outcome": "timeout", "context": "TestDeadline//"}},
-			{1, traceEvent{"kind": "chan.recv", "serving": "true", "context": "TestDeadline//server-0"}},
+			{1, traceEvent{"kind": "chan.recv", "serving": "true", "context": "TestDeadline//s0"}},
 		} {
 			expectEvents(t, events, c.count, c.pattern)
 		}

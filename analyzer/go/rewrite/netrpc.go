@@ -24,12 +24,10 @@ func (l *loader) recordsRPCValues() bool {
 	return false
 }
 
+// instrumentNetRPC records calls in real time. In a simulation the standard library reports them itself.
 func instrumentNetRPC(p *Package) {
 	if p.rpcValues {
 		p.Files[0].Append("func init() { _ps.RecordRPCValues() }")
-	}
-	if p.Simulated {
-		return // The standard library reports the calls itself.
 	}
 	registered := map[string]bool{}
 	for _, fn := range labFuncs(p) {
@@ -45,15 +43,24 @@ func instrumentNetRPC(p *Package) {
 			method, _ := call.Fun.(*ast.SelectorExpr)
 			if listed("Register RegisterName", callee.Name()) {
 				registered[bareName(p.Info.TypeOf(call.Args[len(call.Args)-1]))] = true
-			} else if callee.Name() == "Call" && method != nil && p.Info.TypeOf(method.X).String() == "*net/rpc.Client" {
+			} else if !p.Simulated && callee.Name() == "Call" && method != nil && p.Info.TypeOf(method.X).String() == "*net/rpc.Client" {
 				fn.file.Wrap(method.X, fmt.Sprintf("_ps.NetRPCClient(%s, ", fn.file.Site(call.Pos())), ")")
 			}
 		})
 	}
+	var handlers []*labFunc
 	for _, fn := range labFuncs(p) {
-		params, results := fn.params(""), fn.sig.Results()
-		if registered[fn.owner()] && fn.Name.IsExported() && fn.sig.Params().Len() == 2 && len(params) == 2 &&
+		if results := fn.sig.Results(); registered[fn.owner()] && fn.Name.IsExported() && fn.sig.Params().Len() == 2 &&
 			results.Len() == 1 && bareName(results.At(0).Type()) == "error" {
+			handlers = append(handlers, fn)
+		}
+	}
+	if p.Simulated {
+		markServices(p, handlers)
+		return
+	}
+	for _, fn := range handlers {
+		if params := fn.params(""); len(params) == 2 {
 			fn.prepend("defer _ps.HandleNetRPC(%s, %q, %s).Reply(%s)", fn.site(), fn.owner()+"."+fn.Name.Name, params[0], params[1])
 		}
 	}

@@ -54,7 +54,9 @@ func takeCensuses() {
 		} else if next := nextSimulatedEvent(); next == 0 {
 			return // The runtime reports the deadlock.
 		} else if !sleepUntilSimulatedCensus(earlier(next, int64(nextProof()))) {
-			continue
+			// The new test may hang already, and then no later event would bring about a census.
+			for !sleepUntilSimulatedCensus(nanotime()) {
+			}
 		}
 		if interval < maxCensusInterval {
 			interval += censusInterval / 2

@@ -32,7 +32,7 @@ func serverAt(address string) *netServer {
 	if netServers.get(key) == nil {
 		number := netServerCount.get(test)
 		netServerCount.put(test, number+1)
-		scope := NewScope(g.Scope.Test, nil, "server-"+strconv.Itoa(number), 0)
+		scope := NewScope(g.Scope.Test, nil, "s"+strconv.Itoa(number), 0)
 		scope.isListener = true
 		netServers.put(key, &netServer{address: shortAddress(address), scope: scope, site: userSite(g)})
 	}

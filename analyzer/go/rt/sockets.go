@@ -45,13 +45,11 @@ var (
 
 func init() {
 	if Enabled() {
-		runtime.PeerscopeOnSocket = func(e runtime.PeerscopeSocketEvent, s *runtime.PeerscopeSocket) { onSocket(int(e), s) }
+		runtime.PeerscopeOnSocket = onSocket
 	}
 }
 
-// socketOf takes a *runtime.PeerscopeSocket. The rewriter checks the signatures here against the original runtime.
-func socketOf(simulated interface{}) *netSocket {
-	s := simulated.(*runtime.PeerscopeSocket)
+func socketOf(s *runtime.PeerscopeSocket) *netSocket {
 	own, ok := s.Tag.(*netSocket)
 	if !ok {
 		own = &netSocket{kind: "listener", address: shortAddress(s.Address()), channel: NextID()}
@@ -67,8 +65,7 @@ func socketOf(simulated interface{}) *netSocket {
 	return own
 }
 
-func onSocket(number int, simulated interface{}) {
-	event, socket := runtime.PeerscopeSocketEvent(number), simulated.(*runtime.PeerscopeSocket)
+func onSocket(event runtime.PeerscopeSocketEvent, socket *runtime.PeerscopeSocket) {
 	s := socketOf(socket)
 	// A datagram socket serves if it reads from any sender.
 	reads := event == runtime.PeerscopeRead || event == runtime.PeerscopeWaitsToRead

@@ -117,7 +117,8 @@ pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
     }
     let graph = facts.wait_graph();
     let awaited = |task: &TaskId| {
-        graph.of(*task).map(|stuck| stuck.wait.on).filter(|on| matches!(on, WaitOn::Channel { sends: false, .. }))
+        let on = graph.of(*task)?.wait.on;
+        (matches!(on, WaitOn::Channel { sends: false, .. }) && facts.sockets().of(on).is_none()).then_some(on)
     };
     let awaited: FxHashMap<TestId, WaitOn> =
         tests.iter().filter_map(|(task, test)| Some((*test, awaited(task)?))).collect();

@@ -76,6 +76,11 @@ impl Sockets {
     }
 }
 
+/// Whether `event` is a step of a call over a general-purpose protocol, such as HTTP. Closing its connection ends such a call.
+pub(crate) fn is_over_connection(event: Event<'_>) -> bool {
+    event.field::<&str>("protocol").is_some()
+}
+
 impl Facts<'_> {
     /// Whether `event` is one of a peer that the program starts and stops as a whole. Such a peer needs all of its tasks, and
     /// may leave them behind when it is stopped. Neither is known of a listener.

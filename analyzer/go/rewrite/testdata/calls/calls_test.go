@@ -123,3 +123,29 @@ func TestDeadline(t *testing.T) {
 	conn.SetDeadline(time.Now().Add(time.Minute))
 	conn.Read(make([]byte, 1))
 }
+
+type Pinger struct{ pings int }
+
+func (p *Pinger) Ping(int, *int) error {
+	p.pings++
+	return nil
+}
+
+func (p *Pinger) pingLater(other *rpc.Client) {
+	time.Sleep(time.Second)
+	other.Call("Pinger.Ping", 1, nil)
+}
+
+func TestService(t *testing.T) {
+	start := func(p *Pinger) *rpc.Client {
+		server := rpc.NewServer()
+		server.Register(p)
+		return rpc.NewClient(listen(t, func(conn net.Conn) { server.ServeConn(conn) }))
+	}
+	first := &Pinger{}
+	toFirst, toSecond := start(first), start(&Pinger{})
+	go first.pingLater(toSecond)
+	go toSecond.Call("Pinger.Ping", 1, nil)
+	toFirst.Call("Pinger.Ping", 1, nil)
+	time.Sleep(2 * time.Second)
+}

@@ -9,7 +9,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Blocker, Cycle, Facts, WaitOn};
-use crate::model::{LockId, PeerId};
+use crate::model::{EventId, LockId, PeerId};
 use crate::text::enumerate;
 
 /// The declaration.
@@ -64,6 +64,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 struct Hop {
     caller: Option<PeerId>,
     callee: Option<PeerId>,
+    /// The request and its receipt, whose tasks stand for an end without a peer.
+    ends: [EventId; 2],
     method: String,
     lock: Option<LockId>,
 }
@@ -96,7 +98,9 @@ fn hops(facts: &Facts<'_>, cycle: &Cycle) -> Vec<Hop> {
             _ => None,
         };
         let method = facts.rpcs().get(rpc).method.unwrap_or("RPC").to_owned();
-        hops.push(Hop { caller: trace.event(step.wait.begin).peer(), callee: trace.event(recv).peer(), method, lock });
+        let ends = [step.wait.begin, recv];
+        let [caller, callee] = ends.map(|end| trace.event(end).peer());
+        hops.push(Hop { caller, callee, ends, method, lock });
     }
     hops
 }
@@ -126,17 +130,18 @@ fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
     let parts: Vec<_> = hops
         .iter()
         .map(|hop| {
-            let who = |peer: Option<PeerId>| match peer {
-                None => "a peer".into(),
+            let who = |peer: Option<PeerId>, end: EventId| match peer {
+                None => words.author(end),
                 Some(peer) if namesakes => format!("peer {}", words.full_name(peer)),
                 Some(peer) => words.peer(peer),
             };
             let lock = hop.lock.map(|lock| words.lock(facts, lock, hop.caller));
             let holding = lock.map_or_else(String::new, |lock| format!(" holds {lock} and"));
-            format!("{}{holding} waits for {} of {}", who(hop.caller), hop.method, who(hop.callee))
+            format!("{}{holding} waits for {} of {}", who(hop.caller, hop.ends[0]), hop.method, who(hop.callee, hop.ends[1]))
         })
         .collect();
-    format!("{} wait for each other in a cycle: {}", words.peers(&peers), enumerate(&parts))
+    let all = if peers.len() > 1 { words.peers(&peers) } else { "a caller and its handler".into() };
+    format!("{all} wait for each other in a cycle: {}", enumerate(&parts))
 }
 
 /// The story: each hold, the call under it, its arrival and the handler's wait.

@@ -23,6 +23,7 @@ use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
+use crate::facts::sync::sockets::is_over_connection;
 use crate::facts::{Certainty, Facts, Rpc, WaitOn};
 use crate::model::{Event, LockId, PeerId, RpcId};
 
@@ -82,7 +83,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     cases.retain(|cases| !cases.iter().all(|case| private.contains(&case.hold.lock)));
     // A general-purpose client often serializes its calls on purpose. That harms no one else unless a handler needs the lock.
     let of_handlers = LazyCell::new(|| locks_of_handlers(facts));
-    let is_general = |case: &Kept<Call>| facts.trace().event(case.begin).field::<&str>("protocol").is_some();
+    let is_general = |case: &Kept<Call>| is_over_connection(facts.trace().event(case.begin));
     cases.retain(|cases| !cases.iter().all(|case| is_general(case) && !of_handlers.contains(&case.hold.lock)));
     let findings = cases.into_iter().filter_map(|cases| tell(facts, cases)).collect();
     let mut gaps = missing_parts(facts);

@@ -45,7 +45,8 @@ ends differ, replication; if commitIndex lags, the commit rule; if lastApplied l
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let mut peers: FxHashMap<Option<TestId>, Vec<PeerId>> = FxHashMap::default();
-    trace.peers().ids().for_each(|peer| peers.entry(trace.peers().scope(peer).test).or_default().push(peer));
+    let nodes = trace.peers().ids().filter(|peer| !facts.sockets().is_listener(*peer));
+    nodes.for_each(|peer| peers.entry(trace.peers().scope(peer).test).or_default().push(peer));
     let mut states = PeerStates::new(trace);
     let mut changes = trace.events_of(STATE_KINDS).peekable();
     let run_of = |event: Event<'_>| (event.source(), event.test());

@@ -7,6 +7,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 
 use super::{Outlook, Root, Stuck, WaitGraph, doubts};
 use crate::collections::FxHashSet;
+use crate::facts::sync::sockets::is_over_connection;
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Facts, WaitOn};
 use crate::model::{Dense, TaskId};
@@ -47,6 +48,7 @@ impl WaitGraph {
         self.chain(stuck.wait.task).into_iter().all(|step| {
             let any_task_can_help = match step.wait.on {
                 WaitOn::Lock(lock) => facts.holds().released_by_others(lock) || doubts::is_handoff(facts, &step.wait),
+                WaitOn::Rpc(_) if is_over_connection(facts.trace().event(step.wait.begin)) => true,
                 _ => step.root == Root::Standstill && step.via.is_none() && !self.is_proven(step.wait.task),
             };
             !any_task_can_help || self.is_still[facts.trace().tasks().scope(step.wait.task).index()]

@@ -18,6 +18,7 @@ use crate::detect::detectors::raft::{message_replies, protocol};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::raft::exchanges::{REPLICATION, is_consensus, is_named};
+use crate::facts::sync::sockets::is_over_connection;
 use crate::facts::{Facts, Rpc};
 use crate::model::{Dense, Event, EventId, PeerId, SourceId};
 
@@ -60,12 +61,18 @@ a later term.",
     thresholds: &[],
     idle: |facts| {
         let kinds = [Kind::RpcSend, Kind::RpcReturn, Kind::ReplyUsed, Kind::MsgSend, Kind::MsgRecv];
-        (!gaps::written(facts, &kinds)).then_some("no request is sent")
+        if !gaps::written(facts, &kinds) {
+            return Some("no request is sent");
+        }
+        is_without_raft(facts).then_some("no peer records a term")
     },
     run,
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    if is_without_raft(facts) {
+        return Outcome::new(Vec::new(), missing_parts(facts));
+    }
     let past = Past { facts };
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
     let (mut unknown, mut unasked) = (Vec::new(), Vec::new());
@@ -101,6 +108,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         .gaps
         .extend(gaps::peerless(facts, &[Kind::RpcSend, Kind::ReplyUsed]).filter(|_| !only_clients_lack_a_peer(facts)));
     outcome
+}
+
+/// Whether all calls were recorded only because of their protocol, in a program that has no terms.
+fn is_without_raft(facts: &Facts<'_>) -> bool {
+    let mut sends = facts.trace().events_of(&[Kind::RpcSend, Kind::MsgSend]).peekable();
+    !facts.trace().has_terms() && sends.peek().is_some() && sends.all(is_over_connection)
 }
 
 /// Whether peers record their own requests, and all others carry no term and so cannot become stale.
