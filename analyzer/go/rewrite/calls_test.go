@@ -29,7 +29,7 @@ func TestSimulatedCallsArePaired(t *testing.T) {
 		}
 		expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
 		calls := callsOf(events)
-		if len(calls) != 15+7+3 {
+		if len(calls) != 15+7+3+3 {
 			t.Errorf("found %d calls", len(calls))
 		}
 		for _, steps := range calls {
@@ -60,6 +60,7 @@ func TestSimulatedCallsArePaired(t *testing.T) {
 			{2, traceEvent{"kind": "rpc.recv", "method": "POST /proxied", "context": "TestHTTP//s0", "from": "s1"}},
 			{1, traceEvent{"kind": "rpc.reply", "method": "POST /abort", "outcome": "error"}},
 			{1, traceEvent{"kind": "rpc.return", "method": "GET /slow", "outcome": "timeout"}},
+			{1, traceEvent{"kind": "rpc.reply", "method": "GET /201", "status": "201", "context": "TestHTTP2//s0"}},
 			{1, traceEvent{"kind": "rpc.send", "context": "TestService//s0", "to": "s1"}},
 			{2, traceEvent{"kind": "rpc.send", "context": "TestService//"}},
 			{1, traceEvent{"kind": "chan.received", "outcome": "timeout", "context": "TestDeadline//"}},

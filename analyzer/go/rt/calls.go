@@ -18,9 +18,14 @@ type callHooks struct{}
 //go:linkname installedCallHooks peerscope.calls
 var installedCallHooks interface{}
 
+// HTTP/2 has a symbol of its own, because it may be in the same package as HTTP/1.
+//
+//go:linkname installedStreamHooks peerscope.streamCalls
+var installedStreamHooks interface{}
+
 func init() {
 	if Enabled() {
-		installedCallHooks = callHooks{}
+		installedCallHooks, installedStreamHooks = callHooks{}, callHooks{}
 	}
 }
 
@@ -45,7 +50,7 @@ type netCall struct {
 	id               uint64
 	protocol, method string
 	key              string // The part of the request that both ends see alike.
-	position         int    // Among the requests of its client.
+	position         int    // Among the requests of its client, or the id of its HTTP/2 stream.
 	isRaft           bool
 	client           *netClient
 	caller, callee   callEnd
@@ -62,6 +67,7 @@ type callEnd struct {
 type netRole struct {
 	client     *netClient
 	connection *netConnection
+	stream     *netCall // An HTTP/2 request, until its first bytes are written.
 	reads      bool
 	isPassive  bool // The goroutine only runs when another one gives it work.
 	outer      *netRole
@@ -130,6 +136,9 @@ func (callHooks) Leave(entered interface{}) {
 func (role *netRole) use(s *netSocket, reads bool) {
 	switch {
 	case role.reads != reads:
+	case role.stream != nil:
+		s.streams.put(uint64(role.stream.position), role.stream)
+		role.stream = nil
 	case role.connection != nil:
 		role.connection.socket = s
 	case role.isPassive && s.isAccepted: // A proxy reads the body from its own caller, which may get a "100 Continue".
@@ -214,7 +223,7 @@ func (call *netCall) event(g *G, direction string, other *Scope, fields []interf
 func (call *netCall) send(client interface{}, fields []interface{}) {
 	g := Current()
 	if call.client, _ = client.(*netClient); call.client == nil {
-		call.client = &netClient{} // It was made before this package was initialized.
+		call.client = &netClient{} // It is one of HTTP/2, or older than this package's initialization.
 	}
 	call.caller = callEnd{g.Scope, userSite(g)}
 	if hasRaft() {

@@ -19,6 +19,7 @@ type netSocket struct {
 	other      *netSocket
 	server     *netServer // nil at the end that connected.
 	client     *netClient
+	streams    table[*netCall] // The HTTP/2 requests that the other end has not handled yet.
 	dialer     *G
 	isAccepted bool
 

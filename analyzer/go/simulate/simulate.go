@@ -47,7 +47,7 @@ func Files(goroot string, minor int, goos, goarch string) (map[string][]byte, er
 		return nil, fmt.Errorf("Go 1.%d is too old; use Go 1.%d or later", minor, Oldest)
 	}
 	var edits []edit
-	for _, group := range [][]edit{clockEdits, schedulerEdits, randomEdits, fileEdits, callEdits, socketEdits(goos), outsideEdits(goos, goarch)} {
+	for _, group := range [][]edit{clockEdits, schedulerEdits, randomEdits, fileEdits, callEdits, http2Edits(minor), socketEdits(goos), outsideEdits(goos, goarch)} {
 		for _, e := range group {
 			if minor >= e.since {
 				edits = append(edits, e)

@@ -30,9 +30,7 @@ fn ends_that_wait_for_each_other_are_hung_unless_a_timer_is_pending() {
 
 #[test]
 fn a_call_with_a_time_limit_closes_no_cycle() {
-    let events = |limit: &str| {
-        format!("1 lock.acquire lock=m; 1 rpc.send rpc=7 {limit}; 2 rpc.recv rpc=7; 2 lock.wait lock=m; 9 sleep")
-    };
+    let events = |limit: &str| format!("1 rpc.send rpc=7 {limit}; 2 rpc.recv rpc=7; 2 task.join child=1; 9 sleep");
     assert_roots(LATER, &events(""), &["deadlock-cycle"]);
     assert_roots(LATER, &events("limit=60000000000"), &[]);
 }

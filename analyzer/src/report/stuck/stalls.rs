@@ -174,6 +174,16 @@ mod tests {
     }
 
     #[test]
+    fn a_call_over_a_connection_stops_the_run_only_if_nothing_can_run() {
+        let cycle = r#"{"ts":1,"test":"T","task":1,"kind":"lock.acquire","lock":"mu","seq":1}
+            {"ts":2,"test":"T","task":1,"kind":"rpc.send","rpc":7,"protocol":"http"}
+            {"ts":3,"test":"T","task":2,"kind":"rpc.recv","rpc":7}
+            {"ts":4,"test":"T","task":2,"kind":"lock.wait","lock":"mu"}"#;
+        assert!(is_stopped(go_test("", cycle)));
+        assert!(!is_stopped(go_test("", &format!("{cycle}\n{SLEEPER}"))));
+    }
+
+    #[test]
     fn a_handoff_stops_the_run_only_if_nothing_can_run() {
         let gate = relock(r#""task":1"#, r#","handoff":true"#);
         assert!(is_stopped(go_test("", &gate)));

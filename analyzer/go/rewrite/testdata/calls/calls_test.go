@@ -11,6 +11,7 @@ import (
 	"net/rpc"
 	"net/rpc/jsonrpc"
 	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -116,6 +117,27 @@ func TestHTTP(t *testing.T) {
 	defer cancel()
 	request, _ := http.NewRequestWithContext(ctx, "GET", back.URL+"/slow", nil)
 	back.Client().Do(request)
+}
+
+func TestHTTP2(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(time.Second)
+		status, _ := strconv.Atoi(r.URL.Path[1:])
+		w.WriteHeader(status)
+	}))
+	server.EnableHTTP2 = true
+	server.StartTLS()
+	defer server.Close()
+	protocols := make(chan int)
+	for _, path := range []string{"/200", "/201", "/202"} {
+		go func() {
+			response, _ := server.Client().Get(server.URL + path)
+			protocols <- response.ProtoMajor
+		}()
+	}
+	if <-protocols+<-protocols+<-protocols != 6 {
+		t.Error("not HTTP/2")
+	}
 }
 
 func TestDeadline(t *testing.T) {

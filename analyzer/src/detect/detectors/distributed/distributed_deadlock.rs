@@ -137,7 +137,12 @@ fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
             };
             let lock = hop.lock.map(|lock| words.lock(facts, lock, hop.caller));
             let holding = lock.map_or_else(String::new, |lock| format!(" holds {lock} and"));
-            format!("{}{holding} waits for {} of {}", who(hop.caller, hop.ends[0]), hop.method, who(hop.callee, hop.ends[1]))
+            format!(
+                "{}{holding} waits for {} of {}",
+                who(hop.caller, hop.ends[0]),
+                hop.method,
+                who(hop.callee, hop.ends[1])
+            )
         })
         .collect();
     let all = if peers.len() > 1 { words.peers(&peers) } else { "a caller and its handler".into() };

@@ -2,7 +2,6 @@ package http
 
 import (
 	"context"
-	"errors"
 	"time"
 	_ "unsafe" // For go:linkname.
 )
@@ -21,8 +20,8 @@ type peerscopeRecorder interface {
 	EnterServer(connection any) any
 	Leave(role any)
 
-	SendHTTP(client any, verb, path, query string, limit time.Duration) any
-	ReturnHTTP(call any, status int, outcome string)
+	SendHTTP(ctx context.Context, client any, verb, path, query string, limit time.Duration) any
+	ReturnHTTP(call any, status int, err error)
 	HandleHTTP(role any, verb, path, query string) any
 	ReplyHTTP(call any, status int, outcome string)
 }
@@ -35,25 +34,15 @@ func peerscope() peerscopeRecorder {
 }
 
 func (pc *persistConn) peerscopeSend(req *Request) any {
-	limit := pc.t.ResponseHeaderTimeout
-	if deadline, ok := req.Context().Deadline(); ok && (limit <= 0 || time.Until(deadline) < limit) {
-		limit = max(time.Until(deadline), 1)
-	}
-	return peerscope().SendHTTP(pc.peerscope, valueOrDefault(req.Method, "GET"), req.URL.Path, req.URL.RawQuery, limit)
+	return peerscope().SendHTTP(req.Context(), pc.peerscope, req.Method, req.URL.Path, req.URL.RawQuery, pc.t.ResponseHeaderTimeout)
 }
 
 func peerscopeReturn(call any, resp **Response, err *error) {
-	var limited interface{ Timeout() bool }
-	switch {
-	case *err == nil && *resp != nil:
-		peerscope().ReturnHTTP(call, (*resp).StatusCode, "ok")
-	case errors.As(*err, &limited) && limited.Timeout():
-		peerscope().ReturnHTTP(call, 0, "timeout")
-	case errors.Is(*err, context.Canceled) || errors.Is(*err, errRequestCanceled):
-		peerscope().ReturnHTTP(call, 0, "cancelled")
-	default:
-		peerscope().ReturnHTTP(call, 0, "error")
+	status := 0
+	if *resp != nil {
+		status = (*resp).StatusCode
 	}
+	peerscope().ReturnHTTP(call, status, *err)
 }
 
 func (c *conn) peerscopeRead(ctx context.Context) (*response, error) {
@@ -80,14 +69,16 @@ func (c *conn) peerscopeReply(status int, outcome string) {
 // peerscopeOff serves a program that does not record.
 type peerscopeOff struct{}
 
-func (peerscopeOff) NewTask(string) any                                      { return nil }
-func (peerscopeOff) RunTask(_ any, body func())                              { body() }
-func (peerscopeOff) NewClient() any                                          { return nil }
-func (peerscopeOff) EnterReader(any) any                                     { return nil }
-func (peerscopeOff) EnterWriter(any) any                                     { return nil }
-func (peerscopeOff) EnterServer(any) any                                     { return nil }
-func (peerscopeOff) Leave(any)                                               {}
-func (peerscopeOff) SendHTTP(any, string, string, string, time.Duration) any { return nil }
-func (peerscopeOff) ReturnHTTP(any, int, string)                             {}
-func (peerscopeOff) HandleHTTP(any, string, string, string) any              { return nil }
-func (peerscopeOff) ReplyHTTP(any, int, string)                              {}
+func (peerscopeOff) NewTask(string) any         { return nil }
+func (peerscopeOff) RunTask(_ any, body func()) { body() }
+func (peerscopeOff) NewClient() any             { return nil }
+func (peerscopeOff) EnterReader(any) any        { return nil }
+func (peerscopeOff) EnterWriter(any) any        { return nil }
+func (peerscopeOff) EnterServer(any) any        { return nil }
+func (peerscopeOff) Leave(any)                  {}
+func (peerscopeOff) SendHTTP(context.Context, any, string, string, string, time.Duration) any {
+	return nil
+}
+func (peerscopeOff) ReturnHTTP(any, int, error)                 {}
+func (peerscopeOff) HandleHTTP(any, string, string, string) any { return nil }
+func (peerscopeOff) ReplyHTTP(any, int, string)                 {}
