@@ -67,11 +67,17 @@ func (g *G) returnOldestRPC(queue *object[[]*netCall]) {
 
 // ReadRPC returns the call whose request the server has just read.
 func (callHooks) ReadRPC(role interface{}, method string) interface{} {
-	return &servedRPC{netCall: role.(*netRole).connection.take(rpcProtocol, method, method)}
+	connection := role.(*netRole).connection
+	call := &servedRPC{netCall: connection.take(rpcProtocol, method, method)}
+	if connection.socket != nil {
+		call.server = connection.socket.server
+	}
+	return call
 }
 
 type servedRPC struct {
 	*netCall
+	server    *netServer
 	isHandled bool
 }
 
@@ -79,6 +85,11 @@ type servedRPC struct {
 func (callHooks) HandleRPC(served interface{}, function, receiver, request reflect.Value) {
 	if call, ok := served.(*servedRPC); ok {
 		call.isHandled = true
+		// A dependency may have accepted the connection, in a goroutine that has no task and so no peer to pass on.
+		g := Current()
+		rec.Lock()
+		call.server.admit(g)
+		rec.Unlock()
 		call.enterRaft(receiver)
 		call.receive(functionSite(function.UnsafePointer()), call.requestFields(request))
 	}
