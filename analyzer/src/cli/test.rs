@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use peerscope_analyzer::read;
@@ -17,14 +17,14 @@ use self::provoked::Applied;
 use self::results::Results;
 use super::launch::captured::{OUTPUT, Tail};
 use super::launch::launcher::{Launcher, Options, Run};
-use super::launch::outcome::Outcome;
+use super::launch::outcome::{Outcome, Test};
 use super::launch::place::Place;
 use super::launch::simulation::replay::Replay;
 use super::launch::{cache, go, private, simulation};
 use super::selection::Selection;
 use super::soak::{provoke, schedules};
 use super::{Exit, Failure, args, output, progress};
-use crate::collections::{BTreeSet, CompactSort};
+use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 
 const HELP: &str = "\
 Go code is instrumented through a build overlay, so your files are not changed. Reports of `go test -race` become \
@@ -197,9 +197,16 @@ fn replays(
     let whole = Replay::new(launcher, run, outcome, added);
     let mut names = BTreeSet::new();
     let mut failed = outcome.failed_tests(options).filter(|test| names.insert(&test.name));
-    let mut replays = Vec::new();
-    for test in failed.by_ref().take(MAX_TESTS) {
-        replays.push(Replay::verified(launcher, run, done, Some(test), added)?);
+    let first = Vec::from_iter(failed.by_ref().take(MAX_TESTS));
+    let verified = |test: &Test| Replay::verified(launcher, run, done, Some(test), added);
+    let alone = Vec::from_iter(first.iter().filter(|test| test.ran_alone));
+    let next = AtomicUsize::new(0);
+    let take = || alone.get(next.fetch_add(1, Relaxed)).map(|test| (&test.name, verified(test)));
+    let workers = run.jobs.unwrap_or(1).min(alone.len());
+    let ready = crate::parallel::repeat(workers, || Vec::from_iter(std::iter::from_fn(take)));
+    let (mut ready, mut replays) = (BTreeMap::from_iter(ready.into_iter().flatten()), Vec::new());
+    for test in &first {
+        replays.push(ready.remove(&test.name).unwrap_or_else(|| verified(test))?);
         // That command repeats the other failures too.
         if replays.last().is_some_and(|replay| replay.command == whole.command) && outcome.tests.len() > 1 {
             return Ok(replays);

@@ -72,6 +72,27 @@ fn a_failure_counts_unless_the_test_passes_in_its_suite() {
 }
 
 #[test]
+fn a_bug_in_several_tests_is_described_once_and_each_test_is_replayed() {
+    let stage = suite("pass", "fail");
+    for name in ["TestB", "TestC"] {
+        let mut events = test(name, 1, 5, "pass");
+        for peer in [1, 2] {
+            let leads =
+                json!({"ts": 1_000_000_000, "test": name, "peer": peer, "term": 1, "kind": "role", "role": "leader"});
+            events.insert(1, leads);
+        }
+        write(&stage, &format!("{name}.jsonl"), &events);
+    }
+    let parts = [
+        "2 times in 2 tests",
+        "peerscope log out/lab.TestB.",
+        "'^TestB$'\n        verified",
+        "'^TestC$'\n        verified",
+    ];
+    expect(run(&stage, "-j 2 -o out go test").env("all", "exit 2"), 1, &parts);
+}
+
+#[test]
 fn a_failure_that_needs_other_tests_is_replayed_in_one_process() {
     expect(&mut run(&suite("pass", "fail"), "-j 1 go test"), 1, &["--seed 1 -j 1 -- go test\n", "verified"]);
 }

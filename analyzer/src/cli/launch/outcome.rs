@@ -40,6 +40,8 @@ pub(crate) struct Test {
     pub(crate) duration_ns: Option<u64>,
     /// An index into [`Outcome::reports`], and those of its findings in that report.
     pub(crate) findings: (usize, Vec<usize>),
+    /// Whether it had a process of its own in a split suite.
+    pub(crate) ran_alone: bool,
 }
 
 pub(crate) struct Outcome {
@@ -210,6 +212,7 @@ impl Checker {
                 verdict,
                 duration_ns,
                 findings,
+                ran_alone: false,
             });
         }
         if !matches!(outcome.end, End::Status(_)) || trace.sources().iter().any(|it| it.stopped_ns().is_some()) {

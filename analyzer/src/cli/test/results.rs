@@ -129,6 +129,7 @@ impl Results {
         for report in &stories {
             writeln!(out)?;
             report.write_story(out, output::style())?;
+            self.write_next_steps(out, report)?;
         }
         writeln!(out)?;
         self.write_gaps(out, verbose)?;
@@ -147,6 +148,18 @@ impl Results {
             witnesses.for_each(|witness| witness.run = 0);
         }
         reports
+    }
+
+    /// A story suggests commands only if it has one trace. In a joined one, events are numbered within each test's trace.
+    fn write_next_steps(&self, out: &mut dyn Write, story: &Report) -> io::Result<()> {
+        let root = story.groups().first().and_then(|group| story.findings[group.shown].witnesses.first());
+        let Some(first) = root.filter(|_| story.traces.len() > 1) else { return Ok(()) };
+        let path = &story.traces[first.trace].path;
+        if self.outcome.reports.iter().any(|report| matches!(&report.traces[..], [only] if only.path == *path)) {
+            writeln!(out, "      peerscope log {} --around {}", quoted(path), first.event)?;
+            writeln!(out, "      peerscope view {} --at event:{}", quoted(path), first.event)?;
+        }
+        Ok(())
     }
 
     fn write_gaps(&self, out: &mut dyn Write, verbose: bool) -> io::Result<()> {

@@ -77,6 +77,7 @@ impl Launcher {
         for (index, mut outcome) in outcomes.into_iter().enumerate() {
             folders.adopt(index, &mut outcome)?;
             all.has_run_all &= parts[index].test.is_some() || matches!(outcome.end, End::Status(_));
+            outcome.tests.iter_mut().for_each(|test| test.ran_alone = parts[index].test.is_some());
             all.append(outcome);
         }
         all.end = stop.unwrap_or(all.end);

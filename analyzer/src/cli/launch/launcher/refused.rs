@@ -104,6 +104,10 @@ impl Launcher {
         outcome.left_out.retain(Unrecorded::has_subject);
         outcome.real_time.retain(Unrecorded::has_subject);
         outcome.has_run_all &= matches!(real.end, End::Status(_));
+        if outcome.tests.is_empty() {
+            // The processes only skipped their tests.
+            outcome.simulated_ns = 0;
+        }
         outcome.append(real);
         append_output(&inner, place).map_err(|error| Failure::Input(format!("{}: {error}", place.path().display())))
     }

@@ -82,24 +82,23 @@ impl Replay {
         if matches!(outcome.end, End::Interrupted | End::TookTooLong(_)) {
             return Ok(whole);
         }
-        let id = test.map(|test| &*test.id);
         let words = launcher.words(run);
         if let Some(test) = test.filter(|test| run.test.is_none() && narrow::to_test(&words, &test.name).is_some()) {
             let alone = Run { test: Some(&test.name), ..*run };
             let narrowed = Replay::new(launcher, &alone, outcome, options);
-            let narrowed = narrowed.compared(launcher, &alone, (place, outcome), id)?;
-            if narrowed.difference.is_none() {
+            let narrowed = narrowed.compared(launcher, &alone, (place, outcome), Some(test))?;
+            if narrowed.difference.is_none() || test.ran_alone {
                 return Ok(narrowed);
             }
-            if !outcome.is_split && outcome.tests.iter().any(|other| other.name != test.name) {
+            if outcome.tests.iter().any(|other| other.name != test.name) {
                 // A schedule implies one process.
-                if launcher.may_split() && !options.iter().any(|word| word == "--schedule") {
+                if !outcome.is_split && launcher.may_split() && !options.iter().any(|word| word == "--schedule") {
                     whole = Replay::new(launcher, run, outcome, &[options, &["-j".into(), "1".into()]].concat());
                 }
                 whole.needs_suite = Some(test.name.clone());
             }
         }
-        whole.compared(launcher, run, (place, outcome), id)
+        whole.compared(launcher, run, (place, outcome), test)
     }
 
     fn compared(
@@ -107,9 +106,18 @@ impl Replay {
         launcher: &Launcher,
         run: &Run<'_>,
         (place, outcome): (&Place, &Outcome),
-        test: Option<&str>,
+        test: Option<&Test>,
     ) -> Result<Replay, Failure> {
-        let directory = Temporary(place.path().join("replay"));
+        // The replays of tests that ran alone can overlap. They need only the traces of the tests with that name.
+        let alone = test.filter(|test| test.ran_alone);
+        let own_traces = |test: &Test| {
+            let namesakes = outcome.tests.iter().filter(|other| other.id == test.id);
+            let traces = namesakes.flat_map(|other| &outcome.reports[other.findings.0].traces);
+            Vec::from_iter(traces.map(|trace| PathBuf::from(&trace.path)))
+        };
+        let (traces, test) = (alone.map_or_else(|| place.traces(), own_traces), test.map(|test| &*test.id));
+        let name = alone.map_or_else(|| "replay".into(), |test| format!("replay-{}", test.findings.0));
+        let directory = Temporary(place.path().join(name));
         let again = Place::new(Some(&directory.0), Path::new("")).map_err(Failure::Input)?;
         let jobs = run.jobs.filter(|_| outcome.is_split);
         let repeated = launcher.run(&again, &Run { echo: false, has_started: None, jobs, ..*run })?;
@@ -118,7 +126,7 @@ impl Replay {
         }
         let options = &launcher.checker().settings.options;
         let result = |outcome: &Outcome| if outcome.has_failed(options) { "failed" } else { "passed" };
-        let difference = compare::difference(&place.traces(), &again.traces(), test).or_else(|| {
+        let difference = compare::difference(&traces, &again.traces(), test).or_else(|| {
             let (first, second) = (result(outcome), result(&repeated));
             (first != second).then(|| format!("the first run {first}, but the replay {second} with the same events"))
         });
