@@ -3,6 +3,11 @@
 
 package simulate
 
+import (
+	"os"
+	"path/filepath"
+)
+
 const http2Hooks = `
 //go:linkname peerscopeStreamCalls peerscope.streamCalls
 var peerscopeStreamCalls any
@@ -19,16 +24,17 @@ type peerscopeStreamRecorder interface {
 }
 `
 
-func http2Edits(minor int) []edit {
+// http2Edits returns nothing if the code has changed beyond them. Its calls then still work, but are not recorded.
+func http2Edits(src string) []edit {
 	client, server := "net/http/h2_bundle.go", "net/http/h2_bundle.go"
-	if minor >= 27 {
+	if _, err := os.Stat(filepath.Join(src, client)); err != nil {
 		client, server = "net/http/internal/http2/transport.go", "net/http/internal/http2/server.go"
 	}
 	ifRecorded := func(statements string) string {
 		return "if r, ok := peerscopeStreamCalls.(peerscopeStreamRecorder); ok { " + statements + " }"
 	}
 	const target = "req.Method, req.URL.Path, req.URL.RawQuery"
-	return []edit{
+	edits := []edit{
 		{file: client, anchor: `(?s)\npackage (http2?)\n(.*)`, replacement: "\npackage $1; import _ \"unsafe\"\n$2" + http2Hooks},
 		{file: client, anchor: `type \w*clientStream struct \{`, replacement: "$0 peerscope any;"},
 		{
@@ -55,4 +61,8 @@ func http2Edits(minor int) []edit {
 		},
 		replace(server, "rws.sentHeader = true", "$0; "+ifRecorded(`r.ReplyHTTP(rws.peerscope, rws.status, "ok")`)),
 	}
+	if _, err := apply(src, edits); err != nil {
+		return nil
+	}
+	return edits
 }

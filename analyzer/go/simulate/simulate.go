@@ -46,15 +46,15 @@ func Files(goroot string, minor int, goos, goarch string) (map[string][]byte, er
 	if minor < Oldest {
 		return nil, fmt.Errorf("Go 1.%d is too old; use Go 1.%d or later", minor, Oldest)
 	}
+	src := filepath.Join(goroot, "src")
 	var edits []edit
-	for _, group := range [][]edit{clockEdits, schedulerEdits, randomEdits, fileEdits, callEdits, http2Edits(minor), socketEdits(goos), outsideEdits(goos, goarch)} {
+	for _, group := range [][]edit{clockEdits, schedulerEdits, randomEdits, fileEdits, callEdits, http2Edits(src), socketEdits(goos), outsideEdits(goos, goarch)} {
 		for _, e := range group {
 			if minor >= e.since {
 				edits = append(edits, e)
 			}
 		}
 	}
-	src := filepath.Join(goroot, "src")
 	files, err := apply(src, edits)
 	if err != nil {
 		return nil, fmt.Errorf("%w; Go 1.%d to 1.%d are supported, and this is Go 1.%d", err, Oldest, Newest, minor)

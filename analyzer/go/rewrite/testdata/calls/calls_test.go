@@ -116,6 +116,7 @@ func TestHTTP(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	request, _ := http.NewRequestWithContext(ctx, "GET", back.URL+"/slow", nil)
+	httputil.DumpRequestOut(request, false) // This is no call.
 	back.Client().Do(request)
 }
 

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"reflect"
 	"time"
 	_ "unsafe" // For go:linkname.
 )
@@ -34,10 +35,16 @@ func peerscope() peerscopeRecorder {
 }
 
 func (pc *persistConn) peerscopeSend(req *Request) any {
+	if reflect.TypeOf(pc.conn).String() == "*httputil.dumpConn" {
+		return nil // DumpRequestOut only pretends to send.
+	}
 	return peerscope().SendHTTP(req.Context(), pc.peerscope, req.Method, req.URL.Path, req.URL.RawQuery, pc.t.ResponseHeaderTimeout)
 }
 
 func peerscopeReturn(call any, resp **Response, err *error) {
+	if call == nil {
+		return
+	}
 	status := 0
 	if *resp != nil {
 		status = (*resp).StatusCode
