@@ -76,10 +76,13 @@ func checkPreemptedReplay(t *testing.T, run func(string, ...string) (string, []t
 		return run(env+" PEERSCOPE_PLAN="+plan, args...)
 	}
 	checkReplay(t, preempted)
-	_, plain := run("PEERSCOPE_SEED=1", "-test.run=Choices")
-	if _, events := preempted("PEERSCOPE_SEED=1", "-test.run=Choices"); len(events) <= len(plain) {
-		t.Error("no preemption was recorded")
+	_, events := preempted("PEERSCOPE_SEED=1", "-test.run=Choices")
+	for _, event := range events {
+		if event["what"] == "preempt" {
+			return
+		}
 	}
+	t.Error("no preemption was recorded")
 }
 
 func TestSimulation(t *testing.T) {
