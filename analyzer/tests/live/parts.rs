@@ -31,7 +31,11 @@ fn suite(alone: &str, together: &str) -> Stage {
 }
 
 fn run(stage: &Stage, arguments: &str) -> Command {
-    let mut command = with_go(stage, &format!("test --simulate --seed 1 {arguments}"), "./lab.test \"$@\"");
+    with_suite(stage, &format!("test --simulate --seed 1 {arguments}"))
+}
+
+fn with_suite(stage: &Stage, arguments: &str) -> Command {
+    let mut command = with_go(stage, arguments, "./lab.test \"$@\"");
     let build = r#"cp lab.test "$3"; eval "${4#-exec=} /gone/lab.test $FLAGS"; printf 'ok  \tlab\t0s\n'"#;
     let (dir, tests) = (stage.path("").canonicalize().unwrap(), ["TestA", "TestB", "TestC"]);
     let manifest = json!({"packages": [{"path": "lab", "dir": dir, "tests": tests, "independent": true}]});
@@ -95,6 +99,16 @@ fn a_bug_in_several_tests_is_described_once_and_each_test_is_replayed() {
 #[test]
 fn a_failure_that_needs_other_tests_is_replayed_in_one_process() {
     expect(&mut run(&suite("pass", "fail"), "-j 1 go test"), 1, &["--seed 1 -j 1 -- go test\n", "verified"]);
+}
+
+#[test]
+fn the_runs_of_a_soak_are_replayed_in_one_process() {
+    let stage = suite("fail", "fail");
+    expect(
+        &mut with_suite(&stage, "soak --simulate -n 2 -j 1 --format json go test"),
+        1,
+        &["--seed 2 -j 1 -- go test"],
+    );
 }
 
 #[test]

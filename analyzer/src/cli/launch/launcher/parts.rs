@@ -36,9 +36,14 @@ impl Part<'_> {
 
 impl Launcher {
     /// Whether the source and the command allow some package's tests to run apart.
-    pub(crate) fn may_split(&self) -> bool {
+    fn may_split(&self) -> bool {
         let is_direct = self.build.overlay.as_ref().is_some_and(|overlay| overlay.allows_direct(&self.command));
         self.options.simulate && is_direct && self.checker.packages.as_ref().is_some_and(|it| it.any_independent())
+    }
+
+    /// Whether `peerscope test` runs this command in parts, as far as is known.
+    pub(crate) fn would_split(&self) -> bool {
+        self.may_split() && (self.build.binaries.is_empty() || self.parts().is_some())
     }
 
     /// Builds what a run with [`Run::jobs`] needs. Without that, it is one start of the command.

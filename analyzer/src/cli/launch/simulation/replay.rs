@@ -47,6 +47,11 @@ impl Replay {
     pub(crate) fn new(launcher: &Launcher, run: &Run<'_>, outcome: &Outcome, options: &[OsString]) -> Replay {
         let seed = run.seed.map(|seed| ["--simulate".into(), "--seed".into(), seed.to_string().into()]);
         let mut own: Vec<OsString> = seed.into_iter().flatten().chain(options.iter().cloned()).collect();
+        // Tests that ran in one process can have affected each other. A schedule implies one process.
+        let is_together = run.test.is_none() && !outcome.is_split && !options.iter().any(|word| word == "--schedule");
+        if is_together && launcher.would_split() {
+            own.extend(["-j".into(), "1".into()]);
+        }
         let stall = launcher.options().stall;
         let has_hang = matches!(outcome.end, End::Hung(_))
             || outcome.reports.iter().any(|report| !hangs::blocked_since(report, 0).is_empty());
@@ -90,13 +95,7 @@ impl Replay {
             if narrowed.difference.is_none() || test.ran_alone {
                 return Ok(narrowed);
             }
-            if outcome.tests.iter().any(|other| other.name != test.name) {
-                // A schedule implies one process.
-                if !outcome.is_split && launcher.may_split() && !options.iter().any(|word| word == "--schedule") {
-                    whole = Replay::new(launcher, run, outcome, &[options, &["-j".into(), "1".into()]].concat());
-                }
-                whole.needs_suite = Some(test.name.clone());
-            }
+            whole.needs_suite = outcome.tests.iter().any(|other| other.name != test.name).then(|| test.name.clone());
         }
         whole.compared(launcher, run, (place, outcome), test)
     }
