@@ -58,8 +58,22 @@ func serverOf(s *runtime.PeerscopeSocket) *server {
 	return known
 }
 
+// senderOrCreator avoids making a task of a library's goroutine, such as one of net/http. Nothing is known about the
+// waits of such a task, so it could hide a hang.
+func senderOrCreator() *G {
+	rec.Lock()
+	g := knownTask()
+	if g == nil {
+		g = creator()
+	}
+	if rec.Unlock(); g == nil {
+		return Current()
+	}
+	return g
+}
+
 func chooseFault(from, to *runtime.PeerscopeSocket, size int) (fault runtime.PeerscopeFault) {
-	g, target, protocol := Current(), serverOf(to), 0
+	target, protocol := serverOf(to), 0
 	if to.IsDatagram {
 		protocol = 1
 	}
@@ -67,7 +81,11 @@ func chooseFault(from, to *runtime.PeerscopeSocket, size int) (fault runtime.Pee
 	if target == nil {
 		target = sender
 	}
-	if target == nil || target.site == nil || g.test != nil && g.test.ended {
+	if target == nil || target.site == nil {
+		return fault
+	}
+	g := senderOrCreator()
+	if g.test != nil && g.test.ended {
 		return fault
 	}
 	if !hasSent[protocol] {
@@ -105,7 +123,7 @@ func chooseFault(from, to *runtime.PeerscopeSocket, size int) (fault runtime.Pee
 		if rule.duration > 0 {
 			detail += " for " + strconv.FormatFloat(float64(rule.duration)/1e6, 'f', -1, 64) + " ms"
 		}
-		g.Emit(target.site, "fault", "what", "network", "detail", detail, "point", string(inRequest), "network", string(does), "for", rule.duration, "rule", rule.index, "nth", nth)
+		Current().Emit(target.site, "fault", "what", "network", "detail", detail, "point", string(inRequest), "network", string(does), "for", rule.duration, "rule", rule.index, "nth", nth)
 	}
 	for _, end := range [2]*server{sender, target} {
 		// TCP sends again until the partition heals.

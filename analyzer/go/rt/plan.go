@@ -163,7 +163,12 @@ func (p *runPlan) arrive(s *Site, at point, does effect, scope *Scope) (nth uint
 		}
 		if nth == 0 {
 			cluster, peer = idText(scope.Cluster), idText(scope.Peer)
-			who = mix(mix(mix(mix(hashString(string(at)+string(does)), hashString(scope.Test)), hashString(cluster)), hashString(peer)), uint64(scope.Inc))
+			// Outside the labs, what counts as a peer depends on the settings and the release. A schedule must not.
+			counted, inc := [2]string{cluster, peer}, scope.Inc
+			if !isLab {
+				counted, inc = [2]string{}, 0
+			}
+			who = mix(mix(mix(mix(hashString(string(at)+string(does)), hashString(scope.Test)), hashString(counted[0])), hashString(counted[1])), uint64(inc))
 			key := mix(who, hashString(s.Src))
 			nth = p.arrivals.get(key) + 1
 			p.arrivals.put(key, nth)

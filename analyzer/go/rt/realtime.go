@@ -7,6 +7,7 @@ const isSimulated = false
 func step()                          {}
 func beginSimulatedTest(uint64, int) {}
 func nextSimulatedEvent() int64      { return 0 }
+func slowedBy() int64                { return 0 }
 func wouldBeOvertaken(uint64) bool   { return false }
 func preempt(uint64)                 {}
 func Refuse(string)                  {}

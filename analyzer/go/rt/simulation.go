@@ -10,6 +10,7 @@ const isSimulated = true
 func step()                                 { runtime.PeerscopeStep() }
 func beginSimulatedTest(key uint64, at int) { runtime.PeerscopeBeginTest(key, at) }
 func nextSimulatedEvent() int64             { return runtime.PeerscopeNext() }
+func slowedBy() int64                       { return runtime.PeerscopeSlowedBy() }
 func wouldBeOvertaken(rank uint64) bool     { return runtime.PeerscopeWouldBeOvertaken(int64(rank)) }
 func preempt(rank uint64)                   { runtime.PeerscopePreempt(int64(rank)) }
 

@@ -66,7 +66,7 @@ func PeerscopeBeginTest(key uint64, position int) {
 	e.seed, e.start = simMix(simMix(e.run)^key), faketime
 	e.wallOffset = max(e.wallOffset, origin+int64(position)*day+int64(e.seed%(day/24))-faketime)
 	e.test++
-	sim.tests[e.test].streak, sim.tests[e.test].last = 0, faketime
+	sim.tests[e.test].streak, sim.tests[e.test].slowed, sim.tests[e.test].last = 0, 0, faketime
 	gp.sim.test = e.test
 	gp.sim.seed(e.seed)
 }

@@ -28,6 +28,7 @@ type simG struct {
 type simTest struct {
 	runnable     int32
 	streak, last int64 // The number of steps since none could run, and the time of the latest.
+	slowed       int64 // The time that its steps have taken because of their number.
 }
 
 var sim struct {
@@ -61,8 +62,13 @@ func simDelay(gp *g) int64 {
 	}
 	test := &sim.tests[gp.sim.test]
 	test.streak++
-	return 1 + int64(r>>16)%scale + min(max(test.streak-simPatience, 0)/10, simSlowStep)
+	slowdown := min(max(test.streak-simPatience, 0)/10, simSlowStep)
+	test.slowed += slowdown
+	return 1 + int64(r>>16)%scale + slowdown
 }
+
+// PeerscopeSlowedBy returns the time that the caller's test has lost for being busy, summed over its goroutines.
+func PeerscopeSlowedBy() int64 { return sim.tests[getg().sim.test].slowed }
 
 // PeerscopeStep lets time pass, and any goroutine or timer that is due before the caller run.
 func PeerscopeStep() {
