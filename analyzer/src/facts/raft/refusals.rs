@@ -9,12 +9,14 @@ use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Ballot, Facts, Rpc};
 use crate::model::{EventId, PeerId};
 
+type EventPair = (EventId, EventId);
+
 pub(crate) struct Refusals<'f, 't> {
     facts: &'f Facts<'t>,
     /// By voter, term and candidate: the last reply, or `None` if any reply granted the vote.
     replies: FxHashMap<(PeerId, Term, PeerId), Option<EventId>>,
     /// By voter and candidate, if known: where each vote request arrived, and the last reply to it or to an earlier one.
-    requests: FxHashMap<(PeerId, Option<PeerId>), Vec<(EventId, EventId)>>,
+    requests: FxHashMap<(PeerId, Option<PeerId>), Vec<EventPair>>,
 }
 
 impl<'f, 't> Refusals<'f, 't> {
