@@ -1,5 +1,7 @@
 //! Analyses of a trace that detectors share. Each is computed once, on first use.
 
+#[doc(hidden)]
+pub mod cluster;
 pub(crate) mod raft;
 pub(crate) mod rpc;
 pub(crate) mod service;

@@ -64,8 +64,6 @@ extern crate self as peerscope_analyzer;
 
 #[cfg(feature = "cli")]
 mod cli;
-#[doc(hidden)]
-pub mod cluster;
 mod collections;
 mod course;
 mod describe;
@@ -97,6 +95,8 @@ mod text;
 #[doc(hidden)]
 pub mod words;
 
+#[doc(hidden)]
+pub use self::facts::cluster;
 #[doc(hidden)]
 pub use self::words::query;
 

@@ -64,9 +64,11 @@ fn each_change_by_hand_is_caught() {
     let votes = [1, 3, 4].map(|peer| format!(r#""peer":{peer},"term":2,"kind":"vote","for":"#));
     let others = votes.each_ref().map(|vote| (format!("{vote}2"), format!("{vote}4")));
     caught("leader-without-majority", &altered(&others.each_ref().map(|(from, to)| (from.as_str(), to.as_str()))));
-    // What the candidate says of its log, wherever that is written.
+    // The candidate's log is shorter, and its requests say so. A request alone may only count from 0.
+    let snapshot = |index: u32| format!(r#""peer":2,"term":1,"kind":"snapshot","last_index":{index}"#);
+    let shorter = altered(&[(&snapshot(5), &snapshot(4))]);
     let request = r#""method":"MsgVote","msg_term":2,"last_index":"#;
-    caught("vote-for-stale-log", &TRACE.replace(&format!("{request}5"), &format!("{request}4")));
+    caught("vote-for-stale-log", &shorter.replace(&format!("{request}5"), &format!("{request}4")));
     caught("term-regression", &altered(&[(&last(4, 11), &last(4, 11).replace(r#""term":2"#, r#""term":1"#))]));
     let commit = |index: u32| format!(r#""peer":2,"term":2,"kind":"commit","index":{index}"#);
     caught("commit-regression", &altered(&[(&commit(8), &commit(6))]));

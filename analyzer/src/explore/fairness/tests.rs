@@ -1,3 +1,5 @@
+//! Which failures count, on small traces with and without a delay.
+
 use super::*;
 use crate::report::{Options, check};
 
