@@ -341,7 +341,10 @@ def _parser() -> argparse.ArgumentParser:
     soaking.add_argument("-n", dest="runs", type=int, default=100, help="the number of runs (default: 100)")
     checking = actions.add_parser("check", help="check each run in a folder")
     checking.add_argument("path", metavar="DIR")
-    for name, action, forwarded in (("soak", soaking, ["stall", "time-limit", "go", "faults"]), ("check", checking, [])):
+    for name, action, forwarded in (
+        ("soak", soaking, ["stall", "time-limit", "go", "faults"]),
+        ("check", checking, []),
+    ):
         action.add_argument("--scheduler", metavar="ADDRESS", help="use this scheduler instead of a local cluster")
         action.add_argument("-j", dest="workers", type=int, help="the size of the local cluster (default: one per CPU)")
         action.add_argument("--cwd", metavar="DIR", default=".", help="the workers' working directory (default: ours)")
