@@ -91,7 +91,8 @@ def soak(
 
         def tasks() -> Iterator[Callable[[], _Outcome]]:
             while todo and not (until_failure and has_failed):
-                share = max(len(todo) // max(sum(client.nthreads().values()), 1), _MIN_BATCH)
+                threads = sum(client.nthreads().values())  # type: ignore[no-untyped-call]
+                share = max(len(todo) // max(threads, 1), _MIN_BATCH)
                 batch = _take_consecutive(todo, min(size, share))
                 for run in batch:
                     _make_room(folder, run, resume)
