@@ -162,9 +162,11 @@ impl Words<'_> {
             WaitOn::Join(task) => format!("to join {}", self.task(task)),
             WaitOn::Rpc(rpc) => format!("for {}", self.reply(facts, rpc)),
             WaitOn::Sleep { .. } => "for a sleep to end".into(),
-            WaitOn::Condition(condition) => {
-                format!("on condition `{}`", tables.conditions.name(condition))
-            }
+            // The Rust simulator names a wait after the function that blocks.
+            WaitOn::Condition(condition) => match tables.conditions.name(condition) {
+                call if call.ends_with("()") => format!("in `{call}`"),
+                name => format!("on condition `{name}`"),
+            },
             WaitOn::Channel { channel, sends } if facts.sockets().of(on).is_some() => {
                 let action = match (facts.sockets().of(on), sends) {
                     (Some(Socket::Listener), _) => "accept a connection on",

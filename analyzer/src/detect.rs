@@ -19,7 +19,7 @@ mod tests;
 
 use self::detector::{Detector, Need, Thresholds};
 use self::finding::Gap;
-use self::gaps::{ambiguous, filtered, unscoped};
+use self::gaps::{ambiguous, filtered, inferred, unscoped};
 use self::linker::{Linked, Raised};
 use self::registry::DETECTORS;
 use self::suppress::Allowed;
@@ -70,6 +70,7 @@ pub fn run_unless(
         outcome.gaps.extend(filtered::gaps(facts, detector.judges_by));
         ambiguous::apply(facts, detector, &mut outcome);
         unscoped::apply(facts, detector, &mut outcome);
+        inferred::apply(facts.trace(), &mut outcome);
         go_wording::apply(facts.trace(), &mut outcome);
         if outcome.findings.is_empty() && outcome.gaps.is_empty() {
             match (detector.idle)(facts) {

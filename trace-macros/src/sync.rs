@@ -20,7 +20,8 @@
 //! Sends and waits before recording starts are counted, so later sequence numbers are correct. A lock acquired before
 //! recording starts does not appear as held.
 
-#[cfg(feature = "atomic")]
+#[cfg(any(feature = "atomic", feature = "record"))]
+#[cfg_attr(not(feature = "atomic"), path = "sync/atomic_off.rs")]
 pub mod atomic;
 mod barrier;
 mod condvar;
@@ -35,7 +36,7 @@ mod shared;
 mod taking;
 mod wait_group;
 
-#[cfg(not(feature = "atomic"))]
+#[cfg(not(any(feature = "atomic", feature = "record")))]
 pub use std::sync::atomic;
 pub use std::sync::{
     Arc, BarrierWaitResult, LockResult, OnceState, PoisonError, TryLockError, TryLockResult, WaitTimeoutResult, Weak,

@@ -43,6 +43,8 @@ mod time;
 
 pub use format::Format;
 pub use output::Summary;
+#[doc(hidden)]
+pub use print::rust_tests::parse_panic;
 pub use reader::{MAX_LINE, Reader};
 pub use rules::{Rule, RuleBudget, RuleError};
 

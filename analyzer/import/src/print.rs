@@ -9,7 +9,7 @@ mod fields;
 pub(crate) mod go_log;
 mod guess;
 mod harness;
-mod rust_tests;
+pub(crate) mod rust_tests;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tracing_json;

@@ -2,6 +2,7 @@
 
 pub(super) mod cache;
 pub(super) mod captured;
+pub(super) mod cargo;
 pub(super) mod go;
 pub(super) mod launcher;
 pub(super) mod outcome;
@@ -13,3 +14,11 @@ mod scratch;
 pub(super) mod simulation;
 pub(super) mod supervisor;
 mod transcript;
+
+/// An argument of the command, with the run's number in place of `{run}`.
+fn numbered(word: &std::ffi::OsString, number: Option<usize>) -> std::ffi::OsString {
+    match (word.to_str(), number) {
+        (Some(text), Some(number)) => text.replace("{run}", &number.to_string()).into(),
+        _ => word.clone(),
+    }
+}

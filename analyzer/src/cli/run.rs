@@ -1,6 +1,7 @@
 //! `peerscope run`: starts a program with its tracing on, and says who waits for whom while it runs.
 
 mod children;
+mod simulated;
 mod stacks;
 
 use std::ffi::OsString;
@@ -10,15 +11,19 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::read;
 use peerscope_analyzer::report::escape::quoted;
+use peerscope_format::header::StopReason;
 
 use self::children::{Ended, FETCHED, Family};
+use super::launch::cargo::suite::Suite;
 use super::launch::place::{self, Place};
 use super::launch::supervisor::Supervisor;
-use super::launch::{go, simulation};
+use super::launch::{cache, cargo, go, simulation};
 use super::os::{self, Signals};
 use super::output::backup;
+use super::soak::schedules;
 use super::{Exit, Failure, args, input, live, selection};
 
 const HELP: &str = "\
@@ -33,8 +38,10 @@ except on macOS.
 
 Examples:
   peerscope run --stall 5s -o traces -- cargo test
+  peerscope run --simulate --seed 7 -- cargo run
 
 Exit status: the program's own, or
+  124    the program reached --time-limit, or hung in a simulation
   125    invalid arguments, or peerscope itself failed
   126    the program cannot be executed
   127    the program was not found
@@ -53,6 +60,15 @@ pub(super) struct Args {
     /// Print a report when a task has been hung for this long, such as 5s or 300ms
     #[arg(long, value_name = "TIME", value_parser = args::duration)]
     stall: Option<Duration>,
+    /// Kill the program if it takes longer than this
+    #[arg(long, value_name = "TIME", value_parser = args::duration)]
+    time_limit: Option<Duration>,
+    /// Repeat the preemptions and delays in this file from --provoke; its seed and mode are the defaults
+    #[arg(long, value_name = "FILE")]
+    schedule: Option<PathBuf>,
+    /// Start a simulated Rust program or test in gdb
+    #[arg(long, conflicts_with_all = ["time_limit", "stall", "native_stacks"])]
+    gdb: bool,
     /// Add all threads' stacks to each report, using gdb or eu-stack (pauses the program)
     #[arg(long)]
     native_stacks: bool,
@@ -67,13 +83,33 @@ pub(super) const FAILED: Exit = Exit::Status(125);
 const NOT_EXECUTABLE: Exit = Exit::Status(126);
 const NOT_FOUND: Exit = Exit::Status(127);
 
-pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let path = Path::new(&args.command[0]);
-    let simulate = args.simulation.simulate;
-    let instrument = |project: go::Project| project.instrument(&selection::read_settings(None)?, simulate);
-    let overlay = args.go.project(&args.command).map(instrument).transpose()?;
-    if simulate && overlay.is_none() {
-        return Err(simulation::needs_go());
+/// As the `timeout` command.
+const STOPPED: u8 = 124;
+
+pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
+    let schedule = args.schedule.as_deref().map(|path| schedules::load(path).map(|it| (path, it))).transpose()?;
+    if let Some((_, schedule)) = &schedule {
+        args.simulation.follow(schedule);
+    }
+    let (path, simulate, project) =
+        (Path::new(&args.command[0]), args.simulation.simulate, args.go.project(&args.command));
+    let is_rust = simulate && project.is_none() && cargo::command::runs_binaries(&args.command);
+    if args.gdb && !is_rust {
+        return Err(Failure::Input("--gdb needs --simulate or --schedule, and a Cargo command".into()));
+    }
+    let suite = is_rust.then(|| Suite::build(&args.command, false)).transpose()?;
+    let root = suite.as_ref().map(|suite| suite.root.clone()).or(project.as_ref().map(go::Project::source_root));
+    let overlay = project.map(|it| it.instrument(&selection::read_settings(None)?, simulate)).transpose()?;
+    if simulate && overlay.is_none() && !is_rust {
+        return Err(simulation::unknown_command());
+    }
+    let scratch = schedule.as_ref().map(|_| cache::Temporary::new("plans")).transpose()?;
+    let install = |((path, schedule), scratch): (&(&Path, Schedule), &cache::Temporary)| {
+        schedules::install(scratch.path(), schedule.seed, &schedules::fit(path, schedule, root.as_deref())?)
+    };
+    let plan = schedule.as_ref().zip(scratch.as_ref()).map(install).transpose()?;
+    if let Some(suite) = suite {
+        return simulated::run(&suite, &args, plan);
     }
     let place = Place::new(args.output.as_deref(), path).map_err(Failure::Input)?;
     let pattern = place.pattern().map_err(Failure::Input)?;
@@ -84,7 +120,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     if let Some(overlay) = &overlay {
         overlay.apply(&mut program, &place);
     }
-    program.envs(simulation::variables(args.simulation.choose_seed()));
+    program.envs(simulation::variables(args.simulation.choose_seed())).envs(plan);
     if args.native_stacks {
         program.env(stacks::DEBUGGER_VARIABLE, std::process::id().to_string());
     }
@@ -136,7 +172,7 @@ fn move_old_trace(path: &Path) -> Result<(), Failure> {
 /// Waits until the command has ended, and does meanwhile what signals and stalls ask for.
 fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> Ended {
     const PAUSE: Duration = Duration::from_millis(100);
-    let mut supervisor = Supervisor::new(args.stall);
+    let (mut supervisor, begin) = (Supervisor::new(args.stall), Instant::now());
     let stacks_too = |job: &os::Job| {
         if args.native_stacks {
             stacks::tell(&place.files_of_running(), job, signals);
@@ -148,7 +184,7 @@ fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> E
                 supervisor.running(place);
                 if let Some(ended) = family.hear(caught) {
                     if ended.by_request {
-                        supervisor.record_signal(place);
+                        supervisor.record_stop(place, StopReason::Signal);
                     }
                     return ended;
                 }
@@ -156,6 +192,13 @@ fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> E
                     report(place);
                     stacks_too(&family.job);
                 }
+            }
+            None if args.time_limit.is_some_and(|limit| begin.elapsed() >= limit) => {
+                supervisor.running(place);
+                let ended = family.kill(signals);
+                supervisor.record_stop(place, StopReason::TimeLimit);
+                say("the program reached the time limit, and was killed");
+                return Ended { status: STOPPED, ..ended };
             }
             None => {
                 if let Some(report) = supervisor.poll(place) {

@@ -61,7 +61,7 @@ pub(super) struct Args {
     /// Number the runs from N, for example to repeat one seed
     #[arg(long, value_name = "N", default_value = "1", value_parser = args::count)]
     first: usize,
-    /// Run Go code in virtual time, with the run's number as the seed of its schedule
+    /// Run Go or Rust code in virtual time, with the run's number as the seed of its schedule
     #[arg(long)]
     simulate: bool,
     /// Simulate the seeds N, N+1, ...; the same as --first

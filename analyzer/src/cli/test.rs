@@ -28,7 +28,7 @@ use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 
 const HELP: &str = "\
 Go code is instrumented through a build overlay, so your files are not changed. Reports of `go test -race` become \
-`data-race` findings. Rust tests must record with the peerscope crate.
+`data-race` findings. Rust tests need no edits either under --simulate; without it, they must record with the peerscope crate.
 
 If a test fails or has warnings, the traces and the command's output are kept in the cache directory, which holds the \
 last 20 such runs. Ctrl-C stops the command and checks what it has recorded.
@@ -39,8 +39,8 @@ Examples:
   peerscope test -- make raft1
   peerscope test --go always -- ./run-tests.sh
   peerscope test --simulate --provoke -- go test -run 3B
+  peerscope test --simulate --provoke -- cargo test
   peerscope test -- cargo test
-  peerscope test --provoke -- cargo test
 
 Exit status:
   0    the command passed, with no errors or denied findings
@@ -109,8 +109,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     settings.options.predict |= args.provoke && args.go.project(&args.command).is_none();
     let schedule = args.schedule.as_deref().map(|path| schedules::load(path).map(|it| (path, it))).transpose()?;
     if let Some((_, schedule)) = &schedule {
-        args.simulation.simulate |= schedule.is_simulated;
-        args.simulation.seed.get_or_insert(schedule.seed);
+        args.simulation.follow(schedule);
     }
     let options = Options {
         stall: args.stall,
@@ -127,8 +126,9 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     if may_split {
         launcher.prepare_parts();
     }
-    let rules =
-        schedule.as_ref().map_or(Ok(Vec::new()), |(path, schedule)| schedules::fit(path, schedule, &launcher))?;
+    let rules = schedule
+        .as_ref()
+        .map_or(Ok(Vec::new()), |(path, schedule)| schedules::fit(path, schedule, launcher.source_root()))?;
     let directory = args.output.as_deref().map_or_else(directory_in_cache, empty_directory)?;
     if args.provoke {
         return provoked::search(
@@ -157,6 +157,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         let replays =
             progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), &added, args.verify))?;
         launcher.finish_in_real_time(&place, &run, &mut outcome)?;
+        launcher.add_doc_tests(&directory, &mut outcome);
         (outcome, replays, launcher.finish())
     } else {
         let execute = || launcher.execute(&place, &run).inspect_err(remove_if_empty);

@@ -3,6 +3,7 @@
 
 pub(crate) mod ambiguous;
 pub(crate) mod filtered;
+pub(crate) mod inferred;
 pub(crate) mod unscoped;
 
 use peerscope_format::header::StopReason;

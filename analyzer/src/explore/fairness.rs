@@ -189,7 +189,9 @@ fn sleep_before(failure: Event<'_>, delays: &[Event<'_>], clocks: &Clocks, sourc
     let is_stale_check = delays.iter().all(|delay| splits_critical_sections(*delay));
     let sleep = wake_ups.rfind(|event| {
         let is_last_wait = event.task() == failure.task() && waited.is_none_or(|waited| waited <= event.id());
-        is_last_wait || !is_stale_check && event.src().is_some_and(&mut is_test_code)
+        // The timer of an async runtime in a simulated Rust test can be any sleep or timeout.
+        let may_be_of_test = event.field("library") == Some(true) || event.src().is_some_and(&mut is_test_code);
+        is_last_wait || !is_stale_check && may_be_of_test
     })?;
     Some(Doubt::Slept(sleep.src().unwrap_or("an unknown line").into()))
 }

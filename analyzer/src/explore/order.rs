@@ -66,7 +66,17 @@ fn words(event: Event<'_>) -> Option<String> {
 /// What an injection did in `trace`. For a preemption: "the close at bus.go:25 runs before the send at bus.go:42".
 pub fn describe(trace: &Trace, fired: &Fired) -> String {
     let preemption = Some(trace.event(fired.event)).filter(|_| fired.exact.is_preemption());
-    preemption.and_then(|it| overtaking(it, &fired.exact.rule)).unwrap_or_else(|| fired.exact.to_string())
+    let described = preemption.and_then(|it| overtaking(it, &fired.exact.rule).or_else(|| conflict_in_memory(it)));
+    described.unwrap_or_else(|| fired.exact.to_string())
+}
+
+/// The Rust simulator notes which call has used the memory that a preempted one was about to use.
+fn conflict_in_memory(preemption: Event<'_>) -> Option<String> {
+    let (call, src) = (preemption.field::<&str>("call")?, preemption.src()?);
+    Some(match preemption.field::<&str>("overtaken_by") {
+        Some(other) => format!("{other} runs before `{call}` at {src}"),
+        None => format!("other tasks overtake `{call}` at {src}"),
+    })
 }
 
 /// Names the preempted task's next operation on an object that another task used meanwhile.

@@ -125,6 +125,12 @@ impl From<bool> for Value {
         Value::Bool(value)
     }
 }
+impl From<String> for Value {
+    fn from(text: String) -> Self {
+        Value::Text(text)
+    }
+}
+
 impl From<Id<'_>> for Value {
     fn from(id: Id<'_>) -> Self {
         match id {

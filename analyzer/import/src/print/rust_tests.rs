@@ -279,7 +279,9 @@ impl RustTests {
 }
 
 /// Parses `thread 'a' (7) panicked at src/a.rs:8:5:` and, from before Rust 1.73, `... panicked at 'no', src/a.rs:8:5`.
-fn parse_panic(line: &str) -> Option<(&str, Option<String>, &str)> {
+///
+/// Returns the thread, "file:line" and the start of the message.
+pub fn parse_panic(line: &str) -> Option<(&str, Option<String>, &str)> {
     let (thread, rest) = line.strip_prefix("thread '")?.split_once('\'')?;
     let rest = rest.split_once(" panicked at ")?.1;
     let (message, place) = match rest.strip_prefix('\'') {

@@ -1,10 +1,11 @@
 //! The per-user cache directory, which keeps generated files out of the user's sources.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 use super::private;
-use crate::cli::Failure;
+use crate::cli::{Failure, os};
 
 /// Creates the subdirectory `name` of the cache and returns its absolute path.
 pub(crate) fn directory(name: &str) -> Result<PathBuf, Failure> {
@@ -28,4 +29,56 @@ pub(crate) fn lock(directory: &Path) -> Result<fs::File, Failure> {
 
 pub(crate) fn unwritable(path: &Path, error: &io::Error) -> Failure {
     Failure::Input(format!("cannot write to {}: {error}; set PEERSCOPE_CACHE to a writable directory", path.display()))
+}
+
+/// The name of an entry that depends on `value`.
+pub(super) fn key(value: impl Hash) -> String {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    format!("{:016x}", hasher.finish())
+}
+
+/// Writes embedded files, by their relative paths.
+pub(super) fn unpack(directory: &Path, files: &[(&str, &[u8])]) -> Result<(), Failure> {
+    let write = |(name, content): &(&str, &[u8])| {
+        let path = directory.join(name);
+        fs::create_dir_all(path.parent().unwrap_or(directory))?;
+        fs::write(path, content)
+    };
+    files.iter().try_for_each(write).map_err(|error| unwritable(directory, &error))
+}
+
+/// A directory of this process in the cache, which is removed on drop.
+pub(crate) struct Temporary {
+    path: PathBuf,
+    /// Shows other processes that it is in use.
+    _lock: fs::File,
+}
+
+impl Temporary {
+    /// Creates one below the subdirectory `parent`.
+    pub(crate) fn new(parent: &str) -> Result<Temporary, Failure> {
+        let siblings = directory(parent)?;
+        let _siblings_lock = lock(&siblings)?;
+        // A process that was killed could not remove its directory.
+        for old in fs::read_dir(&siblings).into_iter().flatten().flatten().map(|entry| entry.path()) {
+            if fs::File::open(old.join(".lock")).is_ok_and(|lock| os::try_lock(&lock).is_ok()) {
+                let _ = fs::remove_dir_all(old);
+            }
+        }
+        let names = (0..).map(|number| format!("{}-{number}", std::process::id()));
+        let name = names.into_iter().find(|name| !siblings.join(name).exists()).unwrap_or_default();
+        let path = directory(&format!("{parent}/{name}"))?;
+        Ok(Temporary { _lock: lock(&path)?, path })
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+}
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.path);
+    }
 }

@@ -160,7 +160,7 @@ impl Project {
         let base = self.source_root();
         let print_mapping = mode == Some(PRINT_MAPPING);
         let variant = (&self.flags, settings.go_mapping(), mode.filter(|_| !print_mapping));
-        let key = toolchain::hash((&toolchain.rewriter, &self.directory, &base, variant));
+        let key = cache::key((&toolchain.rewriter, &self.directory, &base, variant));
         let out = cache::directory(&format!("overlays/{key}"))?;
         let _lock = cache::lock(&out)?;
         let mut command = Command::new(&toolchain.rewriter);

@@ -2,11 +2,11 @@
 
 mod parts;
 mod refused;
+mod rust;
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
-use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -16,7 +16,9 @@ use std::time::{Duration, Instant};
 use peerscope_analyzer::settings::Settings;
 use peerscope_format::header::StopReason;
 
+use self::rust::Rust;
 use super::captured::{OUTPUT, Tail};
+use super::cargo::{self, suite::Suite};
 use super::go::direct::Direct;
 use super::go::prebuilt::Prebuilt;
 use super::go::{self, Overlay, Project, narrow};
@@ -51,7 +53,7 @@ pub(crate) struct Run<'a> {
     pub(crate) number: Option<usize>,
     /// Determines a simulated run.
     pub(crate) seed: Option<u64>,
-    /// Restricts the command to this top-level Go test, if its arguments allow that.
+    /// Restricts the command to this test, or top-level Go test, if its arguments allow that.
     pub(crate) test: Option<&'a str>,
     /// Additional environment variables.
     pub(crate) variables: &'a [(&'a str, String)],
@@ -96,6 +98,8 @@ pub(crate) struct Launcher {
     options: Options,
     project: Option<Project>,
     build: Build,
+    /// A simulated Cargo command, whose binaries run without it.
+    rust: Option<Rust>,
     /// The tests that any run so far has found impossible to simulate.
     left_out: Mutex<LeftOut>,
     checker: Checker,
@@ -115,10 +119,15 @@ impl Launcher {
     ) -> Result<Launcher, Failure> {
         options.repeated.extend(go.words());
         let project = go.project(&command);
+        let mut rust = None;
         if let Some(project) = &project {
             settings.options.source_root = Some(project.source_root());
+        } else if options.simulate && cargo::command::runs_binaries(&command) {
+            let suite = Suite::build(&command, options.first.is_none())?;
+            settings.options.source_root = Some(suite.root.clone());
+            rust = Some(Rust::new(suite));
         } else if options.simulate {
-            return Err(simulation::needs_go());
+            return Err(simulation::unknown_command());
         }
         let overlay = project.as_ref().map(|project| project.instrument(&settings, options.simulate)).transpose();
         let overlay = overlay.map_err(|failure| match failure {
@@ -130,12 +139,13 @@ impl Launcher {
         let checker = Checker {
             settings,
             packages: overlay.as_ref().map(|overlay| overlay.packages(&command)),
-            is_test: options.first.is_none() || go::is_test(&command) || is_cargo_test(&command),
+            is_test: options.first.is_none() || go::is_test(&command) || cargo::command::is_test(&command),
         };
         let signals = Signals::block(&[os::SIGINT, os::SIGTERM, os::SIGHUP, os::SIGQUIT]);
         let (left_out, is_interrupted) = (Mutex::default(), Mutex::new(false));
         let build = Build { is_simulated: options.simulate, overlay, ..Build::default() };
-        let mut launcher = Launcher { command, options, project, build, left_out, checker, signals, is_interrupted };
+        let mut launcher =
+            Launcher { command, options, project, build, rust, left_out, checker, signals, is_interrupted };
         if launcher.options.time_limit.is_some() {
             launcher.build_binaries();
         }
@@ -189,6 +199,9 @@ impl Launcher {
 
     /// As [`Launcher::run`], even if all tests are left out.
     pub(crate) fn execute_and_check(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
+        if let Some(rust) = &self.rust {
+            return self.simulate_rust(rust, place, run);
+        }
         match run.jobs.filter(|_| run.test.is_none()).and_then(|_| self.parts()) {
             Some(parts) => self.run_parts(&parts, place, run),
             None => self.check(place, self.execute(place, run)?),
@@ -217,6 +230,11 @@ impl Launcher {
 
     pub(crate) fn is_simulated(&self) -> bool {
         self.options.simulate
+    }
+
+    /// The directory to which source lines are relative, if it is not the working directory.
+    pub(crate) fn source_root(&self) -> Option<&std::path::Path> {
+        self.checker.settings.options.source_root.as_deref()
     }
 
     pub(crate) fn checker(&self) -> &Checker {
@@ -326,7 +344,7 @@ impl Launcher {
 
     /// Whether the command has finished building. One that never shows it is given a generous allowance.
     fn is_built(&self, build: &Build, place: &Place, elapsed: Duration) -> bool {
-        let is_cargo = is_cargo_test(&self.command);
+        let is_cargo = cargo::command::is_test(&self.command);
         let allowance = match &build.prebuilt {
             Some(_) => Duration::from_secs(5),
             None if build.overlay.is_some() || is_cargo => Duration::from_secs(20 * 60),
@@ -341,12 +359,18 @@ impl Launcher {
 
     /// The program and the arguments of `run`.
     pub(super) fn words(&self, run: &Run<'_>) -> Vec<OsString> {
-        let numbered = |word: &OsString| match (word.to_str(), run.number) {
-            (Some(text), Some(number)) => text.replace("{run}", &number.to_string()).into(),
-            _ => word.clone(),
-        };
-        let words: Vec<_> = self.command[..1].iter().cloned().chain(self.command[1..].iter().map(numbered)).collect();
-        run.test.and_then(|test| narrow::to_test(&words, test)).unwrap_or(words)
+        let arguments = self.command[1..].iter().map(|word| super::numbered(word, run.number));
+        let words: Vec<_> = self.command[..1].iter().cloned().chain(arguments).collect();
+        run.test.and_then(|test| self.narrowed(&words, test)).unwrap_or(words)
+    }
+
+    /// The command `words` for one of its tests, if it can select that.
+    pub(super) fn narrowed(&self, words: &[OsString], test: &str) -> Option<Vec<OsString>> {
+        match &self.rust {
+            Some(rust) if rust.suite.units.len() == 1 => Some(words.to_vec()),
+            Some(rust) => rust.has_test(test).then(|| cargo::command::to_test(words, test)),
+            None => narrow::to_test(words, test),
+        }
     }
 
     fn command(&self, build: &Build, place: &Place, run: &Run<'_>) -> Result<Command, Failure> {
@@ -386,10 +410,4 @@ fn wait<R>(job: &Job, mut poll: impl FnMut() -> Option<R>) -> Option<R> {
         }
     };
     crate::parallel::both(wait, watch).1
-}
-
-fn is_cargo_test(command: &[OsString]) -> bool {
-    let subcommand = command[1..].iter().filter_map(|word| word.to_str()).find(|word| !word.starts_with(['-', '+']));
-    Path::new(&command[0]).file_stem() == Some(OsStr::new("cargo"))
-        && matches!(subcommand, Some("test" | "t" | "nextest"))
 }

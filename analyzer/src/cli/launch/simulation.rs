@@ -8,6 +8,8 @@ pub(crate) mod replay;
 
 use std::hash::{BuildHasher, RandomState};
 
+use peerscope_analyzer::explore::schedule::Schedule;
+
 use crate::cli::{Failure, input};
 
 /// The environment variable from which a simulated process reads its seed.
@@ -20,7 +22,7 @@ pub(crate) const SOAK_RUN: &str = "PEERSCOPE_SOAK_RUN";
 #[derive(clap::Args)]
 #[group(skip)]
 pub(crate) struct Args {
-    /// Run Go code in virtual time, with a schedule that depends only on the seed
+    /// Run Go or Rust code in virtual time, with a schedule that depends only on the seed
     #[arg(long)]
     pub(crate) simulate: bool,
     /// Simulate with this seed, to replay a run [default: a new one]
@@ -29,6 +31,12 @@ pub(crate) struct Args {
 }
 
 impl Args {
+    /// Takes the defaults from a schedule.
+    pub(crate) fn follow(&mut self, schedule: &Schedule) {
+        self.simulate |= schedule.is_simulated;
+        self.seed.get_or_insert(schedule.seed);
+    }
+
     /// The seed, if the run is simulated. A new one is printed at once, so that it survives any end of the run.
     pub(crate) fn choose_seed(&self) -> Option<u64> {
         let new = || {
@@ -46,11 +54,11 @@ pub(crate) fn variables(seed: Option<u64>) -> impl Iterator<Item = (&'static str
     seed.into_iter().flat_map(|seed| [SEED, SOAK_RUN].map(|name| (name, seed.to_string())))
 }
 
-/// The error for `--simulate` with a command that builds no instrumented Go code.
-pub(crate) fn needs_go() -> Failure {
+/// The error for `--simulate` with a command that we cannot build for it.
+pub(crate) fn unknown_command() -> Failure {
     Failure::Input(
-        "--simulate works only on instrumented Go code: `go test`, `go run` or `make` in a Go project; \
-         add `--go always` if the command builds Go code in another way"
+        "--simulate works only on code that it builds: `go test`, `go run`, `make` in a Go project, `cargo test`, \
+         `cargo nextest run` or `cargo run`; add `--go always` if the command builds Go code in another way"
             .into(),
     )
 }

@@ -117,14 +117,14 @@ impl Supervisor {
         self.record(&files, why);
     }
 
-    /// Records that a signal has just ended the run. The terminal signals the program and us at once, so this covers every
+    /// Records why the run has just ended. The terminal signals the program and us at once, so this covers every
     /// process that was seen alive recently and is gone now.
-    pub(crate) fn record_signal(&mut self, place: &Place) {
+    pub(crate) fn record_stop(&mut self, place: &Place, why: StopReason) {
         const RECENT_NS: u64 = 1_000_000_000;
         let latest = self.alive.values().copied().max().unwrap_or(0);
         let survivors = place.files_of_running();
         let ended = self.alive.iter().filter(|(file, seen)| latest - **seen < RECENT_NS && !survivors.contains(file));
-        self.record(&ended.map(|(file, _)| file.clone()).collect::<Vec<_>>(), StopReason::Signal);
+        self.record(&ended.map(|(file, _)| file.clone()).collect::<Vec<_>>(), why);
     }
 
     /// The traces whose processes are alive now.

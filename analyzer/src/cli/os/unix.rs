@@ -110,6 +110,26 @@ pub(crate) fn prepare(command: &mut Command, signals: &Signals) {
     unsafe { command.pre_exec(between_fork_and_exec) };
 }
 
+/// Makes `command` start with these files as the descriptors from `first` on, and with the same addresses in each run.
+pub(crate) fn pass_to_scheduler(command: &mut Command, first: i32, files: (File, io::PipeWriter, io::PipeReader)) {
+    use std::os::fd::AsRawFd;
+    let between_fork_and_exec = move || {
+        // A container may forbid this. The verification of a replay then shows whether addresses matter.
+        // SAFETY: a system call without pointers.
+        #[cfg(target_os = "linux")]
+        let _ = unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as _) };
+        // Our own descriptors can have the numbers that are wanted, so they are first moved above those.
+        let own = [files.0.as_raw_fd(), files.1.as_raw_fd(), files.2.as_raw_fd()];
+        // SAFETY: system calls without pointers, in a process that has no other thread.
+        let moved = own.map(|descriptor| unsafe { libc::fcntl(descriptor, libc::F_DUPFD_CLOEXEC, first + 3) });
+        // SAFETY: as above.
+        let is_done = moved.into_iter().zip(first..).all(|(from, to)| unsafe { libc::dup2(from, to) } == to);
+        if is_done { Ok(()) } else { Err(io::Error::last_os_error()) }
+    };
+    // SAFETY: the closure only makes system calls, which is allowed between fork and exec.
+    unsafe { command.pre_exec(between_fork_and_exec) };
+}
+
 /// A command and the processes that it starts. Statuses are as a shell reports them: 128 + N for signal N.
 pub(crate) struct Job(Pid);
 

@@ -77,6 +77,9 @@ impl Signals {
 /// Children do not inherit console handlers, so there is nothing to undo for them.
 pub(crate) fn prepare(_: &mut Command, _: &Signals) {}
 
+/// Nothing is simulated here.
+pub(crate) fn pass_to_scheduler(_: &mut Command, _: i32, _: (File, io::PipeWriter, io::PipeReader)) {}
+
 /// A command and the processes that it starts. They are all killed if this process ends first.
 pub(crate) struct Job {
     id: ProcessId,

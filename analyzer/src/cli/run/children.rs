@@ -65,6 +65,18 @@ impl Family {
         None
     }
 
+    /// Ends the command and all that it has started.
+    pub(super) fn kill(&mut self, signals: &Signals) -> Ended {
+        self.told = Some(os::SIGKILL);
+        self.job.send(self.job.id(), os::SIGKILL);
+        loop {
+            if let Some(ended) = self.bury() {
+                return ended;
+            }
+            signals.wait(Duration::from_millis(10));
+        }
+    }
+
     fn bury(&self) -> Option<Ended> {
         // Windows has 32-bit statuses, and truncating one could turn a failure into 0.
         let status = u8::try_from(self.job.reap()?).unwrap_or(u8::MAX);

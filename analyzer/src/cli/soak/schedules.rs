@@ -33,8 +33,8 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
     file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(unusable(path))
 }
 
-pub(super) fn sources(launcher: &Launcher) -> impl Fn(&str) -> Option<String> {
-    let root = launcher.checker().settings.options.source_root.clone().unwrap_or_default();
+pub(super) fn sources(root: Option<&Path>) -> impl Fn(&str) -> Option<String> + use<> {
+    let root = root.map(Path::to_owned).unwrap_or_default();
     move |file| read_text(&root.join(file)).ok()
 }
 
@@ -43,13 +43,16 @@ pub(crate) fn load(path: &Path) -> Result<Schedule, Failure> {
     Schedule::parse(&text).map_err(|it| Failure::Input(format!("{}:{}: {}", path.display(), it.line, it.why)))
 }
 
-/// The rules of the schedule from `path`, at their lines in the source that `launcher` has built.
-pub(crate) fn fit(path: &Path, schedule: &Schedule, launcher: &Launcher) -> Result<Vec<Injection>, Failure> {
-    schedule.injections(&sources(launcher)).map_err(|why| Failure::Input(format!("{}: {why}", path.display())))
+/// The rules of the schedule from `path`, at their lines in the source below `root`.
+pub(crate) fn fit(path: &Path, schedule: &Schedule, root: Option<&Path>) -> Result<Vec<Injection>, Failure> {
+    schedule.injections(&sources(root)).map_err(|why| Failure::Input(format!("{}: {why}", path.display())))
 }
 
 pub(super) fn save(folder: &Path, seed: u64, rules: &[Injection], launcher: &Launcher) -> Result<(), Failure> {
-    write(&folder.join(SCHEDULE), &Schedule::of(seed, launcher.is_simulated(), rules, &sources(launcher)).to_text())
+    write(
+        &folder.join(SCHEDULE),
+        &Schedule::of(seed, launcher.is_simulated(), rules, &sources(launcher.source_root())).to_text(),
+    )
 }
 
 /// Writes a plan to the directory of a run, and returns the environment variable that names it.

@@ -99,7 +99,8 @@ pub(super) fn search(
         Ok::<_, Failure>(first)
     };
     let status = || format!("provoking, run {} of at most {most}", runs.load(Relaxed));
-    let Done { outcome, verdict, folder } = if verbose { all() } else { progress::told(status, all) }?;
+    let Done { mut outcome, verdict, folder } = if verbose { all() } else { progress::told(status, all) }?;
+    launcher.add_doc_tests(&folder, &mut outcome);
     let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
     let results = Results::new(outcome, Tail::read(&folder), replays, &launcher.checker().settings.options)?;
     let keep = keep || results.need_attention();

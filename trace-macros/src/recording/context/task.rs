@@ -92,6 +92,12 @@ pub(crate) fn known<'t>() -> Option<&'t Task> {
     unsafe { CURRENT.get().as_ref() }
 }
 
+/// The IDs of the thread and of the task that it runs; 0 until it has recorded anything.
+#[cfg(all(feature = "record", target_os = "linux", target_env = "gnu", not(miri)))]
+pub(crate) fn known_ids() -> [u64; 2] {
+    [OWN.with(Task::id), known().map_or(0, Task::id)]
+}
+
 /// Runs `run` with the thread's current task.
 #[inline]
 pub(crate) fn with_current<R>(run: impl FnOnce(&Task) -> R) -> R {

@@ -2,6 +2,7 @@
 //! of their own: `holes.rs`.)
 
 mod machine;
+mod simulator;
 
 use std::fmt;
 use std::fs::File;
@@ -24,13 +25,16 @@ pub(crate) struct RecorderClock {
     pub(crate) tick: Tick,
     base_ticks: u64,
     start: Instant,
+    /// The clock of `peerscope --simulate`. Reading it takes no virtual time, so an event does not change the schedule.
+    simulated: Option<extern "C" fn() -> u64>,
 }
 
 impl RecorderClock {
     pub(crate) fn start() -> Self {
-        let tick = if has_invariant_counter() { Tick::Counter } else { Tick::Nanosecond };
+        let simulated = simulator::attach();
+        let tick = if simulated.is_none() && has_invariant_counter() { Tick::Counter } else { Tick::Nanosecond };
         let base_ticks = if tick == Tick::Counter { counter() } else { 0 };
-        RecorderClock { tick, base_ticks, start: Instant::now() }
+        RecorderClock { tick, base_ticks, start: Instant::now(), simulated }
     }
 
     /// The time in ticks; never falls on one thread.
@@ -38,8 +42,12 @@ impl RecorderClock {
     pub(crate) fn ticks(&self) -> u64 {
         match self.tick {
             Tick::Counter => counter().wrapping_sub(self.base_ticks),
-            Tick::Nanosecond => self.start.elapsed().as_nanos() as u64,
+            Tick::Nanosecond => self.elapsed_ns(),
         }
+    }
+
+    fn elapsed_ns(&self) -> u64 {
+        self.simulated.map_or_else(|| self.start.elapsed().as_nanos() as u64, |clock| clock())
     }
 
     /// The first time that is later than `floor`.
@@ -57,7 +65,7 @@ impl RecorderClock {
     pub(crate) fn pair(&self) -> (u64, u64) {
         let read = || {
             let before = self.ticks();
-            let ns = self.start.elapsed().as_nanos() as u64;
+            let ns = self.elapsed_ns();
             let after = self.ticks();
             (after.saturating_sub(before), before + after.saturating_sub(before) / 2, ns)
         };

@@ -47,6 +47,10 @@ struct Rule {
 impl Rule {
     fn parse(line: &str) -> Result<Rule, String> {
         let mut rule = Rule::default();
+        // The simulator executes preemptions. Without a point, this rule selects nothing.
+        if line.split('\t').any(|field| field.starts_with("effect=")) {
+            return Ok(rule);
+        }
         for field in line.split('\t') {
             let invalid = || format!("invalid field {:?}", String::from_iter(field.chars().take(100)));
             rule.set(field).ok_or_else(invalid)?;

@@ -1,23 +1,18 @@
 //! Links test binaries once for many runs. Go does not cache them, but `go test -o DIR/` reuses those in `DIR`.
 
 use std::ffi::OsString;
-use std::fs::{self, File};
-use std::path::PathBuf;
-use std::process::{self, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use super::direct::{self, Direct};
 use super::packages::Packages;
 use super::{Overlay, flags, program_name};
 use crate::cli::launch::captured::OUTPUT;
 use crate::cli::launch::{cache, private};
-use crate::cli::os;
 
 /// A directory of test binaries, which is removed on drop.
 pub(crate) struct Prebuilt {
-    directory: PathBuf,
+    directory: cache::Temporary,
     flags_at: usize,
-    /// Shows other processes that the directory is in use.
-    _lock: File,
 }
 
 impl Prebuilt {
@@ -29,39 +24,24 @@ impl Prebuilt {
         if flags::parse(arguments).iter().any(|(name, _)| matches!(*name, "c" | "o" | "exec")) {
             return None;
         }
-        let parent = cache::directory("binaries").ok()?;
-        let _parent_lock = cache::lock(&parent).ok()?;
-        // A process that was killed could not remove its directory.
-        for old in fs::read_dir(&parent).ok()?.flatten().map(|entry| entry.path()) {
-            if File::open(old.join(".lock")).is_ok_and(|lock| os::try_lock(&lock).is_ok()) {
-                let _ = fs::remove_dir_all(old);
-            }
-        }
-        let directory = cache::directory(&format!("binaries/{}", process::id())).ok()?;
-        let prebuilt = Prebuilt { _lock: cache::lock(&directory).ok()?, directory, flags_at };
+        let prebuilt = Prebuilt { directory: cache::Temporary::new("binaries").ok()?, flags_at };
         let mut arguments = arguments.to_vec();
         // Unlike `-c`, this accepts flags that the tests define.
         arguments.insert(flags_at, if is_direct { direct::SAVE_CALL } else { "-exec=true" }.into());
         prebuilt.apply(&mut arguments);
         let mut build = Command::new(overlay.program(command));
-        build.args(arguments).envs(&overlay.variables).env(direct::CALLS, &prebuilt.directory);
-        build.stdout(private::create(&prebuilt.directory.join(OUTPUT)).map_or(Stdio::null(), Stdio::from));
+        build.args(arguments).envs(&overlay.variables).env(direct::CALLS, prebuilt.directory.path());
+        build.stdout(private::create(&prebuilt.directory.path().join(OUTPUT)).map_or(Stdio::null(), Stdio::from));
         Some((prebuilt, build))
     }
 
     /// How to run the tests without Go, once they are built; empty if that is not possible.
     pub(crate) fn direct(&self, packages: &Packages) -> Vec<Direct> {
-        Direct::read(&self.directory, packages).unwrap_or_default()
+        Direct::read(self.directory.path(), packages).unwrap_or_default()
     }
 
     /// Makes `go` with these arguments use the binaries.
     pub(crate) fn apply(&self, arguments: &mut Vec<OsString>) {
-        arguments.splice(self.flags_at..self.flags_at, ["-o".into(), self.directory.join("").into()]);
-    }
-}
-
-impl Drop for Prebuilt {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.directory);
+        arguments.splice(self.flags_at..self.flags_at, ["-o".into(), self.directory.path().join("").into()]);
     }
 }

@@ -1,6 +1,5 @@
 //! Builds the embedded rewriter with the user's Go, once for each version of either.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs, io};
@@ -26,25 +25,18 @@ impl Toolchain {
     pub(super) fn prepare(go: &Path, project: &Path) -> Result<Toolchain, Failure> {
         let version = version(go, project)?;
         let checkout = env::var_os("PEERSCOPE_GO_SOURCES").and_then(|path| std::path::absolute(path).ok());
-        let directory = cache::directory(&format!("go/{}", hash((SOURCES, &version, &checkout))))?;
+        let directory = cache::directory(&format!("go/{}", cache::key((SOURCES, &version, &checkout))))?;
         let _lock = cache::lock(&directory)?;
         let rewriter = directory.join("peerscope-rewrite");
         if let Some(checkout) = &checkout {
             build(go, &version, checkout, &rewriter)?;
         } else if !rewriter.is_file() {
             input::say(&["building the Go instrumentation (first use only)"]);
-            unpack(&directory).map_err(|error| cache::unwritable(&directory, &error))?;
+            cache::unpack(&directory, SOURCES)?;
             build(go, &version, &directory, &rewriter)?;
         }
         Ok(Toolchain { rewriter, runtime: checkout.unwrap_or(directory).join("rt") })
     }
-}
-
-/// A cache key.
-pub(super) fn hash(value: impl Hash) -> String {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    format!("{:016x}", hasher.finish())
 }
 
 /// The output of `go version` in `directory`, if that version is supported.
@@ -70,14 +62,6 @@ fn version(go: &Path, directory: &Path) -> Result<String, Failure> {
         Some((major, minor)) if (major, minor) < MIN_VERSION => Err(unusable(format!("Go {major}.{minor} is too old"))),
         _ => Ok(text),
     }
-}
-
-fn unpack(directory: &Path) -> io::Result<()> {
-    SOURCES.iter().try_for_each(|(name, content)| {
-        let path = directory.join(name);
-        fs::create_dir_all(path.parent().unwrap_or(directory))?;
-        fs::write(path, content)
-    })
 }
 
 fn build(go: &Path, wanted: &str, sources: &Path, rewriter: &Path) -> Result<(), Failure> {

@@ -3,7 +3,7 @@
 //! A *part* is one process, which a worker runs and then checks: a test, or a package whose tests must stay together. The
 //! parts depend only on the source and the command, and so the result does not depend on the number of workers.
 
-mod files;
+pub(super) mod files;
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
@@ -68,7 +68,15 @@ impl Launcher {
     /// Runs and checks the parts, and leaves their files in `place` as if they were of one command.
     pub(super) fn run_parts(&self, parts: &[Part<'_>], place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
         let (folders, begin) = (Folders::new(place, parts, run.echo)?, Instant::now());
-        let outcomes = self.run_each(parts, &folders, run, begin)?;
+        let mark = place::mark();
+        let outcomes = self.run_each(parts.len(), run, begin, |index| {
+            let own = [(PART, (index + 1).to_string()), ("PEERSCOPE_RUN", mark.clone())];
+            let (variables, place) = (&[run.variables, &own].concat(), folders.create(index)?);
+            let (binary, test, spent) = (Some(parts[index].binary), parts[index].test.as_deref(), begin.elapsed());
+            let end = self.simulate(&place, &Run { binary, test, variables, spent, echo: false, ..*run })?;
+            folders.add_output(index, end)?;
+            self.check(&place, end)
+        })?;
         let stop = self
             .reason_to_stop(begin)
             .filter(|end| outcomes.len() < parts.len() || outcomes.iter().any(|outcome| outcome.end == *end));
@@ -92,36 +100,28 @@ impl Launcher {
         Ok(all)
     }
 
-    /// Returns the outcomes of the parts that were started, which are the first ones.
-    fn run_each(
+    /// Calls `run_one` for each of `count` parts, on as many threads as `run` allows. Returns the results of those that
+    /// were started, which are the first ones.
+    pub(super) fn run_each<R: Send>(
         &self,
-        parts: &[Part<'_>],
-        folders: &Folders<'_>,
+        count: usize,
         run: &Run<'_>,
         begin: Instant,
-    ) -> Result<Vec<Outcome>, Failure> {
-        let (next, mark) = (AtomicUsize::new(0), place::mark());
-        let run_one = |index: usize, Part { binary, test }: &Part<'_>| {
-            let own = [(PART, (index + 1).to_string()), ("PEERSCOPE_RUN", mark.clone())];
-            let (variables, place) = (&[run.variables, &own].concat(), folders.create(index)?);
-            let (binary, test, spent) = (Some(*binary), test.as_deref(), begin.elapsed());
-            let end = self.simulate(&place, &Run { binary, test, variables, spent, echo: false, ..*run })?;
-            folders.add_output(index, end)?;
-            self.check(&place, end)
-        };
+        run_one: impl Fn(usize) -> Result<R, Failure> + Sync,
+    ) -> Result<Vec<R>, Failure> {
+        let next = AtomicUsize::new(0);
         let take = || {
             let index = self.reason_to_stop(begin).is_none().then(|| next.fetch_add(1, Relaxed))?;
-            let result = run_one(index, parts.get(index)?);
-            Some((index, result.inspect_err(|_| next.store(parts.len(), Relaxed))))
+            (index < count).then(|| (index, run_one(index).inspect_err(|_| next.store(count, Relaxed))))
         };
-        let workers = run.jobs.unwrap_or(1).min(parts.len());
+        let workers = run.jobs.unwrap_or(1).min(count);
         let done = crate::parallel::repeat(workers, || Vec::from_iter(std::iter::from_fn(take)));
         let mut done = Vec::from_iter(done.into_iter().flatten());
         done.order_by_key(|(index, _)| *index);
         done.into_iter().map(|(_, outcome)| outcome).collect()
     }
 
-    fn reason_to_stop(&self, begin: Instant) -> Option<End> {
+    pub(super) fn reason_to_stop(&self, begin: Instant) -> Option<End> {
         let limit = self.options.time_limit.filter(|limit| begin.elapsed() >= *limit);
         self.is_interrupted().then_some(End::Interrupted).or(limit.map(End::TookTooLong))
     }

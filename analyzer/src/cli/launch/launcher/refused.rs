@@ -83,6 +83,9 @@ impl Launcher {
         run: &Run<'_>,
         outcome: &mut Outcome,
     ) -> Result<(), Failure> {
+        if let Some(rust) = &self.rust {
+            return self.finish_rust(rust, place, run, outcome);
+        }
         let left_out = self.left_out().clone();
         let Some(project) = self.project.as_ref().filter(|_| !left_out.is_empty() && !self.is_interrupted()) else {
             return Ok(());

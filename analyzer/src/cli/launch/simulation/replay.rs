@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{compare, hangs};
 use crate::cli::Failure;
-use crate::cli::launch::go::narrow;
 use crate::cli::launch::launcher::{Launcher, Run};
 use crate::cli::launch::outcome::{Outcome, Test};
 use crate::cli::launch::place::Place;
@@ -88,7 +87,7 @@ impl Replay {
             return Ok(whole);
         }
         let words = launcher.words(run);
-        if let Some(test) = test.filter(|test| run.test.is_none() && narrow::to_test(&words, &test.name).is_some()) {
+        if let Some(test) = test.filter(|test| run.test.is_none() && launcher.narrowed(&words, &test.name).is_some()) {
             let alone = Run { test: Some(&test.name), ..*run };
             let narrowed = Replay::new(launcher, &alone, outcome, options);
             let narrowed = narrowed.compared(launcher, &alone, (place, outcome), Some(test))?;

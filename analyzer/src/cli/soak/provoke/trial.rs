@@ -76,7 +76,7 @@ impl Trial {
     /// Sets `failed`. A failure that is beyond doubt is preferred to one that is not.
     pub(super) fn assess(&mut self, launcher: &Launcher, baseline: &Baseline) {
         let (options, end) = (&launcher.checker().settings.options, self.outcome.end);
-        let (sources, has_delays) = (schedules::sources(launcher), self.delays() > 0);
+        let (sources, has_delays) = (schedules::sources(launcher.source_root()), self.delays() > 0);
         let (mut all, mut certain, mut doubts) = (Report::default(), Report::default(), Vec::new());
         for (report, trace) in self.outcome.reports.iter().zip(&self.traces) {
             all.append(report.clone());

@@ -13,8 +13,9 @@ use crate::cli::launch::private;
 use crate::cli::launch::supervisor::End;
 use crate::cli::{Failure, os};
 
-pub(super) struct Folders<'p> {
+pub(in crate::cli::launch::launcher) struct Folders<'p> {
     run: &'p Path,
+    /// Empty unless they are Go's, whose output needs one result for each package.
     parts: &'p [Part<'p>],
     echo: bool,
     output: Mutex<Output>,
@@ -32,12 +33,24 @@ struct Output {
 
 impl<'p> Folders<'p> {
     pub(super) fn new(place: &'p Place, parts: &'p [Part<'p>], echo: bool) -> Result<Folders<'p>, Failure> {
+        let mut folders = Folders::appending(place, parts.len(), echo)?;
+        folders.parts = parts;
+        Ok(folders)
+    }
+
+    /// For `count` parts whose output is appended as it is.
+    pub(in crate::cli::launch::launcher) fn appending(
+        place: &'p Place,
+        count: usize,
+        echo: bool,
+    ) -> Result<Folders<'p>, Failure> {
         let path = place.path().join(OUTPUT);
-        let file = private::create(&path).map_err(|error| unusable(&path, &error))?;
+        let mut file = private::file_options().open(&path).map_err(|error| unusable(&path, &error))?;
+        file.seek(SeekFrom::End(0)).map_err(|error| unusable(&path, &error))?;
         // The lock protects a running test from the cleanup of old runs.
         let _ = os::try_lock(&file);
-        let output = Output { file, ends: vec![None; parts.len()], written: 0, has_failed: false };
-        Ok(Folders { run: place.path(), parts, echo, output: Mutex::new(output) })
+        let output = Output { file, ends: vec![None; count], written: 0, has_failed: false };
+        Ok(Folders { run: place.path(), parts: &[], echo, output: Mutex::new(output) })
     }
 
     fn root(&self) -> PathBuf {
@@ -49,12 +62,12 @@ impl<'p> Folders<'p> {
     }
 
     /// The index after that of the last part is for a run of the whole command.
-    pub(super) fn create(&self, index: usize) -> Result<Place, Failure> {
+    pub(in crate::cli::launch::launcher) fn create(&self, index: usize) -> Result<Place, Failure> {
         Place::new(Some(&self.path(index)), "".as_ref()).map_err(Failure::Input)
     }
 
     /// Notes that a part has ended, and appends the output of those that no longer wait for an earlier one.
-    pub(super) fn add_output(&self, index: usize, end: End) -> Result<(), Failure> {
+    pub(in crate::cli::launch::launcher) fn add_output(&self, index: usize, end: End) -> Result<(), Failure> {
         let mut output = self.output.lock().unwrap_or_else(PoisonError::into_inner);
         output.ends[index] = Some(end);
         while let Some(Some(end)) = output.ends.get(output.written).copied() {
@@ -67,16 +80,15 @@ impl<'p> Folders<'p> {
     /// Appends the next part's output. A package gets one result, after its last test.
     fn append(&self, output: &mut Output, end: End) -> io::Result<()> {
         let (index, start) = (output.written, output.file.stream_position()?);
-        let (part, folder) = (&self.parts[index], self.path(index));
+        let (part, folder) = (self.parts.get(index).filter(|part| part.test.is_some()), self.path(index));
         let mut own = File::open(folder.join(OUTPUT))?;
-        let length = if part.test.is_some() { part.binary.start_of_result(&mut own)? } else { u64::MAX };
+        let length = part.map_or(Ok(u64::MAX), |part| part.binary.start_of_result(&mut own))?;
         own.rewind()?;
         io::copy(&mut own.take(length), &mut output.file)?;
-        output.has_failed |= end != End::Status(0);
-        if self.parts.get(index + 1).is_none_or(|next| !next.shares_binary(part)) {
-            let has_failed = std::mem::take(&mut output.has_failed);
-            if part.test.is_some() {
-                output.file.write_all(part.binary.result(has_failed).as_bytes())?;
+        if let Some(part) = part {
+            output.has_failed |= end != End::Status(0);
+            if self.parts.get(index + 1).is_none_or(|next| !next.shares_binary(part)) {
+                output.file.write_all(part.binary.result(std::mem::take(&mut output.has_failed)).as_bytes())?;
             }
         }
         if self.echo {
@@ -89,7 +101,7 @@ impl<'p> Folders<'p> {
     }
 
     /// Moves the files of a part to the run's directory, where a trace is named after its test.
-    pub(super) fn adopt(&self, index: usize, outcome: &mut Outcome) -> Result<(), Failure> {
+    pub(in crate::cli::launch::launcher) fn adopt(&self, index: usize, outcome: &mut Outcome) -> Result<(), Failure> {
         let (folder, test) = (self.path(index), self.parts.get(index).and_then(|part| part.test.as_ref()));
         let target = |file: &Path| {
             let name = file.file_name().unwrap_or_default().to_string_lossy();

@@ -1,0 +1,79 @@
+//! The functions that LLVM's ThreadSanitizer pass calls instead of atomic instructions. Each is a point of the schedule.
+//!
+//! All are sequentially consistent, whatever ordering the program asks for.
+
+use core::sync::atomic::{AtomicU8, AtomicU16, AtomicU32, AtomicU64, Ordering::SeqCst, fence};
+
+use crate::baton::Baton;
+use crate::threads::Change;
+
+/// Takes a step, and then runs `operation`, which returns the values before and after it.
+#[inline(always)]
+fn access<A, T: Ord>(atomic: &A, operation: impl FnOnce() -> (T, T)) -> T {
+    let address = atomic as *const A as usize;
+    let baton = Baton::take().and_then(|mut baton| baton.point(Some(address)).then_some(baton));
+    let (old, new) = operation();
+    if let Some(mut baton) = baton {
+        baton.accessed(address, Change::between(&old, &new));
+    }
+    old
+}
+
+macro_rules! atomics {
+    ($bits:literal, $atomic:ty, $value:ty) => {
+        const _: () = {
+            #[export_name = concat!("__tsan_atomic", $bits, "_load")]
+            extern "C" fn load(atomic: &$atomic) -> $value {
+                access(atomic, || [atomic.load(SeqCst); 2].into())
+            }
+
+            #[export_name = concat!("__tsan_atomic", $bits, "_compare_exchange_val")]
+            extern "C" fn compare_exchange(atomic: &$atomic, expected: $value, new: $value) -> $value {
+                access(atomic, || match atomic.compare_exchange(expected, new, SeqCst, SeqCst) {
+                    Ok(old) => (old, new),
+                    Err(old) => (old, old),
+                })
+            }
+        };
+        atomics!($bits, $atomic, $value: "store" swap, "exchange" swap, "fetch_add" fetch_add, "fetch_sub" fetch_sub,
+            "fetch_and" fetch_and, "fetch_or" fetch_or, "fetch_xor" fetch_xor, "fetch_nand" fetch_nand);
+    };
+    ($bits:literal, $atomic:ty, $value:ty: $($name:literal $method:ident),*) => {$(
+        const _: () = {
+            #[export_name = concat!("__tsan_atomic", $bits, "_", $name)]
+            extern "C" fn modify(atomic: &$atomic, operand: $value) -> $value {
+                access(atomic, || (atomic.$method(operand, SeqCst), atomic.load(SeqCst)))
+            }
+        };
+    )*};
+}
+
+atomics!(8, AtomicU8, u8);
+atomics!(16, AtomicU16, u16);
+atomics!(32, AtomicU32, u32);
+atomics!(64, AtomicU64, u64);
+
+/// Stable Rust has no other 128-bit operation.
+#[no_mangle]
+#[target_feature(enable = "cmpxchg16b")]
+#[allow(improper_ctypes_definitions, reason = "older compilers warn about u128")]
+unsafe extern "C" fn __tsan_atomic128_compare_exchange_val(atomic: *mut u128, expected: u128, new: u128) -> u128 {
+    // SAFETY: the program was about to execute the same instruction.
+    let exchange = || unsafe { core::arch::x86_64::cmpxchg16b(atomic, expected, new, SeqCst, SeqCst) };
+    // SAFETY: as above; only the address of the reference is used.
+    access(unsafe { &*atomic.cast::<AtomicU64>() }, || match exchange() {
+        old if old == expected => (old, new),
+        old => (old, old),
+    })
+}
+
+#[no_mangle]
+extern "C" fn __tsan_atomic_thread_fence() {
+    fence(SeqCst);
+}
+
+#[no_mangle]
+extern "C" fn __tsan_atomic_signal_fence() {}
+
+#[no_mangle]
+extern "C" fn __tsan_init() {}

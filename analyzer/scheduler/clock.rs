@@ -1,0 +1,132 @@
+//! The clocks that a program sees, sleeping, and `timerfd`.
+
+use alloc::collections::BTreeMap;
+
+use crate::baton::Baton;
+use crate::kernel::{self, Arguments, input, load, output, store};
+use crate::protocol::{Awaited, mix};
+use crate::queue::{NEVER, TIMER_SLACK, Timer};
+use crate::simulation::Simulation;
+
+pub(crate) const SECOND: u64 = 1_000_000_000;
+pub(crate) const REALTIME: usize = 0;
+pub(crate) const MONOTONIC: usize = 1;
+const ABSOLUTE: usize = 1;
+
+/// The wall clock starts within a day of 2026-01-01, as in Go. The machine has been up for a day.
+const WALL_START: u64 = 1_767_225_600 * SECOND;
+const DAY: u64 = 86_400 * SECOND;
+
+/// Seconds and nanoseconds.
+pub(crate) type Timespec = [u64; 2];
+
+/// A time that is centuries away becomes [`NEVER`].
+pub(crate) fn ns([seconds, ns]: Timespec) -> u64 {
+    Some(seconds.saturating_mul(SECOND).saturating_add(ns)).filter(|it| *it < 1 << 62).unwrap_or(NEVER)
+}
+
+/// A `timerfd`. The descriptor is really an `eventfd`, which is read in the same way.
+struct Alarm {
+    clock: usize,
+    due: u64,
+    period: u64,
+}
+
+pub(crate) struct Clock {
+    wall_start: u64,
+    alarms: BTreeMap<i32, Alarm>,
+}
+
+impl Clock {
+    pub(crate) fn new(seed: u64) -> Clock {
+        Clock { wall_start: WALL_START + mix(seed, 3) % DAY, alarms: BTreeMap::new() }
+    }
+
+    /// What a clock reads at virtual time 0.
+    pub(crate) fn start(&self, clock: usize) -> u64 {
+        const REALTIME_COARSE: usize = 5;
+        const TAI: usize = 11;
+        match clock as u32 as usize {
+            REALTIME | REALTIME_COARSE | TAI => self.wall_start,
+            _ => DAY,
+        }
+    }
+}
+
+impl Simulation {
+    /// The virtual time at which a timeout ends. It is a reading of `clock` if there is one, and otherwise relative.
+    pub(crate) fn deadline(&self, timeout: Option<Timespec>, clock: Option<usize>) -> u64 {
+        match (timeout.map_or(NEVER, ns), clock) {
+            (NEVER, _) => NEVER,
+            (time, Some(clock)) => time.saturating_sub(self.clock.start(clock)),
+            (duration, None) => self.queue.now + duration,
+        }
+    }
+
+    pub(crate) fn create_alarm(&mut self, clock: usize, flags: usize) -> isize {
+        // SAFETY: no pointers.
+        let descriptor = unsafe { kernel::call(kernel::EVENTFD, [0, flags]) };
+        if descriptor >= 0 {
+            self.clock.alarms.insert(descriptor as i32, Alarm { clock, due: NEVER, period: 0 });
+        }
+        descriptor
+    }
+
+    pub(crate) fn remove_alarm(&mut self, descriptor: i32) {
+        self.schedule_alarm(descriptor, NEVER);
+        self.clock.alarms.remove(&descriptor);
+    }
+
+    fn schedule_alarm(&mut self, descriptor: i32, due: u64) {
+        let Some(alarm) = self.clock.alarms.get_mut(&descriptor) else { return };
+        let timer = |due: u64| (due.saturating_add(TIMER_SLACK.start), Timer::Descriptor(descriptor));
+        self.queue.timers.remove(&timer(core::mem::replace(&mut alarm.due, due)));
+        self.queue.timers.extend((due != NEVER).then(|| timer(due)));
+    }
+
+    /// `timerfd_settime`. Returns `None` for a descriptor that was duplicated.
+    ///
+    /// # Safety
+    /// The arguments must be valid for the call.
+    pub(crate) unsafe fn set_alarm(&mut self, [descriptor, flags, new, old, ..]: Arguments) -> Option<isize> {
+        // SAFETY: the caller's promise.
+        let [period, first] = unsafe { load::<[Timespec; 2]>(new) }?;
+        let alarm = self.clock.alarms.get_mut(&(descriptor as i32))?;
+        let left = if alarm.due == NEVER { 0 } else { alarm.due.saturating_sub(self.queue.now) };
+        // SAFETY: the caller's promise.
+        unsafe { store(old, [alarm.period, left].map(|ns| [ns / SECOND, ns % SECOND])) };
+        alarm.period = ns(period);
+        let clock = (flags & ABSOLUTE != 0).then_some(alarm.clock);
+        self.schedule_alarm(descriptor as i32, self.deadline(Some(first).filter(|it| ns(*it) != 0), clock));
+        if crate::descriptors::is_readable(descriptor as i32) {
+            // SAFETY: the buffer is valid for its length.
+            unsafe { kernel::call(kernel::READ, [descriptor, output(&mut 0_u64), 8]) };
+        }
+        Some(0)
+    }
+
+    pub(crate) fn expire(&mut self, descriptor: i32) {
+        // SAFETY: the buffer is valid for its length.
+        unsafe { kernel::call(kernel::WRITE, [descriptor as usize, input(&1_u64), 8]) };
+        let periodic = self.clock.alarms.get(&descriptor).filter(|alarm| alarm.period != 0);
+        self.schedule_alarm(descriptor, periodic.map_or(NEVER, |alarm| alarm.due.saturating_add(alarm.period)));
+        for thread in self.descriptors.ready_waiters() {
+            self.unblock(thread, true);
+        }
+    }
+}
+
+impl Baton {
+    /// What `clock` reads, in ns.
+    pub(crate) fn time(&mut self, clock: usize) -> u64 {
+        self.read_clock() + self.clock.start(clock)
+    }
+
+    /// `clock_nanosleep`.
+    pub(crate) fn sleep(&mut self, clock: usize, flags: usize, time: Option<Timespec>) -> isize {
+        self.locate(None);
+        let deadline = self.deadline(time, (flags & ABSOLUTE != 0).then_some(clock));
+        self.block(Awaited::Time, 0, deadline);
+        0
+    }
+}

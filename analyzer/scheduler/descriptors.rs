@@ -1,0 +1,206 @@
+//! Reading, writing and polling. The kernel does the work, but never blocks: a thread that would block waits here.
+//!
+//! Only this process uses its pipes and sockets, and they deliver at once. So the threads that wait are checked after each
+//! call that can change a descriptor's state, and no event can arrive at any other time.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use crate::baton::Baton;
+use crate::files::{FileType, file_type};
+use crate::kernel::{self, Arguments, EAGAIN, SOL_SOCKET, array, output};
+use crate::protocol::{Awaited, Kind};
+use crate::queue::{NEVER, ThreadId};
+use crate::simulation::Simulation;
+
+const READABLE: i16 = 1;
+const WRITABLE: i16 = 4;
+const DONT_WAIT: usize = 0x40;
+const WAIT_FOR_ALL: usize = 0x100;
+
+/// `struct pollfd`.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub(crate) struct Poll {
+    descriptor: i32,
+    wanted: i16,
+    found: i16,
+}
+
+fn poll_now(all: &mut [Poll]) -> isize {
+    // SAFETY: the array is valid for its length.
+    unsafe { kernel::call(kernel::POLL, [output(all), all.len(), 0]) }
+}
+
+pub(crate) fn is_readable(descriptor: i32) -> bool {
+    poll_now(&mut [Poll { descriptor, wanted: READABLE, found: 0 }]) > 0
+}
+
+/// Calls `attempt` with the descriptor in non-blocking mode. Also returns whether its own mode is blocking.
+pub(crate) fn without_blocking(descriptor: usize, attempt: impl FnOnce() -> isize) -> (isize, bool) {
+    const GET_FLAGS: usize = 3;
+    const SET_FLAGS: usize = 4;
+    const NON_BLOCKING: isize = 0x800;
+    // SAFETY: no pointers.
+    let control = |command, flags: isize| unsafe { kernel::call(kernel::FCNTL, [descriptor, command, flags as usize]) };
+    let flags = control(GET_FLAGS, 0);
+    if flags < 0 || flags & NON_BLOCKING != 0 {
+        return (attempt(), false);
+    }
+    control(SET_FLAGS, flags | NON_BLOCKING);
+    let result = attempt();
+    control(SET_FLAGS, flags);
+    (result, true)
+}
+
+#[derive(Default)]
+pub(crate) struct Descriptors {
+    pub(crate) waiters: BTreeMap<ThreadId, Vec<Poll>>,
+}
+
+impl Descriptors {
+    pub(crate) fn ready_waiters(&mut self) -> Vec<ThreadId> {
+        let is_ready = |(thread, all): (&ThreadId, &mut Vec<Poll>)| (poll_now(all) != 0).then_some(*thread);
+        self.waiters.iter_mut().filter_map(is_ready).collect()
+    }
+}
+
+impl Simulation {
+    /// Follows a call that may have made a descriptor ready.
+    pub(crate) fn wake_pollers(&mut self) {
+        self.changed_at = self.steps;
+        self.descriptors.ready_waiters().into_iter().for_each(|thread| self.wake(thread));
+    }
+}
+
+impl Baton {
+    /// Returns the number of descriptors that are ready, or 0 at the deadline.
+    pub(crate) fn poll(&mut self, all: &mut [Poll], deadline: u64) -> isize {
+        loop {
+            let (result, running) = (poll_now(all), self.running);
+            if result != 0 || deadline <= self.queue.now {
+                return result;
+            }
+            self.descriptors.waiters.insert(running, all.to_vec());
+            self.block(Awaited::Descriptors, all.first().map_or(0, |it| it.descriptor as usize), deadline);
+        }
+    }
+
+    fn wait_for(&mut self, descriptor: usize, wanted: i16, deadline: u64) -> bool {
+        self.poll(&mut [Poll { descriptor: descriptor as i32, wanted, found: 0 }], deadline) > 0
+    }
+
+    /// # Safety
+    /// `events` must be valid for `count` events.
+    pub(crate) unsafe fn epoll(&mut self, [descriptor, events, count, ..]: Arguments, deadline: u64) -> isize {
+        loop {
+            // SAFETY: the caller's promise.
+            let result = unsafe { kernel::call(kernel::EPOLL_WAIT, [descriptor, events, count, 0]) };
+            if result != 0 || !self.wait_for(descriptor, READABLE, deadline) {
+                return result;
+            }
+        }
+    }
+
+    /// A call that reads, writes or accepts.
+    ///
+    /// # Safety
+    /// The arguments must be valid for the call.
+    pub(crate) unsafe fn transfer(&mut self, number: usize, arguments: Arguments) -> isize {
+        let [descriptor, buffer, length, ..] = arguments;
+        let is_output = matches!(number, kernel::WRITE | kernel::WRITEV | kernel::SENDTO | kernel::SENDMSG);
+        // Printing must not affect the schedule, and a terminal may take its time.
+        let kind = if descriptor as u32 <= 2 { FileType::Regular(0) } else { file_type(descriptor) };
+        // SAFETY: the caller's promise.
+        unsafe {
+            if descriptor as u32 == 2 && number == kernel::WRITE {
+                self.note_panic(array(buffer, length));
+            }
+            match kind {
+                FileType::Regular(inode) if is_output => self.note_change(inode),
+                FileType::Random if number == kernel::READ => return self.fill(array(buffer, length)),
+                FileType::Regular(_) | FileType::Random => {}
+                FileType::Socket(inode) => return self.transfer_all(number, arguments, is_output, Some(inode)),
+                FileType::Other => return self.transfer_all(number, arguments, is_output, None),
+            }
+            kernel::call(number, arguments)
+        }
+    }
+
+    /// # Safety
+    /// The arguments must be valid for the call.
+    unsafe fn transfer_all(
+        &mut self,
+        number: usize,
+        mut rest: Arguments,
+        is_output: bool,
+        socket: Option<u64>,
+    ) -> isize {
+        self.point(None);
+        let (descriptor, mut done, mut deadline) = (rest[0], 0, None);
+        let flags = match number {
+            kernel::SENDTO | kernel::RECVFROM => rest[3],
+            kernel::SENDMSG | kernel::RECVMSG => rest[2],
+            _ => 0,
+        };
+        let wants_all =
+            matches!(number, kernel::WRITE | kernel::SENDTO) || number == kernel::RECVFROM && flags & WAIT_FOR_ALL != 0;
+        loop {
+            // SAFETY: the caller's promise. `rest` stays within the buffer.
+            let (result, is_blocking) = without_blocking(descriptor, || unsafe {
+                match socket {
+                    Some(inode) => self.transfer_on_socket(inode, number, rest, flags),
+                    None => kernel::call(number, rest),
+                }
+            });
+            if result >= 0 {
+                self.wake_pollers();
+            }
+            if is_blocking && flags & DONT_WAIT == 0 {
+                if wants_all && result > 0 && (result as usize) < rest[2] {
+                    (done, rest[1], rest[2]) = (done + result, rest[1] + result as usize, rest[2] - result as usize);
+                    continue;
+                }
+                let deadline = *deadline.get_or_insert_with(|| self.socket_deadline(descriptor, is_output));
+                if result == EAGAIN && self.wait_for(descriptor, if is_output { WRITABLE } else { READABLE }, deadline)
+                {
+                    continue;
+                }
+            }
+            return if done > 0 { done + result.max(0) } else { result };
+        }
+    }
+
+    /// The message of a panic tells the `peerscope` command what happened. The record adds when, and on which thread.
+    fn note_panic(&mut self, text: &[u8]) {
+        const WORDS: &[u8] = b" panicked at ";
+        if text.windows(WORDS.len()).any(|part| part == WORDS) {
+            let (origin, running) = (self.locate(None).origin, self.running);
+            self.record_for(running, origin, Kind::Panic, [0; 3]);
+        }
+    }
+
+    fn socket_deadline(&self, descriptor: usize, is_output: bool) -> u64 {
+        const RECEIVE_TIMEOUT: usize = 20;
+        let (mut timeout, option) = ([0_u64; 2], RECEIVE_TIMEOUT + usize::from(is_output));
+
+        // SAFETY: the buffer is a `timeval`.
+        unsafe {
+            kernel::call(
+                kernel::GETSOCKOPT,
+                [descriptor, SOL_SOCKET, option, output(&mut timeout), output(&mut 16_u32)],
+            )
+        };
+        let [seconds, microseconds] = timeout;
+        if timeout == [0, 0] { NEVER } else { self.deadline(Some([seconds, 1000 * microseconds]), None) }
+    }
+
+    /// Fills `buffer` with random bytes from the seed, and returns its length.
+    pub(crate) fn fill(&mut self, buffer: &mut [u8]) -> isize {
+        let entropy = &mut self.me().entropy;
+        for chunk in buffer.chunks_mut(8) {
+            chunk.copy_from_slice(&entropy.next().to_le_bytes()[..chunk.len()]);
+        }
+        buffer.len() as isize
+    }
+}

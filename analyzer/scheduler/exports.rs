@@ -1,0 +1,180 @@
+//! Functions that take the place of the C library's, because the program is linked with this library first.
+//!
+//! [`crate::traps`] would catch most of their system calls too. These are the frequent ones, for which a signal is too
+//! slow; those that block, where the C library's frames would hide the caller; and those that never enter the kernel.
+
+use core::ffi::{CStr, c_char, c_int, c_long, c_void};
+use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+use crate::baton::{Baton, Turn};
+use crate::calls::{PROCESSORS, dispatch};
+use crate::kernel::{self, load, padded};
+use crate::protocol::Kind;
+
+#[link(name = "c")]
+extern "C" {
+    fn __errno_location() -> *mut c_int;
+    fn __sysconf(name: c_int) -> c_long;
+    fn dlsym(handle: isize, name: *const c_char) -> *mut c_void;
+    fn pthread_attr_getstacksize(attributes: usize, size: *mut usize) -> c_int;
+}
+
+/// Converts a result to the C library's convention.
+fn with_errno(result: isize) -> isize {
+    if !(-4095..0).contains(&result) {
+        return result;
+    }
+    // SAFETY: it is the calling thread's own variable.
+    unsafe { *__errno_location() = -result as c_int };
+    -1
+}
+
+macro_rules! system_calls {
+    ($($name:ident($($argument:ident),*) => $number:ident;)*) => {$(
+        #[no_mangle]
+        unsafe extern "C" fn $name($($argument: usize),*) -> isize {
+            // SAFETY: the C function requires the same of its arguments.
+            with_errno(unsafe { dispatch(kernel::$number, padded([$($argument),*])) })
+        }
+    )*};
+}
+
+system_calls! {
+    getrandom(buffer, length, flags) => GETRANDOM;
+    gettid() => GETTID;
+    sched_yield() => SCHED_YIELD;
+    clock_gettime(clock, time) => CLOCK_GETTIME;
+    gettimeofday(time, zone) => GETTIMEOFDAY;
+    time(seconds) => TIME;
+    nanosleep(duration, rest) => NANOSLEEP;
+    poll(descriptors, count, timeout) => POLL;
+    epoll_wait(descriptor, events, count, timeout) => EPOLL_WAIT;
+    read(descriptor, buffer, length) => READ;
+    readv(descriptor, buffers, count) => READV;
+    write(descriptor, buffer, length) => WRITE;
+    writev(descriptor, buffers, count) => WRITEV;
+    recv(descriptor, buffer, length, flags) => RECVFROM;
+    send(descriptor, buffer, length, flags) => SENDTO;
+    recvfrom(descriptor, buffer, length, flags, address, size) => RECVFROM;
+    sendto(descriptor, buffer, length, flags, address, size) => SENDTO;
+    accept4(descriptor, address, size, flags) => ACCEPT4;
+    connect(descriptor, address, size) => CONNECT;
+}
+
+/// The variadic arguments of the original are passed in the same way.
+#[no_mangle]
+unsafe extern "C" fn syscall(number: usize, a: usize, b: usize, c: usize, d: usize, e: usize, f: usize) -> isize {
+    // SAFETY: the C function requires the same of its arguments.
+    with_errno(unsafe { dispatch(number, [a, b, c, d, e, f]) })
+}
+
+#[no_mangle]
+unsafe extern "C" fn clock_nanosleep(clock: usize, flags: usize, time: usize, rest: usize) -> isize {
+    // SAFETY: the C function requires the same of its arguments.
+    -unsafe { dispatch(kernel::CLOCK_NANOSLEEP, padded([clock, flags, time, rest])) }
+}
+
+#[no_mangle]
+extern "C" fn sysconf(name: c_int) -> c_long {
+    const PROCESSOR_COUNTS: [c_int; 2] = [83, 84];
+    if PROCESSOR_COUNTS.contains(&name) && Baton::take().is_some() {
+        return PROCESSORS as c_long;
+    }
+    // SAFETY: any name is allowed.
+    unsafe { __sysconf(name) }
+}
+
+/// Calls the C library's function of this name. The caller must not hold the baton.
+///
+/// # Safety
+/// The arguments must be valid for it.
+unsafe fn original(name: &CStr, cache: &AtomicUsize, [a, b, c, d]: [usize; 4]) -> c_int {
+    const NEXT_LIBRARY: isize = -1;
+    // SAFETY: the function exists, takes up to four integers or pointers, and returns an integer.
+    unsafe {
+        if cache.load(Relaxed) == 0 {
+            cache.store(dlsym(NEXT_LIBRARY, name.as_ptr()) as usize, Relaxed);
+        }
+        core::mem::transmute::<usize, extern "C" fn(usize, usize, usize, usize) -> c_int>(cache.load(Relaxed))(
+            a, b, c, d,
+        )
+    }
+}
+
+/// What a new thread needs before it has the baton.
+struct Start {
+    turn: &'static Turn,
+    function: extern "C" fn(usize) -> usize,
+    argument: usize,
+    stack_size: usize,
+}
+
+#[no_mangle]
+unsafe extern "C" fn pthread_create(
+    handle: usize,
+    attributes: usize,
+    function: extern "C" fn(usize) -> usize,
+    argument: usize,
+) -> c_int {
+    static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
+    // SAFETY: the C function requires the same of its arguments.
+    let create = |function, argument| unsafe {
+        original(c"pthread_create", &ORIGINAL, [handle, attributes, function, argument])
+    };
+    // Without attributes the size is unknown, and the thread's stack is not inspected.
+    let mut stack_size = 0;
+    if attributes != 0 {
+        // SAFETY: as above.
+        unsafe { pthread_attr_getstacksize(attributes, &mut stack_size) };
+    }
+    let Some(mut baton) = Baton::take() else { return create(function as usize, argument) };
+    let (id, turn) = baton.prepare_thread();
+    let start = alloc::boxed::Box::leak(alloc::boxed::Box::new(Start { turn, function, argument, stack_size }));
+    drop(baton);
+    let error = create(run_thread as *const () as usize, kernel::input(start));
+    // SAFETY: on success, the C library has stored the handle.
+    Baton::take().into_iter().for_each(|mut baton| baton.spawned(id, unsafe { load(handle) }.filter(|_| error == 0)));
+    error
+}
+
+extern "C" fn run_thread(start: &'static Start) -> usize {
+    // The thread's descriptor is at the top of the block that the C library has allocated for its stack.
+    let stack = crate::baton::thread_pointer() - start.stack_size..crate::stack::frame_pointer();
+    // SAFETY: no arguments.
+    Baton::receive(start.turn).begin_thread(unsafe { kernel::call(kernel::GETTID, []) } as u64, stack);
+    (start.function)(start.argument)
+}
+
+#[no_mangle]
+unsafe extern "C" fn pthread_join(handle: usize, result: usize) -> c_int {
+    static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
+    Baton::take().into_iter().for_each(|mut baton| baton.join(handle));
+    // SAFETY: the C function requires the same of its arguments.
+    unsafe { original(c"pthread_join", &ORIGINAL, [handle, result, 0, 0]) }
+}
+
+#[no_mangle]
+unsafe extern "C" fn pthread_setname_np(handle: usize, name: *const c_char) -> c_int {
+    static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
+    if let Some(mut baton) = Baton::take().filter(|_| handle == crate::baton::thread_pointer()) {
+        // SAFETY: the C function requires a string.
+        let text = unsafe { CStr::from_ptr(name) }.to_bytes();
+        let word = |start: usize| u64::from_le_bytes(core::array::from_fn(|at| *text.get(start + at).unwrap_or(&0)));
+        baton.record(Kind::Name, [word(0), word(8), 0]);
+    }
+    // SAFETY: the C function requires the same of its arguments.
+    unsafe { original(c"pthread_setname_np", &ORIGINAL, [handle, name as usize, 0, 0]) }
+}
+
+/// For the recorder of the `peerscope` crate, which looks it up by name. Returns its clock if the process is simulated.
+///
+/// `tasks` returns the recorder's ID for the calling thread in its upper half, and for the task that it runs in the lower.
+#[no_mangle]
+extern "C" fn peerscope_scheduler_attach(tasks: extern "C" fn() -> u64) -> Option<extern "C" fn() -> u64> {
+    extern "C" fn stamp() -> u64 {
+        Baton::take().map_or(0, |mut baton| baton.stamp())
+    }
+    let mut baton = Baton::take()?;
+    (baton.recorder, baton.plan.ignores_tests) = (Some(tasks), true);
+    Some(stamp)
+}

@@ -1,0 +1,61 @@
+//! Runs an unmodified Rust program in virtual time, with a schedule that depends only on a seed.
+//!
+//! The `peerscope` command embeds this source, compiles it with the user's `rustc`, and links it into each program that
+//! it simulates. It replaces the atomic operations ([`atomics`]) and the system calls ([`exports`], [`traps`]) with which
+//! threads affect each other. `docs/design/rust-simulator.md` explains the design.
+//!
+//! # Invariants
+//!
+//! All unsafe code of the simulator is in this crate, and relies on these:
+//!
+//! 1. One thread runs at a time. Only that thread can get a [`baton::Baton`], which is the only way to the simulation's
+//!    state. No reference to the state lives across a switch of threads.
+//! 2. Code that holds the baton never calls the program or the C library. It makes system calls through [`kernel`], and
+//!    allocates from [`memory`]. That is why the crate has no `std` and no dependencies.
+//! 3. Without the baton, every replacement does what the original does. That covers a program that is not simulated.
+//! 4. The pointers in a system call are as valid as the kernel requires. An invalid one may crash instead of `EFAULT`.
+//! 5. No decision depends on real time, on a process or thread ID, or on whether something is recorded.
+
+#![no_std]
+#![deny(unsafe_op_in_unsafe_fn, clippy::undocumented_unsafe_blocks)]
+
+extern crate alloc;
+
+mod atomics;
+mod baton;
+mod calls;
+mod clock;
+mod descriptors;
+mod exports;
+mod files;
+mod futex;
+mod kernel;
+mod locks;
+mod log;
+mod memory;
+mod plan;
+mod protocol;
+mod queue;
+mod simulation;
+mod sockets;
+mod stack;
+mod start;
+mod threads;
+mod traps;
+
+// The precompiled `alloc` refers to these, although nothing here unwinds.
+core::arch::global_asm!(
+    ".globl rust_eh_personality, _Unwind_Resume",
+    ".hidden rust_eh_personality, _Unwind_Resume",
+    "rust_eh_personality:",
+    "_Unwind_Resume:",
+    "ud2",
+);
+
+#[panic_handler]
+fn panic(info: &core::panic::PanicInfo<'_>) -> ! {
+    let message = alloc::format!("peerscope: internal error in the scheduler: {info}\n");
+    // SAFETY: the buffer is valid for its length.
+    unsafe { kernel::call(kernel::WRITE, [2, message.as_ptr() as usize, message.len()]) };
+    kernel::exit(protocol::BROKEN)
+}

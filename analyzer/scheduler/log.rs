@@ -1,0 +1,40 @@
+//! Writes the log. It is a shared mapping, so it survives any end of the process.
+
+use core::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use crate::kernel;
+use crate::protocol::{HEADER_WORDS, Header, LOG_BYTES, LOG_DESCRIPTOR, MAX_RECORDS, RECORD_WORDS, Record};
+
+pub(crate) struct Log {
+    words: &'static [AtomicU64],
+    length: usize,
+}
+
+impl Log {
+    pub(crate) fn open() -> Log {
+        let start = kernel::map(LOG_BYTES, Some(LOG_DESCRIPTOR));
+        kernel::close(LOG_DESCRIPTOR);
+        // SAFETY: the mapping has this size, and is never removed.
+        Log { words: unsafe { kernel::array(start, LOG_BYTES / 8) }, length: 0 }
+    }
+
+    pub(crate) fn get(&self, word: Header) -> u64 {
+        self.words[word as usize].load(Relaxed)
+    }
+
+    pub(crate) fn set(&self, word: Header, value: u64) {
+        self.words[word as usize].store(value, Relaxed);
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.length
+    }
+
+    /// In a full log, the record replaces the last one. That is the place of the one that ends the run.
+    pub(crate) fn push(&mut self, record: &Record) {
+        self.length = (self.length + 1).min(MAX_RECORDS);
+        let place = &self.words[HEADER_WORDS + (self.length - 1) * RECORD_WORDS..];
+        place.iter().zip(record.encode()).for_each(|(word, value)| word.store(value, Relaxed));
+        self.set(Header::Records, self.length as u64);
+    }
+}

@@ -1,0 +1,259 @@
+//! What the scheduler and the `peerscope` command exchange. Both compile this file, so it has no version.
+//!
+//! The command passes a file and two pipes. The file is the *log*, of 64-bit words: a header with the settings, then the
+//! scheduler's records. Through the pipes the scheduler asks about a code address, and the command answers with a count
+//! and that many pairs of an address and its [`Place`]. Address 0 asks for all that are known.
+
+#![allow(dead_code, reason = "each side uses its half")]
+
+/// Is set if the process is to be simulated.
+pub(crate) const VARIABLE: &str = "PEERSCOPE_SCHEDULER";
+/// These are high, so that the program's own descriptors have their usual numbers.
+pub(crate) const LOG_DESCRIPTOR: i32 = 200;
+pub(crate) const QUESTION_DESCRIPTOR: i32 = 201;
+pub(crate) const ANSWER_DESCRIPTOR: i32 = 202;
+/// The exit status after a [`Kind::Stop`] or [`Kind::Refuse`].
+pub(crate) const STOPPED: i32 = 86;
+/// The exit status if the scheduler cannot work at all. It has printed why.
+pub(crate) const BROKEN: i32 = 87;
+
+/// Locks and waits are recorded in this many records. The rest is for threads and injections.
+pub(crate) const DETAILED_RECORDS: usize = 500_000;
+pub(crate) const MAX_RECORDS: usize = 2_000_000;
+pub(crate) const HEADER_WORDS: usize = 16;
+pub(crate) const RECORD_WORDS: usize = 7;
+pub(crate) const LOG_BYTES: usize = 8 * (HEADER_WORDS + MAX_RECORDS * RECORD_WORDS);
+
+/// The positions of the header's words.
+pub(crate) enum Header {
+    Seed,
+    /// The [`hash`] of the test's name; 0 if the program is no test.
+    Test,
+    /// 1 if the main thread is that of Rust's test harness.
+    HasHarness,
+    /// Which of the available processors to use.
+    Processor,
+    /// How long a deadlock must last, in ns.
+    Stall,
+    /// The scheduler writes the rest.
+    Records,
+    /// Grows for as long as the scheduler is in control.
+    Heartbeat,
+    /// The kernel's ID of the running thread.
+    Running,
+    /// The virtual time.
+    Now,
+    /// How much of that was added because the program never paused.
+    Slowed,
+}
+
+/// Declares an enum that is stored as a number.
+macro_rules! numbered {
+    ($(#[$doc:meta])* $name:ident { $($(#[$variant_doc:meta])* $variant:ident,)* }) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+        pub(crate) enum $name { #[default] $($(#[$variant_doc])* $variant,)* }
+
+        impl $name {
+            pub(crate) fn from_number(number: u64) -> Option<$name> {
+                [$($name::$variant),*].get(number as usize).copied()
+            }
+        }
+    };
+}
+
+numbered! {
+    /// What the user's code has called.
+    Operation {
+        /// Only functions that pass a call on, such as most of `std`.
+        Plain,
+        /// A function of a dependency. The locks that it uses are its own.
+        Library,
+        Lock,
+        TryLock,
+        Read,
+        TryRead,
+        Wait,
+        Notify,
+        Channel,
+    }
+}
+
+numbered! {
+    /// What a record says. The comments name its `values`.
+    Kind {
+        /// The new thread.
+        Spawn,
+        Begin,
+        /// Up to 16 bytes of text.
+        Name,
+        End,
+        /// The lock, 1 if it is shared, and 1 if the attempt failed.
+        Acquire,
+        /// The lock.
+        Release,
+        /// An [`Awaited`], its object, and the timeout in ns or `u64::MAX`.
+        Block,
+        /// 1 if the wait timed out.
+        Resume,
+        /// The thread that can continue.
+        Wake,
+        /// The condition variable, the number of threads that it wakes, and the most that it would.
+        Notify,
+        /// The rule and the point (see [`Record::rule`]), the arrival, and the rank.
+        Preempt,
+        /// The same, with the duration in ns.
+        Delay,
+        /// Follows an access to what a preempted thread is about to use: that thread, and 1 if this one writes.
+        Overtake,
+        /// The thread prints the message of a panic.
+        Panic,
+        /// A loopback port on which no simulated socket listens.
+        Unanswered,
+        /// No more locks and waits follow, except for those that a [`Kind::Stop`] finds.
+        Truncate,
+        /// A [`Hang`].
+        Stop,
+        /// A [`Refusal`], and the number of the system call.
+        Refuse,
+    }
+}
+
+numbered! {
+    /// What a thread blocks on.
+    Awaited {
+        /// Its address.
+        Futex,
+        Lock,
+        SharedLock,
+        Time,
+        Descriptors,
+        Thread,
+    }
+}
+
+numbered! {
+    /// Why the scheduler ends a program that has not finished.
+    Hang {
+        /// Every thread is blocked, and no timer is set.
+        Blocked,
+        /// The test waits for a cycle of locks, or for a lock whose holder has ended.
+        Deadlock,
+        /// Threads only read memory that nobody writes.
+        Spinning,
+        /// The test keeps running.
+        Endless,
+    }
+}
+
+numbered! {
+    /// What cannot be simulated.
+    Refusal {
+        Call,
+        Process,
+        Signal,
+        IoUring,
+        ForeignAddress,
+        SocketFeature,
+        SocketBuffer,
+        TooManyThreads,
+    }
+}
+
+/// The names of the points in a plan that the scheduler has, by their numbers in a record.
+pub(crate) const POINTS: [&str; 4] = ["lock", "channel", "sync", "start"];
+
+/// What debug information says about a return address, or about a stack up to the user's innermost frame.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Place {
+    /// The [`hash`] of the user's "file:line"; 0 if the code is not the user's.
+    pub(crate) line: u64,
+    pub(crate) column: u16,
+    /// The outermost one inside the user's code that is not [`Operation::Plain`].
+    pub(crate) operation: Operation,
+    /// Whether it is code for printing or bookkeeping, which must not affect the schedule.
+    pub(crate) is_quiet: bool,
+    /// Whether it is a primitive of the `peerscope` crate, which records and delays itself.
+    pub(crate) is_tracked: bool,
+}
+
+impl Place {
+    /// Extends a stack with its next outer frame.
+    pub(crate) fn called_from(self, outer: Place) -> Place {
+        Place {
+            operation: if outer.operation == Operation::Plain { self.operation } else { outer.operation },
+            is_quiet: self.is_quiet || outer.is_quiet,
+            is_tracked: self.is_tracked || outer.is_tracked,
+            ..outer
+        }
+    }
+
+    pub(crate) fn encode(self) -> [u64; 2] {
+        let flags = u64::from(self.is_quiet) | u64::from(self.is_tracked) << 1;
+        [self.line, u64::from(self.column) << 16 | (self.operation as u64) << 8 | flags]
+    }
+
+    pub(crate) fn decode([line, rest]: [u64; 2]) -> Place {
+        let operation = Operation::from_number(rest >> 8 & 0xff).unwrap_or_default();
+        Place { line, column: (rest >> 16) as u16, operation, is_quiet: rest & 1 != 0, is_tracked: rest & 2 != 0 }
+    }
+}
+
+/// Where a thread is. Addresses are offsets in the executable, and 0 if there is no such frame.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Origin {
+    /// The return address in the user's innermost frame.
+    pub(crate) caller: u32,
+    /// The one in the function that it called.
+    pub(crate) callee: u32,
+    pub(crate) operation: Operation,
+    pub(crate) is_tracked: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Record {
+    /// The virtual time, raised if necessary so that it differs from all earlier records and events.
+    pub(crate) stamp: u64,
+    pub(crate) kind: Kind,
+    /// Threads are numbered from 0 in the order of their creation.
+    pub(crate) thread: u32,
+    /// The IDs that the recorder of the `peerscope` crate has for the thread, and for the task that it runs; or 0.
+    pub(crate) tasks: [u32; 2],
+    pub(crate) origin: Origin,
+    pub(crate) values: [u64; 3],
+}
+
+impl Record {
+    /// The first value of an injection.
+    pub(crate) fn rule(index: usize, point: usize) -> u64 {
+        (index * POINTS.len() + point) as u64
+    }
+
+    pub(crate) fn encode(&self) -> [u64; RECORD_WORDS] {
+        let pair = |high: u32, low: u32| u64::from(high) << 32 | u64::from(low);
+        let Record { stamp, kind, thread, tasks, origin, values: [a, b, c] } = *self;
+        let tags = u32::from(origin.is_tracked) << 16 | (origin.operation as u32) << 8 | kind as u32;
+        [stamp, pair(thread, tags), pair(tasks[0], tasks[1]), pair(origin.caller, origin.callee), a, b, c]
+    }
+
+    pub(crate) fn decode([stamp, tags, tasks, addresses, a, b, c]: [u64; RECORD_WORDS]) -> Option<Record> {
+        let halves = |word: u64| [(word >> 32) as u32, word as u32];
+        let ([caller, callee], operation) = (halves(addresses), Operation::from_number(tags >> 8 & 0xff)?);
+        let origin = Origin { caller, callee, operation, is_tracked: tags >> 16 & 1 != 0 };
+        let (kind, thread) = (Kind::from_number(tags & 0xff)?, halves(tags)[0]);
+        Some(Record { stamp, kind, thread, tasks: halves(tasks), origin, values: [a, b, c] })
+    }
+}
+
+/// Combines two numbers into one that looks random, with the finalizer of SplitMix64.
+pub(crate) fn mix(sum: u64, value: u64) -> u64 {
+    let x = sum.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(value).wrapping_add(1);
+    let x = (x ^ x >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let x = (x ^ x >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+    x ^ x >> 31
+}
+
+/// Never 0.
+pub(crate) fn hash(text: &str) -> u64 {
+    text.bytes().fold(0, |sum, byte| mix(sum, byte.into())) | 1
+}

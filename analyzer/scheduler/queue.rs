@@ -1,0 +1,163 @@
+//! The virtual clock, and which thread runs next.
+//!
+//! A thread runs for a slice of steps, each of which takes a little time. A thread that wakes up is due a little later.
+//! When none is due, the clock jumps. Each thread draws these amounts from a random stream of its own, so a change to one
+//! thread, such as a preemption, disturbs the others as little as possible.
+//!
+//! While any thread is preempted, the clock all but stops, and the others run whether they are due or not. When none can,
+//! the preempted thread with the lowest rank continues. No timeout can therefore expire because of a preemption.
+
+#![forbid(unsafe_code)]
+
+use alloc::collections::BTreeSet;
+use core::ops::Range;
+
+use crate::protocol::mix;
+
+pub(crate) type ThreadId = u32;
+pub(crate) const NEVER: u64 = u64::MAX;
+
+/// In ns, as on an idle machine.
+const STEP: u64 = 30;
+pub(crate) const WAKE_UP: Range<u64> = 2_000..20_000;
+pub(crate) const START_UP: Range<u64> = 20_000..120_000;
+pub(crate) const TIMER_SLACK: Range<u64> = 50_000..150_000;
+
+/// Each time that the program takes this many steps without a pause, a step costs [`STEP`] more. A thread that spins
+/// until a timer fires then needs a few seconds of real time at most.
+const BUSY_STEPS: u64 = 1 << 20;
+/// A program that never pauses is preempted in its first period of this many steps, and in a quarter of the later ones.
+/// In the rest its clock runs, so a spinning thread can neither starve a preempted one nor wait forever for a timer.
+const PERIOD: u64 = 1 << 14;
+
+/// A stream of random numbers.
+#[derive(Clone, Copy)]
+pub(crate) struct Random(pub(crate) u64);
+
+impl Random {
+    pub(crate) fn next(&mut self) -> u64 {
+        self.0 = self.0.wrapping_add(1);
+        mix(self.0, 0)
+    }
+
+    pub(crate) fn within(&mut self, range: Range<u64>) -> u64 {
+        range.start + self.next() % (range.end - range.start)
+    }
+
+    /// From 1 to 4,096 steps, with each order of magnitude as likely.
+    pub(crate) fn slice(&mut self) -> u64 {
+        let most = 2 << self.within(0..12);
+        self.within(1..most + 1)
+    }
+}
+
+/// What happens at a certain time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Timer {
+    /// A thread's wait times out.
+    Thread(ThreadId),
+    /// A `timerfd` expires.
+    Descriptor(i32),
+}
+
+pub(crate) enum Next {
+    Run(ThreadId),
+    Fire(Timer),
+    Nothing,
+}
+
+#[derive(Default)]
+pub(crate) struct Queue {
+    seed: u64,
+    /// In ns since the start.
+    pub(crate) now: u64,
+    /// The part of `now` that [`BUSY_STEPS`] has added.
+    pub(crate) slowed: u64,
+    /// The steps since all threads last waited for a timer.
+    streak: u64,
+    /// By the time at which they are due.
+    ready: BTreeSet<(u64, ThreadId)>,
+    /// By rank.
+    preempted: BTreeSet<(u64, ThreadId)>,
+    pub(crate) timers: BTreeSet<(u64, Timer)>,
+}
+
+impl Queue {
+    pub(crate) fn new(seed: u64) -> Queue {
+        Queue { seed, ..Queue::default() }
+    }
+
+    /// Lets the running thread take `count` steps. `reads_clock` says that it may be waiting for time without a timer.
+    pub(crate) fn advance(&mut self, count: u64, reads_clock: bool) {
+        self.streak += count;
+        if !self.preempted.is_empty() {
+            // Two readings of the clock still differ.
+            self.now += u64::from(reads_clock);
+            return;
+        }
+        let may_wait = reads_clock || !self.timers.is_empty();
+        let extra = if may_wait { count * STEP * (self.streak / BUSY_STEPS) } else { 0 };
+        self.slowed += extra;
+        self.now += count * STEP + extra;
+    }
+
+    pub(crate) fn make_ready(&mut self, thread: ThreadId, after: u64) {
+        self.ready.insert((self.now + after, thread));
+    }
+
+    /// Puts the running thread behind those that are due. After a yield, or while the clock stands still, the next
+    /// thread goes first even if it is not due.
+    pub(crate) fn give_way(&mut self, thread: ThreadId, is_yield: bool) {
+        let may_skip = is_yield || !self.preempted.is_empty();
+        let next = self.ready.first().filter(|_| may_skip).map_or(0, |next| next.0);
+        self.ready.insert((self.now.max(next) + 1, thread));
+    }
+
+    pub(crate) fn has_ready(&self) -> bool {
+        !self.ready.is_empty()
+    }
+
+    fn may_preempt(&self) -> bool {
+        self.streak < PERIOD || mix(self.seed, self.streak / PERIOD) & 3 == 0
+    }
+
+    /// Whether another thread would run if the running one were preempted with this rank.
+    pub(crate) fn would_overtake(&self, rank: u64) -> bool {
+        self.may_preempt() && (self.has_ready() || self.preempted.first().is_some_and(|next| next.0 < rank))
+    }
+
+    pub(crate) fn preempt(&mut self, thread: ThreadId, rank: u64) {
+        self.preempted.insert((rank, thread));
+    }
+
+    pub(crate) fn preempted(&self) -> impl Iterator<Item = ThreadId> + '_ {
+        self.preempted.iter().map(|(_, thread)| *thread)
+    }
+
+    /// Whether anything waits for the end of the running thread's slice.
+    pub(crate) fn has_rival(&self) -> bool {
+        let is_frozen = !self.preempted.is_empty();
+        is_frozen && !self.may_preempt()
+            || self.ready.first().is_some_and(|next| is_frozen || next.0 <= self.now)
+            || self.timers.first().is_some_and(|next| next.0 <= self.now)
+    }
+
+    /// Removes what comes next, and moves the clock to it.
+    pub(crate) fn next(&mut self) -> Next {
+        let [timer, ready] = [self.timers.first().map(|it| it.0), self.ready.first().map(|it| it.0)];
+        let (timer, ready) = (timer.unwrap_or(NEVER), ready.unwrap_or(NEVER));
+        let thread = if !self.preempted.is_empty() && timer > self.now {
+            let queue = if self.has_ready() && self.may_preempt() { &mut self.ready } else { &mut self.preempted };
+            queue.pop_first()
+        } else if timer > self.now && ready <= timer {
+            self.ready.pop_first().inspect(|_| self.now = self.now.max(ready))
+        } else {
+            if ready == NEVER && self.preempted.is_empty() {
+                self.streak = 0;
+            }
+            self.now = self.now.max(timer);
+            return self.timers.pop_first().map_or(Next::Nothing, |(_, timer)| Next::Fire(timer));
+        };
+        thread.map_or(Next::Nothing, |(_, thread)| Next::Run(thread))
+    }
+}

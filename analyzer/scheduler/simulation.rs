@@ -1,0 +1,321 @@
+//! The state of a simulation: its threads, what they wait for, and what is recorded of that. Nothing here switches threads.
+
+#![forbid(unsafe_code)]
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use crate::baton::Turn;
+use crate::clock::Clock;
+use crate::descriptors::Descriptors;
+use crate::files::Files;
+use crate::kernel;
+use crate::locks::{Call, Hold, Holds};
+use crate::log::Log;
+use crate::plan::Plan;
+use crate::protocol::{Awaited, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED, mix};
+use crate::queue::{NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
+use crate::sockets::Sockets;
+use crate::stack::{Places, Site};
+
+/// A test is endless once it has run for as long as `go test` allows by default, and this many timers have fired. A
+/// test that sleeps for days has few timers, and one with many timers is short.
+const ENDLESS_NS: u64 = 600_000_000_000;
+const ENDLESS_TIMERS: u64 = 200_000;
+
+/// Why a thread is blocked.
+#[derive(Clone, Copy)]
+pub(crate) struct Wait {
+    pub(crate) on: Awaited,
+    pub(crate) object: usize,
+    pub(crate) since: u64,
+    /// When its timer fires.
+    pub(crate) until: u64,
+    /// The timeout that the program asked for.
+    pub(crate) limit: u64,
+}
+
+pub(crate) struct Thread {
+    pub(crate) turn: &'static Turn,
+    /// Its `pthread_t`, and its ID in the kernel.
+    pub(crate) handle: usize,
+    pub(crate) kernel_id: u64,
+    pub(crate) stack: Range<usize>,
+    /// For the schedule, and for the program.
+    pub(crate) random: Random,
+    pub(crate) entropy: Random,
+    /// The steps that are left of its slice.
+    pub(crate) slice: u64,
+    /// Its latest step, and the address that it accesses there.
+    pub(crate) site: Site,
+    pub(crate) address: usize,
+    /// While it is preempted: whether another thread has written that address, if any has accessed it.
+    pub(crate) overtaken_by_write: Option<bool>,
+    pub(crate) call: Option<Call>,
+    pub(crate) wait: Option<Wait>,
+    pub(crate) has_timed_out: bool,
+    /// As in [`Record::tasks`], when it last ran.
+    pub(crate) tasks: [u32; 2],
+}
+
+impl Thread {
+    pub(crate) fn new(seed: u64, site: Site) -> Thread {
+        Thread {
+            turn: Turn::new(),
+            handle: 0,
+            kernel_id: 0,
+            stack: 0..0,
+            random: Random(mix(seed, 1)),
+            entropy: Random(mix(seed, 2)),
+            slice: 1,
+            site,
+            address: 0,
+            overtaken_by_write: None,
+            call: None,
+            wait: None,
+            has_timed_out: false,
+            tasks: [0; 2],
+        }
+    }
+}
+
+pub(crate) struct Simulation {
+    pub(crate) threads: BTreeMap<ThreadId, Thread>,
+    pub(crate) running: ThreadId,
+    pub(crate) created: ThreadId,
+    /// The thread that runs the test, or `main`.
+    pub(crate) leader: ThreadId,
+    pub(crate) queue: Queue,
+    /// The threads that wait, by address and then in the order of their arrival, as Linux wakes them.
+    pub(crate) futexes: BTreeSet<(usize, u64, ThreadId)>,
+    pub(crate) descriptors: Descriptors,
+    pub(crate) clock: Clock,
+    pub(crate) files: Files,
+    pub(crate) sockets: Sockets,
+    pub(crate) holds: Holds,
+    pub(crate) plan: Plan,
+    pub(crate) places: Places,
+    pub(crate) log: Log,
+    /// Returns [`Record::tasks`] for the calling thread. It only reads thread-local variables.
+    pub(crate) recorder: Option<extern "C" fn() -> u64>,
+    pub(crate) steps: u64,
+    /// The value of `steps` when anything last changed.
+    pub(crate) changed_at: u64,
+    stamp: u64,
+    fired_timers: u64,
+    is_truncated: bool,
+}
+
+impl Simulation {
+    pub(crate) fn new(log: Log, places: Places, plan: Plan) -> Simulation {
+        let seed = mix(log.get(Header::Seed), log.get(Header::Test));
+        Simulation {
+            threads: BTreeMap::from([(0, Thread::new(seed, Site::default()))]),
+            running: 0,
+            created: 1,
+            leader: log.get(Header::HasHarness) as ThreadId,
+            queue: Queue::new(seed),
+            futexes: BTreeSet::new(),
+            descriptors: Descriptors::default(),
+            clock: Clock::new(seed),
+            files: Files::new(),
+            sockets: Sockets::default(),
+            holds: Holds::default(),
+            plan,
+            places,
+            log,
+            recorder: None,
+            steps: 0,
+            changed_at: 0,
+            stamp: 0,
+            fired_timers: 0,
+            is_truncated: false,
+        }
+    }
+
+    pub(crate) fn thread(&mut self, id: ThreadId) -> &mut Thread {
+        self.threads.get_mut(&id).expect("a thread that has not ended")
+    }
+
+    pub(crate) fn me(&mut self) -> &mut Thread {
+        self.thread(self.running)
+    }
+
+    /// Finds the running thread's site, where it may access `address`, and whether it has entered or left a lock's call.
+    pub(crate) fn locate(&mut self, address: Option<usize>) -> Site {
+        let me = self.threads.get_mut(&self.running).expect("the running thread");
+        let site = self.places.locate(&me.stack);
+        if let Some(tasks) = self.recorder.map(|ask| ask()) {
+            me.tasks = [(tasks >> 32) as u32, tasks as u32];
+        }
+        let ended = me.call.take_if(|call| !call.includes(&site));
+        if !site.place.is_quiet {
+            (me.site, me.address) = (site, address.unwrap_or(0));
+            me.call = me.call.take().or_else(|| Call::begin(site, address));
+        }
+        if let Some(call) = ended {
+            self.end_call(&call);
+        }
+        site
+    }
+
+    fn end_call(&mut self, call: &Call) {
+        let Some(lock) = call.lock else { return };
+        let hold = Hold { thread: self.running, is_shared: call.is_shared(), site: call.site };
+        let stale = if call.has_failed() { Vec::new() } else { self.holds.acquire(lock, hold) };
+        stale.iter().for_each(|old| self.detail(old.thread, Origin::default(), Kind::Release, [lock as u64, 0, 0]));
+        let values = [lock as u64, hold.is_shared.into(), call.has_failed().into()];
+        self.detail(self.running, call.site.origin, Kind::Acquire, values);
+    }
+
+    /// Notes that the running thread has released `lock`, if anybody holds that.
+    pub(crate) fn release(&mut self, lock: usize) {
+        let Some(holder) = self.holds.release(lock, self.running) else { return };
+        let me = self.me();
+        me.call.iter_mut().for_each(|call| call.lock = call.lock.or(Some(lock)));
+        let origin = me.site.origin;
+        self.detail(holder, origin, Kind::Release, [lock as u64, 0, 0]);
+    }
+
+    /// A time for an event that differs from all earlier ones. It does not move the clock.
+    pub(crate) fn stamp(&mut self) -> u64 {
+        self.stamp = self.queue.now.max(self.stamp + 1);
+        self.stamp
+    }
+
+    pub(crate) fn record_for(&mut self, thread: ThreadId, origin: Origin, kind: Kind, values: [u64; 3]) {
+        let (stamp, tasks) = (self.stamp(), self.threads.get(&thread).map_or([0; 2], |it| it.tasks));
+        self.log.push(&Record { stamp, kind, thread, tasks, origin, values });
+        self.log.set(Header::Now, stamp);
+        self.log.set(Header::Slowed, self.queue.slowed);
+    }
+
+    /// Records something that the running thread does at its site.
+    pub(crate) fn record(&mut self, kind: Kind, values: [u64; 3]) {
+        let origin = self.me().site.origin;
+        self.record_for(self.running, origin, kind, values);
+    }
+
+    /// Records a lock or a wait, unless there are too many.
+    pub(crate) fn detail(&mut self, thread: ThreadId, origin: Origin, kind: Kind, values: [u64; 3]) {
+        if self.log.len() < DETAILED_RECORDS {
+            self.record_for(thread, origin, kind, values);
+        } else if !core::mem::replace(&mut self.is_truncated, true) {
+            self.record(Kind::Truncate, [0; 3]);
+        }
+    }
+
+    /// The values of the [`Kind::Block`] record of a blocked thread.
+    pub(crate) fn wait_values(&self, thread: ThreadId) -> Option<[u64; 3]> {
+        let Thread { wait, call, .. } = self.threads.get(&thread)?;
+        let wait = (*wait)?;
+        let lock = |call: &Call| call.awaited().or(call.lock.filter(|lock| *lock == wait.object));
+        let (on, object) = match call.as_ref().and_then(|call| Some((lock(call)?, call.is_shared()))) {
+            Some((lock, is_shared)) => (if is_shared { Awaited::SharedLock } else { Awaited::Lock }, lock),
+            None => (wait.on, wait.object),
+        };
+        Some([on as u64, object as u64, wait.limit])
+    }
+
+    /// Ends the wait of `thread`, because of something that the running thread has done.
+    pub(crate) fn wake(&mut self, thread: ThreadId) {
+        // A lock can be handed over without a change of its value.
+        let (running, awaited) = (self.running, self.thread(thread).call.as_ref().and_then(Call::awaited));
+        if let Some(lock) = awaited.filter(|lock| self.holds.of(*lock).iter().any(|hold| hold.thread == running)) {
+            self.release(lock);
+        }
+        let origin = self.me().site.origin;
+        self.detail(running, origin, Kind::Wake, [thread.into(), 0, 0]);
+        self.unblock(thread, false);
+    }
+
+    pub(crate) fn unblock(&mut self, id: ThreadId, has_timed_out: bool) {
+        let thread = self.thread(id);
+        let Some(wait) = thread.wait.take() else { return };
+        thread.has_timed_out = has_timed_out;
+        let latency = if has_timed_out { 0 } else { thread.random.within(WAKE_UP) };
+        self.queue.timers.remove(&(wait.until, Timer::Thread(id)));
+        self.futexes.remove(&(wait.object, wait.since, id));
+        self.descriptors.waiters.remove(&id);
+        self.queue.make_ready(id, latency);
+    }
+
+    /// Chooses the thread that runs next, and returns where it waits. Ends the process if it hangs.
+    pub(crate) fn choose(&mut self) -> &'static Turn {
+        loop {
+            match self.queue.next() {
+                Next::Run(id) => {
+                    self.running = id;
+                    let thread = self.me();
+                    thread.slice = thread.random.slice();
+                    let (turn, kernel_id) = (thread.turn, thread.kernel_id);
+                    self.log.set(Header::Running, kernel_id);
+                    return turn;
+                }
+                Next::Fire(timer) => self.fire(timer),
+                Next::Nothing => self.stop(Hang::Blocked),
+            }
+        }
+    }
+
+    fn fire(&mut self, timer: Timer) {
+        self.fired_timers += 1;
+        let is_long = self.queue.now - self.queue.slowed >= ENDLESS_NS && self.fired_timers >= ENDLESS_TIMERS;
+        if is_long && self.log.get(Header::Test) != 0 {
+            self.stop(Hang::Endless);
+        }
+        match timer {
+            Timer::Thread(thread) => self.unblock(thread, true),
+            Timer::Descriptor(descriptor) => self.expire(descriptor),
+        }
+        // Each check follows a chain of threads, and one in a few timers is soon enough.
+        if self.fired_timers & 63 == 0 && self.is_deadlocked() {
+            self.stop(Hang::Deadlock);
+        }
+    }
+
+    /// Whether the leader waits, through locks and joins, for a cycle or for a lock whose holder has ended.
+    fn is_deadlocked(&self) -> bool {
+        let (mut thread, mut is_holder) = (self.leader, false);
+        for _ in 0..=self.threads.len() {
+            let Some(own) = self.threads.get(&thread) else { return is_holder };
+            let Some([on, object, NEVER]) = self.wait_values(thread) else { return false };
+            if own.wait.is_some_and(|wait| self.stamp - wait.since < self.log.get(Header::Stall)) {
+                return false;
+            }
+            (thread, is_holder) = match (Awaited::from_number(on), self.holds.of(object as usize).first()) {
+                (Some(Awaited::Thread), _) => (object as ThreadId, false),
+                (Some(Awaited::Lock | Awaited::SharedLock), Some(hold)) => (hold.thread, true),
+                _ => return false,
+            };
+        }
+        true
+    }
+
+    /// Ends a program that hangs.
+    pub(crate) fn stop(&mut self, hang: Hang) -> ! {
+        if hang != Hang::Spinning && self.sockets.was_full {
+            self.refuse(Refusal::SocketBuffer, 0);
+        }
+        if self.is_truncated {
+            for (lock, Hold { thread, is_shared, site }) in self.holds.all() {
+                self.record_for(thread, site.origin, Kind::Acquire, [lock as u64, is_shared.into(), 0]);
+            }
+            for (thread, origin) in Vec::from_iter(self.threads.iter().map(|(id, it)| (*id, it.site.origin))) {
+                self.wait_values(thread).into_iter().for_each(|it| self.record_for(thread, origin, Kind::Block, it));
+            }
+        }
+        let thread = if hang == Hang::Spinning { self.running } else { self.leader };
+        let origin = self.threads.get(&thread).map(|it| it.site.origin).unwrap_or_default();
+        self.record_for(thread, origin, Kind::Stop, [hang as u64, 0, 0]);
+        kernel::exit(STOPPED)
+    }
+
+    /// Ends a program that needs something that cannot be simulated.
+    pub(crate) fn refuse(&mut self, refusal: Refusal, call: usize) -> ! {
+        let origin = self.threads.get(&self.running).map(|it| it.site.origin).unwrap_or_default();
+        self.record_for(self.running, origin, Kind::Refuse, [refusal as u64, call as u64, 0]);
+        kernel::exit(STOPPED)
+    }
+}

@@ -1,0 +1,106 @@
+//! Finds the user's innermost frame on the stack, by following frame pointers.
+//!
+//! The `peerscope` command reads the debug information, and says what each return address is. Its answers are kept, here
+//! for the run and there for the program.
+
+use alloc::collections::BTreeMap;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::arch::asm;
+use core::ops::Range;
+
+use crate::kernel::{self, input};
+use crate::protocol::{ANSWER_DESCRIPTOR, Origin, Place, QUESTION_DESCRIPTOR, mix};
+
+/// An unoptimized async runtime has up to about 60 frames between the user's code and an atomic operation.
+const MAX_FRAMES: usize = 128;
+const RECENT: usize = 1 << 13;
+
+/// Where a thread is.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Site {
+    pub(crate) place: Place,
+    pub(crate) origin: Origin,
+    /// A hash of the return addresses up to the user's frame.
+    pub(crate) path: u64,
+}
+
+pub(crate) struct Places {
+    /// The address of the executable, and of its code.
+    base: usize,
+    code: Range<usize>,
+    known: BTreeMap<u32, Place>,
+    /// A cache of `known`, because every atomic operation looks up several frames.
+    recent: Vec<(u32, Place)>,
+}
+
+impl Places {
+    pub(crate) fn new(base: usize, code: Range<usize>) -> Places {
+        let mut places = Places { base, code, known: BTreeMap::new(), recent: vec![Default::default(); RECENT] };
+        places.ask(0);
+        places
+    }
+
+    /// Where the calling thread is. `stack` is the memory of its stack; on any other, the site is unknown.
+    pub(crate) fn locate(&mut self, stack: &Range<usize>) -> Site {
+        let (mut site, mut frame) = (Site::default(), frame_pointer());
+        for _ in 0..MAX_FRAMES {
+            if !stack.contains(&frame) || stack.end - frame < 16 {
+                break;
+            }
+            // SAFETY: the two words are in the used part of the thread's stack.
+            let [outer, address] = unsafe { (frame as *const [usize; 2]).read_unaligned() };
+            if self.code.contains(&address) {
+                let offset = (address - self.base) as u32;
+                (site.place, site.path) = (site.place.called_from(self.get(offset)), mix(site.path, offset.into()));
+                if site.place.line != 0 {
+                    site.origin.caller = offset;
+                    break;
+                }
+                site.origin.callee = offset;
+            }
+            // Code without frame pointers leaves other values in the register.
+            if outer <= frame {
+                break;
+            }
+            frame = outer;
+        }
+        (site.origin.operation, site.origin.is_tracked) = (site.place.operation, site.place.is_tracked);
+        site
+    }
+
+    fn get(&mut self, offset: u32) -> Place {
+        let slot = (offset ^ offset >> 13) as usize % RECENT;
+        if self.recent[slot].0 != offset {
+            if !self.known.contains_key(&offset) {
+                self.ask(offset);
+            }
+            self.recent[slot] = (offset, self.known.get(&offset).copied().unwrap_or_default());
+        }
+        self.recent[slot].1
+    }
+
+    fn ask(&mut self, offset: u32) {
+        // SAFETY: the buffer is valid for its length.
+        unsafe { kernel::call(kernel::WRITE, [QUESTION_DESCRIPTOR as usize, input(&u64::from(offset)), 8]) };
+        let count = receive(1)[0] as usize;
+        let entry = |words: &[u64]| (words[0] as u32, Place::decode([words[1], words[2]]));
+        self.known.extend(receive(3 * count).chunks_exact(3).map(entry));
+    }
+}
+
+fn receive(words: usize) -> Vec<u64> {
+    let mut bytes = vec![0; 8 * words];
+    if kernel::read_fully(ANSWER_DESCRIPTOR, &mut bytes) < bytes.len() {
+        kernel::give_up("its connection to the peerscope command was closed");
+    }
+    bytes.chunks_exact(8).map(|word| u64::from_ne_bytes(word.try_into().unwrap_or_default())).collect()
+}
+
+#[inline(always)]
+pub(crate) fn frame_pointer() -> usize {
+    let frame;
+    // SAFETY: it only reads a register.
+    unsafe { asm!("mov {}, rbp", out(reg) frame, options(nomem, nostack, preserves_flags)) };
+    frame
+}

@@ -1,0 +1,100 @@
+//! Starts the simulation before `main`, if the `peerscope` command has asked for one.
+
+use alloc::vec::Vec;
+use core::ffi::{CStr, c_char, c_int};
+use core::ops::Range;
+
+use crate::baton::{Baton, thread_pointer};
+use crate::kernel::{self, array, input, output};
+use crate::log::Log;
+use crate::plan::Plan;
+use crate::protocol::{Header, VARIABLE};
+use crate::simulation::Simulation;
+use crate::stack::Places;
+
+extern "C" {
+    fn getauxval(key: usize) -> usize;
+}
+
+#[used]
+#[link_section = ".init_array"]
+static START: unsafe extern "C" fn(c_int, usize, *const *const c_char) = start;
+
+/// # Safety
+/// The arguments must be those of `main`.
+unsafe extern "C" fn start(_: c_int, arguments: usize, environment: *const *const c_char) {
+    const PROGRAM_HEADERS: usize = 3;
+    const PROGRAM_HEADER_COUNT: usize = 5;
+    const VDSO: usize = 33;
+    const VDSO_SIZE: usize = 0x4000;
+    // SAFETY: the environment is an array of strings that ends with a null pointer.
+    let variable = |name: &str| unsafe {
+        let entries = (0..).map(|index| *environment.add(index)).take_while(|entry| !entry.is_null());
+        let mut entries = entries.map(|entry| CStr::from_ptr(entry).to_bytes_with_nul());
+        entries
+            .find_map(|entry| CStr::from_bytes_with_nul(entry.strip_prefix(name.as_bytes())?.strip_prefix(b"=")?).ok())
+    };
+    if variable(VARIABLE).is_none() {
+        return;
+    }
+    crate::memory::reserve();
+    let log = Log::open();
+    let plan = variable("PEERSCOPE_PLAN").filter(|path| !path.is_empty()).map_or_else(Plan::default, |path| {
+        read_plan(path, log.get(Header::Test)).unwrap_or_else(|| kernel::give_up("it cannot read PEERSCOPE_PLAN"))
+    });
+    use_one_processor(log.get(Header::Processor) as usize);
+    // SAFETY: any key is allowed, and the kernel has mapped the executable's program headers.
+    let (headers, vdso) =
+        unsafe { (array(getauxval(PROGRAM_HEADERS), getauxval(PROGRAM_HEADER_COUNT)), getauxval(VDSO)) };
+    let (base, code) = executable(headers);
+    crate::calls::id_address();
+    let mut baton = Baton::start(Simulation::new(log, Places::new(base, code), plan));
+    baton.me().handle = thread_pointer();
+    // SAFETY: no arguments.
+    baton.begin_thread(unsafe { kernel::call(kernel::GETTID, []) } as u64, main_stack(arguments));
+    crate::traps::install(vdso..vdso + VDSO_SIZE);
+}
+
+fn read_plan(path: &CStr, test: u64) -> Option<Plan> {
+    // SAFETY: the path ends with a zero.
+    let file = i32::try_from(unsafe { kernel::call(kernel::OPEN, [input(path), 0]) }).ok().filter(|it| *it >= 0)?;
+    let (mut text, mut buffer) = (Vec::new(), [0; 4096]);
+    while let length @ 1.. = kernel::read_fully(file, &mut buffer) {
+        text.extend_from_slice(&buffer[..length]);
+    }
+    kernel::close(file);
+    Plan::parse(core::str::from_utf8(&text).ok()?, test)
+}
+
+/// Passing the baton is several times faster if all threads share a processor.
+fn use_one_processor(number: usize) {
+    let (mut allowed, mut chosen) = ([0_u8; 128], [0_u8; 128]);
+    // SAFETY: the mask is valid for its length.
+    unsafe { kernel::call(kernel::SCHED_GETAFFINITY, [0, allowed.len(), output(&mut allowed)]) };
+    let all = Vec::from_iter((0..8 * allowed.len()).filter(|bit| allowed[bit / 8] >> (bit % 8) & 1 == 1));
+    if let Some(bit) = all.get(number % all.len().max(1)) {
+        chosen[bit / 8] = 1 << (bit % 8);
+        // SAFETY: the mask is valid for its length.
+        unsafe { kernel::call(kernel::SCHED_SETAFFINITY, [0, chosen.len(), input(&chosen)]) };
+    }
+}
+
+/// The address at which the executable is loaded, and the range of its segments, from its ELF program headers.
+fn executable(headers: &[[usize; 7]]) -> (usize, Range<usize>) {
+    const LOAD: u32 = 1;
+    const THESE_HEADERS: u32 = 6;
+    let of_type = |wanted| headers.iter().filter(move |header| header[0] as u32 == wanted);
+    let base = of_type(THESE_HEADERS).next().map_or(0, |header| input(headers) - header[2]);
+    let start = of_type(LOAD).map(|header| header[2]).min().unwrap_or(0);
+    (base, base + start..base + of_type(LOAD).map(|header| header[2] + header[5]).max().unwrap_or(0))
+}
+
+/// The arguments of `main` are above its frames.
+fn main_stack(arguments: usize) -> Range<usize> {
+    const STACK: usize = 3;
+    const AT_MOST: usize = 64 << 20;
+    let mut limits = [0_usize; 2];
+    // SAFETY: the buffer is a `struct rlimit`.
+    unsafe { kernel::call(kernel::GETRLIMIT, [STACK, output(&mut limits)]) };
+    arguments - limits[0].min(AT_MOST)..arguments
+}

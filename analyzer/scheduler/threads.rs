@@ -1,0 +1,253 @@
+//! What a thread does in the scheduler: it takes a step, blocks, starts another thread or ends. All of these can switch.
+
+#![forbid(unsafe_code)]
+
+use alloc::vec::Vec;
+use core::cmp::Ordering;
+use core::ops::Range;
+
+use crate::baton::{Baton, Turn};
+use crate::plan::{Effect, Injection, Point};
+use crate::protocol::{Awaited, Hang, Header, Kind, MAX_RECORDS, Operation, Record, Refusal};
+use crate::queue::{NEVER, START_UP, TIMER_SLACK, ThreadId, Timer};
+use crate::simulation::{Thread, Wait};
+use crate::stack::Site;
+
+/// Threads that only read for this many steps, with no timer set, will do so forever. That is seconds of real time.
+const SPINNING_STEPS: u64 = 30_000_000;
+/// What `sched_yield` and `pthread_create` cost, in steps.
+const YIELD_STEPS: u64 = 32;
+const SPAWN_STEPS: u64 = 500;
+/// Each preemption is an event, and shrinking cannot cope with more than this.
+const MAX_INJECTION_RECORDS: usize = MAX_RECORDS / 2;
+/// Each thread needs four records in what the injections leave of the log.
+const MAX_THREADS: ThreadId = (MAX_RECORDS / 10) as ThreadId;
+
+/// How an atomic operation changed a value.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Change {
+    None,
+    Raised,
+    Lowered,
+}
+
+impl Change {
+    pub(crate) fn between<T: Ord>(old: &T, new: &T) -> Change {
+        match new.cmp(old) {
+            Ordering::Equal => Change::None,
+            Ordering::Greater => Change::Raised,
+            Ordering::Less => Change::Lowered,
+        }
+    }
+}
+
+impl Baton {
+    /// Runs other threads until the running one, which must be in some queue, is chosen again.
+    fn switch(&mut self) {
+        let own = self.me().turn;
+        let next = self.choose();
+        if !core::ptr::eq(own, next) {
+            self.pass(own, next);
+        }
+    }
+
+    /// Takes `count` steps, and lets others run if that ends the slice.
+    fn advance(&mut self, count: u64, reads_clock: bool) {
+        self.steps += count;
+        self.log.set(Header::Heartbeat, self.steps);
+        self.queue.advance(count, reads_clock);
+        if reads_clock || !self.queue.timers.is_empty() {
+            self.changed_at = self.steps;
+        } else if self.steps - self.changed_at > SPINNING_STEPS {
+            self.stop(Hang::Spinning);
+        }
+        let me = self.me();
+        me.slice = me.slice.saturating_sub(count);
+        if me.slice == 0 {
+            me.slice = me.random.slice();
+            if self.queue.has_rival() {
+                self.requeue(false);
+            }
+        }
+    }
+
+    fn requeue(&mut self, is_yield: bool) {
+        let running = self.running;
+        self.queue.give_way(running, is_yield);
+        self.switch();
+    }
+
+    /// A step at which the plan can delay or preempt the thread. Returns false if it is in code that takes no steps.
+    pub(crate) fn point(&mut self, address: Option<usize>) -> bool {
+        let site = self.locate(address);
+        self.point_at(site)
+    }
+
+    /// The same, if the site is already known.
+    pub(crate) fn point_at(&mut self, site: Site) -> bool {
+        let point = match site.place.operation {
+            _ if site.place.is_quiet => return false,
+            Operation::Lock | Operation::TryLock | Operation::Read | Operation::TryRead => Point::Lock,
+            Operation::Channel => Point::Channel,
+            _ => Point::Sync,
+        };
+        self.advance(1, false);
+        self.inject(site, point);
+        true
+    }
+
+    /// A step that reads the clock. Returns the time.
+    pub(crate) fn read_clock(&mut self) -> u64 {
+        if !self.locate(None).place.is_quiet {
+            self.advance(1, true);
+        }
+        self.queue.now
+    }
+
+    pub(crate) fn yield_now(&mut self) -> isize {
+        self.locate(None);
+        self.advance(YIELD_STEPS, false);
+        if self.queue.has_ready() || self.queue.has_rival() {
+            self.requeue(true);
+        }
+        0
+    }
+
+    fn inject(&mut self, site: Site, point: Point) {
+        let (running, line) = (self.running, site.place.line);
+        if line == 0 || !self.threads.contains_key(&self.leader) || self.log.len() > MAX_INJECTION_RECORDS {
+            return;
+        }
+        let values = |it: &Injection| [Record::rule(it.rule, point as usize), it.nth, it.amount];
+        // A delay of the test itself shows nothing about the program.
+        if !site.place.is_tracked && running != self.leader {
+            if let Some(delay) = self.plan.arrive(line, point, Effect::Delay) {
+                self.record(Kind::Delay, values(&delay));
+                let until = self.queue.now.saturating_add(delay.amount);
+                self.suspend(Wait { on: Awaited::Time, object: 0, since: 0, until, limit: delay.amount });
+                self.switch();
+            }
+        }
+        let preemption = self.plan.arrive(line, point, Effect::Preempt);
+        if let Some(preemption) = preemption.filter(|it| self.queue.would_overtake(it.amount)) {
+            self.record(Kind::Preempt, values(&preemption));
+            self.me().overtaken_by_write = None;
+            self.queue.preempt(running, preemption.amount);
+            self.switch();
+        }
+    }
+
+    /// Follows the [`Baton::point`] of an atomic operation.
+    pub(crate) fn accessed(&mut self, address: usize, change: Change) {
+        let is_own_lock = self.me().call.as_mut().is_some_and(|call| {
+            call.has_written |= call.lock == Some(address) && change != Change::None;
+            call.lock == Some(address)
+        });
+        if change == Change::Lowered && !is_own_lock {
+            self.release(address);
+        }
+        if change != Change::None {
+            self.changed_at = self.steps;
+        }
+        // One read and one write are enough to describe a preemption.
+        let access = Some(change != Change::None);
+        let is_news = |thread: &Thread| thread.address == address && thread.overtaken_by_write < access;
+        for thread in Vec::from_iter(self.queue.preempted().filter(|it| is_news(&self.threads[it]))) {
+            self.record(Kind::Overtake, [thread.into(), (change != Change::None).into(), 0]);
+            self.thread(thread).overtaken_by_write = access;
+        }
+    }
+
+    fn suspend(&mut self, wait: Wait) {
+        let running = self.running;
+        self.me().wait = Some(wait);
+        if wait.until != NEVER {
+            self.queue.timers.insert((wait.until, Timer::Thread(running)));
+        }
+    }
+
+    /// Blocks until another thread wakes this one, or until the time `deadline`. Returns whether it timed out.
+    pub(crate) fn block(&mut self, on: Awaited, object: usize, deadline: u64) -> bool {
+        let (running, now, since) = (self.running, self.queue.now, self.stamp());
+        let limit = if deadline == NEVER { NEVER } else { deadline.saturating_sub(now) };
+        let until = deadline.max(now).saturating_add(self.me().random.within(TIMER_SLACK));
+        self.suspend(Wait { on, object, since, until, limit });
+        if on == Awaited::Futex {
+            self.futexes.insert((object, since, running));
+        }
+        let (origin, values) = (self.me().site.origin, self.wait_values(running).unwrap_or_default());
+        self.detail(running, origin, Kind::Block, values);
+        self.steps += 1;
+        self.changed_at = self.steps;
+        self.log.set(Header::Heartbeat, self.steps);
+        self.switch();
+        let me = self.me();
+        let has_timed_out = me.has_timed_out;
+        me.call.iter_mut().for_each(|call| call.has_timed_out = has_timed_out);
+        self.detail(running, origin, Kind::Resume, [has_timed_out.into(), 0, 0]);
+        has_timed_out
+    }
+
+    /// Registers a thread that is about to be created. It does not run before [`Baton::spawned`].
+    pub(crate) fn prepare_thread(&mut self) -> (ThreadId, &'static Turn) {
+        let (site, id) = (self.locate(None), self.created);
+        if id == MAX_THREADS {
+            self.refuse(Refusal::TooManyThreads, 0);
+        }
+        let thread = Thread::new(self.me().random.next(), site);
+        self.created += 1;
+        (id, self.threads.entry(id).or_insert(thread).turn)
+    }
+
+    /// `handle` is `None` if the thread could not be created.
+    pub(crate) fn spawned(&mut self, id: ThreadId, handle: Option<usize>) {
+        let Some(handle) = handle else {
+            self.threads.remove(&id);
+            return;
+        };
+        let thread = self.thread(id);
+        thread.handle = handle;
+        let (site, latency) = (thread.site, thread.random.within(START_UP));
+        self.me().site = site;
+        self.record(Kind::Spawn, [id.into(), 0, 0]);
+        self.queue.make_ready(id, latency);
+        self.advance(SPAWN_STEPS, false);
+    }
+
+    /// The first step of a thread. Its site is that of its creation.
+    pub(crate) fn begin_thread(&mut self, kernel_id: u64, stack: Range<usize>) {
+        let me = self.me();
+        (me.kernel_id, me.stack) = (kernel_id, stack);
+        let site = me.site;
+        self.log.set(Header::Running, kernel_id);
+        self.record(Kind::Begin, [0; 3]);
+        if self.running != self.leader {
+            self.inject(site, Point::Start);
+        }
+    }
+
+    /// Waits until the thread with this `pthread_t` has ended.
+    pub(crate) fn join(&mut self, handle: usize) {
+        self.point(None);
+        let other = self.threads.iter().find(|(id, thread)| thread.handle == handle && **id != self.running);
+        if let Some(id) = other.map(|(id, _)| *id) {
+            self.block(Awaited::Thread, id as usize, NEVER);
+        }
+    }
+
+    /// The last step of a thread. The kernel will clear the word at `id_address`, on which others may wait.
+    pub(crate) fn end_thread(mut self, id_address: usize) -> ! {
+        self.locate(None);
+        let running = self.running;
+        let is_joining = |wait: &Wait| match wait.on {
+            Awaited::Thread => wait.object == running as usize,
+            _ => wait.on == Awaited::Futex && wait.object == id_address,
+        };
+        let joining = self.threads.iter().filter(|(_, thread)| thread.wait.as_ref().is_some_and(is_joining));
+        Vec::from_iter(joining.map(|(id, _)| *id)).into_iter().for_each(|id| self.unblock(id, false));
+        self.record(Kind::End, [0; 3]);
+        self.threads.remove(&running);
+        let next = self.choose();
+        self.retire(next, id_address)
+    }
+}

@@ -1,0 +1,188 @@
+//! Catches what bypasses [`crate::exports`]: system calls inside the C library or in inline assembly, and `rdtsc`.
+//!
+//! A seccomp filter turns those calls into `SIGSYS`, and the processor turns `rdtsc` into `SIGSEGV`. The program must
+//! never block or replace either signal, so its calls for that are caught as well.
+
+use alloc::vec::Vec;
+use core::arch::global_asm;
+use core::ops::Range;
+use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+use crate::baton::Baton;
+use crate::calls::{REFUSED, SIMULATED, dispatch};
+use crate::kernel::{self, Arguments, CLONE, PRCTL, SIGACTION, SIGPROCMASK, input, load, output, store};
+
+const SIGSEGV: usize = 11;
+const SIGSYS: usize = 31;
+const OURS: usize = 1 << (SIGSEGV - 1) | 1 << (SIGSYS - 1);
+
+/// The kernel's `struct sigaction`: the handler, flags, the function to which it returns, and a mask.
+type Action = [usize; 4];
+
+/// What the program believes to be its action for `SIGSEGV`. Rust reports stack overflows with it.
+static PROGRAM_ACTION: [AtomicUsize; 4] = [const { AtomicUsize::new(0) }; 4];
+/// The code with which the kernel lets the C library read the real clock.
+static VDSO: [AtomicUsize; 2] = [const { AtomicUsize::new(0) }; 2];
+
+/// The start of the kernel's `ucontext_t`.
+#[repr(C)]
+struct Context {
+    head: [usize; 5],
+    registers: [usize; 32],
+    blocked_signals: usize,
+}
+
+const ARGUMENTS: [usize; 6] = [8, 9, 12, 2, 0, 1];
+const RDX: usize = 12;
+const RAX: usize = 13;
+const RCX: usize = 14;
+const RIP: usize = 16;
+
+// Debuggers and unwinders recognize a signal's frame by this name and by these exact instructions.
+global_asm!(".globl __restore_rt", ".hidden __restore_rt", "nop", "__restore_rt:", "mov rax, 15", "syscall");
+
+extern "C" {
+    fn __restore_rt();
+}
+
+pub(crate) fn install(vdso: Range<usize>) {
+    const WITH_CONTEXT_AND_REENTRANT: usize = 0x4400_0004;
+    const ON_SIGNAL_STACK: usize = 0x0800_0000;
+    const NO_NEW_PRIVILEGES: usize = 38;
+    const SET_FILTER: usize = 1;
+    const WITHOUT_SPECULATION_BARRIER: usize = 4;
+    VDSO.iter().zip([vdso.start, vdso.end]).for_each(|(bound, address)| bound.store(address, Relaxed));
+    let filter = filter();
+    // SAFETY: the actions and the filter have the kernel's layouts.
+    let result = unsafe {
+        for (signal, handler, flags) in [(SIGSYS, on_call as *const (), 0), (SIGSEGV, on_fault as _, ON_SIGNAL_STACK)] {
+            let action = [handler as usize, WITH_CONTEXT_AND_REENTRANT | flags, __restore_rt as *const () as usize, 0];
+            kernel::call(SIGACTION, [signal, input(&action), 0, 8]);
+        }
+        kernel::call(SIGPROCMASK, [1, input(&OURS), 0, 8]);
+        kernel::call(PRCTL, [NO_NEW_PRIVILEGES, 1]);
+        let program = [filter.len(), input(&filter[..])];
+        kernel::call(kernel::SECCOMP, [SET_FILTER, WITHOUT_SPECULATION_BARRIER, input(&program)])
+    };
+    if result != 0 {
+        kernel::give_up("this kernel or container does not allow seccomp filters");
+    }
+    trap_counter(true);
+}
+
+fn trap_counter(is_on: bool) {
+    const SET_TSC: usize = 26;
+    // SAFETY: no pointers.
+    unsafe { kernel::call(PRCTL, [SET_TSC, 1 + usize::from(is_on)]) };
+}
+
+/// A BPF program that traps our list of calls, unless we make them or they create a thread.
+fn filter() -> Vec<u64> {
+    const CLONE_THREAD: usize = 0x1_0000;
+    let instruction = |code: u64, yes: usize, no: usize, k: usize| {
+        code | (yes as u64) << 16 | (no as u64) << 24 | u64::from(k as u32) << 32
+    };
+    let load = |offset| instruction(0x20, 0, 0, offset);
+    let skip_if_equal = |value, yes, no| instruction(0x15, yes, no, value);
+    let (allow, trap) = (instruction(6, 0, 0, 0x7fff_0000), instruction(6, 0, 0, 0x3_0000));
+    let refused = REFUSED.iter().flat_map(|(_, numbers)| *numbers).filter(|number| **number != CLONE);
+    let numbers = Vec::from_iter(SIMULATED.iter().chain(refused).chain(&[SIGACTION, SIGPROCMASK]));
+    let listed =
+        numbers.iter().enumerate().map(|(index, number)| skip_if_equal(**number, numbers.len() - index + 3, 0));
+    let clone = [skip_if_equal(CLONE, 0, 2), load(16), instruction(0x45, 0, 1, CLONE_THREAD), allow];
+    let own = kernel::return_address();
+    let caller = [load(8), skip_if_equal(own, 0, 3), load(12), skip_if_equal(own >> 32, 0, 1), allow, trap];
+    [load(0)].into_iter().chain(listed).chain(clone).chain(caller).collect()
+}
+
+extern "C" fn on_call(_: i32, _: usize, context: &mut Context) {
+    let (number, arguments) = (context.registers[RAX], ARGUMENTS.map(|index| context.registers[index]));
+    // SAFETY: the program has made this call with these arguments.
+    context.registers[RAX] = unsafe {
+        match number {
+            SIGPROCMASK => set_mask(arguments, &mut context.blocked_signals),
+            SIGACTION => set_action(arguments),
+            _ => dispatch(number, arguments),
+        }
+    } as usize;
+}
+
+/// Changes the mask that the kernel restores when our handler returns.
+///
+/// # Safety
+/// The arguments must be valid for `rt_sigprocmask`.
+unsafe fn set_mask([how, new, old, ..]: Arguments, mask: &mut usize) -> isize {
+    // SAFETY: the caller's promise.
+    let (new, ()) = unsafe { (load::<usize>(new), store(old, *mask)) };
+    *mask = !OURS
+        & match (new, how as u32) {
+            (None, _) => *mask,
+            (Some(blocked), 0) => *mask | blocked,
+            (Some(unblocked), 1) => *mask & !unblocked,
+            (Some(all), 2) => all,
+            _ => return kernel::EINVAL,
+        };
+    0
+}
+
+/// # Safety
+/// The arguments must be valid for `rt_sigaction`.
+unsafe fn set_action([signal, new, old, size, ..]: Arguments) -> isize {
+    // SAFETY: the caller's promise.
+    unsafe {
+        let new = load::<Action>(new).map(|[handler, flags, restorer, mask]| [handler, flags, restorer, mask & !OURS]);
+        match signal as u32 as usize {
+            SIGSEGV => {
+                store(old, program_action());
+                PROGRAM_ACTION
+                    .iter()
+                    .zip(new.into_iter().flatten())
+                    .for_each(|(word, value)| word.store(value, Relaxed));
+                0
+            }
+            SIGSYS => kernel::EINVAL,
+            _ => kernel::call(SIGACTION, [signal, new.as_ref().map_or(0, input), old, size]),
+        }
+    }
+}
+
+fn program_action() -> Action {
+    PROGRAM_ACTION.each_ref().map(|word| word.load(Relaxed))
+}
+
+extern "C" fn on_fault(_: i32, information: &[i32; 3], context: &mut Context) {
+    const PRIVILEGED: i32 = 0x80;
+    let address = context.registers[RIP];
+    // SAFETY: after this kind of fault, the address is that of an instruction. Each read stays within it.
+    let byte = |offset| unsafe { load::<u8>(address + offset) }.unwrap_or(0);
+    let length = match information[2] == PRIVILEGED && byte(0) == 0x0f {
+        true if byte(1) == 0x31 => 2,
+        true if byte(1) == 0x01 && byte(2) == 0xf9 => 3,
+        _ => {
+            // The instruction faults again, with the program's action.
+            // SAFETY: the program has provided the action.
+            unsafe { kernel::call(SIGACTION, [SIGSEGV, output(&mut program_action()), 0, 8]) };
+            return;
+        }
+    };
+    let is_vdso = (VDSO[0].load(Relaxed)..VDSO[1].load(Relaxed)).contains(&address);
+    let ticks = match Baton::take().filter(|_| !is_vdso) {
+        // This stack is too small for a switch of threads.
+        Some(mut baton) => {
+            baton.queue.advance(1, true);
+            baton.queue.now
+        }
+        None => {
+            trap_counter(false);
+            // SAFETY: it only reads a register.
+            let ticks = unsafe { core::arch::x86_64::_rdtsc() };
+            trap_counter(true);
+            ticks
+        }
+    } as usize;
+    (context.registers[RAX], context.registers[RDX]) = (ticks & 0xffff_ffff, ticks >> 32);
+    if length == 3 {
+        context.registers[RCX] = 0;
+    }
+    context.registers[RIP] += length;
+}

@@ -1,0 +1,113 @@
+//! What a function outside the user's code means to the scheduler, by its name.
+
+use super::protocol::{Operation, Place};
+
+/// Crates that only pass calls on, or that are the inside of a lock.
+const PLAIN: [&str; 7] = ["std", "core", "alloc", "test", "lock_api", "parking_lot", "parking_lot_core"];
+
+/// Code that a new line of logging calls, and bookkeeping that no bug depends on.
+const QUIET: [&str; 11] = [
+    "std::io::stdio::",
+    "std::panicking::panic_count::",
+    "std::sync::poison::Flag::",
+    "alloc::sync::Arc::clone",
+    "log::",
+    "tracing::",
+    "tracing_core::",
+    "peerscope::recording::",
+    "peerscope::clock::",
+    "peerscope::interop::",
+    "peerscope_format::",
+];
+
+/// The path of a function without generic arguments, traits and closures: `std::sync::Mutex::lock`.
+pub(super) fn path(demangled: &str) -> String {
+    let (mut path, mut depth) = (String::new(), 0_usize);
+    // The type of a method can be in angle brackets. Its trait is dropped like a generic argument.
+    let rest = demangled.trim_start_matches(['<', '&']).trim_start_matches("mut ").replace("->", "");
+    for character in rest.replacen(" as ", "<", usize::from(demangled.starts_with('<'))).chars() {
+        match character {
+            '<' | '{' => depth += 1,
+            '>' | '}' => depth = depth.saturating_sub(1),
+            _ if depth == 0 => path.push(character),
+            _ => {}
+        }
+    }
+    Vec::from_iter(path.split("::").filter(|part| !part.is_empty())).join("::")
+}
+
+/// The last two parts of a path: `Mutex::lock`.
+pub(super) fn short(path: &str) -> &str {
+    path.rmatch_indices("::").nth(1).map_or(path, |(at, _)| &path[at + 2..])
+}
+
+/// What a frame of the function with this [`path`] adds to a stack.
+pub(super) fn classify(path: &str) -> Place {
+    let (owner, (kind, method)) =
+        (path.split("::").next().unwrap_or(path), short(path).split_once("::").unwrap_or_default());
+    let is_attempt = method.starts_with("try_");
+    let action = method.trim_start_matches("try_").split('_').next().unwrap_or(method);
+    let operation = match (kind, action) {
+        _ if kind.ends_with("Sender") || kind.ends_with("Receiver") => Operation::Channel,
+        // A function of C has no crate.
+        _ if !PLAIN.contains(&owner) && path.contains("::") => Operation::Library,
+        ("Mutex", "lock") | ("RwLock", "write") if is_attempt => Operation::TryLock,
+        ("Mutex", "lock") | ("RwLock", "write") => Operation::Lock,
+        ("RwLock", "read") if is_attempt => Operation::TryRead,
+        ("RwLock", "read") => Operation::Read,
+        ("Condvar", "wait") => Operation::Wait,
+        ("Condvar", "notify") if owner == "std" => Operation::Notify,
+        // These have a mutex inside.
+        ("Barrier" | "ReentrantMutex" | "ReentrantLock", _) => Operation::Library,
+        _ => Operation::Plain,
+    };
+    let is_quiet = QUIET.iter().any(|start| path.starts_with(start));
+    Place { operation, is_quiet, is_tracked: owner == "peerscope", ..Place::default() }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn both_manglings_give_the_same_path() {
+        for (demangled, expected) in [
+            ("std::sync::poison::mutex::Mutex<T>::lock", "std::sync::poison::mutex::Mutex::lock"),
+            ("<std::sync::poison::mutex::Mutex<fn() -> u8>>::lock", "std::sync::poison::mutex::Mutex::lock"),
+            ("<alloc::sync::Arc<T,A> as core::clone::Clone>::clone", "alloc::sync::Arc::clone"),
+            ("<&std::net::tcp::TcpStream as std::io::Read>::read", "std::net::tcp::TcpStream::read"),
+            ("std::thread::scoped::scope::<a::b::{closure#0}, ()>", "std::thread::scoped::scope"),
+            ("tokio::task::spawn::{{closure}}", "tokio::task::spawn"),
+        ] {
+            assert_eq!(path(demangled), expected);
+        }
+    }
+
+    #[test]
+    fn only_blocking_locks_are_locks() {
+        for (path, operation) in [
+            ("std::sync::poison::rwlock::RwLock::try_write", Operation::TryLock),
+            ("lock_api::rwlock::RwLock::read_recursive", Operation::Read),
+            ("std::sync::poison::condvar::Condvar::wait_timeout", Operation::Wait),
+            ("tokio::sync::mutex::Mutex::lock", Operation::Library),
+            ("crossbeam_channel::channel::Receiver::recv", Operation::Channel),
+            ("core::ptr::drop_in_place", Operation::Plain),
+            ("main", Operation::Plain),
+        ] {
+            assert_eq!(classify(path).operation, operation, "{path}");
+        }
+    }
+
+    proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
+        #[test]
+        fn any_name_has_a_path_without_brackets(name in "[a-z<>{}:& é-]{0,40}") {
+            let path = path(&name);
+            prop_assert!(!path.contains(['<', '>', '{', '}']) && path.ends_with(short(&path)));
+            prop_assert_eq!(classify(&path).line, 0);
+        }
+    }
+}

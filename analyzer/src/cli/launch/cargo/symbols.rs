@@ -1,0 +1,119 @@
+//! Reads a binary's debug information: which return addresses are in the user's code, and what that code calls.
+
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use addr2line::Loader;
+
+use super::functions;
+use super::protocol::{self, Origin, Place};
+
+/// What is at one return address.
+#[derive(Default)]
+struct Frame {
+    place: Place,
+    /// "file:line", if it is the user's.
+    src: Option<Arc<str>>,
+    /// The path of the outermost function, or of the outermost one that is inlined into the user's.
+    function: Option<Arc<str>>,
+}
+
+#[derive(Default)]
+struct Cache {
+    /// Is opened on demand, because a suite can have hundreds of binaries.
+    loader: Option<Loader>,
+    frames: HashMap<u32, Frame>,
+}
+
+pub(crate) struct Symbols {
+    binary: PathBuf,
+    /// The user's code is in the workspace, and not in its build directory.
+    root: PathBuf,
+    target: PathBuf,
+    cache: Mutex<Cache>,
+}
+
+impl Symbols {
+    pub(super) fn new(binary: &Path, root: &Path, target: &Path) -> Symbols {
+        Symbols { binary: binary.into(), root: root.into(), target: target.into(), cache: Mutex::default() }
+    }
+
+    fn cache(&self) -> MutexGuard<'_, Cache> {
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Frees the debug information. The answers so far are kept.
+    pub(super) fn close(&self) {
+        self.cache().loader = None;
+    }
+
+    /// The answer to one of the scheduler's questions.
+    pub(super) fn answer(&self, address: u32) -> Vec<u64> {
+        let cache = &mut *self.cache();
+        if address != 0 && !cache.frames.contains_key(&address) {
+            cache.loader = cache.loader.take().or_else(|| Loader::new(&self.binary).ok());
+            let frame = cache.loader.as_ref().map(|loader| self.read(loader, address));
+            cache.frames.insert(address, frame.unwrap_or_default());
+        }
+        let all = (address == 0).then_some(&cache.frames).into_iter().flatten();
+        let entries = Vec::from_iter(all.chain(cache.frames.get_key_value(&address)));
+        let words =
+            entries.iter().flat_map(|(address, frame)| [u64::from(**address)].into_iter().chain(frame.place.encode()));
+        [entries.len() as u64].into_iter().chain(words).collect()
+    }
+
+    fn read(&self, loader: &Loader, address: u32) -> Frame {
+        // The call is just before the address to which it returns.
+        let (address, mut result) = (u64::from(address) - 1, Frame::default());
+        let mut frames = loader.find_frames(address).ok();
+        while let Some(frame) = frames.as_mut().and_then(|frames| frames.next().ok()?) {
+            let name = frame.function.as_ref().and_then(|function| function.demangle().ok());
+            let path = functions::path(&name.unwrap_or_default());
+            let mut place = functions::classify(&path);
+            let location = frame.location.filter(|_| !place.is_tracked && !path.starts_with("peerscope_format::"));
+            if let Some((src, column)) = location.and_then(|it| Some((self.own_line(it.file?, it.line?)?, it.column))) {
+                place = Place { line: protocol::hash(&src), column: column.unwrap_or(0) as u16, ..Place::default() };
+                return Frame { place: result.place.called_from(place), src: Some(src.into()), ..result };
+            }
+            result = Frame { place: result.place.called_from(place), src: None, function: Some(path.into()) };
+        }
+        result
+    }
+
+    /// "file:line" as in the message of a panic, if the file is the user's.
+    fn own_line(&self, file: &str, line: u32) -> Option<String> {
+        // A path is relative if the build has remapped it.
+        let file = self.root.join(file);
+        let relative =
+            file.strip_prefix(&self.root).ok().filter(|_| !file.starts_with(&self.target) && file.is_file())?;
+        // `cargo vendor` leaves this file in each crate, and a registry this one.
+        let is_dependency =
+            |directory: &Path| [".cargo-checksum.json", ".cargo-ok"].iter().any(|it| directory.join(it).exists());
+        let mut directories = file.ancestors().skip(1).take_while(|directory| *directory != self.root);
+        (!directories.any(is_dependency)).then(|| format!("{}:{line}", relative.display()))
+    }
+
+    /// The user's line at `origin`.
+    pub(super) fn src(&self, origin: Origin) -> Option<Arc<str>> {
+        self.cache().frames.get(&origin.caller)?.src.clone()
+    }
+
+    /// The path of the function that the user's code has called at `origin`.
+    pub(super) fn callee(&self, origin: Origin) -> Option<Arc<str>> {
+        let cache = self.cache();
+        let function = |address| cache.frames.get(&address)?.function.clone();
+        function(origin.caller).or_else(|| function(origin.callee)).filter(|_| origin.caller != 0)
+    }
+}
+
+/// Whether the symbol table of a binary has a function whose name contains `name`.
+pub(super) fn has_function(binary: &Path, name: &str) -> bool {
+    use object::Object;
+    let Ok(file) = std::fs::File::open(binary).map(object::ReadCache::new) else { return false };
+    let Ok(elf) = object::read::elf::ElfFile64::<object::Endianness, _>::parse(&file) else { return false };
+    let table = elf.section_by_name(".strtab").and_then(|section| object::ObjectSection::data(&section).ok());
+    table.is_some_and(|table| {
+        table.split(|byte| *byte == 0).any(|symbol| String::from_utf8_lossy(symbol).contains(name))
+    })
+}

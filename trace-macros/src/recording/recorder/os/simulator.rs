@@ -1,0 +1,23 @@
+//! Finds the scheduler that `peerscope --simulate` links into a program. Its events and ours become one trace.
+
+/// Tells the scheduler how to learn a thread's task, and returns its clock; `None` if the process is not simulated.
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+pub(super) fn attach() -> Option<extern "C" fn() -> u64> {
+    type Attach = extern "C" fn(extern "C" fn() -> u64) -> Option<extern "C" fn() -> u64>;
+
+    /// Runs inside the scheduler, so it must do no more than read thread-local variables.
+    extern "C" fn tasks() -> u64 {
+        let [thread, current] = crate::recording::context::task::known_ids().map(|id| u32::try_from(id).unwrap_or(0));
+        u64::from(thread) << 32 | u64::from(current)
+    }
+
+    // SAFETY: the name is a C string, and the scheduler's function of that name has this type. Null becomes `None`.
+    let attach: Option<Attach> =
+        unsafe { std::mem::transmute(libc::dlsym(libc::RTLD_DEFAULT, c"peerscope_scheduler_attach".as_ptr())) };
+    attach?(tasks)
+}
+
+#[cfg(not(all(target_os = "linux", target_env = "gnu", not(miri))))]
+pub(super) fn attach() -> Option<extern "C" fn() -> u64> {
+    None
+}
