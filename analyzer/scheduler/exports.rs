@@ -9,7 +9,7 @@ use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use crate::baton::{Baton, Turn};
 use crate::calls::{PROCESSORS, dispatch};
 use crate::kernel::{self, load, padded};
-use crate::protocol::Kind;
+use crate::protocol::{Kind, Refusal};
 
 #[link(name = "c")]
 extern "C" {
@@ -88,17 +88,29 @@ extern "C" fn sysconf(name: c_int) -> c_long {
 ///
 /// # Safety
 /// The arguments must be valid for it.
-unsafe fn original(name: &CStr, cache: &AtomicUsize, [a, b, c, d]: [usize; 4]) -> c_int {
+unsafe fn original<const N: usize>(name: &CStr, cache: &AtomicUsize, arguments: [usize; N]) -> c_int {
+    type Function = extern "C" fn(usize, usize, usize, usize, usize, usize) -> c_int;
     const NEXT_LIBRARY: isize = -1;
-    // SAFETY: the function exists, takes up to four integers or pointers, and returns an integer.
+    // SAFETY: the function exists, takes up to six integers or pointers, and returns an integer.
     unsafe {
         if cache.load(Relaxed) == 0 {
             cache.store(dlsym(NEXT_LIBRARY, name.as_ptr()) as usize, Relaxed);
         }
-        core::mem::transmute::<usize, extern "C" fn(usize, usize, usize, usize) -> c_int>(cache.load(Relaxed))(
-            a, b, c, d,
-        )
+        let [a, b, c, d, e, f] = padded(arguments);
+        core::mem::transmute::<usize, Function>(cache.load(Relaxed))(a, b, c, d, e, f)
     }
+}
+
+/// The filter would refuse it too, but could not name the user's line.
+#[no_mangle]
+unsafe extern "C" fn posix_spawnp(a: usize, b: usize, c: usize, d: usize, e: usize, f: usize) -> c_int {
+    static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
+    if let Some(mut baton) = Baton::take() {
+        baton.locate(None);
+        baton.refuse(Refusal::Process, kernel::CLONE);
+    }
+    // SAFETY: the C function requires the same of its arguments.
+    unsafe { original(c"posix_spawnp", &ORIGINAL, [a, b, c, d, e, f]) }
 }
 
 /// What a new thread needs before it has the baton.
@@ -150,7 +162,7 @@ unsafe extern "C" fn pthread_join(handle: usize, result: usize) -> c_int {
     static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
     Baton::take().into_iter().for_each(|mut baton| baton.join(handle));
     // SAFETY: the C function requires the same of its arguments.
-    unsafe { original(c"pthread_join", &ORIGINAL, [handle, result, 0, 0]) }
+    unsafe { original(c"pthread_join", &ORIGINAL, [handle, result]) }
 }
 
 #[no_mangle]
@@ -163,7 +175,7 @@ unsafe extern "C" fn pthread_setname_np(handle: usize, name: *const c_char) -> c
         baton.record(Kind::Name, [word(0), word(8), 0]);
     }
     // SAFETY: the C function requires the same of its arguments.
-    unsafe { original(c"pthread_setname_np", &ORIGINAL, [handle, name as usize, 0, 0]) }
+    unsafe { original(c"pthread_setname_np", &ORIGINAL, [handle, name as usize]) }
 }
 
 /// For the recorder of the `peerscope` crate, which looks it up by name. Returns its clock if the process is simulated.

@@ -18,7 +18,7 @@ pub(crate) const STOPPED: i32 = 86;
 pub(crate) const BROKEN: i32 = 87;
 
 /// Locks and waits are recorded in this many records. The rest is for threads and injections.
-pub(crate) const DETAILED_RECORDS: usize = 500_000;
+pub(crate) const DETAILED_RECORDS: usize = 200_000;
 pub(crate) const MAX_RECORDS: usize = 2_000_000;
 pub(crate) const HEADER_WORDS: usize = 16;
 pub(crate) const RECORD_WORDS: usize = 7;
@@ -41,9 +41,9 @@ pub(crate) enum Header {
     Heartbeat,
     /// The kernel's ID of the running thread.
     Running,
-    /// The virtual time.
-    Now,
-    /// How much of that was added because the program never paused.
+    /// How many threads there have been.
+    Threads,
+    /// How much virtual time was added because the program never paused.
     Slowed,
 }
 

@@ -17,15 +17,16 @@ use crate::protocol::mix;
 pub(crate) type ThreadId = u32;
 pub(crate) const NEVER: u64 = u64::MAX;
 
-/// In ns, as on an idle machine.
-const STEP: u64 = 30;
+/// In ns, as for an unoptimized program on an idle machine.
+const STEP: u64 = 100;
 pub(crate) const WAKE_UP: Range<u64> = 2_000..20_000;
 pub(crate) const START_UP: Range<u64> = 20_000..120_000;
 pub(crate) const TIMER_SLACK: Range<u64> = 50_000..150_000;
 
-/// Each time that the program takes this many steps without a pause, a step costs [`STEP`] more. A thread that spins
+/// Each time that the program takes this many steps without a pause, a step costs [`SLOWDOWN`] more. A thread that spins
 /// until a timer fires then needs a few seconds of real time at most.
 const BUSY_STEPS: u64 = 1 << 20;
+const SLOWDOWN: u64 = 30;
 /// A program that never pauses is preempted in its first period of this many steps, and in a quarter of the later ones.
 /// In the rest its clock runs, so a spinning thread can neither starve a preempted one nor wait forever for a timer.
 const PERIOD: u64 = 1 << 14;
@@ -96,7 +97,7 @@ impl Queue {
             return;
         }
         let may_wait = reads_clock || !self.timers.is_empty();
-        let extra = if may_wait { count * STEP * (self.streak / BUSY_STEPS) } else { 0 };
+        let extra = if may_wait { count * SLOWDOWN * (self.streak / BUSY_STEPS) } else { 0 };
         self.slowed += extra;
         self.now += count * STEP + extra;
     }

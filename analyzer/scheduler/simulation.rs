@@ -187,7 +187,6 @@ impl Simulation {
     pub(crate) fn record_for(&mut self, thread: ThreadId, origin: Origin, kind: Kind, values: [u64; 3]) {
         let (stamp, tasks) = (self.stamp(), self.threads.get(&thread).map_or([0; 2], |it| it.tasks));
         self.log.push(&Record { stamp, kind, thread, tasks, origin, values });
-        self.log.set(Header::Now, stamp);
         self.log.set(Header::Slowed, self.queue.slowed);
     }
 

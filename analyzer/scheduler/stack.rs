@@ -10,7 +10,7 @@ use core::arch::asm;
 use core::ops::Range;
 
 use crate::kernel::{self, input};
-use crate::protocol::{ANSWER_DESCRIPTOR, Origin, Place, QUESTION_DESCRIPTOR, mix};
+use crate::protocol::{ANSWER_DESCRIPTOR, Origin, Place, QUESTION_DESCRIPTOR};
 
 /// An unoptimized async runtime has up to about 60 frames between the user's code and an atomic operation.
 const MAX_FRAMES: usize = 128;
@@ -52,7 +52,8 @@ impl Places {
             let [outer, address] = unsafe { (frame as *const [usize; 2]).read_unaligned() };
             if self.code.contains(&address) {
                 let offset = (address - self.base) as u32;
-                (site.place, site.path) = (site.place.called_from(self.get(offset)), mix(site.path, offset.into()));
+                site.place = site.place.called_from(self.get(offset));
+                site.path = site.path.rotate_left(23).wrapping_add(offset.into());
                 if site.place.line != 0 {
                     site.origin.caller = offset;
                     break;

@@ -16,8 +16,8 @@ use crate::stack::Site;
 /// Threads that only read for this many steps, with no timer set, will do so forever. That is seconds of real time.
 const SPINNING_STEPS: u64 = 30_000_000;
 /// What `sched_yield` and `pthread_create` cost, in steps.
-const YIELD_STEPS: u64 = 32;
-const SPAWN_STEPS: u64 = 500;
+const YIELD_STEPS: u64 = 10;
+const SPAWN_STEPS: u64 = 150;
 /// Each preemption is an event, and shrinking cannot cope with more than this.
 const MAX_INJECTION_RECORDS: usize = MAX_RECORDS / 2;
 /// Each thread needs four records in what the injections leave of the log.
@@ -196,6 +196,7 @@ impl Baton {
         }
         let thread = Thread::new(self.me().random.next(), site);
         self.created += 1;
+        self.log.set(Header::Threads, self.created.into());
         (id, self.threads.entry(id).or_insert(thread).turn)
     }
 

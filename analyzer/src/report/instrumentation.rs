@@ -4,7 +4,8 @@ use peerscope_format::vocabulary::{Body, Kind};
 
 use super::{GapNote, Options, Report, template};
 use crate::collections::{BTreeSet, CompactSort};
-use crate::detect::gaps::LOST;
+use crate::detect::detector::Detector;
+use crate::detect::gaps::{LOST, inferred};
 use crate::detect::registry::DETECTORS;
 use crate::model::{EventId, Trace};
 
@@ -35,6 +36,12 @@ const TIMING: &[&str] = &[
     "writer-starvation",
 ];
 
+/// The key in the header of a trace that only the Rust simulator has written.
+pub const SCHEDULER_ONLY: &str = "scheduler_only";
+
+/// The detectors of locks and signals that such a trace can support. They report hangs.
+const OF_HANGS: &[&str] = &["deadlock-cycle", "lock-never-released", "lost-wakeup", "self-deadlock"];
+
 /// Runs `check` without the detectors whose input is known to be wrong, and adds the recorded gaps.
 pub(super) fn complete(
     trace: &Trace,
@@ -57,6 +64,14 @@ pub(super) fn complete(
         options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
         let why = "liveness and slowness, in a run with injected delays".into();
         gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });
+    }
+    if trace.sources().iter().all(|source| source.header.meta(SCHEDULER_ONLY).is_some()) && !trace.is_empty() {
+        let is_skipped = |it: &&Detector| matches!(it.family(), "locks" | "signaling") && !OF_HANGS.contains(&it.name);
+        options.skip.extend(DETECTORS.iter().filter(is_skipped).map(|detector| detector.name.to_owned()));
+        if trace.count_of(&[Kind::LockAcquire]) > 0 {
+            let (why, advice) = (inferred::WHY.into(), inferred::ADVICE);
+            gaps.push(GapNote { detector: INSTRUMENTATION, why, advice, peers: Vec::new(), traces: Vec::new() });
+        }
     }
     let mut report = check(&options)?;
     if trace.sources().iter().any(|source| source.is_go()) {

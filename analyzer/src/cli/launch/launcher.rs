@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
+use peerscope_analyzer::explore::plan;
 use peerscope_analyzer::settings::Settings;
 use peerscope_format::header::StopReason;
 
@@ -67,6 +68,13 @@ pub(crate) struct Run<'a> {
     pub(crate) binary: Option<&'a Direct>,
     /// How much of the time limit other parts of the suite have used.
     pub(crate) spent: Duration,
+}
+
+impl Run<'_> {
+    /// Whether it executes a plan.
+    fn is_provoked(&self) -> bool {
+        self.variables.iter().any(|(name, _)| *name == plan::VARIABLE)
+    }
 }
 
 /// One way to build the command.
@@ -226,6 +234,11 @@ impl Launcher {
 
     pub(crate) fn is_go(&self) -> bool {
         self.build.overlay.is_some()
+    }
+
+    /// Whether each test has a process of its own in every run, as in a simulated Cargo command.
+    pub(crate) fn always_splits(&self) -> bool {
+        self.rust.is_some()
     }
 
     pub(crate) fn is_simulated(&self) -> bool {

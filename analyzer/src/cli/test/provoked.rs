@@ -20,7 +20,7 @@ use crate::cli::launch::launcher::{Launcher, Run};
 use crate::cli::launch::outcome::Outcome;
 use crate::cli::soak::provoke::{self, Provoker, Verdict};
 use crate::cli::soak::schedules;
-use crate::cli::{Exit, Failure, os, output, progress};
+use crate::cli::{Exit, Failure, args, os, output, progress};
 
 /// The search ends after this many runs, or this long after its first, which is plain and includes the build. Simulated
 /// runs of a small test take milliseconds.
@@ -79,7 +79,7 @@ pub(super) fn search(
     let one = || {
         let index = runs.fetch_add(1, Relaxed);
         let (folder, seed) = (directory.join((index + 1).to_string()), seed.map(|seed| seed.wrapping_add(index)));
-        let run = Run { seed, echo: verbose, ..Run::default() };
+        let run = Run { seed, echo: verbose, jobs: launcher.always_splits().then(args::cores), ..Run::default() };
         let (outcome, verdict) = provoker.run(launcher, &folder, &run, (index, seed.unwrap_or(index)))?;
         Ok::<_, Failure>(Done { outcome, verdict, folder })
     };

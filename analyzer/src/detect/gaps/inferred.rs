@@ -6,6 +6,9 @@
 use crate::detect::finding::{Finding, Gap, Outcome, Severity};
 use crate::model::Trace;
 
+pub(crate) const WHY: &str = "lock orders, and other risky uses of locks and waits that did not hang";
+pub(crate) const ADVICE: &str = "use the locks of the peerscope crate to check them";
+
 /// Replaces the findings that such events cannot support with a gap.
 pub(crate) fn apply(trace: &Trace, outcome: &mut Outcome) {
     let is_inferred = |finding: &Finding| {
@@ -14,7 +17,6 @@ pub(crate) fn apply(trace: &Trace, outcome: &mut Outcome) {
     let found = outcome.findings.len();
     outcome.findings.retain(|finding| finding.severity() == Severity::Error || !is_inferred(finding));
     if outcome.findings.len() < found {
-        let gap = Gap::of(Vec::new(), "risky uses of locks and waits that only the simulator has recorded");
-        outcome.gaps.push(gap.advise("use the locks and channels of the peerscope crate to check them"));
+        outcome.gaps.push(Gap::everywhere(WHY).advise(ADVICE));
     }
 }

@@ -329,7 +329,7 @@ impl<'a> Translator<'a> {
     /// Ends all holds and waits, which would otherwise seem to last forever.
     fn truncate(&mut self) {
         let Record { stamp, .. } = self.record;
-        self.events.push(warning(stamp, "locks and waits after the first 500,000, except those of a hang"));
+        self.events.push(warning(stamp, "locks and waits after the first 200,000, except those of a hang"));
         for ((lock, _), holds) in std::mem::take(&mut self.holds) {
             for (task, mode, seq) in holds {
                 let fields = vec![("lock", lock.into()), ("mode", mode.into()), ("seq", seq.into())];

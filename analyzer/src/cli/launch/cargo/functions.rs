@@ -36,9 +36,11 @@ pub(super) fn path(demangled: &str) -> String {
     Vec::from_iter(path.split("::").filter(|part| !part.is_empty())).join("::")
 }
 
-/// The last two parts of a path: `Mutex::lock`.
+/// The name of a function, with its type if it has one: `Mutex::lock`.
 pub(super) fn short(path: &str) -> &str {
-    path.rmatch_indices("::").nth(1).map_or(path, |(at, _)| &path[at + 2..])
+    let tail = |parts: usize| path.rmatch_indices("::").nth(parts - 1).map_or(path, |(at, _)| &path[at + 2..]);
+    // The module of a free function is often private.
+    if tail(2).starts_with(char::is_uppercase) { tail(2) } else { tail(1) }
 }
 
 /// What a frame of the function with this [`path`] adds to a stack.

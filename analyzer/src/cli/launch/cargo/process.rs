@@ -155,6 +155,13 @@ impl<'s> Process<'s> {
         Ok(Log { records, slowed_ns: header[Header::Slowed as usize] })
     }
 
+    /// How many steps the process has taken, and how many threads besides the test's own it has started.
+    pub(crate) fn size(&self) -> (u64, u64) {
+        let header = self.header().map(|(header, _)| header).unwrap_or_default();
+        let own = 1 + u64::from(self.unit.has_harness);
+        (header[Header::Heartbeat as usize], header[Header::Threads as usize].saturating_sub(own))
+    }
+
     /// Writes the trace of the process with this ID, which has ended.
     pub(crate) fn finish(self, id: ProcessId, end: End) -> io::Result<Ending> {
         let log = if self.seed.is_some() { self.read_log()? } else { Log::default() };

@@ -6,6 +6,7 @@ use std::io::{self, BufWriter, Write};
 use peerscope_analyzer::model::{self, Trace};
 use peerscope_analyzer::read;
 use peerscope_analyzer::report::duration;
+use peerscope_analyzer::report::instrumentation::SCHEDULER_ONLY;
 use peerscope_analyzer::vocabulary::Kind;
 use peerscope_format::header::{MONOTONIC_START, StopReason, Stopped, TraceHeader};
 use peerscope_format::value::Value;
@@ -82,6 +83,7 @@ fn header(process: &Process<'_>, id: ProcessId, recorded: Option<&Trace>) -> Tra
     if let Some(seed) = process.seed {
         header.meta.retain(|(key, _)| key != MONOTONIC_START);
         header.meta.extend([("simulated".into(), true.into()), ("seed".into(), seed.into())]);
+        header.meta.extend(recorded.is_none().then(|| (SCHEDULER_ONLY.into(), true.into())));
         header.meta.push(("part".into(), Value::U64(process.part as u64)));
     }
     header

@@ -8,7 +8,6 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use peerscope_analyzer::explore::plan;
 use peerscope_format::header::StopReason;
 
 use super::parts::files::Folders;
@@ -30,19 +29,38 @@ use crate::collections::BTreeMap;
 /// The status with which Cargo fails.
 const FAILED: End = End::Status(101);
 
+/// In a search, a test takes part in one run for each so many steps that it takes, so that a few long tests leave time
+/// for the others. This is about 50 ms of CPU time.
+const STEPS_PER_RUN: u64 = 200_000;
+/// A test with one thread has no other order, but its seed still decides hashes and random numbers.
+const RUNS_PER_TURN_ALONE: u64 = 16;
+
 pub(super) struct Rust {
     pub(super) suite: Suite,
     /// Why units cannot be simulated, by index, as far as any run has found.
     refused: Mutex<BTreeMap<usize, String>>,
+    /// By index, in one of how many runs of a search a unit takes part. It is 1 until it has run, and once it has failed.
+    periods: Mutex<BTreeMap<usize, u64>>,
 }
 
 impl Rust {
     pub(super) fn new(suite: Suite) -> Rust {
-        Rust { suite, refused: Mutex::default() }
+        Rust { suite, refused: Mutex::default(), periods: Mutex::default() }
     }
 
     fn refused(&self) -> MutexGuard<'_, BTreeMap<usize, String>> {
         self.refused.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn periods(&self) -> MutexGuard<'_, BTreeMap<usize, u64>> {
+        self.periods.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Those of `units` whose turn it is in a search, or all if it is nobody's.
+    fn in_turn(&self, units: Vec<usize>, seed: u64) -> Vec<usize> {
+        let periods = self.periods();
+        let is_due = |index: &usize| seed.wrapping_add(*index as u64).is_multiple_of(*periods.get(index).unwrap_or(&1));
+        Some(Vec::from_iter(units.iter().copied().filter(is_due))).filter(|due| !due.is_empty()).unwrap_or(units)
     }
 
     pub(super) fn has_test(&self, name: &str) -> bool {
@@ -72,6 +90,10 @@ impl Launcher {
         let is_selected = |index: &usize| test.is_none() || rust.suite.units[*index].test.as_deref() == test;
         let selected = Vec::from_iter((0..rust.suite.units.len()).filter(is_selected));
         let possible = Vec::from_iter(selected.iter().copied().filter(|index| !rust.refused().contains_key(index)));
+        let possible = match run.seed.filter(|_| run.is_provoked()) {
+            Some(seed) => rust.in_turn(possible, seed),
+            None => possible,
+        };
         let mut outcome = self.run_units(rust, &possible, place, run)?;
         outcome.left_out = rust.by_cause(&selected, |cause| refusal::message(cause, &self.options, &self.command));
         if selected.is_empty() && rust.suite.doc_tests.passed + rust.suite.doc_tests.failed.len() == 0 {
@@ -128,6 +150,9 @@ impl Launcher {
                 Ending::Refused(cause) => rust.refused().insert(index, cause).and(None),
             };
             let outcome = end.map(|end| self.checker.check(&own, end)).transpose()?;
+            if outcome.as_ref().is_some_and(|outcome| outcome.has_failed(&self.checker.settings.options)) {
+                rust.periods().insert(index, 1);
+            }
             folders.add_output(position, end.unwrap_or(End::Status(0)))?;
             Ok(outcome)
         };
@@ -147,7 +172,7 @@ impl Launcher {
         let mut command = rust.suite.command(&rust.suite.units[index], &[], run.number);
         command.env("PEERSCOPE_TRACE", place.pattern().map_err(io::Error::other)?).env("PEERSCOPE_RUN", place::mark());
         command.envs(simulation::variables(run.seed)).envs(run.variables.iter().map(|(name, value)| (name, value)));
-        if run.variables.iter().any(|(name, _)| *name == plan::VARIABLE) {
+        if run.is_provoked() {
             // A backtrace takes longer than most tests, and shrinking repeats a failure hundreds of times.
             command.env("RUST_BACKTRACE", "0");
         }
@@ -174,6 +199,9 @@ impl Launcher {
             (stopped, job.finish())
         };
         let ((), (stopped, status)) = crate::parallel::both(|| process.serve(), supervise);
+        let (steps, threads) = process.size();
+        let period = (1 + steps / STEPS_PER_RUN) * if threads == 0 { RUNS_PER_TURN_ALONE } else { 1 };
+        rust.periods().entry(index).or_insert(period);
         let ending = match stopped.unwrap_or(Ok(End::Status(status?))) {
             Ok(end) => process.finish(job.id(), end)?,
             Err(cause) => Ending::Refused(cause),

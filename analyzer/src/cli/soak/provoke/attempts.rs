@@ -107,7 +107,7 @@ impl Attempts<'_> {
     pub(super) fn narrow(&mut self, best: &mut Trial) -> Result<(), Failure> {
         let (tests, id) = (&best.outcome.tests, best.failed.as_ref().and_then(|failed| failed.test.as_ref()));
         let Some(failed) = tests.iter().find(|test| Some(&test.id) == id) else { return Ok(()) };
-        if tests.iter().any(|other| other.name != failed.name) {
+        if self.launcher.always_splits() || tests.iter().any(|other| other.name != failed.name) {
             self.only = Some(failed.name.clone());
             let mut own = best.by_line();
             own.retain(|it| it.rule.test.is_none() || it.rule.test.as_ref() == id);

@@ -1,0 +1,216 @@
+//! `--simulate` on Cargo commands, with the tests of `samples/flaky`.
+//!
+//! The ignored tests build that crate's optional dependencies. `.ci/run` runs them.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use std::fs;
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+fn sample() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/flaky")
+}
+
+/// What a command printed, and its exit status.
+struct Done {
+    text: String,
+    status: i32,
+}
+
+impl Done {
+    #[track_caller]
+    fn expect(self, status: i32, parts: &[&str]) -> Done {
+        let missing = Vec::from_iter(parts.iter().filter(|part| !self.text.contains(**part)));
+        assert!(
+            self.status == status && missing.is_empty(),
+            "exit {}, without {missing:?}:\n{}",
+            self.status,
+            self.text
+        );
+        self
+    }
+
+    #[track_caller]
+    fn line(&self, start: &str) -> &str {
+        let rest = self.text.lines().find_map(|line| Some(line.split_once(start)?.1));
+        rest.unwrap_or_else(|| panic!("no `{start}` in:\n{}", self.text))
+    }
+}
+
+/// Runs a command line in the sample. All tests share a build, and each has its own directories of runs.
+fn shell(line: &str, variables: &[(&str, &str)]) -> Done {
+    let shared = Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulate");
+    let has_atomics = variables.iter().all(|(name, _)| *name != "PEERSCOPE_ATOMICS");
+    let binaries = Path::new(env!("CARGO_BIN_EXE_peerscope")).parent().unwrap();
+    let mut command = Command::new("sh");
+    command.args(["-c", &format!("exec 2>&1; {line}")]).current_dir(sample());
+    command.env("PATH", format!("{}:{}", binaries.display(), std::env::var("PATH").unwrap()));
+    command.env("CARGO_TARGET_DIR", shared.join(if has_atomics { "target" } else { "plain target" }));
+    command
+        .env("PEERSCOPE_CACHE", shared.join("the cache"))
+        .env("RUST_BACKTRACE", "0")
+        .env_remove("CARGO_PROFILE_DEV_DEBUG");
+    let scratch = tempfile::tempdir().unwrap();
+    let done = command.env("OUT", scratch.path().join("out")).envs(variables.iter().copied()).output().unwrap();
+    Done { text: String::from_utf8_lossy(&done.stdout).into(), status: done.status.code().unwrap() }
+}
+
+fn simulate(options: &str, cargo: &str) -> Done {
+    shell(&format!("peerscope test -o \"$OUT\" --simulate --seed 1 {options} -- cargo test {cargo}"), &[])
+}
+
+/// "file:line" of the line that ends with a comment.
+fn marked(file: &str, comment: &str) -> String {
+    let source = fs::read_to_string(sample().join(file)).unwrap();
+    format!("{file}:{}", 1 + source.lines().position(|line| line.ends_with(&format!("// {comment}"))).unwrap())
+}
+
+fn choices(cargo: &str, seed: u64, variables: &[(&str, &str)]) -> String {
+    let line = format!("peerscope test -o \"$OUT\" -v --simulate --seed {seed} -- cargo test {cargo}");
+    shell(&line, variables).expect(0, &[]).line("choices: ").to_owned()
+}
+
+#[test]
+fn the_system_behaves_as_the_kernel_does() {
+    shell("cargo test --test system", &[]).expect(0, &["13 passed"]);
+    let done = simulate("--verify", "--test system").expect(0, &["13 passed, 1 skipped in", "verified"]);
+    assert!(!done.text.contains("in real time"), "{}", done.text);
+}
+
+#[test]
+fn slow_tests_take_no_time() {
+    simulate("", "--test time --test own_harness")
+        .expect(0, &["ok    a_day_passes (1 d", "ok    own_harness (1 h", "5 passed"]);
+}
+
+#[test]
+fn the_seed_alone_decides_a_run() {
+    let alone = choices("--test time choices", 1, &[]);
+    assert_eq!(alone, choices("--test time", 1, &[]), "the other tests changed it");
+    assert_eq!(alone, choices("--test time choices", 1, &[("FLAKY_VERBOSE", "1")]), "printing changed it");
+    assert_ne!(alone, choices("--test time choices", 2, &[]));
+}
+
+#[test]
+fn a_race_is_found_described_and_replayed() {
+    let (check, update) = (marked("src/lib.rs", "the check"), marked("src/lib.rs", "the update"));
+    let search = "peerscope test -o \"$OUT\" --simulate --seed 1 --provoke -- cargo test --lib";
+    let replay = "sed -n 's/^replay: //p' \"$OUT.txt\" | sh";
+    let done = shell(&format!("{search} | tee \"$OUT.txt\"; {replay}"), &[]);
+    let done = done.expect(1, &["verified: a replay gave the same events", "injected: "]);
+    let order = done.line("fails when the critical section at ");
+    assert!(order.contains("runs before") && (order.contains(&check) || order.contains(&update)), "{order}");
+    assert_eq!(done.text.matches("FAIL  tests::is_never_overdrawn").count(), 2, "{}", done.text);
+}
+
+#[test]
+fn a_search_finds_races_of_atomics_and_of_locks() {
+    let line = marked("tests/failures.rs", "rare_lost_update");
+    simulate("--provoke", "--test failures rare_lost_update")
+        .expect(1, &[&format!("at {line} runs before `"), "verified"]);
+    let line = marked("tests/failures.rs", "rare_lock_order");
+    let cause = format!("root cause: deadlock-cycle at {line}");
+    simulate("--provoke", "--test failures rare_lock_order").expect(1, &[&cause, "acquires lock", "verified"]);
+}
+
+#[test]
+fn a_failure_that_needs_a_delay_does_not_count() {
+    let search = "peerscope soak -o \"$OUT\" -j 1 -n 20 --simulate --provoke --stage delays";
+    shell(&format!("{search} -- cargo test --test time a_reply"), &[]).expect(0, &["fails only with delays"]);
+}
+
+#[test]
+fn each_kind_of_failure_shows_its_line() {
+    for (test, words) in [
+        ("missed_signal", "waits on condition `Condvar`"),
+        ("silent_sender", "waits in `Receiver::recv()`"),
+        ("leaked_guard_beside_a_ticker", "lock-never-released"),
+        ("endless_polling", "did not finish"),
+        ("endless_spinning", "spins"),
+        ("panic_of_a_worker", "index out of bounds"),
+    ] {
+        let line = marked("tests/failures.rs", test);
+        simulate("", &format!("--test failures {test}")).expect(1, &[words, &line, "verified"]);
+    }
+    simulate("", "--test failures returned_error").expect(1, &["no such account"]);
+    simulate("", "--test failures stack_overflow").expect(1, &["stack overflow"]);
+}
+
+#[test]
+fn what_cannot_be_simulated_runs_in_real_time() {
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let (address, port) = server.local_addr().map(|it| (it.to_string(), format!("port {}", it.port()))).unwrap();
+    let line = "peerscope test -o \"$OUT\" --simulate -- cargo test --test outside";
+    let causes = ["starts a child process, at tests/outside.rs:", "address outside", &port, "blocks in a system call"];
+    shell(line, &[("FLAKY_SERVER", &address)]).expect(0, &causes).expect(0, &["4 passed"]);
+    simulate("--provoke", "--test outside child_process").expect(2, &["cannot simulate: the program starts"]);
+}
+
+#[test]
+fn doc_tests_run_in_real_time() {
+    simulate("", "--doc").expect(0, &["doc tests are not simulated; 1 passed"]);
+}
+
+#[test]
+fn a_run_that_tests_nothing_is_an_error() {
+    simulate("", "--lib no_such_test").expect(2, &["no test matches the filter"]);
+    simulate("", "--test no_such_file").expect(2, &["no test target named", "the build failed"]);
+    simulate("", "--target aarch64-apple-darwin").expect(2, &["only on Linux with glibc"]);
+    shell("peerscope test --simulate -- cargo build", &[]).expect(2, &["`cargo test`"]);
+}
+
+#[test]
+fn a_program_runs_in_the_foreground_and_leaves_a_trace() {
+    let line =
+        "peerscope run -o \"$OUT\" --simulate -- cargo run -- 25 && peerscope log \"$OUT\" && peerscope check \"$OUT\"";
+    shell(line, &[]).expect(0, &["empty after 4 days", "src/main.rs:"]);
+    let hang = "peerscope run -o \"$OUT\" --simulate -- cargo test --test failures silent_sender";
+    shell(hang, &[]).expect(124, &[&marked("tests/failures.rs", "silent_sender")]);
+    shell("peerscope run -o \"$OUT\" --time-limit 100ms -- sleep 600", &[]).expect(124, &["time limit"]);
+}
+
+#[test]
+fn without_atomics_it_still_simulates_and_says_so() {
+    let line = "peerscope test -o \"$OUT\" --simulate -- cargo test --test time a_day";
+    shell(line, &[("PEERSCOPE_ATOMICS", "off")]).expect(0, &["a search is much weaker", "1 passed in 1 d"]);
+}
+
+#[test]
+#[ignore = "builds tokio and parking_lot"]
+fn libraries_need_no_edits() {
+    let tests = "--features libraries --test libraries";
+    simulate("--verify", &format!("{tests} correct")).expect(0, &["3 passed in 1 d", "verified"]);
+    let search = "peerscope soak -o \"$OUT\" -j 1 -n 20 --simulate --provoke --stage delays";
+    shell(&format!("{search} -- cargo test {tests} correct_if"), &[]).expect(0, &["fails only with delays"]);
+    let line = marked("tests/libraries.rs", "rare_lost_notification");
+    simulate("--provoke", &format!("{tests} rare")).expect(1, &[&format!("runs before `Notify::notified` at {line}")]);
+    let line = marked("tests/libraries.rs", "write_while_reading");
+    simulate("", &format!("{tests} write_while_reading")).expect(1, &["self-deadlock", &line]);
+}
+
+#[test]
+#[ignore = "builds the peerscope crate"]
+fn a_program_that_records_itself_gets_one_trace() {
+    let tests = "--features recorded --test recorded";
+    let cause = format!("double-vote at {}", marked("tests/recorded.rs", "one_vote"));
+    simulate("--provoke", &format!("{tests} one_vote"))
+        .expect(1, &[&cause, "fails when the critical section", "at 60000.", "verified"]);
+    simulate("", &format!("{tests} untracked_lock")).expect(1, &["root cause: deadlock-cycle", "verified"]);
+    let quiet = choices(&format!("{tests} choices"), 1, &[]);
+    assert_eq!(quiet, choices(&format!("{tests} choices"), 1, &[("FLAKY_VERBOSE", "1")]), "`dprintf!` changed the run");
+}
+
+#[test]
+#[ignore = "needs gdb and nextest"]
+fn gdb_and_nextest_repeat_the_same_run() {
+    let expected = choices("--test time choices", 1, &[]);
+    let nextest =
+        "peerscope test -o \"$OUT\" -v --simulate --seed 1 -- cargo nextest run --test time -E 'test(choices)'";
+    assert_eq!(shell(nextest, &[]).expect(0, &["1 passed"]).line("choices: "), expected);
+    let commands = "printf 'break time::choices\\nrun\\ncontinue\\n'";
+    let gdb =
+        format!("{commands} | peerscope run -o \"$OUT\" --gdb --simulate --seed 1 -- cargo test --test time choices");
+    assert_eq!(shell(&gdb, &[]).expect(0, &["Breakpoint 2, time::choices"]).line("choices: "), expected);
+}

@@ -1,0 +1,97 @@
+//! Tests that hang or fail. A comment marks the line that each report must show.
+
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
+use std::sync::{Arc, Condvar, Mutex, mpsc};
+use std::thread::{scope, sleep, spawn};
+use std::time::Duration;
+
+fn start_ticker() {
+    spawn(|| {
+        loop {
+            sleep(Duration::from_millis(10));
+        }
+    });
+}
+
+fn transfer(from: &Mutex<i32>, to: &Mutex<i32>) {
+    let mut from = from.lock().unwrap();
+    let mut to = to.lock().unwrap(); // rare_lock_order
+    (*from, *to) = (*from - 1, *to + 1);
+}
+
+#[test]
+fn rare_lock_order() {
+    let (one, other) = (Mutex::new(5), Mutex::new(5));
+    scope(|scope| {
+        scope.spawn(|| transfer(&one, &other));
+        scope.spawn(|| transfer(&other, &one));
+    });
+    assert_eq!(one.into_inner().unwrap(), 5);
+}
+
+#[test]
+fn rare_lost_update() {
+    let count = AtomicU32::new(0);
+    let increment = || count.store(count.load(SeqCst) + 1, SeqCst); // rare_lost_update
+    scope(|scope| (0..2).for_each(|_| drop(scope.spawn(increment))));
+    assert_eq!(count.into_inner(), 2);
+}
+
+#[test]
+fn missed_signal() {
+    let (lock, condition) = (Mutex::new(()), Condvar::new());
+    scope(|scope| drop(scope.spawn(|| condition.notify_one())));
+    assert!(condition.wait(lock.lock().unwrap()).is_ok()); // missed_signal
+}
+
+#[test]
+fn silent_sender() {
+    let (_sender, receiver) = mpsc::channel::<u8>();
+    assert!(receiver.recv().is_ok()); // silent_sender
+}
+
+#[test]
+fn leaked_guard_beside_a_ticker() {
+    start_ticker();
+    let state = Arc::new(Mutex::new(0));
+    let shared = state.clone();
+    let leak = move || std::mem::forget(shared.lock().unwrap()); // leaked_guard_beside_a_ticker
+    spawn(leak).join().unwrap();
+    assert_eq!(*state.lock().unwrap(), 0);
+}
+
+#[test]
+fn endless_polling() {
+    let is_done = AtomicBool::new(false);
+    while !is_done.load(SeqCst) {
+        sleep(Duration::from_millis(10)); // endless_polling
+    }
+}
+
+#[test]
+fn endless_spinning() {
+    let is_done = AtomicBool::new(false);
+    let is_waiting = || !is_done.load(SeqCst); // endless_spinning
+    while is_waiting() {
+        std::hint::spin_loop();
+    }
+}
+
+#[test]
+fn panic_of_a_worker() {
+    let worker = spawn(|| Vec::<u8>::new()[0]); // panic_of_a_worker
+    assert!(worker.join().is_ok());
+}
+
+#[test]
+fn returned_error() -> Result<(), String> {
+    Err("no such account".into())
+}
+
+#[test]
+fn stack_overflow() {
+    fn depth(level: u64) -> u64 {
+        if std::hint::black_box(level) == u64::MAX { 0 } else { 1 + depth(level + 1) }
+    }
+    assert_eq!(depth(0), 0);
+}
