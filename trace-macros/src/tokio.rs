@@ -24,7 +24,8 @@
 //! ```
 //!
 //! The import shadows the crate name. Untracked items are re-exported unchanged. Repeat the import next to
-//! `use super::*`: a glob import cannot shadow a crate name (error E0659).
+//! `use super::*`: a glob import cannot shadow a crate name (error E0659). To replace tokio in a whole crate
+//! with no imports, depend on `peerscope-tokio` under the name `tokio`.
 //!
 //! # Conversions
 //! For a library that takes or returns tokio's own types, `into` converts in both directions: `JoinHandle`, `Interval`,
