@@ -10,6 +10,7 @@ use peerscope_analyzer::report::escape::{clip, escape};
 use peerscope_analyzer::report::moment::{Moment, Position};
 
 use crate::control::command::{NAMED, sign};
+use crate::control::source::SOURCE_COMMANDS;
 use crate::export::raster;
 use crate::time::axis::Axis;
 
@@ -132,9 +133,10 @@ const MAX_QUOTE: usize = 80;
 /// What `--help` says: the options, and all keys.
 pub fn help() -> String {
     let mut text = format!("{}\n{AFTER_HELP}", Options::command().render_help());
-    for named in NAMED.iter().filter(|named| !named.keys.is_empty()) {
-        let keys: Vec<String> = named.keys.iter().map(|key| sign(key, cfg!(target_os = "macos"))).collect();
-        text.push_str(&format!("  {:<28} {}\n", keys.join(", "), named.title));
+    let named = NAMED.iter().map(|named| (named.title, named.keys));
+    for (title, keys) in named.chain(SOURCE_COMMANDS.iter().map(|(title, _, keys)| (*title, *keys))) {
+        let keys: Vec<String> = keys.iter().map(|key| sign(key, cfg!(target_os = "macos"))).collect();
+        text.push_str(&format!("  {:<28} {title}\n", keys.join(", ")));
     }
     text
 }

@@ -3,4 +3,5 @@
 pub mod bookmarks;
 pub mod command;
 pub mod recent;
+pub(crate) mod source;
 pub mod state;

@@ -4,3 +4,4 @@ pub mod follow;
 pub mod load;
 pub mod memory;
 pub mod remedy;
+pub(crate) mod source;

@@ -12,6 +12,7 @@ mod loaded;
 mod navigation;
 mod picking;
 mod selection;
+mod stepping;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -163,6 +164,8 @@ pub struct State {
     pub resting: Option<(f32, f32)>,
     /// Whether the user went anywhere, or selected something, since the run was opened.
     pub touched: bool,
+    /// Whether the source pane is shown. It is remembered separately, because fields cannot be added to [`Settings`].
+    pub(crate) shows_source: bool,
     /// Whether the time was marked later than anything was selected.
     is_range_last: bool,
     folding: Folding,
@@ -248,6 +251,7 @@ impl State {
             legend: false,
             resting: None,
             touched: false,
+            shows_source: true,
             is_range_last: false,
             folding: Folding::default(),
             history: History::default(),
@@ -262,9 +266,9 @@ impl State {
     /// folded as soon as that is known.
     pub fn opened(&mut self, loaded: &Loaded) {
         let (settings, strip, help, legend) = (self.settings.clone(), self.strip, self.help, self.legend);
-        let (live, at_end, palette) = (self.live, self.at_end, self.palette);
+        let (live, at_end, palette, shows_source) = (self.live, self.at_end, self.palette, self.shows_source);
         let axis = loaded.scene.axis();
-        *self = State { strip, help, legend, palette, live, at_end, axis, ..State::new(settings) };
+        *self = State { strip, help, legend, palette, live, at_end, axis, shows_source, ..State::new(settings) };
         self.view = navigation::whole(&loaded.scene);
         self.lay_out(loaded);
     }

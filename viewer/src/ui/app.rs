@@ -15,6 +15,7 @@ mod places;
 mod recent;
 mod saving;
 mod searching;
+mod source;
 #[cfg(test)]
 mod tests;
 mod welcome;
@@ -41,6 +42,7 @@ use self::searching::Searching;
 use crate::analysis::past::LookingBack;
 use crate::args::At;
 use crate::control::command::Command;
+use crate::control::source::SourceCommand;
 use crate::control::state::{Effect, Loaded, Settings, State, Theme};
 use crate::data::run::Run;
 use crate::data::scene::Scene;
@@ -211,16 +213,17 @@ impl App {
         self.poll_bookmarks(&context);
         self.look_back(&context);
         self.poll_editor();
-        let mut commands = Vec::new();
+        let (mut commands, mut source_commands) = (Vec::new(), Vec::new());
         files::dropped(&context, &mut commands);
         if self.asking.is_none() && !self.asks_for_picture() {
             let is_covered = self.state.help || self.state.legend || self.state.palette || self.state.noting.is_some();
+            keys::pressed_for_source(&context, is_covered, &mut source_commands);
             keys::pressed(&context, is_covered, &mut commands);
-            if !commands.is_empty() {
+            if !commands.is_empty() || !source_commands.is_empty() {
                 self.state.led_by_keys(context.pointer_hover_pos().map(|at| (at.x, at.y)));
             }
         }
-        self.panels(ui, &mut commands);
+        self.panels(ui, &mut commands, &mut source_commands);
         files::hovered(&context);
         if self.state.help {
             help::show(&context, &mut commands);
@@ -242,6 +245,7 @@ impl App {
             }
             context.request_repaint();
         }
+        self.apply_source(&context, &source_commands);
         if self.go_to_place() {
             // Nor does the pointer tell of what comes to lie under it here.
             self.state.led_by_keys(context.pointer_hover_pos().map(|at| (at.x, at.y)));
@@ -417,12 +421,12 @@ impl App {
         true
     }
 
-    fn panels(&mut self, ui: &mut Ui, commands: &mut Vec<Command>) {
+    fn panels(&mut self, ui: &mut Ui, commands: &mut Vec<Command>, source_commands: &mut Vec<SourceCommand>) {
         // One that is read again and again says so in a word.
         let progress = self.loading.as_ref().filter(|_| !self.attempt.is_live).map(Loading::progress);
         let loaded = self.loaded.as_ref();
         let state = &self.state;
-        Panel::top("bar").show(ui, |ui| bar::show(ui, state, loaded, progress, commands));
+        Panel::top("bar").show(ui, |ui| bar::show_all(ui, state, loaded, progress, commands, source_commands));
         if let Some(message) = &self.message {
             let shown = Panel::top("message").show(ui, |ui| message.show(ui, commands)).inner;
             if !shown {
@@ -462,7 +466,7 @@ impl App {
                 whole(places.details(), ui, |ui| details::show(ui, state, loaded, commands));
             }
         }
-        below::show(places, ui, state, loaded, commands);
+        below::show(places, ui, state, loaded, commands, source_commands);
         let strip = CentralPanel::no_frame().show(ui, |ui| timeline::show(ui, state, loaded, commands)).inner;
         if self.state.measured(strip, loaded) {
             ui.ctx().request_repaint();

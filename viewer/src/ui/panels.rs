@@ -14,6 +14,7 @@ mod picker;
 mod prose;
 mod rows;
 pub mod search;
+pub(crate) mod source;
 pub mod statistics;
 mod table;
 pub mod waiting;

@@ -9,6 +9,7 @@ use eframe::{CreationContext, Frame, NativeOptions, Storage};
 use peerscope_analyzer::report::escape::{clip, escape};
 
 use crate::args::Wish;
+use crate::control::source::SourceCommand;
 use crate::control::state::Settings;
 use crate::ui::app::App;
 
@@ -16,6 +17,8 @@ use crate::ui::app::App;
 const APP_ID: &str = "peerscope-viewer";
 /// Under this name the settings are kept.
 const SETTINGS: &str = "settings";
+/// The key for whether the source pane is shown.
+const SOURCE_PANE: &str = "source pane";
 
 /// Shows a window until it is closed.
 ///
@@ -85,6 +88,9 @@ impl Window {
         settings.waiting |= waiting;
         settings.past |= past;
         let mut app = App::new(settings);
+        if context.storage.is_some_and(hides_source) {
+            app.apply_source(&context.egui_ctx, &[SourceCommand::Toggle]);
+        }
         app.show_on(axis);
         let title = title(&traces);
         if follow {
@@ -109,6 +115,11 @@ impl Window {
         self.dialog = None;
         self.app.chose(context, answer);
     }
+}
+
+/// Whether the user closed the source pane. Earlier releases stored nothing about it.
+fn hides_source(storage: &dyn Storage) -> bool {
+    eframe::get_value(storage, SOURCE_PANE) == Some(false)
 }
 
 /// Shows the system's dialog in a thread of its own: it blocks until it is closed, and the window goes on meanwhile.
@@ -141,6 +152,7 @@ impl eframe::App for Window {
         settings.waiting &= !waiting;
         settings.past &= !past;
         eframe::set_value(storage, SETTINGS, &settings);
+        eframe::set_value(storage, SOURCE_PANE, &self.app.state.shows_source);
     }
 }
 
@@ -169,5 +181,6 @@ mod tests {
         assert_eq!([stored.findings, stored.details, stored.events, stored.edges], [false; 4]);
         assert_eq!([stored.waiting, stored.statistics, stored.log, stored.arrows, stored.past], [true; 5]);
         assert_eq!(stored.recent, [Recent { paths: vec!["/tmp/traces/lab.jsonl".into()], is_gone: false }]);
+        assert!(!hides_source(&Stored));
     }
 }

@@ -15,4 +15,5 @@ mod panels;
 mod pictures;
 mod recent;
 mod small;
+mod source;
 mod window;

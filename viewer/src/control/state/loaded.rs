@@ -14,6 +14,7 @@ use crate::analysis::past::Past;
 use crate::data::lane::{Look, Subject};
 use crate::data::run::Run;
 use crate::data::scene::Scene;
+use crate::input::source::Sources;
 use crate::time::axis::Axis;
 
 /// A run that is open.
@@ -38,6 +39,8 @@ pub struct Loaded {
     pub past: Option<Past>,
     /// If this is but the outline of a run: how many events the whole has.
     pub(super) outline_of: Option<usize>,
+    /// The source files, under the working directory.
+    pub(crate) sources: Sources,
 }
 
 impl Loaded {
@@ -48,6 +51,7 @@ impl Loaded {
         let is_simulated = run.trace().is_simulated();
         let (gave_up, groups) = (false, Default::default());
         let (report, past, outline_of) = (None, None, None);
+        let sources = Sources::new(PathBuf::from("."), run.trace());
         Loaded {
             paths,
             run,
@@ -62,6 +66,7 @@ impl Loaded {
             is_simulated,
             past,
             outline_of,
+            sources,
         }
     }
 
@@ -73,6 +78,11 @@ impl Loaded {
             Axis::Compressed => !self.is_outline() && self.run.is_idle(),
             Axis::Causal => !self.is_outline() && !self.run.trace().is_empty(),
         }
+    }
+
+    /// Whether it ran under `--simulate`, so that its only clock is the simulator's.
+    pub(crate) fn has_simulated_clock(&self) -> bool {
+        self.run.trace().sources().iter().any(|source| source.header.meta("simulated").is_some())
     }
 
     /// The outline of a run that has so many events: what it does not show is not known yet.

@@ -16,6 +16,8 @@ use crate::time::timescale::Span;
 
 /// Witnesses are framed with at least so much time (ns), so that one sees what was around them.
 const MIN_FRAME: i64 = 20_000;
+/// The same under `--simulate`, where computing takes almost no time and a whole interleaving fits into a microsecond.
+const MIN_SIMULATED_FRAME: i64 = 200;
 /// So much of a marked time is shown before and behind it.
 const RANGE_MARGIN: f64 = 0.03;
 /// So much of the frame lies before the first and behind the last witness.
@@ -284,7 +286,7 @@ impl State {
             .filter_map(|(witness, lane)| block_of(loaded.scene.lanes.get((*lane)?)?, *witness))
             .any(|(_, end)| end.is_none());
         let behind = if endless { ENDLESS_MARGIN } else { FRAME_MARGIN };
-        self.set_view(loaded, widened(span, FRAME_MARGIN, behind, MIN_FRAME));
+        self.set_view(loaded, widened(span, FRAME_MARGIN, behind, min_frame(loaded, own)));
         self.arranged.test = test_of_finding(loaded, finding).filter(|_| loaded.tests().len() > 1);
         self.reveal_witnesses(loaded);
     }
@@ -312,6 +314,11 @@ impl State {
         }
         self.reveal_lane(loaded, lane);
     }
+}
+
+/// The least time that is shown around witnesses that span `own`, in ns. Zooming in cannot separate simultaneous ones.
+fn min_frame(loaded: &Loaded, own: Span) -> i64 {
+    if loaded.has_simulated_clock() && own.length() > 1 { MIN_SIMULATED_FRAME } else { MIN_FRAME }
 }
 
 /// The witnesses of a finding that the trace has.
@@ -349,7 +356,7 @@ fn with_effects(loaded: &Loaded, finding: usize, own: Span) -> Span {
     // A little of what comes behind the chain is seen as well.
     let frame = widened(chain, FRAME_MARGIN, FRAME_MARGIN, 0);
     let seen_until = witnesses(loaded, finding).iter().filter_map(lasts).fold(own.end, i64::max).min(frame.end);
-    let most = (seen_until - own.begin).max(MIN_FRAME).saturating_mul(CHAIN_FRAME);
+    let most = (seen_until - own.begin).max(min_frame(loaded, own)).saturating_mul(CHAIN_FRAME);
     if chain.length() <= most { chain } else { own }
 }
 

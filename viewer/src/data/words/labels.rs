@@ -206,7 +206,11 @@ pub(super) fn waits_for(facts: &Facts<'_>, on: WaitOn) -> String {
         WaitOn::Sleep { for_ns: Some(ns) } => format!("sleeps {}", duration(i64::try_from(ns).unwrap_or(i64::MAX))),
         WaitOn::Sleep { for_ns: None } => "sleeps".into(),
         WaitOn::Condition(id) => {
-            format!("waits for a notification on {}", names::thing("condition", &tables.conditions, id))
+            // The Rust simulator names a wait after the function that blocks, such as `scope()`.
+            match names::thing("condition", &tables.conditions, id) {
+                function if function.ends_with("()") => format!("waits in {function}"),
+                condition => format!("waits for a notification on {condition}"),
+            }
         }
         WaitOn::Channel { channel, sends: true } => {
             format!("waits to send on {}", names::thing("channel", &tables.channels, channel))

@@ -5,8 +5,9 @@ use eframe::egui::{Frame, Margin, Panel, Ui};
 use super::places::Places;
 use super::whole;
 use crate::control::command::Command;
+use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, Settings, State};
-use crate::ui::panels::{cluster, events, log, statistics, waiting};
+use crate::ui::panels::{cluster, events, log, source, statistics, waiting};
 
 /// A panel there.
 struct Below {
@@ -26,8 +27,25 @@ const ALL: &[Below] = &[
 ];
 
 /// Shows those that are switched on.
-pub(super) fn show(places: Places, ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    side_by_side(places, ui, state, loaded, commands);
+pub(super) fn show(
+    places: Places,
+    ui: &mut Ui,
+    state: &State,
+    loaded: &Loaded,
+    commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
+) {
+    // The size depends on the run, not on the selection, so that the lanes keep their places while the user clicks around.
+    let has_text = state.shows_source && loaded.sources.is_any_found();
+    // A small window gives up a line for the reason only once the user selects an event.
+    if state.shows_source && !has_text && (places.is_tall() || state.event.is_some()) {
+        let panel = Panel::bottom("source, heading").resizable(false).exact_size(source::HEADING + 4.0);
+        whole(panel, ui, |ui| source::show(ui, state, loaded, commands, source_commands));
+        if loaded.sources.is_any_found() {
+            ui.ctx().request_repaint();
+        }
+    }
+    side_by_side(places, ui, state, loaded, commands, has_text.then_some(source_commands));
     // The logs need the full width, and only as much height as there are peers.
     if state.shows_cluster(loaded) {
         let content = cluster::Content::new(ui, state, loaded);
@@ -37,15 +55,33 @@ pub(super) fn show(places: Places, ui: &mut Ui, state: &State, loaded: &Loaded, 
     }
 }
 
-fn side_by_side(places: Places, ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+/// Shows the tables and drawings in one row, with the source pane on their right if it is given.
+fn side_by_side(
+    places: Places,
+    ui: &mut Ui,
+    state: &State,
+    loaded: &Loaded,
+    commands: &mut Vec<Command>,
+    source_commands: Option<&mut Vec<SourceCommand>>,
+) {
     let shown: Vec<&Below> = ALL.iter().filter(|below| (below.is_on)(&state.settings)).collect();
-    let Some((first, others)) = shown.split_first() else { return };
+    let Some((first, others)) = shown.split_first() else {
+        if let Some(source_commands) = source_commands {
+            whole(places.source(), ui, |ui| source::show(ui, state, loaded, commands, source_commands));
+        }
+        return;
+    };
     let frame = |below: &Below, ui: &Ui| {
         let frame = Frame::side_top_panel(ui.style());
         if below.is_table { frame.inner_margin(Margin::ZERO) } else { frame }
     };
-    whole(places.events().frame(frame(first, ui)), ui, |ui| {
+    let row = if source_commands.is_some() { places.source() } else { places.events() };
+    whole(row.frame(frame(first, ui)), ui, |ui| {
         // The rightmost takes its place first.
+        if let Some(source_commands) = source_commands {
+            let panel = Places::beside(ui, "source, beside", shown.len());
+            whole(panel, ui, |ui| source::show(ui, state, loaded, commands, source_commands));
+        }
         for (left, below) in others.iter().enumerate().rev() {
             let panel = Places::beside(ui, below.name, left + 1).frame(frame(below, ui));
             whole(panel, ui, |ui| (below.show)(ui, state, loaded, commands));

@@ -3,6 +3,7 @@
 use eframe::egui::{Context, Event, Key, KeyboardShortcut, Popup};
 
 use crate::control::command::{Command, NAMED};
+use crate::control::source::{SOURCE_COMMANDS, SourceCommand};
 
 /// Takes the keys that were pressed and pushes their commands, in the order of the registry. A text field that has the
 /// focus keeps all keys, and so does an open menu; any other widget with the focus keeps those that work it. While the `help` is shown, only its own
@@ -32,6 +33,19 @@ pub(super) fn pressed(context: &Context, help: bool, commands: &mut Vec<Command>
         // Each press counts: a key that repeats faster than frames come must not be lost.
         let presses = context.input_mut(|input| input.count_and_consume_key(key.modifiers, key.logical_key));
         commands.extend(std::iter::repeat_n(command, presses.min(32)).cloned());
+    }
+}
+
+/// Takes the keys of the source pane. Call it before [`pressed`], whose `J` would also match `Alt+J`.
+pub(super) fn pressed_for_source(context: &Context, help: bool, commands: &mut Vec<SourceCommand>) {
+    if help || context.text_edit_focused() || Popup::is_any_open(context) {
+        return;
+    }
+    for (_, command, keys) in SOURCE_COMMANDS {
+        for key in *keys {
+            let presses = context.input_mut(|input| input.count_and_consume_key(key.modifiers, key.logical_key));
+            commands.extend(std::iter::repeat_n(*command, presses.min(32)));
+        }
     }
 }
 

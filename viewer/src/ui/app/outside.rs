@@ -6,7 +6,7 @@ use std::thread;
 
 use eframe::egui::Context;
 use eframe::egui::text_selection::LabelSelectionState;
-use peerscope_analyzer::model::{Dense, EventId};
+use peerscope_analyzer::model::Dense;
 use peerscope_analyzer::report::{Style, source_place};
 
 use super::App;
@@ -58,10 +58,9 @@ impl App {
         String::from_utf8(text).ok()
     }
 
-    /// Opens the line of the program that wrote the selected event, or the first witness of the selected finding. Where that is
-    /// not possible, the line is copied, and it is said why.
+    /// Opens the line that the source pane shows. If that is not possible, copies its location and shows the reason.
     pub(super) fn open_source(&mut self, context: &Context) {
-        let Some(src) = self.loaded.as_ref().and_then(|loaded| self.source(loaded)) else {
+        let Some(src) = self.loaded.as_ref().and_then(|loaded| self.state.source_location(loaded)) else {
             self.message = Some(Message::note("select an event that has a source location"));
             return;
         };
@@ -102,17 +101,6 @@ impl App {
         if let Some(why) = self.editing.failure.as_ref().and_then(|failure| failure.try_recv().ok()) {
             (self.editing.failure, self.message) = (None, Some(Message::refused(&why)));
         }
-    }
-
-    /// Where what is selected was written, as the trace says it.
-    fn source(&self, loaded: &Loaded) -> Option<String> {
-        let witness = || {
-            let finding = loaded.report.as_ref()?.findings.get(self.state.finding?)?;
-            finding.witnesses.iter().find(|witness| witness.src.is_some()).map(|witness| EventId(witness.event))
-        };
-        let trace = loaded.run.trace();
-        let event = self.state.event.or_else(witness).filter(|event| event.index() < trace.len())?;
-        trace.event(event).src().map(str::to_owned)
     }
 }
 

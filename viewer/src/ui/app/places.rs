@@ -9,11 +9,15 @@ const NARROW: f32 = 1200.0;
 const ONE_COLUMN: f32 = 1800.0;
 /// Lower ones have a lower table.
 const LOW: f32 = 700.0;
+/// Higher ones can spare a line for a notice.
+const TALL: f32 = 800.0;
 /// The most that the findings take of their column, unless they are resized.
 const FINDINGS: f32 = 0.38;
 /// The shares of a narrow or low window that a column and the table take.
 const COLUMN: f32 = 0.3;
 const EVENTS: f32 = 0.22;
+/// The share of the window's height that the source pane takes, unless it is resized.
+const SOURCE: f32 = 0.36;
 /// The least sizes, in points.
 const LEAST_WIDTH: f32 = 150.0;
 const LEAST_HEIGHT: f32 = 80.0;
@@ -38,6 +42,11 @@ impl Places {
     /// Whether findings and details stand one above the other.
     pub(super) fn is_one_column(self) -> bool {
         self.width < ONE_COLUMN
+    }
+
+    /// Whether the window can spare a line for a notice.
+    pub(super) fn is_tall(self) -> bool {
+        self.height >= TALL
     }
 
     /// The findings, at the left.
@@ -72,6 +81,13 @@ impl Places {
         }
         let most = (self.height * 0.6).max(LEAST_HEIGHT);
         Panel::bottom("events").resizable(true).default_size(HEIGHT_OF_EVENTS).size_range(LEAST_HEIGHT..=most)
+    }
+
+    /// The same place while it holds source text, which needs more lines than the tables do.
+    pub(super) fn source(self) -> Panel {
+        let (id, most) = if self.height < LOW { ("source, low", SOURCE) } else { ("source", 0.7) };
+        let [size, most] = [SOURCE, most].map(|share| (self.height * share).max(LEAST_HEIGHT));
+        Panel::bottom(id).resizable(true).default_size(size).size_range(LEAST_HEIGHT..=most)
     }
 
     /// One of the panels below the timeline, with so many others at its left.

@@ -13,6 +13,7 @@ use peerscope_analyzer::vocabulary::Body;
 
 use crate::control::command::{Command, NAMED, Named, sign};
 use crate::control::recent::Recent;
+use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State, Theme, Told, told};
 use crate::data::words::{self, names};
 use crate::input::load::Progress;
@@ -115,8 +116,23 @@ pub fn show(
     progress: Option<Progress>,
     commands: &mut Vec<Command>,
 ) {
+    show_all(ui, state, loaded, progress, commands, &mut Vec::new());
+}
+
+/// As [`show`], and also returns the commands of the source pane's menu.
+pub(crate) fn show_all(
+    ui: &mut Ui,
+    state: &State,
+    loaded: Option<&Loaded>,
+    progress: Option<Progress>,
+    commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
+) {
     MenuBar::new().ui(ui, |ui| {
         for (title, names) in MENUS {
+            if *title == "Help" {
+                super::source::menu(ui, state, source_commands);
+            }
             ui.menu_button(*title, |ui| menu(ui, names, state, loaded, commands));
         }
         ui.separator();

@@ -3,6 +3,7 @@
 use eframe::egui::{Context, Grid, Id, Modal, RichText, ScrollArea};
 
 use crate::control::command::{Command, NAMED, sign};
+use crate::control::source::SOURCE_COMMANDS;
 
 /// What the mouse does; keys follow from the registry of commands.
 const MOUSE: &[(&str, &str)] = &[
@@ -58,9 +59,10 @@ pub fn show(context: &Context, commands: &mut Vec<Command>) {
 
 /// What is pressed, and what that does: keys, then the mouse.
 fn lines(is_mac: bool) -> Vec<(String, &'static str)> {
-    let keys = NAMED.iter().map(|named| {
-        let keys: Vec<String> = named.keys.iter().map(|key| sign(key, is_mac)).collect();
-        (keys.join("   "), named.title)
+    let named = NAMED.iter().map(|named| (named.title, named.keys));
+    let keys = named.chain(SOURCE_COMMANDS.iter().map(|(title, _, keys)| (*title, *keys))).map(|(title, keys)| {
+        let keys: Vec<String> = keys.iter().map(|key| sign(key, is_mac)).collect();
+        (keys.join("   "), title)
     });
     keys.chain(MOUSE.iter().map(|(deed, what)| ((*deed).to_owned(), *what))).collect()
 }

@@ -74,7 +74,7 @@ fn axis(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter, commands: &mut Vec<
         return;
     }
     // Under `--simulate`, the recorded times are themselves simulated.
-    let is_simulated = timeline.loaded.run.trace().sources().iter().any(|it| it.header.meta("simulated").is_some());
+    let is_simulated = timeline.loaded.has_simulated_clock();
     let shown = match timeline.loaded.scene.axis() {
         Axis::Real if is_simulated => Axis::Simulated,
         axis => axis,

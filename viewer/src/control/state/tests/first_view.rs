@@ -157,3 +157,16 @@ fn the_cluster_state_is_that_of_the_picked_test() {
     run(&mut state, &loaded, &[Command::PickTest(Some(loaded.tests()[1].id))]);
     assert_eq!(peers(&state), Some(5));
 }
+
+#[test]
+fn a_simulated_deadlock_of_a_few_nanoseconds_fills_the_view() {
+    let trace = r#"{"peerscope":1,"unit":"ns","meta":{"simulated":true}}
+        {"ts":0,"task":1,"kind":"task.begin"}
+        {"ts":199400,"task":2,"kind":"lock.acquire","lock":2,"seq":1}
+        {"ts":199500,"task":3,"kind":"lock.acquire","lock":3,"seq":1}
+        {"ts":199502,"task":3,"kind":"lock.wait","lock":2}
+        {"ts":199600,"task":2,"kind":"lock.wait","lock":3}
+    "#;
+    let view = first_view(&crate::ui::panels::details::tests::loaded(trace, true), 600.0).view;
+    assert!(view.contains(199_400) && view.contains(199_600) && view.length() < 1_000, "{view:?}");
+}

@@ -1,0 +1,32 @@
+//! The commands of the source pane. They are a separate type because [`Command`](super::command::Command) was released as an
+//! exhaustive enum.
+
+use eframe::egui::{Key, KeyboardShortcut, Modifiers};
+
+/// A change to the source pane.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SourceCommand {
+    /// Shows or hides the pane.
+    Toggle,
+}
+
+/// The title, command and keys of each entry in the Code menu and in the help.
+pub(crate) const SOURCE_COMMANDS: &[(&str, SourceCommand, &[KeyboardShortcut])] =
+    &[("Source pane", SourceCommand::Toggle, &[key(Key::Num8)])];
+
+const fn key(key: Key) -> KeyboardShortcut {
+    KeyboardShortcut::new(Modifiers::NONE, key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::control::command::NAMED;
+
+    #[test]
+    fn no_key_is_taken_by_another_command() {
+        for key in SOURCE_COMMANDS.iter().flat_map(|(.., keys)| *keys) {
+            assert!(NAMED.iter().all(|named| !named.keys.contains(key)), "{key:?}");
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! Reads the source files that a trace names, by the rule of the report's excerpts: only small files under one folder.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use peerscope_analyzer::model::Trace;
+use peerscope_analyzer::report::escape::clip;
+use peerscope_analyzer::report::source_place;
+
+use crate::data::words::names;
+
+/// The most that is read of a file, in bytes, even if it grows after it was found.
+const MAX_BYTES: u64 = 4 << 20;
+/// Longer lines are clipped, in characters.
+const MAX_LINE: usize = 240;
+/// The number of files that stay in memory.
+const MAX_CACHED: usize = 32;
+/// The numbers of events, and of files in them, that are searched for a readable source when a run opens.
+const PROBED_EVENTS: usize = 5_000;
+const PROBED_FILES: usize = 8;
+
+/// Splits `file:line`. Lines count from 1.
+pub(crate) fn split(src: &str) -> Option<(&str, usize)> {
+    let (file, line) = src.rsplit_once(':')?;
+    Some((file, line.parse().ok().filter(|line| *line > 0)?))
+}
+
+/// The source files of one run. Each is read once, so editing it does not change what is shown until the run is reloaded.
+pub(crate) struct Sources {
+    root: PathBuf,
+    /// A file of the trace, whose age dates the run. The start time in its header may be simulated.
+    trace_file: Option<PathBuf>,
+    files: Mutex<BTreeMap<String, Option<Arc<SourceFile>>>>,
+    is_any_found: AtomicBool,
+}
+
+impl Sources {
+    /// The sources of `trace` that are under `root`.
+    pub(crate) fn new(root: PathBuf, trace: &Trace) -> Sources {
+        let trace_file = trace.sources().first().map(|source| PathBuf::from(&source.name));
+        let named = trace.events().take(PROBED_EVENTS).filter_map(|event| event.src());
+        let mut seen = BTreeSet::new();
+        let distinct = named.filter(|src| split(src).is_some_and(|(file, _)| seen.insert(file)));
+        let is_any_found = distinct.take(PROBED_FILES).any(|src| source_place(&root, src).is_some());
+        Sources { root, trace_file, files: Mutex::default(), is_any_found: is_any_found.into() }
+    }
+
+    /// Whether any file has been found so far. It never becomes false again, so a layout can depend on it.
+    pub(crate) fn is_any_found(&self) -> bool {
+        self.is_any_found.load(Ordering::Relaxed)
+    }
+
+    /// The file that the trace calls `name`; `None` if it is missing, unreadable, too large or outside the root.
+    pub(crate) fn file(&self, name: &str) -> Option<Arc<SourceFile>> {
+        let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = files.get(name) {
+            return known.clone();
+        }
+        if files.len() == MAX_CACHED {
+            files.clear();
+        }
+        let file = self.read(name).map(Arc::new);
+        self.is_any_found.fetch_or(file.is_some(), Ordering::Relaxed);
+        files.insert(name.to_owned(), file.clone());
+        file
+    }
+
+    fn read(&self, name: &str) -> Option<SourceFile> {
+        let (path, _) = source_place(&self.root, &format!("{name}:1"))?;
+        let mut bytes = Vec::new();
+        File::open(&path).ok()?.take(MAX_BYTES).read_to_end(&mut bytes).ok()?;
+        let is_changed = self.trace_file.as_deref().and_then(|trace| is_modified_after(&path, trace));
+        Some(SourceFile::new(String::from_utf8_lossy(&bytes).into_owned(), is_changed == Some(true)))
+    }
+}
+
+/// Whether `source` was modified after the recording of `trace` began; `None` if the file system cannot tell.
+fn is_modified_after(source: &Path, trace: &Path) -> Option<bool> {
+    let trace = fs::metadata(trace).ok()?;
+    let modified = trace.modified().ok()?;
+    // A copy that preserves times is created after its last modification.
+    let recorded = trace.created().map_or(modified, |created| created.min(modified));
+    Some(fs::metadata(source).ok()?.modified().ok()? > recorded)
+}
+
+/// The text of a source file.
+pub(crate) struct SourceFile {
+    text: String,
+    /// The byte offset at which each line starts.
+    starts: Vec<u32>,
+    /// Whether it was modified after the run.
+    pub(crate) is_changed: bool,
+}
+
+impl SourceFile {
+    fn new(text: String, is_changed: bool) -> SourceFile {
+        let breaks = text.match_indices('\n').map(|(at, _)| at + 1);
+        let starts = [0].into_iter().chain(breaks).filter(|at| *at < text.len()).map(|at| at as u32).collect();
+        SourceFile { text, starts, is_changed }
+    }
+
+    /// The number of lines.
+    pub(crate) fn len(&self) -> usize {
+        self.starts.len()
+    }
+
+    /// A line, counted from 1, fit for the screen: clipped, with tabs expanded and control characters escaped.
+    pub(crate) fn line(&self, number: usize) -> String {
+        names::safe(&clip(self.raw(number), MAX_LINE).replace('\t', "    "), MAX_LINE)
+    }
+
+    fn raw(&self, number: usize) -> &str {
+        let Some(start) = number.checked_sub(1).and_then(|index| self.starts.get(index)) else { return "" };
+        let end = self.starts.get(number).map_or(self.text.len(), |end| *end as usize);
+        let line = &self.text[*start as usize..end];
+        let line = line.strip_suffix('\n').unwrap_or(line);
+        line.strip_suffix('\r').unwrap_or(line)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_analyzer::testing::trace_from_jsonl;
+
+    use super::*;
+
+    #[test]
+    fn lines_are_plain_text_of_bounded_length() {
+        let file = SourceFile::new(format!("\tone\r\n\n\x1b[2J\u{202e}\n{}", "é".repeat(10_000)), false);
+        assert_eq!(file.len(), 4);
+        assert_eq!([0, 1, 2, 3, 5].map(|line| file.line(line)), ["", "    one", "", "\\u{1b}[2J\\u{202e}", ""]);
+        assert_eq!(file.line(4).chars().count(), MAX_LINE);
+        assert_eq!(SourceFile::new(String::new(), false).len(), 0);
+    }
+
+    #[test]
+    fn only_small_files_under_the_root_are_read() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let root = folder.path().join("root");
+        fs::create_dir_all(root.join("folder")).expect("a folder");
+        fs::write(folder.path().join("outside.go"), "outside").expect("a file");
+        fs::write(root.join("latin1.go"), b"caf\xe9").expect("a file");
+        File::create(root.join("huge.go")).and_then(|file| file.set_len(MAX_BYTES + 1)).expect("a file");
+        let sources = Sources::new(root, &trace_from_jsonl(r#"{"ts":1,"kind":"log","msg":"","src":"gone.go:1"}"#));
+        let outside = folder.path().join("outside.go").display().to_string();
+        for name in ["gone.go", "../outside.go", &outside, "folder", "huge.go", ""] {
+            assert!(sources.file(name).is_none(), "{name}");
+        }
+        assert!(!sources.is_any_found());
+        assert_eq!(sources.file("latin1.go").expect("it is there").line(1), "caf\u{fffd}");
+        assert!(sources.is_any_found());
+    }
+}

@@ -1,0 +1,88 @@
+//! The source file at the selected line.
+
+mod lines;
+#[cfg(test)]
+mod tests;
+
+use eframe::egui::{Align, Button, Label, Layout, RichText, Ui, vec2};
+
+use crate::control::command::{Command, sign};
+use crate::control::source::{SOURCE_COMMANDS, SourceCommand};
+use crate::control::state::{Loaded, State};
+use crate::data::words::names;
+use crate::input::source::{SourceFile, split};
+
+/// The height of the heading, in points.
+pub(crate) const HEADING: f32 = 18.0;
+
+/// Shows the pane in `ui`. Without a file to show, it is only a heading that gives the reason.
+pub(crate) fn show(
+    ui: &mut Ui,
+    state: &State,
+    loaded: &Loaded,
+    commands: &mut Vec<Command>,
+    _: &mut Vec<SourceCommand>,
+) {
+    let src = state.source_location(loaded);
+    let place = src.as_deref().and_then(split);
+    let file = place.and_then(|(name, _)| loaded.sources.file(name));
+    ui.spacing_mut().interact_size.y = HEADING;
+    ui.spacing_mut().button_padding = vec2(6.0, 0.0);
+    ui.allocate_ui_with_layout(vec2(ui.available_width(), HEADING), Layout::right_to_left(Align::Center), |ui| {
+        ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
+            if let Some(src) = &src {
+                let title = format!("Source: {}", names::safe(src, 200));
+                ui.add(Label::new(RichText::new(title).size(12.0).strong()).truncate());
+            }
+            let is_selected = state.event.is_some() || state.finding.is_some();
+            let note = match (&src, place, &file) {
+                (None, ..) if is_selected => weak("Source: the selection has no source location"),
+                (None, ..) => weak("Source: select an event or a finding"),
+                (_, Some((_, line)), Some(file)) => match warning(file, line) {
+                    Some(warning) => RichText::new(warning).color(ui.visuals().warn_fg_color),
+                    None => weak(&author(state, loaded).unwrap_or_default()),
+                },
+                _ => weak("file not found under the working directory; start the viewer in the project's folder"),
+            };
+            ui.add(Label::new(note.size(12.0)).truncate());
+        });
+    });
+    if let Some(((name, line), file)) = place.zip(file) {
+        lines::Lines::new(ui, state, loaded, (name, line), &file).show(ui, commands);
+    }
+}
+
+/// The Code menu of the menu bar.
+pub(crate) fn menu(ui: &mut Ui, state: &State, commands: &mut Vec<SourceCommand>) {
+    ui.menu_button("Code", |ui| {
+        for (title, command, keys) in SOURCE_COMMANDS {
+            let is_on = *command == SourceCommand::Toggle && state.shows_source;
+            let button = Button::new(*title).shortcut_text(sign(&keys[0], ui.ctx().os().is_mac())).selected(is_on);
+            if ui.add(button).clicked() {
+                commands.push(*command);
+                ui.close();
+            }
+        }
+    });
+}
+
+fn weak(text: &str) -> RichText {
+    RichText::new(text).weak()
+}
+
+/// Why the line may not be the one that ran.
+fn warning(file: &SourceFile, line: usize) -> Option<String> {
+    if line > file.len() {
+        return Some(format!("the file has changed since the run: it has only {}", names::count(file.len(), "line")));
+    }
+    file.is_changed.then(|| "the file was modified after the run, so lines may have moved".to_owned())
+}
+
+/// The peer and task that ran the line.
+fn author(state: &State, loaded: &Loaded) -> Option<String> {
+    let trace = loaded.run.trace();
+    let event = trace.event(state.source_event(loaded)?);
+    let task = event.task().map(|task| names::short_task(trace, task));
+    let parts: Vec<String> = event.peer().map(|peer| names::peer(trace, peer)).into_iter().chain(task).collect();
+    Some(parts.join(" · "))
+}
