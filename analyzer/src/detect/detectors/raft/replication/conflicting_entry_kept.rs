@@ -1,16 +1,19 @@
 //! A follower accepts AppendEntries, although its log differs from the leader's at an index that the request covers.
 
+use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
 
+use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{protocol, stalls};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::facts::raft::rounds::message::{Arguments, Results};
 use crate::facts::raft::rounds::{Link, Request, Round, Sender};
-use crate::facts::raft::steps::last_input;
-use crate::facts::{Entry, Facts};
-use crate::model::{Event, EventId};
+use crate::facts::raft::steps::{Section, following, last_input, last_of_section};
+use crate::facts::{Entry, Facts, Log};
+use crate::model::{Event, EventId, PeerId};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -18,8 +21,8 @@ pub const DETECTOR: Detector = Detector {
     summary: "a follower accepts AppendEntries but keeps an entry that conflicts with the leader's log",
     explain: Explain {
         what_it_is: "\
-A follower replies success=true, although its entry at prevLogIndex, or at the index of one of the new entries, has \
-another term than the leader's.",
+A follower replies success=true, or commits or applies entries for a request, although its entry at prevLogIndex, or \
+at the index of one of the new entries, has another term than the leader's.",
         why_it_matters: "\
 The leader now assumes that the two logs match up to the end of the request. It counts the follower towards a \
 majority, and the follower commits and applies its own entry in place of the leader's.",
@@ -42,7 +45,13 @@ const MAX_COMPARED: usize = 1024;
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let links = facts.rounds().leaders.iter().flat_map(|leader| leader.links.iter().map(move |link| (leader, link)));
-    let findings = links.filter_map(|(leader, link)| first_conflict(facts, leader, link)).collect();
+    let unanswered = unanswered(facts);
+    let findings = links.filter_map(|(leader, link)| {
+        let mut calls = unanswered.get(&(leader.peer, leader.term, link.to)).into_iter().flatten();
+        let found = [first_conflict(facts, leader, link), calls.find_map(|call| conflict_in_use(facts, link, call))];
+        found.into_iter().flatten().min_by_key(|finding| finding.deed)
+    });
+    let findings = findings.collect();
     let mut gaps = protocol::log_gaps(facts, &[]);
     gaps.extend(stalls::append_gaps(facts).into_iter().filter(|gap| !gaps.contains(gap)).collect::<Vec<_>>());
     Outcome::new(findings, gaps)
@@ -59,8 +68,7 @@ fn first_conflict(facts: &Facts<'_>, leader: &Sender, link: &Link) -> Option<Fin
         let (ours, theirs) = (logs.at(leader.peer, round.sent)?, logs.at(link.to, round.replied)?);
         let indexes = prev.max(unchecked).max(theirs.known().start)..=last;
         unchecked = last.saturating_add(1);
-        let mut pairs = indexes.take(MAX_COMPARED).filter_map(|at| ours.slot(at).entry().zip(theirs.slot(at).entry()));
-        let (ours, kept) = pairs.find(|(ours, kept)| ours.term.zip(kept.term).is_some_and(|(a, b)| a != b))?;
+        let (ours, kept) = conflict(&ours, &theirs, indexes)?;
         // An event loop may record its changes just after the reply, and a later leader may overwrite them just before it.
         let next = link.rounds[position..].iter().find(|next| next.sent > round.returned);
         let later = logs.at(link.to, next.map_or(EventId(trace.len() as u32 - 1), |next| next.replied))?;
@@ -74,9 +82,96 @@ fn first_conflict(facts: &Facts<'_>, leader: &Sender, link: &Link) -> Option<Fin
     })
 }
 
-fn report(facts: &Facts<'_>, round: &Round, received: Option<Event<'_>>, ours: &Entry, kept: &Entry) -> Finding {
+/// The first of these indexes at which the two logs have entries of different terms.
+fn conflict(ours: &Log<'_>, theirs: &Log<'_>, indexes: impl Iterator<Item = u64>) -> Option<(Entry, Entry)> {
+    let mut pairs = indexes.take(MAX_COMPARED).filter_map(|at| ours.slot(at).entry().zip(theirs.slot(at).entry()));
+    pairs.find(|(ours, kept)| ours.term.zip(kept.term).is_some_and(|(a, b)| a != b))
+}
+
+/// An AppendEntries call that arrived, but whose reply the leader did not get while the test ran.
+struct Call {
+    sent: EventId,
+    received: EventId,
+    reply: Option<EventId>,
+    prev: u64,
+    /// The last index that the request covers.
+    last: u64,
+}
+
+/// The calls without a round trip, by leader, term and follower.
+fn unanswered(facts: &Facts<'_>) -> FxHashMap<(PeerId, Term, PeerId), Vec<Call>> {
+    let (trace, mut calls) = (facts.trace(), FxHashMap::<_, Vec<_>>::default());
+    for rpc in facts.rpcs().all().filter(|rpc| !rpc.ambiguous) {
+        let (Some(sent), &[received], Some((from, to))) = (rpc.send, rpc.recvs, rpc.caller.zip(rpc.callee)) else {
+            continue;
+        };
+        let is_in_time = |event| stalls::test_end(facts, event).is_none_or(|end| event < end);
+        if rpc.outcome == Some("ok") && rpc.return_.is_some_and(is_in_time) || !is_in_time(received) {
+            continue;
+        }
+        let send = trace.event(sent);
+        let arguments = Arguments::default().with(send).with(trace.event(received));
+        let term = send.term().filter(|own| arguments.term.is_none_or(|term| term == *own));
+        let term = term.filter(|_| facts.roles().leading_at(send).is_some());
+        let (Some(term), Some(prev), Some(count)) = (term, arguments.prev, arguments.count) else { continue };
+        let call = Call { sent, received, reply: rpc.replies.first().copied(), prev, last: prev.saturating_add(count) };
+        calls.entry((from, term, to)).or_default().push(call);
+    }
+    calls
+}
+
+/// A conflict that the handler goes on to commit or apply. A tester may end the process as soon as it sees that entry.
+fn conflict_in_use(facts: &Facts<'_>, link: &Link, call: &Call) -> Option<Finding> {
+    let (trace, logs) = (facts.trace(), facts.logs());
+    let is_boundary = |event: &Event<'_>| matches!(event.kind(), Some(Kind::RpcRecv | Kind::RpcReply));
+    let handler = following(facts, call.received).take_while(|event| !is_boundary(event));
+    let used = handler.filter(|it| matches!(it.kind(), Some(Kind::Commit | Kind::Apply)) && it.peer() == Some(link.to));
+    let used = used.last().filter(|used| facts.stops().before(*used).is_none())?;
+    let end = match call.reply {
+        Some(reply) => Some(reply).filter(|_| Results::default().with(trace.event(reply)).accepted == Some(true))?,
+        None if used.kind() == Some(Kind::Apply) => used.id(),
+        // A handler may set its commit index before it replaces the entries.
+        None => match last_of_section(facts, used.id(), &[Kind::LogAppend, Kind::LogTruncate]) {
+            Section::Closed(last) => last,
+            _ => return None,
+        },
+    };
+    let (ours, theirs) = (logs.at(trace.event(call.sent).peer()?, call.sent)?, logs.at(link.to, end)?);
+    let (commit, index) = (facts.rounds().commit_at(link.to, call.received), used.field::<u64>("index")?);
+    let (_, wrong) = conflict(&ours, &theirs, commit.checked_add(1)?..=index.min(call.last))?;
+    let (ours, kept) = conflict(&ours, &theirs, call.prev.max(commit + 1)..=call.last)?;
+    let applied_term = used.field::<u64>("entry_term").map(Term);
+    let is_replaced = applied_term.is_some() && applied_term != theirs.slot(index).entry()?.term;
+    // `invalid-step` reports a commit without a reply after a mismatch at prevLogIndex.
+    let is_reported = call.reply.is_none() && used.kind() == Some(Kind::Commit) && kept.index == call.prev;
+    // An event loop may record its changes just after the reply.
+    let next = link.rounds[link.rounds.partition_point(|round| round.returned < end)..].iter().find(|it| it.sent > end);
+    let later = logs.at(link.to, next.map_or(EventId(trace.len() as u32 - 1), |next| next.replied))?;
+    let is_kept = kept.event < call.sent && later.slot(kept.index).entry() == Some(kept) && !is_replaced;
+    if !is_kept || is_reported || facts.unread_advances().contains(&link.to) || !stalls::is_complete(facts, kept.event)
+    {
+        return None;
+    }
+    let (leader, follower) = (Words(trace).peer(ours.peer), Words(trace).peer(link.to));
+    let mut finding = describe(facts, call.received, Some(call.prev), &ours, &kept);
+    let request = format!("AppendEntries(prevLogIndex={}, entries={})", call.prev, call.last - call.prev);
+    finding.witness(call.sent, format!("{leader} sends {request} to {follower}"));
+    finding.witness(call.received, format!("{follower} receives the request"));
+    let verb = if used.kind() == Some(Kind::Apply) { "applies" } else { "commits" };
+    finding.witness(used.id(), format!("{follower} {verb} up to index {index}, which includes {}", name(&wrong)));
+    if let Some(reply) = call.reply {
+        finding.witness(reply, format!("{follower} replies success=true"));
+    }
+    finding.order_witnesses();
+    (finding.peers, finding.term) = (vec![ours.peer, link.to], trace.event(call.sent).term());
+    finding.acts = vec![Object::History(trace.peers().scope(link.to))];
+    Some(finding)
+}
+
+/// The finding at `event`, with the two entries as witnesses.
+fn describe(facts: &Facts<'_>, event: EventId, prev: Option<u64>, ours: &Entry, kept: &Entry) -> Finding {
     let words = Words(facts.trace());
-    let (position, fix) = match round.prev.get() == Some(ours.index) {
+    let (position, fix) = match prev == Some(ours.index) {
         true => (
             "that follows",
             "reply false unless the entry at prevLogIndex has prevLogTerm, also for a heartbeat (Figure 2, \
@@ -91,14 +186,19 @@ fn report(facts: &Facts<'_>, round: &Round, received: Option<Event<'_>>, ours: &
     let (leader, follower) = (words.peer(ours.peer), words.peer(kept.peer));
     let title =
         format!("{follower} accepts a request {position} {} from {leader}, but keeps {}", name(ours), name(kept));
-    // The handler may commit the wrong entry before it replies, which is a consequence.
-    let deed = received.filter(|input| input.src().is_some()).map_or(round.replied, |input| input.id());
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, deed, title, fix);
-    if deed != round.replied {
-        finding.witness(deed, format!("{follower} receives the request"));
-    }
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, event, title, fix);
     finding.witness(kept.event, writing(words, kept));
     finding.witness(ours.event, writing(words, ours));
+    finding
+}
+
+fn report(facts: &Facts<'_>, round: &Round, received: Option<Event<'_>>, ours: &Entry, kept: &Entry) -> Finding {
+    // The handler may commit the wrong entry before it replies, which is a consequence.
+    let deed = received.filter(|input| input.src().is_some()).map_or(round.replied, |input| input.id());
+    let mut finding = describe(facts, deed, round.prev.get(), ours, kept);
+    if deed != round.replied {
+        finding.witness(deed, format!("{} receives the request", Words(facts.trace()).peer(kept.peer)));
+    }
     stalls::witness(facts, &mut finding, round);
     if round.prev.get() != Some(ours.index) || has_effect(facts, round) {
         finding.acts = vec![Object::History(facts.trace().peers().scope(kept.peer))];
@@ -164,6 +264,40 @@ mod tests {
             run.store(1, 2..=2);
             run.append(1, 2, 0, true);
         });
+    }
+
+    /// Peer 1 handles a request that follows entry `prev`; nothing returns to the leader.
+    fn handle(run: &mut Script, prev: u64, steps: &[(&str, serde_json::Value)]) {
+        run.emit(
+            0,
+            "rpc.send",
+            json!({"rpc": 99, "method": "AppendEntries", "to": 1, "prev_index": prev, "count": 2 - prev}),
+        );
+        run.emit(1, "rpc.recv", json!({"rpc": 99}));
+        steps.iter().for_each(|(kind, fields)| run.emit(1, kind, fields.clone()));
+    }
+
+    #[test]
+    fn the_conflict_is_applied_or_committed_and_no_reply_arrives() {
+        expect(DETECTOR.name, &["error", "that follows entry 2 of term 2"], |run| {
+            diverge(run);
+            handle(run, 2, &[("apply", json!({"index": 2, "entry_term": 1}))]);
+        });
+        expect(DETECTOR.name, &["error", "with entry 2 of term 2"], |run| {
+            diverge(run);
+            handle(run, 1, &[("commit", json!({"index": 2})), ("rpc.reply", json!({"rpc": 99, "success": true}))]);
+        });
+    }
+
+    #[test]
+    fn an_unfinished_handler_may_yet_reject_or_overwrite() {
+        let applied = ("apply", json!({"index": 2, "entry_term": 2}));
+        for step in [("commit", json!({"index": 2})), ("apply", json!({"index": 1})), applied] {
+            expect(DETECTOR.name, &[], |run| {
+                diverge(run);
+                handle(run, 1, std::slice::from_ref(&step));
+            });
+        }
     }
 
     #[test]
