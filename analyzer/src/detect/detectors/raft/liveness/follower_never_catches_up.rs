@@ -7,8 +7,8 @@ use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};
 use crate::detect::finding::{Class, Finding, Object, Outcome};
-use crate::facts::Facts;
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender, number};
+use crate::facts::{Facts, Slot};
 use crate::model::{EventId, PeerId};
 
 const ROUNDS: Threshold = Threshold {
@@ -186,6 +186,23 @@ impl Handling {
     }
 }
 
+/// The snapshot that the follower acknowledged last before the stall, if it still lacks the entries when it rejects a request.
+fn dropped_snapshot<'r>(facts: &Facts<'_>, link: &'r Link, first: &Round, rejected: &Round) -> Option<&'r Round> {
+    let mut earlier = link.rounds[..link.rounds.partition_point(|round| round.returned < first.returned)].iter();
+    let snapshot = earlier.rfind(|round| round.reply == Reply::Accepted && round.request != Request::Heartbeat)?;
+    let last = snapshot.last.get().filter(|_| snapshot.request == Request::Snapshot)?;
+    let life = |round: &Round| facts.trace().event(round.replied).incarnation();
+    // A follower that has the snapshot's last entry may keep its log (Figure 13, step 6).
+    let log = facts.logs().at(link.to, rejected.replied)?;
+    let term = number(facts.trace().event(snapshot.sent), "last_term");
+    let lacks_entry = match log.slot(last) {
+        Slot::Entry(own) => own.term.zip(term).is_some_and(|(own, term)| own.0 != term),
+        slot => slot == Slot::Absent,
+    };
+    let is_uncommitted = facts.rounds().commit_at(link.to, rejected.replied) < last;
+    (lacks_entry && is_uncommitted && life(snapshot) == life(rejected)).then_some(snapshot)
+}
+
 fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: bool) -> Finding {
     let words = Words(facts.trace());
     let (leader, follower) = (words.peer(stall.leader.peer), words.peer(streak.last.to));
@@ -208,7 +225,18 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
         let own = stalls::entry_term(facts, round.to, round.replied, prev);
         prev == 0 || own.is_some_and(|own| Some(own.0) == number(facts.trace().event(round.sent), "prev_term"))
     };
+    let dropped = snapshot.is_none().then(|| dropped_snapshot(facts, stall.link, streak.first, rejected?)).flatten();
+    let snapshot = snapshot.or(dropped);
     let (deed, symptom, fix) = match (snapshot, rejected, resent) {
+        (Some(snapshot), ..) if dropped.is_some() => (
+            snapshot.replied,
+            format!(
+                "it acknowledges InstallSnapshot up to index {} without installing it, then keeps rejecting prevLogIndex={prev}",
+                snapshot.last.get().unwrap_or(0)
+            ),
+            "acknowledge a snapshot only if it is installed or its entries are already committed (Figure 13, steps 5 to 8); \
+             if installing fails, reply with an error, so that the leader sends it again",
+        ),
         (Some(snapshot), ..) if is_ignored(snapshot) => (
             snapshot.replied,
             format!(
@@ -445,6 +473,21 @@ mod tests {
                 snapshot(run);
             }
         });
+    }
+
+    #[test]
+    fn the_leader_relies_on_a_snapshot_that_was_not_installed() {
+        for (is_installed, symptom) in [(false, "acknowledges InstallSnapshot up to index 3"), (true, "backs up")] {
+            expect(DETECTOR.name, &["error", symptom], |run| {
+                run.elect(0, 1..=4);
+                run.store(1, 1..=1);
+                snapshot(run);
+                if is_installed {
+                    run.emit(1, "snapshot", json!({"last_index": 3, "how": "installed"}));
+                }
+                run.append(11, 3, 1, false);
+            });
+        }
     }
 
     #[test]
