@@ -12,6 +12,9 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::histories::{Commitment, committed_log};
+use crate::facts::raft::rounds::Request;
+use crate::facts::raft::rounds::message::Arguments;
+use crate::facts::raft::steps::last_input;
 use crate::facts::{Claim, Entry, Facts, Slot};
 
 /// The declaration.
@@ -88,6 +91,12 @@ fn judge(facts: &Facts<'_>, claim: &Claim, committed: &Commitment, unsure: &mut 
         unsure.unordered.push(committed.peer);
         return None;
     }
+    // A follower that fails to adopt its leader's term commits in a later term than the one that it records.
+    let request = last_input(facts, committed.at.event).map(|input| Arguments::default().with(input));
+    let requested = request.filter(|it| it.request() == Some(Request::Append)).and_then(|it| it.term);
+    if requested.max(entry.and_then(|entry| entry.term)) >= Some(claim.term) {
+        return None;
+    }
     // Who never had it, at no time, needs no order.
     let never = entry.is_some_and(|entry| facts.logs().copies(&entry).all(|copy| copy.peer != claim.peer));
     if !never && !log.is_ordered(facts, claim.event) {
@@ -159,6 +168,19 @@ mod tests {
                raft.rs:95 peer 0 commits up to index 2 in term 1
                raft.rs:65 peer 1 becomes leader in term 2",
         );
+    }
+
+    #[test]
+    fn a_follower_that_keeps_an_old_term_does_not_date_the_commit() {
+        let trace = crate::testing::trace_from_jsonl(
+            r#"{"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+            {"ts":2,"peer":0,"term":2,"kind":"role","role":"leader"}
+            {"ts":3,"peer":0,"term":2,"kind":"log.append","first":2,"entries":[{"term":2}]}
+            {"ts":4,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":2}]}
+            {"ts":5,"peer":1,"term":1,"kind":"commit","index":2}"#,
+        );
+        let found = crate::test_support::fixture::detect_all(&trace, &[]).findings;
+        assert!(found.iter().all(|it| it.detector != super::DETECTOR.name));
     }
 
     #[test]
