@@ -177,7 +177,7 @@ fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     (is_beyond_log || is_bounds && (is_same_step || is_unapplied)).then_some(Fit::Step)
 }
 
-/// Whether `event` is a step of the handler whose reply the failing task was processing.
+/// Whether `event` is the request, or a step of the handler, whose reply the failing task was processing.
 fn is_in_last_call(failure: &Failure<'_, '_>, event: Event<'_>) -> bool {
     let trace = failure.facts.trace();
     let reply = failure.input().first().and_then(|input| input.typed::<RpcReturn<'_>>());
@@ -186,7 +186,7 @@ fn is_in_last_call(failure: &Failure<'_, '_>, event: Event<'_>) -> bool {
     let encloses = |(recv, reply): (&EventId, &EventId)| {
         trace.event(*recv).line() == event.line() && (*recv..=*reply).contains(&event.id())
     };
-    rpc.recvs.iter().zip(rpc.replies).any(encloses)
+    rpc.send == Some(event.id()) || rpc.recvs.iter().zip(rpc.replies).any(encloses)
 }
 
 /// Raft affects a client's result only through the entries that it applies.

@@ -146,6 +146,24 @@ fn a_wrong_get_state_explains_two_leaders() {
 }
 
 #[test]
+fn a_wrong_request_explains_an_exit_over_its_reply() {
+    let events = r#"{"ts":5,"test":"t","peer":3,"term":0,"kind":"peer.start","how":"fresh"}
+        {"ts":5,"test":"t","peer":3,"term":2,"kind":"role","role":"leader"}
+        {"ts":5,"test":"t","peer":3,"term":2,"kind":"log.append","first":1,"entries":[{"term":2}]}
+        {"ts":6,"test":"t","peer":1,"task":3,"term":2,"kind":"peer.start","how":"fresh"}
+        {"ts":7,"test":"t","peer":3,"task":2,"term":2,"kind":"rpc.send","rpc":1,"to":1,"prev_index":0,"count":2}
+        {"ts":8,"test":"t","peer":1,"task":3,"term":2,"kind":"rpc.recv","rpc":1}
+        {"ts":9,"test":"t","peer":1,"task":3,"term":2,"kind":"log.append","first":1,"entries":[{"term":0},{"term":2}]}
+        {"ts":10,"test":"t","peer":1,"task":3,"term":2,"kind":"rpc.reply","rpc":1,"success":true}
+        {"ts":11,"test":"t","peer":3,"task":2,"term":2,"kind":"rpc.return","rpc":1,"outcome":"ok"}
+        {"ts":12,"test":"t","peer":3,"task":2,"kind":"log","topic":"panic","msg":"bad ack","status":1}
+        {"ts":13,"test":"t","peer":3,"task":2,"kind":"task.end","how":"panic: bad ack"}"#;
+    let report = check(events, "", &["task-panicked", "invalid-step"]);
+    assert_eq!(outline(&report), "invalid-step >task-panicked >test-failed -double-vote");
+    assert!(text(&report).contains("sends entries up to index 2, but its own log ends at index 1"));
+}
+
+#[test]
 fn a_wrong_step_explains_a_panic_over_its_reply() {
     let outline = |rpc: u32| {
         let events = format!(

@@ -8,4 +8,5 @@ pub(crate) mod invalid_step;
 mod requests;
 mod roles;
 mod rules;
+mod votes;
 mod witnesses;

@@ -276,6 +276,9 @@ fn judge(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -
     }
     finish(facts, &mut finding);
     finding.suffers = held_up(facts, first.1[0].2, first.0..=last.0);
+    for (term, votes) in [first, last] {
+        finding.suffers.extend(votes.iter().map(|(voter, _, vote)| (Object::Ballot(*voter, *term), *vote)));
+    }
     Some(finding)
 }
 

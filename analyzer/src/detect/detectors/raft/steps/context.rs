@@ -5,6 +5,7 @@ use std::cell::OnceCell;
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, Snapshot};
 
+use super::votes::Contacts;
 use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::facts::raft::steps::{Handled, Sent, State, Step};
@@ -29,6 +30,7 @@ pub(super) struct Context<'f, 't> {
     last_led: FxHashMap<PeerScope, Term>,
     /// By peer: the last change of its log or commit index during its test.
     last_progress: OnceCell<FxHashMap<PeerId, EventId>>,
+    pub(super) contacts: OnceCell<Contacts>,
 }
 
 impl<'f, 't> Context<'f, 't> {
@@ -38,7 +40,8 @@ impl<'f, 't> Context<'f, 't> {
             let last = last_led.entry(facts.trace().peers().scope(claim.peer)).or_insert(claim.term);
             *last = claim.term.max(*last);
         }
-        Context { facts, test_ends: test_ends(facts.trace()), last_led, last_progress: OnceCell::new() }
+        let (last_progress, contacts) = Default::default();
+        Context { facts, test_ends: test_ends(facts.trace()), last_led, last_progress, contacts }
     }
 
     pub(super) fn name(&self, peer: PeerId) -> String {

@@ -1,7 +1,7 @@
 //! A step of a peer breaks a rule of Figure 2 or Figure 13.
 
 use peerscope_format::value::Term;
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::vocabulary::{Kind, LogAppend};
 
 use super::context::{Context, Verdict};
 use super::rules::{Deviation, Harm, RULES};
@@ -30,8 +30,9 @@ pub(crate) const DETECTOR: Detector = Detector {
     explain: Explain {
         what_it_is: "\
 A peer takes a step that the Raft paper does not allow for its input and its state. It commits before the consistency \
-check, rejects a matching request, accepts a stale one, adopts a higher term without stepping down, creates an entry \
-without leading, or sends a request that disagrees with its own state.",
+check, rejects a matching request, accepts a stale one, ignores a higher term or adopts it without stepping down, \
+votes for a peer that is not a candidate, creates an entry without leading, or sends a request that disagrees with its \
+own state.",
         why_it_matters: "\
 Divergent logs, lost entries and stalls appear long after the step that caused them, often on another peer. The \
 finding shows that step: the request, the state that the peer had, each assignment and the reply.",
@@ -61,10 +62,19 @@ them. Each finding names its rule. Deviations that did no harm are not reported 
     thresholds: &[REPEATS],
     idle: |facts| {
         let has_none = stalls::no_appends(facts).and(stalls::no_votes(facts)).is_some();
-        (has_none && course::wrong_states(facts.trace()).next().is_none()).then_some("no Raft request is recorded")
+        let is_idle = has_none && course::wrong_states(facts.trace()).next().is_none() && !stores_higher_term(facts);
+        is_idle.then_some("no Raft request is recorded")
     },
     run,
 };
+
+/// Whether a peer appends an entry of a higher term than its own, which can be checked without the request.
+fn stores_higher_term(facts: &Facts<'_>) -> bool {
+    facts.trace().events_of(&[Kind::LogAppend]).filter(|event| !event.restored()).any(|event| {
+        let last = event.typed::<LogAppend<'_>>().and_then(|body| body.entries?.iter().last()?.term);
+        event.term().is_some_and(|own| Some(own) < last)
+    })
+}
 
 /// How many terms with a deviation of one peer from one rule are reported: the first and the latest.
 const MAX_TERMS: usize = 4;

@@ -127,6 +127,27 @@ pub(super) fn wrong_previous_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Opt
     Some(with_origin(cx, Deviation::new(harm, sent.event, title, affects), sent, &entry))
 }
 
+pub(super) fn entries_not_in_log(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.handles(Request::Append).filter(|_| step.writes.append.is_some())?;
+    let (sent, prev) = (input.sent.as_ref()?, input.arguments.prev?);
+    let (last, log) = (prev.checked_add(input.arguments.count?)?, cx.leader_log(input)?);
+    let (end, _) = log.end().filter(|(end, _)| (prev..last).contains(end))?;
+    let after = cx.log_after(step)?;
+    let extra = after.slot(last).entry()?;
+    // A leader may send entries before it stores them. Its receiver then has the same entries as it will have.
+    let mut pairs = (prev + 1..=end).filter_map(|index| after.slot(index).entry().zip(log.slot(index).entry()));
+    let shifted = pairs.find(|(stored, own)| stored.differs(own));
+    let is_invented = || cx.is_go(sent.event) && cx.facts.logs().copies(&extra).all(|copy| copy.peer != sent.peer);
+    if shifted.is_none() && !is_invented() {
+        return None;
+    }
+    let title = format!("{} sends entries up to index {last}, but its own log ends at index {end}", cx.name(sent.peer));
+    let affects = [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)];
+    let shown = shifted.map_or([log.reaches(), None], |(stored, own)| [Some(own), Some(stored)]);
+    let deviation = Deviation::new(Harm::Unsafe, sent.event, title, affects);
+    Some(shown.iter().flatten().fold(deviation, |deviation, entry| with_origin(cx, deviation, sent, entry)))
+}
+
 pub(super) fn wrong_leader_commit(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let input = step.handles(Request::Append).filter(|_| step.writes.commit.is_some())?;
     let (sent, value) = (input.sent.as_ref()?, input.arguments.leader_commit?);

@@ -8,7 +8,7 @@ use crate::describe::Words;
 use crate::describe::raft::{name, persisting, tell, writing};
 use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
-use crate::facts::raft::steps::{RaftRole, Step};
+use crate::facts::raft::steps::{RaftRole, Section, Step, last_input, last_of_section};
 use crate::facts::{Entry, Voted};
 use crate::model::EventId;
 
@@ -46,6 +46,37 @@ pub(super) fn stale_request_accepted(cx: &Context<'_, '_>, step: &Step<'_>) -> O
 }
 
 pub(super) fn higher_term_not_adopted(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    entry_of_higher_term(cx, step).or_else(|| request_of_higher_term(cx, step))
+}
+
+/// A peer stores an entry from the leader of a higher term. That shows the bug even if the request is not recorded.
+fn entry_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let (facts, first, own) = (cx.facts, step.writes.log()?, step.after.term?);
+    let entry = cx.log_after(step)?.reaches().filter(|entry| entry.event >= first)?;
+    let term = entry.term.filter(|term| *term > own && facts.coverage().peer(step.peer).writes(Kind::TermChange))?;
+    let is_elected = |peer: &_| facts.roles().claim(*peer, term).is_some_and(|claim| claim < first);
+    let leader = facts.cluster_of(step.peer).iter().copied().find(is_elected).filter(|leader| *leader != step.peer)?;
+    // The peer may adopt the term later in the step, or in a task that the step starts.
+    let changes = facts.changes().between(step.peer, entry.event, EventId(u32::MAX)).iter();
+    let stays = match changes.copied().find(|change| cx.term_at(*change) > Some(own)) {
+        Some(change) => {
+            cx.term_at(change) < Some(term) || last_input(facts, change).is_some_and(|input| input.id() > step.end())
+        }
+        None => {
+            let is_closed = || matches!(last_of_section(facts, entry.event, &[]), Section::Closed(_));
+            facts.coverage().is_whole() || cx.is_go(first) && is_closed()
+        }
+    };
+    let (peer, scope) = (cx.name(step.peer), cx.scope(step.peer));
+    let title = format!("{peer} stays in term {own} although it stores {} from {}", name(&entry), cx.name(leader));
+    // The handler lacks a statement; the code that stores the entry is right.
+    let handler = step.input.map(|input| input.event).filter(|event| facts.trace().event(*event).src().is_some());
+    let affects = [Object::History(scope), Object::Term(step.peer, own), Object::Progress(step.peer)];
+    let deviation = stays.then(|| Deviation::new(Harm::Proven, handler.unwrap_or(first), title, affects))?;
+    Some(with_change(cx, deviation, facts.roles().claim(leader, term)))
+}
+
+fn request_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let input = step.input.as_ref().filter(|_| step.reply.is_some() && step.is_isolated && step.is_complete)?;
     let (term, own, sent) = (input.arguments.term?, step.after.term?, input.sent.as_ref()?);
     // A pre-vote carries a term that its sender has not reached.

@@ -3,7 +3,7 @@
 //! Rules that need more than one step, or that have a detector of their own, are not repeated here.
 
 use super::context::Context;
-use super::{appends, requests, roles};
+use super::{appends, requests, roles, votes};
 use crate::detect::finding::{Object, Witness};
 use crate::facts::raft::steps::Step;
 use crate::model::EventId;
@@ -11,7 +11,7 @@ use crate::model::EventId;
 /// What a deviation did to this run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Harm {
-    /// The logs or the committed entries now conflict. Always an error.
+    /// The logs or the committed entries now conflict, or a log is ahead of its peer's term. Always an error.
     Proven,
     /// A peer now relies on something false. An error if the test fails.
     Unsafe,
@@ -81,6 +81,11 @@ pub(super) const RULES: &[Rule] = &[
         "send prevLogIndex = nextIndex - 1, the term of that entry, and the entries after it; at the snapshot's last index, \
          use the snapshot's term, which must survive a restart (Figure 2, AppendEntries; section 7)",
     ),
+    rule(
+        requests::entries_not_in_log,
+        "send a copy of the log from prevLogIndex + 1 to its end, and nothing else; in Go, append to a slice of length 0, \
+         because make([]T, n) already has n zero entries (Figure 2, Leaders)",
+    ),
     rule(requests::wrong_leader_commit, "send commitIndex as leaderCommit (Figure 2, AppendEntries)"),
     rule(
         requests::wrong_last_entry,
@@ -96,7 +101,7 @@ pub(super) const RULES: &[Rule] = &[
         roles::stale_request_accepted,
         "if term < currentTerm, reply false at once and change nothing (Figures 2 and 13, step 1 of each handler)",
     ),
-    rule(
+    safety(
         roles::higher_term_not_adopted,
         "if a request has term > currentTerm, set currentTerm = term and convert to follower before any other check \
          (Figure 2, All Servers)",
@@ -149,6 +154,10 @@ pub(super) const RULES: &[Rule] = &[
     ),
     // RequestVote.
     rule(roles::vote_not_remembered, "set votedFor = candidateId when granting a vote (Figure 2, RequestVote, step 2)"),
+    rule(
+        votes::vote_without_candidate,
+        "on adopting a term, set votedFor to a value that names no peer, such as -1; 0 is the id of a peer (Figure 2, State)",
+    ),
     // Candidates.
     rule(
         roles::own_vote_given_away,

@@ -238,6 +238,70 @@ fn a_higher_term_is_ignored_or_adopted_without_stepping_down() {
 }
 
 #[test]
+fn an_entry_of_a_higher_term_is_an_error_in_any_run() {
+    let elect = |run: &mut Run| {
+        run.act(0, &[role("follower")]);
+        run.act(0, &[term(3), role("candidate"), vote(0), role("leader"), append(4, &[3])]);
+    };
+    let expected = "error: peer 2 stays in term 2 although it stores entry 4 of term 3 from peer 0";
+    let changes = [append(2, &[2, 2, 3]), term(3)];
+    let run = check(expected, |run, bug| {
+        elect(run);
+        run.call(0, 2, request(3, (1, 1), 3, 0), &changes[..if bug { 1 } else { 2 }], accepted(true));
+    });
+    assert_eq!(run.findings("pass").len(), 1);
+    // In a trace without requests. Another task may adopt the term.
+    check(expected, |run, bug| {
+        run.events.retain(|event| event.get("rpc").is_none());
+        elect(run);
+        run.act(2, &changes[..1]);
+        if !bug {
+            run.emit(2, "term", json!({"term": 3, "task": 9}));
+        }
+    });
+}
+
+#[test]
+fn a_vote_goes_to_a_peer_that_is_no_candidate() {
+    // Peer 1 campaigns in vain three times; each time, peer 2 sets `votedFor` to `chosen`.
+    let campaign = |run: &mut Run, chosen, before: &dyn Fn(&mut Run, u64), log| {
+        for next in 3..6 {
+            run.act(1, &[term(next), role("candidate"), vote(1)]);
+            before(run, next);
+            run.call(1, 2, last("RequestVote", next, log), &[term(next), vote(chosen)], granted(false));
+        }
+    };
+    let expected = "error: peer 2 sets votedFor in term 3 to peer 0, which has not requested its vote";
+    // A stale candidate is refused anyway.
+    check_quiet(expected, |run, bug| {
+        run.act(2, only_if(!bug, &[append(2, &[2])]));
+        campaign(run, 0, &|_, _| {}, (2, 1));
+    });
+    // A peer may set `votedFor` to the one whose reply has the higher term.
+    check_quiet(expected, |run, bug| {
+        let learn = |run: &mut Run, next| {
+            let reply = json!({"msg_term": if bug { 2 } else { next }});
+            run.call(2, 0, json!({"method": "Ping"}), &[], reply);
+        };
+        campaign(run, 0, &learn, (2, 1));
+    });
+    check_quiet("error: peer 2 sets votedFor in term 3 to itself without being a candidate", |run, bug| {
+        let compete = |run: &mut Run, next| run.act(2, only_if(!bug, &[term(next), role("candidate")]));
+        campaign(run, 2, &compete, (2, 1));
+    });
+}
+
+#[test]
+fn a_request_has_more_entries_than_its_senders_log() {
+    check_quiet("error: peer 0 sends entries up to index 5, but its own log ends at index 3", |run, bug| {
+        let terms = if bug { [0, 0, 2, 2] } else { [2; 4] };
+        run.call(0, 2, request(2, (1, 1), 4, 0), &[append(2, &terms)], accepted(true));
+        // A leader may store its entries while it sends them.
+        run.act(0, &[append(4, &[2, 2])]);
+    });
+}
+
+#[test]
 fn a_reply_hides_the_higher_term() {
     check_quiet("error: peer 2, in term 3, replies with term=0", |run, bug| {
         run.act(2, &[term(3)]);
