@@ -82,7 +82,7 @@ fn the_system_behaves_as_the_kernel_does() {
 #[test]
 fn slow_tests_take_no_time() {
     simulate("", "--test time --test own_harness")
-        .expect(0, &["ok    a_day_passes (1 d", "ok    own_harness (1 h", "5 passed"]);
+        .expect(0, &["ok    a_day_passes (1 d", "ok    own_harness (1 h", "6 passed"]);
 }
 
 #[test]
@@ -134,6 +134,9 @@ fn each_kind_of_failure_shows_its_line() {
         let line = marked("tests/failures.rs", test);
         simulate("", &format!("--test failures {test}")).expect(1, &[words, &line, "verified"]);
     }
+    let first =
+        format!("1 error; first: test-failed at {}", marked("tests/failures.rs", "failure_after_an_intended_panic"));
+    simulate("", "--test failures intended_panic").expect(1, &[&first]);
     simulate("", "--test failures returned_error").expect(1, &["no such account"]);
     simulate("", "--test failures stack_overflow").expect(1, &["stack overflow"]);
 }

@@ -174,19 +174,20 @@ fn sleep_before(failure: Event<'_>, delays: &[Event<'_>], clocks: &Clocks, sourc
     };
     let own = trace.line_events(failure.line()?).before(failure.id());
     let waited = own.iter().rev().find(|id| is_wait_for_program(&trace.event(*id)));
-    let mut files = BTreeMap::new();
+    let mut starts = BTreeMap::new();
     let mut is_test_code = |src: &str| {
-        let file = src.rsplit_once(':').map_or(src, |(file, _)| file);
-        let imports_testing =
-            || file.ends_with(".go") && sources(file).is_some_and(|text| text.contains("\"testing\""));
-        *files.entry(file.to_owned()).or_insert_with(|| file.ends_with("_test.go") || imports_testing())
+        let (file, line) = src.rsplit_once(':').unwrap_or((src, ""));
+        let start = *starts.entry(file.to_owned()).or_insert_with(|| start_of_tests(file, sources));
+        start.is_some_and(|start| line.parse().unwrap_or(0) >= start)
     };
     // No sleep of a test excuses a crash of the program.
     if !is_assertion(failure) && !failure.src().is_some_and(&mut is_test_code) {
         return None;
     }
     // Tests also sleep to start their tasks in a certain order. That does not excuse a check that is stale when it is used.
-    let is_stale_check = delays.iter().all(|delay| splits_critical_sections(*delay));
+    // A lock that the Rust simulator has inferred may be the inside of a channel, where nothing is checked.
+    let is_stale_check =
+        delays.iter().all(|delay| delay.field::<&str>("call").is_none() && splits_critical_sections(*delay));
     let sleep = wake_ups.rfind(|event| {
         let is_last_wait = event.task() == failure.task() && waited.is_none_or(|waited| waited <= event.id());
         // The timer of an async runtime in a simulated Rust test can be any sleep or timeout.
@@ -194,6 +195,17 @@ fn sleep_before(failure: Event<'_>, delays: &[Event<'_>], clocks: &Clocks, sourc
         is_last_wait || !is_stale_check && may_be_of_test
     })?;
     Some(Doubt::Slept(sleep.src().unwrap_or("an unknown line").into()))
+}
+
+/// The line from which a file is the code of tests, if any of it is.
+fn start_of_tests(file: &str, sources: Sources<'_>) -> Option<usize> {
+    if file.ends_with(".rs") && !file.split('/').any(|part| matches!(part, "tests" | "tests.rs" | "test.rs")) {
+        let is_marker =
+            |line: &str| line.trim_start().starts_with("#[") && (line.contains("test]") || line.contains("test("));
+        return sources(file)?.lines().position(is_marker);
+    }
+    let imports_testing = || file.ends_with(".go") && sources(file).is_some_and(|text| text.contains("\"testing\""));
+    (file.ends_with(".rs") || file.ends_with("_test.go") || imports_testing()).then_some(0)
 }
 
 /// The Rust recorder does not see a program read the clock, so this looks at the source of the function that failed.

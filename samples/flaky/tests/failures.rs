@@ -84,6 +84,12 @@ fn panic_of_a_worker() {
 }
 
 #[test]
+fn failure_after_an_intended_panic() {
+    let outcome = spawn(|| panic!("as intended")).join();
+    assert_eq!(outcome.map_or(1, |()| 0), 2); // failure_after_an_intended_panic
+}
+
+#[test]
 fn returned_error() -> Result<(), String> {
     Err("no such account".into())
 }

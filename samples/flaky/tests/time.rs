@@ -66,3 +66,18 @@ fn a_reply_comes_in_time() {
         assert_eq!(receiver.try_recv(), Ok(1));
     });
 }
+
+/// The same, with the assertion in another thread.
+#[test]
+fn a_reply_comes_late_enough() {
+    let (state, (sender, receiver)) = (&Mutex::new(1), mpsc::channel());
+    scope(|scope| {
+        scope.spawn(move || {
+            drop(state.lock());
+            assert!(receiver.try_recv().is_err());
+            assert_eq!(receiver.recv(), Ok(1));
+        });
+        sleep(Duration::from_millis(10));
+        sender.send(*state.lock().unwrap()).unwrap();
+    });
+}

@@ -63,6 +63,8 @@ pub(super) struct Translator<'a> {
     symbols: &'a Symbols,
     /// The messages for the records of panics. Empty if these are not to be events.
     panics: &'a [Panic],
+    /// Whether the panics of other threads are why the test failed.
+    pub(super) blames_threads: bool,
     has_recorder: bool,
     has_harness: bool,
     threads: BTreeMap<u32, Thread>,
@@ -105,6 +107,7 @@ impl<'a> Translator<'a> {
             events,
             symbols,
             panics,
+            blames_threads: false,
             has_recorder,
             has_harness: test.is_some(),
             threads,
@@ -149,7 +152,7 @@ impl<'a> Translator<'a> {
 
     /// The function that the user's code has called, such as `Receiver::recv`.
     fn callee(&self, origin: Origin) -> Option<String> {
-        self.symbols.callee(origin).map(|path| functions::short(&path).to_owned())
+        self.symbols.callee(origin).map(|path| functions::short(&path).replace("drop_in_place", "drop"))
     }
 
     /// The ID of an object, which is declared at its first use.
@@ -352,13 +355,16 @@ impl<'a> Translator<'a> {
     fn panic(&mut self) {
         let Some((panic, rest)) = self.panics.split_first() else { return };
         self.panics = rest;
-        self.me().panic = Some(panic.message.clone());
+        // A test can make other threads panic on purpose, and then fail for another reason.
+        let is_leader = self.record.thread == u32::from(self.has_harness);
+        let (level, topic) = if is_leader || self.blames_threads { ("error", "panic") } else { ("warn", "thread") };
+        self.me().panic = (topic == "panic").then(|| panic.message.clone());
         let message = Value::Map(vec![("message".into(), panic.message.as_str().into())]);
         let own = panic.src.as_deref().filter(|_| self.record.origin.caller == 0).map(Value::from);
         let text = some("panicked: {message}");
         self.emit(
             "log",
-            [("msg", text), ("args", Some(message)), ("level", some("error")), ("topic", some("panic")), ("src", own)],
+            [("msg", text), ("args", Some(message)), ("level", some(level)), ("topic", some(topic)), ("src", own)],
         );
     }
 

@@ -17,6 +17,13 @@ pub(super) struct Panic {
     pub(super) message: String,
 }
 
+impl Panic {
+    /// Whether it reports the panic of another thread, as after a `join` or a scope. `Any` is such a panic's payload.
+    pub(super) fn passes_on_another(&self) -> bool {
+        ["Any { .. }", "panicked", "Panic(", "PoisonError", ".join()"].iter().any(|words| self.message.contains(words))
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Output {
     /// In their order; only the first ones.

@@ -13,7 +13,7 @@ use peerscope_format::value::Value;
 use peerscope_format::wire::{Context, EventHead, ImageBuilder};
 
 use super::events::{self, Event, Translator};
-use super::output::Output;
+use super::output::{Output, Panic};
 use super::process::{Log, Process};
 use super::protocol::{self, Hang};
 use super::suite::crate_name;
@@ -35,6 +35,7 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     let panics = if end == End::Status(0) { &[] } else { &output.panics[..] };
     let harness_test = unit.test.as_deref().filter(|_| unit.has_harness);
     let mut translator = Translator::new(&log.records, &binary.symbols, harness_test, panics);
+    translator.blames_threads = output.own_panic.as_ref().is_none_or(Panic::passes_on_another);
     log.records.iter().for_each(|record| translator.add(record));
     let last_recorded = recorded.as_ref().and_then(|trace| trace.times().max());
     let now = match process.seed {
