@@ -24,6 +24,7 @@ mod stats;
 mod stuck;
 mod test;
 mod view;
+mod why;
 
 use std::ffi::OsString;
 use std::io;
@@ -107,6 +108,7 @@ struct Cli {
 enum Command {
     Test(test::Args),
     Check(check::Args),
+    Why(why::Args),
     View(view::Args),
     Stuck(stuck::Args),
     State(state::Args),
@@ -153,6 +155,7 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
     };
     output::set_color(cli.color);
     let result = match cli.command {
+        Command::Why(args) => why::run(args),
         Command::View(args) if args.wants_help() => Ok(dispatch(&["peerscope", "help", "view"].map(OsString::from))),
         Command::View(args) => view::run(args),
         Command::Test(args) => test::run(args),

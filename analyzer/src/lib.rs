@@ -97,6 +97,7 @@ pub mod words;
 
 #[doc(hidden)]
 pub use self::facts::cluster;
+pub use self::report::values;
 #[doc(hidden)]
 pub use self::words::query;
 

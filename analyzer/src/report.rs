@@ -34,6 +34,7 @@ mod style;
 pub mod template;
 pub(crate) mod text;
 mod unseen;
+pub mod values;
 #[doc(hidden)]
 pub mod verdicts;
 

@@ -129,7 +129,7 @@ fn only_the_guard_of_tests_links_the_emitter() {
 fn only_the_reader_touches_trace_files() {
     // Synthetic traces for benches are written where they are made; settings, source files and findings files are not traces.
     let but =
-        ["read", "cli", "report/ci/paths.rs", "report/custom/file.rs", "report/excerpt.rs", "settings.rs", "testing"]
+        ["read", "cli", "report/ci/paths.rs", "report/custom/file.rs", "report/excerpt.rs", "report/values/files.rs", "settings.rs", "testing"]
             .map(|name| format!("analyzer/src/{name}"));
     let but = but.each_ref().map(String::as_str);
     assert_eq!(uses("analyzer/src/", &but, &["std::fs", "fs::", "File::"]), NOWHERE);

@@ -17,11 +17,13 @@ import (
 type options struct {
 	overrides map[string]string
 	simulated bool
+	detailed  bool // Record statements and values.
 }
 
 func main() {
 	overrides := map[string]string{}
 	simulated := flag.Bool("simulate", false, "build with virtual time and a seeded schedule")
+	detailed := flag.Bool("values", false, "simulate, and record statements and values")
 	out := flag.String("out", "", "write the overlay to this `directory`")
 	runtimeSource := flag.String("runtime", "", "read the runtime from this `directory`")
 	base := flag.String("base", ".", "record source paths relative to this `directory`")
@@ -39,7 +41,7 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	env, mapping, err := prepare(".", *base, *out, *runtimeSource, options{overrides, *simulated})
+	env, mapping, err := prepare(".", *base, *out, *runtimeSource, options{overrides: overrides, simulated: *simulated || *detailed, detailed: *detailed})
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -94,6 +96,11 @@ func prepare(dir, base, out, runtimeSource string, chosen options) (env []string
 	}
 	if err = r.writeManifest(); err != nil {
 		return nil, "", err
+	}
+	if p.detailed {
+		if err = r.statements.write(p.out); err != nil {
+			return nil, "", err
+		}
 	}
 	mapping = strings.Join(r.mapping, "\n")
 	return p.environment(), mapping, writeIfChanged(stampPath, []byte(fingerprint+mapping))

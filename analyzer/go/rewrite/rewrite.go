@@ -22,6 +22,7 @@ type rewriter struct {
 	untraced            map[*listing]string // The cause.
 	mapping             []string
 	daemons             []daemonProgram
+	statements          statementTable
 }
 
 func rewriteAll(l *loader) *rewriter {
@@ -88,13 +89,20 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 		return fmt.Sprintf("package %s runs without %s, because its rewritten form does not compile (%v); simplify that statement or report it as a Peerscope bug", p.Path, what, err)
 	}
 	gap := func(what string) { p.Gap(token.NoPos, without(what)) }
+	complete := func() {
+		if packageHook != nil {
+			packageHook(p)
+		}
+		general()
+	}
+	if r.detailed {
+		if err = r.attempt(p, u, rewritten, func() { complete(); r.addValues(p) }); err == nil {
+			return true
+		}
+		fmt.Fprintf(os.Stderr, "the values of package %s are not recorded, because its rewritten form does not compile (%v)\n", p.Path, err)
+	}
 	for _, edit := range []func(){
-		func() {
-			if packageHook != nil {
-				packageHook(p)
-			}
-			general()
-		},
+		complete,
 		func() { gap("lab events"); general() },
 		func() { gap("lock, channel and lab events"); p.Quiet = true; general() },
 	} {
@@ -105,6 +113,13 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 	}
 	r.leaveUntraced(p, u, without("tracing"))
 	return true
+}
+
+// addValues makes a package record its statements and values. Without that, a story ends where it enters the package.
+func (r *rewriter) addValues(p *Package) {
+	if !p.Quiet {
+		recordValues(p, &r.statements, func(other *types.Package) bool { return other != nil && r.traced[other.Path()] })
+	}
 }
 
 // leaveUntraced keeps the unit's files as they are, so the compiler reports the user's errors unchanged, and adds one

@@ -16,7 +16,7 @@ use peerscope_analyzer::report::escape::{Escaped, clip};
 use self::provoked::Applied;
 use self::results::Results;
 use super::launch::captured::{OUTPUT, Tail};
-use super::launch::launcher::{Launcher, Options, Run};
+use super::launch::launcher::{Launcher, Options, Run, detailed};
 use super::launch::outcome::{Outcome, Test};
 use super::launch::place::Place;
 use super::launch::simulation::replay::Replay;
@@ -92,6 +92,10 @@ pub(super) struct Args {
     /// Repeat the preemptions and delays in this file from --provoke; its seed and mode are the defaults
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
+    /// Replay a simulated Go failure with all its values recorded; `auto` skips lock deadlocks and data races, and `always`
+    /// includes a test that passes
+    #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
+    values: detailed::When,
     #[command(flatten)]
     go: go::Args,
     #[command(flatten)]
@@ -136,7 +140,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
             args.search,
             &directory,
             seed,
-            (args.keep || args.output.is_some(), args.verbose),
+            (args.keep || args.output.is_some(), args.verbose, args.values),
         );
     }
     let plan = schedule.as_ref().map(|(_, it)| schedules::install(&directory, it.seed, &rules)).transpose()?;
@@ -151,11 +155,13 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let (variables, has_started) = (plan.as_slice(), Some(&has_started));
     let run = Run { seed, variables, echo: args.verbose, has_started, jobs, ..Run::default() };
     let remove_if_empty = |_: &Failure| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
+    let mut detailed = None;
     let (outcome, replays, checker) = if launcher.is_simulated() {
         let all = || launcher.execute_and_check(&place, &run).inspect_err(remove_if_empty);
         let mut outcome = if args.verbose { all() } else { progress::told(status_line, all) }?;
         let replays =
             progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), &added, args.verify))?;
+        detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values);
         launcher.finish_in_real_time(&place, &run, &mut outcome)?;
         launcher.add_doc_tests(&directory, &mut outcome);
         (outcome, replays, launcher.finish())
@@ -169,7 +175,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         (outcome, replays, launcher.finish())
     };
     let applied = Applied::new(&rules, &outcome.reports);
-    let results = Results::new(outcome, Tail::read(&directory), replays, &checker.settings.options)?;
+    let results = Results::new(outcome, Tail::read(&directory), (replays, detailed), &checker.settings.options)?;
     let keep = args.keep || args.output.is_some() || results.need_attention();
     if !keep {
         // A later run removes what is left.

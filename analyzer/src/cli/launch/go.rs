@@ -31,6 +31,7 @@ use crate::cli::{Failure, input, progress};
 use crate::collections::BTreeMap;
 
 const PRINT_MAPPING: &str = "-print-mapping";
+const VALUES: &str = "-values";
 
 #[derive(Clone, Copy, Default, clap::ValueEnum)]
 enum When {
@@ -127,11 +128,20 @@ impl Project {
 
     /// Rewrites the project into an overlay in the cache; with `simulate`, one that includes the deterministic runtime.
     pub(crate) fn instrument(&self, settings: &Settings, simulate: bool) -> Result<Overlay, Failure> {
-        let (printed, directory) = self.rewrite(settings, simulate.then_some("-simulate"))?;
+        self.overlay(settings, simulate.then_some("-simulate"))
+    }
+
+    /// As a simulated [`Project::instrument`], with all statements and values recorded.
+    pub(super) fn instrument_values(&self, settings: &Settings) -> Result<Overlay, Failure> {
+        self.overlay(settings, Some(VALUES))
+    }
+
+    fn overlay(&self, settings: &Settings, mode: Option<&str>) -> Result<Overlay, Failure> {
+        let (printed, directory) = self.rewrite(settings, mode)?;
         let mut variables: BTreeMap<_, _> = printed.lines().filter_map(variable).collect();
         // Go does not run a test whose result is cached. The user's own `-count` comes later and wins.
         variables.entry("GOFLAGS".into()).or_default().insert_str(0, "-count=1 ");
-        if simulate {
+        if mode.is_some() {
             // The race detector sleeps for a real second at each exit, in which no simulated goroutine runs.
             let own = variables.remove("GORACE").or_else(|| env::var("GORACE").ok()).unwrap_or_default();
             variables.insert("GORACE".into(), format!("atexit_sleep_ms=0 {own}"));
@@ -190,9 +200,9 @@ impl Project {
         if let Some(at) = notes.find(refusal::PREFIX).filter(|_| !done.status.success()) {
             return Err(Failure::Input(notes[at..].lines().next().unwrap_or_default().into()));
         }
-        input::say(
-            &notes.lines().map(|line| line.trim_start_matches("peerscope: ").replace('\t', "    ")).collect::<Vec<_>>(),
-        );
+        // The first build has printed the other notes.
+        let notes = notes.lines().filter(|line| mode != Some(VALUES) || line.contains("the values of"));
+        input::say(&Vec::from_iter(notes.map(|line| line.trim_start_matches("peerscope: ").replace('\t', "    "))));
         if !done.status.success() {
             return Err(Failure::Input(format!("cannot instrument the Go code in {}", self.directory.display())));
         }
@@ -249,6 +259,11 @@ pub(crate) struct Overlay {
 }
 
 impl Overlay {
+    /// The table of statements that [`Project::instrument_values`] has written.
+    pub(super) fn statements(&self) -> PathBuf {
+        self.directory.join("statements.json")
+    }
+
     /// The instrumented packages, with the tests that `command` selects.
     pub(super) fn packages(&self, command: &[OsString]) -> Packages {
         let inherited = self.variables.get("GOFLAGS").into_iter().flat_map(|flags| flags.split_whitespace());

@@ -1,5 +1,6 @@
 //! Builds a command once, then executes it any number of times, recorded and supervised.
 
+pub(crate) mod detailed;
 mod parts;
 mod refused;
 mod rust;
@@ -85,6 +86,8 @@ struct Build {
     prebuilt: Option<Prebuilt>,
     /// One for each package with tests, if they can run without Go.
     binaries: Vec<Direct>,
+    /// Replaces the time limit of the options.
+    time_limit: Option<Duration>,
 }
 
 impl Build {
@@ -333,7 +336,7 @@ impl Launcher {
         each_time: &mut dyn FnMut(),
     ) -> Option<End> {
         let (begin, mut build_time) = (Instant::now(), None);
-        let time_limit = self.options.time_limit.unwrap_or(Duration::MAX);
+        let time_limit = build.time_limit.or(self.options.time_limit).unwrap_or(Duration::MAX);
         // The stall time of a simulated run is virtual.
         let stall = (!build.is_simulated).then_some(self.options.stall);
         let mut supervisor = Supervisor::new(stall).announcing(self.options.first.is_none());

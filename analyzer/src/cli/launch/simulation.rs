@@ -1,6 +1,6 @@
 //! Simulated runs: their options and seeds, hangs, refusals and replay.
 
-mod compare;
+pub(super) mod compare;
 pub(crate) mod hangs;
 pub(crate) mod left_out;
 pub(crate) mod refusal;

@@ -16,8 +16,9 @@ use peerscope_analyzer::report::escape::{Escaped, quoted};
 
 use super::results::Results;
 use crate::cli::launch::captured::Tail;
-use crate::cli::launch::launcher::{Launcher, Run};
+use crate::cli::launch::launcher::{Launcher, Run, detailed};
 use crate::cli::launch::outcome::Outcome;
+use crate::cli::launch::place::Place;
 use crate::cli::soak::provoke::{self, Provoker, Verdict};
 use crate::cli::soak::schedules;
 use crate::cli::{Exit, Failure, args, os, output, progress};
@@ -35,6 +36,21 @@ struct Done {
     outcome: Outcome,
     verdict: Verdict,
     folder: PathBuf,
+    seed: Option<u64>,
+}
+
+impl Done {
+    /// Repeats the run with its saved schedule, if it has one.
+    fn replay_in_detail(&self, launcher: &Launcher, when: detailed::When) -> Option<detailed::Detailed> {
+        let path = self.folder.join(schedules::SCHEDULE);
+        let plan = path.is_file().then(|| {
+            let schedule = schedules::load(&path)?;
+            schedules::install(&self.folder, schedule.seed, &schedules::fit(&path, &schedule, launcher.source_root())?)
+        });
+        let (plan, place) = (plan.transpose().ok()?, Place::new(Some(&self.folder), Path::new("")).ok()?);
+        let run = Run { seed: self.seed, variables: plan.as_slice(), ..Run::default() };
+        launcher.replay_in_detail(&place, &run, &self.outcome, when)
+    }
 }
 
 /// What the runs that did not fail have shown.
@@ -72,7 +88,7 @@ pub(super) fn search(
     args: provoke::Args,
     directory: &Path,
     seed: Option<u64>,
-    (keep, verbose): (bool, bool),
+    (keep, verbose, values): (bool, bool, detailed::When),
 ) -> Result<Exit, Failure> {
     let (provoker, runs) = (Provoker::new(launcher, Means::Both, Strategy::Steered, args), AtomicU64::new(0));
     let most = if launcher.is_simulated() { SIMULATED_RUNS } else { REAL_RUNS };
@@ -81,7 +97,7 @@ pub(super) fn search(
         let (folder, seed) = (directory.join((index + 1).to_string()), seed.map(|seed| seed.wrapping_add(index)));
         let run = Run { seed, echo: verbose, jobs: launcher.always_splits().then(args::cores), ..Run::default() };
         let (outcome, verdict) = provoker.run(launcher, &folder, &run, (index, seed.unwrap_or(index)))?;
-        Ok::<_, Failure>(Done { outcome, verdict, folder })
+        Ok::<_, Failure>(Done { outcome, verdict, folder, seed })
     };
     let mut others = Others::default();
     let mut all = || {
@@ -99,10 +115,13 @@ pub(super) fn search(
         Ok::<_, Failure>(first)
     };
     let status = || format!("provoking, run {} of at most {most}", runs.load(Relaxed));
-    let Done { mut outcome, verdict, folder } = if verbose { all() } else { progress::told(status, all) }?;
+    let done = if verbose { all() } else { progress::told(status, all) }?;
+    let detailed = done.replay_in_detail(launcher, values);
+    let Done { mut outcome, verdict, folder, .. } = done;
     launcher.add_doc_tests(&folder, &mut outcome);
     let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
-    let results = Results::new(outcome, Tail::read(&folder), replays, &launcher.checker().settings.options)?;
+    let results =
+        Results::new(outcome, Tail::read(&folder), (replays, detailed), &launcher.checker().settings.options)?;
     let keep = keep || results.need_attention();
     if !keep {
         let _ = fs::remove_dir_all(if others.excused.is_empty() { directory } else { &folder });

@@ -11,6 +11,7 @@ use peerscope_analyzer::report::verdicts::Verdict;
 use peerscope_analyzer::report::{Options, Report, duration};
 
 use crate::cli::launch::captured::{OUTPUT, Tail};
+use crate::cli::launch::launcher::detailed::Detailed;
 use crate::cli::launch::outcome::{Outcome, Test};
 use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
@@ -32,13 +33,14 @@ pub(super) struct Results {
     lines: Vec<Line>,
     has_failure: bool,
     replays: Vec<Replay>,
+    detailed: Option<Detailed>,
 }
 
 impl Results {
     pub(super) fn new(
         mut outcome: Outcome,
         tail: Tail,
-        replays: Vec<Replay>,
+        (replays, detailed): (Vec<Replay>, Option<Detailed>),
         options: &Options,
     ) -> Result<Results, Failure> {
         if let Some(error) = &outcome.unreadable {
@@ -61,7 +63,7 @@ impl Results {
             let harmless = outcome.reports.iter_mut().filter(|report| report.worst() == Some(Severity::Info));
             harmless.for_each(|report| report.findings.clear());
         }
-        Ok(Results { outcome, tail, lines, has_failure, replays })
+        Ok(Results { outcome, tail, lines, has_failure, replays, detailed })
     }
 
     /// Why the run has no verdict, if so.
@@ -99,6 +101,7 @@ impl Results {
 
     pub(super) fn need_attention(&self) -> bool {
         self.exit() != Exit::Clean
+            || self.detailed.is_some()
             || !self.outcome.notes.is_empty()
             || self.outcome.reports.iter().any(|report| !report.findings.is_empty())
     }
@@ -131,6 +134,7 @@ impl Results {
             report.write_story(out, output::style())?;
             self.write_next_steps(out, report)?;
         }
+        self.detailed.iter().try_for_each(|detailed| detailed.write(out))?;
         writeln!(out)?;
         self.write_gaps(out, verbose)?;
         writeln!(out, "{}", self.summary())?;

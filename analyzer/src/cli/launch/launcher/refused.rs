@@ -22,7 +22,7 @@ use crate::cli::{Failure, input, progress};
 const REAL_TIME: &str = "real-time";
 
 impl Launcher {
-    fn left_out(&self) -> MutexGuard<'_, LeftOut> {
+    pub(super) fn left_out(&self) -> MutexGuard<'_, LeftOut> {
         self.left_out.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

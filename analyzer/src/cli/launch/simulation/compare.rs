@@ -21,7 +21,7 @@ const IDS: [&str; 13] =
     ["child", "lock", "chan", "cond", "group", "once", "timer", "rpc", "msg", "select", "op", "client", "var"];
 
 /// Describes the first difference between the traces of two runs, in the test with this ID or else anywhere.
-pub(super) fn difference(first: &[PathBuf], second: &[PathBuf], test: Option<&str>) -> Option<String> {
+pub(crate) fn difference(first: &[PathBuf], second: &[PathBuf], test: Option<&str>) -> Option<String> {
     let (mut first, mut second) = (traces(first, test), traces(second, test));
     loop {
         match (first.next(), second.next()) {

@@ -1,0 +1,182 @@
+//! Repeats a simulated Go test with all statements and values recorded, and finds the story of its failure.
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, slice};
+
+use peerscope_analyzer::facts::Facts;
+use peerscope_analyzer::model::EventId;
+use peerscope_analyzer::read;
+use peerscope_analyzer::report::escape::{Escaped, quoted};
+use peerscope_analyzer::report::{self, Report};
+use peerscope_analyzer::values::{self, PLACES, Question, Replay, Story};
+use peerscope_analyzer::vocabulary::Kind;
+
+use super::{Build, Launcher, Run};
+use crate::cli::launch::outcome::{Outcome, Test};
+use crate::cli::launch::place::Place;
+use crate::cli::launch::processes::process_of;
+use crate::cli::launch::simulation::compare;
+use crate::cli::launch::simulation::left_out::Selection;
+use crate::cli::launch::supervisor::End;
+use crate::cli::{Failure, output, progress};
+
+/// The subdirectory of a run for its detailed replay.
+pub(crate) const DIRECTORY: &str = "values";
+const VARIABLE: &str = "PEERSCOPE_VALUES";
+/// A replay takes a few times as long as the run. After this, the user is better off without it.
+const TIME_LIMIT: Duration = Duration::from_secs(60);
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum When {
+    #[default]
+    Auto,
+    Always,
+    Never,
+}
+
+/// A detailed replay, or why there is none.
+pub(crate) struct Detailed {
+    test: String,
+    directory: PathBuf,
+    story: Result<Story, String>,
+}
+
+impl Detailed {
+    pub(crate) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+        let (test, directory) = (Escaped(&self.test), quoted(&self.directory));
+        match &self.story {
+            Err(why) => writeln!(out, "\nno values were recorded for {test}: {}", Escaped(why)),
+            Ok(story) if story.places.is_empty() => {
+                writeln!(out, "\nvalues of {test}: peerscope why {directory} FILE:LINE")
+            }
+            Ok(story) => {
+                writeln!(out, "\nvalues: what led there, in a replay of {test}; each line explains the one above it")?;
+                story.write_text(out, output::style())?;
+                let question = if story.continues { "--continue" } else { "FILE:LINE" };
+                writeln!(out, "more: peerscope why {directory} {question}")
+            }
+        }
+    }
+}
+
+/// Whether the first finding is a wait for a lock or a data race, to which values add nothing.
+fn is_explained(report: &Report) -> bool {
+    let root = report.groups().first().map(|group| &report.findings[group.shown]);
+    root.is_some_and(|it| it.detector == "data-race" || it.witnesses.iter().any(|it| it.kind == Kind::LockWait.name()))
+}
+
+impl Launcher {
+    /// Replays the first failed test of `run`, which was recorded in `place`.
+    pub(crate) fn replay_in_detail(
+        &self,
+        place: &Place,
+        run: &Run<'_>,
+        outcome: &Outcome,
+        when: When,
+    ) -> Option<Detailed> {
+        let is_repeatable = !matches!(outcome.end, End::Interrupted) && outcome.build_failure.is_none();
+        if when == When::Never || !(self.is_go() && self.is_simulated() && is_repeatable) {
+            return None;
+        }
+        let is_wanted = |test: &&Test| when == When::Always || !is_explained(&outcome.report_of(test));
+        let failed = outcome.failed_tests(&self.checker.settings.options).find(is_wanted);
+        let test = failed.or(outcome.tests.first().filter(|_| when == When::Always))?;
+        let directory = place.path().join(DIRECTORY);
+        let story = progress::timed("replaying with values", || self.story_of(test, outcome, run, &directory));
+        if story.is_err() {
+            let _ = fs::remove_dir_all(&directory);
+        }
+        (!self.is_interrupted()).then(|| Detailed { test: test.name.clone(), directory, story })
+    }
+
+    fn story_of(&self, test: &Test, outcome: &Outcome, run: &Run<'_>, directory: &Path) -> Result<Story, String> {
+        let settings = &self.checker.settings;
+        let overlay = self.project.as_ref().ok_or("it is not Go")?.instrument_values(settings).map_err(message)?;
+        let time_limit = Some(self.options.time_limit.map_or(TIME_LIMIT, |limit| TIME_LIMIT.min(2 * limit)));
+        let build = Build { is_simulated: true, overlay: Some(overlay), time_limit, ..Build::default() };
+        let original = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
+        let record = |alone: bool, last: Option<EventId>| {
+            let run = Run { test: alone.then_some(&test.name), echo: false, has_started: None, jobs: None, ..*run };
+            let file = self.record(&build, &run, (directory, &test.id), last)?;
+            // Where real time ended a run, its events are not comparable.
+            let is_comparable = !matches!(outcome.end, End::TookTooLong(_));
+            match compare::difference(&original, slice::from_ref(&file), Some(&test.id)).filter(|_| is_comparable) {
+                Some(difference) => Err(format!("the replay differed: {difference}")),
+                None => Ok(file),
+            }
+        };
+        let (mut alone, mut last) = (true, None);
+        loop {
+            let file = match record(alone, last) {
+                // The test may depend on those before it.
+                Err(_) if alone && !test.ran_alone && outcome.tests.len() > 1 => {
+                    alone = false;
+                    continue;
+                }
+                file => file?,
+            };
+            let (trace, problems) = read::read(&[file]).map_err(|error| error.to_string())?;
+            let (replay, facts) = (Replay::open(directory)?, Facts::new(&trace, &problems));
+            let report = report::check_facts(&facts, &settings.options);
+            match values::start_of_failure(&facts, &report) {
+                None => return Ok(Story::default()),
+                // The log keeps only its last records, so another replay has to end at the failure.
+                Some((event, _)) if last.is_none() && !replay.covers(event) => last = Some(event),
+                Some(_) => return replay.story((&facts, &report), &Question::Failure, 0..PLACES, self.source_root()),
+            }
+        }
+    }
+
+    /// Runs `build`, and leaves the trace and the values of the process with this test in `directory`. Returns the trace.
+    fn record(
+        &self,
+        build: &Build,
+        run: &Run<'_>,
+        (directory, test): (&Path, &str),
+        last: Option<EventId>,
+    ) -> Result<PathBuf, String> {
+        let unusable = |error: io::Error| format!("{}: {error}", directory.display());
+        let _ = fs::remove_dir_all(directory);
+        let place = Place::new(Some(directory), Path::new(""))?;
+        let prefix = std::path::absolute(directory.join("process")).map_err(unusable)?;
+        let limit = last.map_or(u32::MAX, |event| event.0.saturating_add(1));
+        // Without garbage collection, no two objects have the same address.
+        let own = [
+            (VARIABLE, format!("{} {limit}", prefix.display())),
+            ("GOGC", "off".into()),
+            ("GOMEMLIMIT", "2GiB".into()),
+        ];
+        let variables = [run.variables, &own].concat();
+        let selection = if run.test.is_some() { Selection::default() } else { self.left_out().selection(false) };
+        let attempt =
+            self.attempt(build, &selection, &place, &Run { variables: &variables, ..*run }).map_err(message)?;
+        let has_test = |file: &PathBuf| {
+            let has = |trace: peerscope_analyzer::model::Trace| {
+                trace.tests().ids().any(|id| trace.tests().id(id).to_string() == test)
+            };
+            read::read(slice::from_ref(file)).is_ok_and(|(trace, _)| has(trace))
+        };
+        let file = place.traces().into_iter().find(has_test).ok_or("the replay did not reach the test")?;
+        for other in place.files().into_iter().filter(|other| *other != file) {
+            let _ = fs::remove_file(other);
+        }
+        // It is cut back to its first hang, as the run was.
+        self.check(&place, attempt.end).map_err(message)?;
+        let written = prefix.with_extension(process_of(&file).unwrap_or_default().to_string());
+        let statements = build.overlay.as_ref().map(|overlay| overlay.statements()).unwrap_or_default();
+        values::collect(directory, &statements, &written).map_err(unusable)?;
+        let left = fs::read_dir(directory).map_err(unusable)?.flatten().map(|entry| entry.path());
+        left.filter(|it| it.file_name().is_some_and(|it| it.to_string_lossy().starts_with("process.")) && *it != file)
+            .for_each(|file| _ = fs::remove_file(file));
+        Ok(file)
+    }
+}
+
+fn message(failure: Failure) -> String {
+    match failure {
+        Failure::Usage(why) | Failure::Input(why) => why,
+        Failure::Pipe => "the output was closed".into(),
+    }
+}

@@ -1,0 +1,92 @@
+//! `peerscope why`: where a value of a replayed run came from, or why a line did not run.
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use peerscope_analyzer::facts::Facts;
+use peerscope_analyzer::model::EventId;
+use peerscope_analyzer::read::Reading;
+use peerscope_analyzer::report;
+use peerscope_analyzer::values::{PLACES, Question, Replay};
+
+use super::args::{self, Format};
+use super::launch::launcher::detailed::DIRECTORY;
+use super::launch::place;
+use super::{Exit, Failure, input, output};
+
+const HELP: &str = "\
+`peerscope test --simulate` records the values of a failed Go test, and prints the directory. For a test that passes, add \
+`--values always` to it.
+
+Examples:
+  peerscope why run                                 what led to the failure
+  peerscope why run --continue                      the next places of that story
+  peerscope why run raft.go:212                     the last time that line ran, or why it never did
+  peerscope why run raft.go:212 --value reply.Term  one value on that line
+  peerscope why run --value rf.commitIndex          the last use of a variable
+  peerscope why run --event 4711                    the statement behind an event
+
+Exit status:
+  0  the question was answered
+  2  invalid arguments, unreadable input, or nothing was recorded about it";
+
+/// Show where a value came from, or why a line did not run
+#[derive(clap::Args)]
+#[command(after_help = HELP)]
+pub(super) struct Args {
+    /// The directory of a simulated run, or of its detailed replay
+    #[arg(value_name = "DIR")]
+    directory: PathBuf,
+    /// Ask about this line [default: the failure]
+    #[arg(value_name = "FILE:LINE")]
+    line: Option<String>,
+    /// Ask about this variable or field, spelled as in the source
+    #[arg(long, value_name = "NAME")]
+    value: Option<String>,
+    /// Ask about this event of the replay's trace
+    #[arg(long, value_name = "N", conflicts_with_all = ["line", "value"])]
+    event: Option<u32>,
+    /// Show this many places
+    #[arg(long, value_name = "N", default_value_t = PLACES, value_parser = args::count)]
+    places: usize,
+    /// Leave out the first twelve places
+    #[arg(long = "continue")]
+    continues: bool,
+    /// Quote source lines from below this directory
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    source_root: PathBuf,
+    /// Select the output format
+    #[arg(long, value_enum, default_value_t)]
+    format: Format,
+}
+
+pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+    let directory = find(&args.directory)?;
+    let (replay, settings) = (Replay::open(&directory).map_err(Failure::Input)?, input::project_settings());
+    let Reading { trace, problems, .. } = input::open_with(&place::traces(&directory), &settings)?;
+    let question = match (args.line, args.value, args.event) {
+        (Some(line), value, _) => Question::Line(line, value),
+        (None, Some(value), _) => Question::Variable(value),
+        (None, None, event) => event.map_or(Question::Failure, |event| Question::Event(EventId(event))),
+    };
+    let (facts, first) = (Facts::new(&trace, &problems), if args.continues { PLACES } else { 0 });
+    let (report, places) = (report::check_facts(&facts, &settings.options), first..args.places.saturating_add(first));
+    let story =
+        replay.story((&facts, &report), &question, places.clone(), Some(&args.source_root)).map_err(Failure::Input)?;
+    output::print(Exit::Clean, |out| match args.format {
+        Format::Json => report::write_json(out, &story),
+        Format::Text if story.places.is_empty() => writeln!(out, "the recorded statements explain nothing further"),
+        Format::Text => {
+            story.write_text(out, output::style())?;
+            if story.continues { writeln!(out, "more: use --places {}", places.end + PLACES) } else { Ok(()) }
+        }
+    })
+}
+
+fn find(directory: &Path) -> Result<PathBuf, Failure> {
+    let candidates = [directory.to_owned(), directory.join(DIRECTORY)];
+    candidates.into_iter().find(|directory| Replay::is_in(directory)).ok_or_else(|| {
+        let advice = "record them with `peerscope test --simulate --values always -o DIR -- go test -run NAME`";
+        Failure::Input(format!("{} has no recorded values; {advice}", directory.display()))
+    })
+}

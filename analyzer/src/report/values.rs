@@ -1,0 +1,199 @@
+//! The detailed replay of a simulated Go test: each statement that ran, with the values that it read and wrote.
+//!
+//! `peerscope test --simulate` records one after a failure. [`Replay::story`] follows values and branches back from the
+//! failure, or from any line.
+
+mod branches;
+mod files;
+mod links;
+mod log;
+mod loops;
+mod origins;
+mod program;
+mod restores;
+mod search;
+mod story;
+
+use std::fmt;
+use std::path::Path;
+
+use serde::Serialize;
+
+#[doc(hidden)]
+pub use self::files::collect;
+use self::links::Links;
+use self::log::{Kind, Log, Number, Record};
+use self::program::StatementKind;
+use self::search::{Search, Trail};
+#[doc(hidden)]
+pub use self::story::start_of_failure;
+pub use self::story::{PLACES, Place, Question, Story};
+use crate::model::{EventId, Trace};
+
+/// Longer expressions are not shown as values; their parts are.
+const MAX_NAME: usize = 48;
+
+/// The last statements of a run.
+pub struct Replay {
+    log: Log,
+}
+
+/// One execution of a statement. Later steps have greater IDs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct StepId(pub u32);
+
+/// One execution of a statement.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Step {
+    /// Its `file:line`.
+    pub src: String,
+    /// Its time in the trace, in nanoseconds.
+    pub ts: u64,
+    /// The ID of its task in the trace.
+    pub task: u64,
+    /// What it read and wrote, in that order.
+    pub values: Vec<Value>,
+    /// Whether its condition held, if it has one.
+    pub outcome: Option<bool>,
+}
+
+/// A value that a step read or wrote.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Value {
+    /// The expression, as in the source.
+    pub name: String,
+    /// A number, a shortened string, or the length of a slice.
+    pub text: String,
+    /// Whether the step stored it.
+    pub is_write: bool,
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {} {}", self.name, if self.is_write { "becomes" } else { "=" }, self.text)
+    }
+}
+
+impl Replay {
+    /// Reads the replay in `directory`. The error names the file that is missing or damaged.
+    pub fn open(directory: &Path) -> Result<Replay, String> {
+        files::load(directory).map(|log| Replay { log })
+    }
+
+    /// The replay that recorded this trace, if there is one and it is readable.
+    pub fn beside(trace_file: &Path) -> Option<Replay> {
+        Replay::open(trace_file.parent().filter(|directory| files::exist(directory))?).ok()
+    }
+
+    /// Whether `directory` has a replay.
+    pub fn is_in(directory: &Path) -> bool {
+        files::exist(directory)
+    }
+
+    /// Whether the statements that ran before `event` were recorded. Only the last two million records are kept.
+    pub fn covers(&self, event: EventId) -> bool {
+        let (first, end) = (self.log.first(), self.log.end());
+        first == 1 || self.log.after_events(event.0) >= first + (end - first) / 2
+    }
+
+    /// The step that recorded `event`.
+    pub fn step_of(&self, trace: &Trace, event: EventId) -> Option<StepId> {
+        links::step_of(&self.log, trace.event(event)).map(StepId)
+    }
+
+    /// The details of a step. They are empty if there is no such step.
+    pub fn step(&self, id: StepId) -> Step {
+        let Some((record, statement)) = self.log.get(id.0).zip(self.log.statement(id.0)) else {
+            return Step::default();
+        };
+        let has_condition = matches!(statement.kind, StatementKind::If | StatementKind::Round);
+        let condition =
+            statement.flows.first().filter(|_| has_condition).and_then(|it| self.log.value(id.0, it.operand));
+        let values = self.shown_values(id.0).into_iter().map(|(_, value)| value).collect();
+        let outcome = condition.map(|(_, record)| record.summary() != 0);
+        Step { src: statement.src.clone(), ts: record.ts(), task: record.task(), values, outcome }
+    }
+
+    /// The next step of the same goroutine.
+    pub fn next(&self, id: StepId) -> Option<StepId> {
+        self.log.steps_of_task(self.log.get(id.0)?.task(), id.0 + 1..Number::MAX).first().copied().map(StepId)
+    }
+
+    /// The previous step of the same goroutine.
+    pub fn previous(&self, id: StepId) -> Option<StepId> {
+        self.log.steps_of_task(self.log.get(id.0)?.task(), 0..id.0).last().copied().map(StepId)
+    }
+
+    /// The step that the value with this index in [`Step::values`] came from.
+    pub fn writer(&self, trace: &Trace, id: StepId, index: usize) -> Option<StepId> {
+        let (number, _) = *self.shown_values(id.0).get(index)?;
+        let record = self.log.get(number)?;
+        let mut search = Search::new(&self.log, Links::new(&self.log, trace), &|_| false);
+        if record.is_write() {
+            search.follow_write(number, &[], Trail::default());
+        } else if search.follow_record(number, record, &[], Trail::default()).is_none() {
+            search.follow(id.0, self.flow_of(id.0, record.id())?, &[], Trail::default());
+        }
+        let sources = search.fresh.iter().filter(|lead| lead.is_value() && lead.step != id.0);
+        sources.min_by_key(|lead| lead.trail.cost()).map(|lead| StepId(lead.step))
+    }
+
+    /// The flow of an operand that `step` read.
+    fn flow_of(&self, step: Number, operand: u32) -> Option<&program::Flow> {
+        let (statement, program) = (self.log.statement(step)?, &self.log.program);
+        let stored = self.log.values(step).filter_map(|(_, record)| program.operand(record.id())?.flow.as_ref());
+        let mut flows = Vec::from_iter(statement.flows.iter().chain(&statement.calls).chain(stored));
+        while let Some(flow) = flows.pop() {
+            if flow.operand == operand {
+                return Some(flow);
+            }
+            flows.extend(&flow.parts);
+        }
+        None
+    }
+
+    /// The values of a step that mean something to a reader, each once, with their records.
+    fn shown_values(&self, step: Number) -> Vec<(Number, Value)> {
+        let statement = self.log.statement(step);
+        let has_condition = statement.is_some_and(|it| matches!(it.kind, StatementKind::If | StatementKind::Round));
+        let condition = statement.filter(|_| has_condition).and_then(|it| it.flows.first()).map(|it| it.operand);
+        let mut shown = Vec::<(Number, Value)>::new();
+        for (number, record) in self.log.values(step).filter(|(_, record)| Some(record.id()) != condition) {
+            let name = self.log.program.operand(record.id()).map_or("", |it| &it.text);
+            let is_key = record.is(Kind::ReadEntry) || record.is(Kind::WriteEntry);
+            let name = if name.len() > MAX_NAME { "" } else { name };
+            let Some(text) = self.text(record).filter(|it| !name.is_empty() && it != name && !is_key) else { continue };
+            let value = Value { name: name.into(), text, is_write: record.is_write() };
+            let is_known = |it: &Value| it.name == value.name && it.is_write == value.is_write;
+            if !shown.iter().any(|(_, it)| is_known(it)) {
+                shown.push((number, value));
+            }
+        }
+        shown
+    }
+
+    /// Is `None` for a value whose summary says nothing, such as an address.
+    fn text(&self, record: Record) -> Option<String> {
+        let (kind, number) = (&*self.log.program.type_of(record.shown_type())?.kind, record.summary());
+        Some(match kind {
+            "bool" => (number != 0).to_string(),
+            "slice" => format!("[{number} {}]", if number == 1 { "element" } else { "elements" }),
+            "string" => {
+                let (bytes, length) = (record.text(), (number >> 32) as usize);
+                let part = |range| String::from_utf8_lossy(&bytes[range]).into_owned();
+                format!(
+                    "{:?}",
+                    if length > bytes.len() { format!("{}…{}", part(0..7), part(7..14)) } else { part(0..length) }
+                )
+            }
+            _ if kind.starts_with("float") => f64::from_bits(number).to_string(),
+            _ if kind.starts_with("uint") => number.to_string(),
+            "interface" | "ptr" | "map" | "chan" | "func" if number == 0 => "nil".into(),
+            "interface" => "not nil".into(),
+            _ if kind.starts_with("int") => (number as i64).to_string(),
+            _ => return None,
+        })
+    }
+}

@@ -1,0 +1,168 @@
+//! "Why did this run?" and "why not?": the branches that decided.
+
+use std::ops::Range;
+
+use super::log::{Number, Record};
+use super::program::{Guard, StatementKind};
+use super::search::{Ask, DETOUR, SHORT_DETOUR, Search, Trail};
+
+/// How many executions of a statement, or steps of a call, are looked at.
+pub(super) const MAX_STEPS: usize = 100_000;
+/// How many calls and channels are followed back from a statement that did not run.
+const MAX_DEPTH: u32 = 4;
+
+/// The object whose method a step is in: its address and its size.
+pub(super) type Object = (u64, u64);
+
+impl Search<'_> {
+    pub(super) fn receiver(&self, step: Number) -> Option<Object> {
+        let log = self.log;
+        let (_, first) =
+            log.values(log.get(step)?.frame()).next().filter(|(_, it)| self.parameter_index(*it) == Some(0))?;
+        let pointer = log.program.type_of(first.shown_type()).filter(|it| it.kind == "ptr")?;
+        Some((first.summary(), log.program.size_of(pointer.element)))
+    }
+
+    pub(super) fn is_inside(&self, (start, size): Object, address: u64) -> bool {
+        address.wrapping_sub(start) < size
+    }
+
+    /// Leads to the nearest branch that let `step` run, in its call or around it.
+    pub(super) fn follow_guards(&mut self, step: Number, trail: Trail) {
+        let log = self.log;
+        let Some((record, statement)) = log.get(step).zip(log.statement(step)) else { return };
+        let trail = trail.with_obstacle(false);
+        // A branch that jumps over the step says less than one that contains it.
+        let (mut extra, mut is_contained) = (0, false);
+        for guard in statement.guards.iter().rev().take(3) {
+            let steps = log.steps_of_statement(guard.statement, record.frame()..step).iter().rev().take(MAX_STEPS);
+            let Some(branch) = steps.copied().find(|it| log.get(*it).is_some_and(|it| it.frame() == record.frame()))
+            else {
+                continue;
+            };
+            let Some(kind) = log.statement(branch).filter(|it| it.awaits.is_empty()).map(|it| it.kind) else { continue };
+            if kind == StatementKind::Loop {
+                continue;
+            }
+            let is_loop = kind == StatementKind::Round;
+            let cost = extra + if is_loop { 2 * DETOUR } else if guard.avoided { SHORT_DETOUR } else { 0 };
+            self.lead(branch, Ask::Inputs, trail.plus(cost));
+            is_contained = !guard.avoided && !is_loop;
+            extra += DETOUR / 2;
+            if is_contained {
+                break;
+            }
+        }
+        if !is_contained && let Some(caller) = log.stack(step).nth(1) {
+            self.lead(caller, Ask::Guards, trail.plus(extra));
+        }
+    }
+
+    /// The outcome of a branch, as in a [`Guard`].
+    pub(super) fn outcome(&self, step: Number) -> Option<u32> {
+        let statement = self.log.statement(step)?;
+        match (statement.kind, statement.flows.first()) {
+            (StatementKind::If | StatementKind::Round, Some(condition)) => {
+                Some(self.log.value(step, condition.operand)?.1.summary() as u32)
+            }
+            _ => self.log.get(self.log.next_in_call(step)?).map(Record::id),
+        }
+    }
+
+    /// Asks why no statement changed `target`, which `step` read, within these records.
+    pub(super) fn follow_absent_writes(&mut self, step: Number, target: &str, within: Range<Number>, trail: Trail) {
+        let (log, Some(reader)) = (self.log, self.log.statement(step)) else { return };
+        let is_own = !reader.receiver.is_empty() && target.starts_with(&reader.receiver);
+        let is_local = target.contains('@');
+        if target.is_empty() || !trail.is_obstacle && !is_own || !is_own && !is_local && self.is_tester(step) {
+            return;
+        }
+        let object =
+            self.receiver(step).filter(|_| is_own || is_local).map(|(address, _)| (address, &*reader.receiver));
+        let trail = trail.plus(if trail.is_obstacle { SHORT_DETOUR } else { 2 * DETOUR });
+        for (id, statement) in log.program.statements() {
+            // A definition of a variable makes a new one.
+            let changes = statement.targets.iter().any(|it| it == target) && statement.kind == StatementKind::Simple;
+            if changes && self.missed.insert((id, object.map(|it| it.0))) {
+                self.follow_absent(id, within.clone(), object, trail, 0);
+            }
+        }
+    }
+
+    /// Leads to the branch that kept statement `id` from running within these records, on `object` if it is of its type.
+    pub(super) fn follow_absent(
+        &mut self,
+        id: u32,
+        within: Range<Number>,
+        object: Option<(u64, &str)>,
+        trail: Trail,
+        depth: u32,
+    ) {
+        self.follow_obstacle(id, id, within, object, trail, depth);
+    }
+
+    /// As [`Search::follow_absent`], where `wanted` cannot run without `id`.
+    fn follow_obstacle(
+        &mut self,
+        wanted: u32,
+        id: u32,
+        within: Range<Number>,
+        object: Option<(u64, &str)>,
+        trail: Trail,
+        depth: u32,
+    ) {
+        let (log, program) = (self.log, &self.log.program);
+        let Some((statement, goal)) = program.statement(id).zip(program.statement(wanted)) else { return };
+        let address = object.filter(|it| it.1 == statement.receiver).map(|it| it.0);
+        let executions = |search: &Self, id| {
+            let steps = log.steps_of_statement(id, within.clone()).iter().rev().take(MAX_STEPS).copied();
+            Vec::from_iter(steps.filter(|it| address.zip(search.receiver(*it)).is_none_or(|(own, it)| own == it.0)))
+        };
+        if !executions(self, id).is_empty() {
+            return;
+        }
+        let mut awaited = &statement.awaits[..0];
+        for guard in statement.guards.iter().rev() {
+            let (steps, Some(branch)) = (executions(self, guard.statement), program.statement(guard.statement)) else {
+                continue;
+            };
+            let blocks = |step: &&Number| self.outcome(**step).is_some_and(|it| (it == guard.outcome) == guard.avoided);
+            let blocked = Vec::from_iter(steps.iter().filter(blocks));
+            if !branch.awaits.is_empty() {
+                awaited = &branch.awaits;
+                break;
+            } else if let Some(last) = blocked.first() {
+                let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
+                return self.show(**last, Ask::Inputs, trail.with_obstacle(true), note);
+            } else if !steps.is_empty() {
+                return;
+            }
+        }
+        let enables = |other: &super::program::Statement| match awaited {
+            [] => other.call(&[&statement.function]).is_some(),
+            _ => other.targets.iter().any(|target| awaited.contains(target)),
+        };
+        for (other, _) in program.statements().filter(|(_, it)| depth < MAX_DEPTH && enables(it)) {
+            // Another object can send to this one.
+            let object = object.filter(|_| awaited.is_empty());
+            if self.missed.insert((other, object.map(|it| it.0))) {
+                self.follow_obstacle(wanted, other, within.clone(), object, trail.plus(SHORT_DETOUR), depth + 1);
+            }
+        }
+    }
+}
+
+pub(super) fn obstacle_note(guard: Guard, kind: StatementKind, count: usize, goal: &str, branch: &str) -> String {
+    let outcome = match kind {
+        StatementKind::If | StatementKind::Round if (guard.outcome == 1) == guard.avoided => "was true",
+        StatementKind::If | StatementKind::Round => "was false",
+        StatementKind::Loop => "had no round",
+        _ => "took another case",
+    };
+    let times = if count > 1 { format!(" {count} times") } else { String::new() };
+    let goal = match (goal.rsplit_once(':'), branch.rsplit_once(':')) {
+        (Some((file, line)), Some((own, _))) if file == own => format!("line {line}"),
+        _ => goal.into(),
+    };
+    format!("{outcome}{times}, so {goal} did not run")
+}

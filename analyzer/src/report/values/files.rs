@@ -1,0 +1,44 @@
+//! The files of a detailed replay, which lie beside its trace.
+
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::path::Path;
+
+use super::log::{self, Log, RECORD_BYTES, WINDOW};
+use super::program::Program;
+
+const STATEMENTS: &str = "values.statements";
+const RECORDS: &str = "values.records";
+const TYPES: &str = "values.types";
+const MAX_BYTES: u64 = 256 << 20;
+
+pub(super) fn exist(directory: &Path) -> bool {
+    directory.join(RECORDS).is_file()
+}
+
+pub(super) fn load(directory: &Path) -> Result<Log, String> {
+    let blame = |name: &str, why: String| {
+        format!("{}: {why}; run `peerscope test --simulate` again", directory.join(name).display())
+    };
+    let read = |name: &str| {
+        let mut bytes = Vec::new();
+        let done = File::open(directory.join(name)).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut bytes));
+        done.map(|_| bytes).map_err(|error| blame(name, error.to_string()))
+    };
+    let program = Program::parse(&read(STATEMENTS)?, &String::from_utf8_lossy(&read(TYPES)?));
+    Log::parse(program.map_err(|why| blame(STATEMENTS, why))?, &read(RECORDS)?).map_err(|why| blame(RECORDS, why))
+}
+
+/// Puts the files of a replay into `directory`: the rewriter's table, and those that a process wrote with the prefix `written`.
+pub fn collect(directory: &Path, statements: &Path, written: &Path) -> io::Result<()> {
+    let with = |extension: &str| [written.as_os_str(), extension.as_ref()].join(".".as_ref() as &std::ffi::OsStr);
+    fs::copy(statements, directory.join(STATEMENTS))?;
+    fs::rename(with("types"), directory.join(TYPES))?;
+    fs::rename(with("records"), directory.join(RECORDS))?;
+    // The program has used only a part of the ring.
+    let (mut file, mut header) =
+        (fs::OpenOptions::new().read(true).write(true).open(directory.join(RECORDS))?, [0; 16]);
+    file.read_exact(&mut header)?;
+    let count = log::count(&header).map_err(io::Error::other)? as usize;
+    file.set_len(((count.min(WINDOW) + 1) * RECORD_BYTES) as u64)
+}

@@ -1,0 +1,108 @@
+//! Connects steps with the events of the trace, which know what passed between goroutines.
+
+use std::cell::OnceCell;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::log::{Log, Number};
+use crate::collections::FxHashMap;
+use crate::facts::Rpcs;
+use crate::model::{Event, EventId, TaskId, Trace};
+
+/// How far back in a task an event is looked for.
+const MAX_EVENTS_BACK: usize = 200;
+
+fn number_of(trace: &Trace, task: TaskId) -> Option<u64> {
+    trace.tasks().id(task).to_string().parse().ok()
+}
+
+/// The step during which `event` was recorded.
+pub(super) fn step_of(log: &Log, event: Event<'_>) -> Option<Number> {
+    let is_recorded = log.get(log.end().checked_sub(1)?)?.events() + MAX_EVENTS_BACK as u32 >= event.id().0;
+    let task = number_of(event.trace(), event.task().filter(|_| is_recorded)?)?;
+    log.current_step(task, log.after_events(event.id().0 + 1))
+}
+
+/// The two ends of an RPC.
+pub(super) struct Call {
+    /// The step that made it.
+    pub(super) caller: Option<Number>,
+    /// The call of the handler.
+    pub(super) handler: Option<Number>,
+}
+
+pub(super) struct Links<'r> {
+    log: &'r Log,
+    trace: &'r Trace,
+    tasks: FxHashMap<u64, TaskId>,
+    /// The event that gives each value or task, by its kind and its two identifying fields.
+    givers: OnceCell<FxHashMap<(Kind, u64, u64), EventId>>,
+    /// By `rpc.recv` and `rpc.return`, the `rpc.send` and the last `rpc.recv`.
+    rpcs: OnceCell<FxHashMap<EventId, [Option<EventId>; 2]>>,
+}
+
+impl<'r> Links<'r> {
+    pub(super) fn new(log: &'r Log, trace: &'r Trace) -> Links<'r> {
+        let tasks = trace.tasks().ids().filter_map(|task| Some((number_of(trace, task)?, task))).collect();
+        Links { log, trace, tasks, givers: OnceCell::new(), rpcs: OnceCell::new() }
+    }
+
+    /// The events of the task of the record `moment` before it, from the latest.
+    fn events_before(&self, moment: Number) -> impl Iterator<Item = Event<'r>> {
+        let trace = self.trace;
+        let last = self.log.get(moment).and_then(|record| {
+            let task = *self.tasks.get(&self.log.get(record.step())?.task())?;
+            let end = record.events().min(trace.len() as u32);
+            (0..end).rev().map(EventId).find(|id| trace.event(*id).task() == Some(task))
+        });
+        std::iter::successors(last, |id| trace.previous_in_line(*id)).take(MAX_EVENTS_BACK).map(|id| trace.event(id))
+    }
+
+    /// The name of the peer that a step ran on.
+    pub(super) fn peer(&self, step: Number) -> Option<String> {
+        let peer = self.events_before(step).next()?.peer()?;
+        Some(self.trace.peers().name(peer).into_owned())
+    }
+
+    fn giver(&self, key: (Kind, u64, u64)) -> Option<Number> {
+        let trace = self.trace;
+        let givers = self.givers.get_or_init(|| {
+            let key = |event: Event<'_>| match event.kind()? {
+                Kind::ChanSent => Some((Kind::ChanSent, event.field("chan")?, event.field("seq")?)),
+                kind => Some((kind, event.field("child")?, 0)),
+            };
+            trace.events_of(&[Kind::ChanSent, Kind::TaskSpawn]).filter_map(|it| Some((key(it)?, it.id()))).collect()
+        });
+        step_of(self.log, trace.event(*givers.get(&key)?))
+    }
+
+    /// The step that sent the value which was last received before the record `moment`.
+    pub(super) fn sender(&self, moment: Number) -> Option<Number> {
+        let received = self.events_before(moment).find(|event| event.kind() == Some(Kind::ChanReceived))?;
+        self.giver((Kind::ChanSent, received.field("chan")?, received.field("seq")?))
+    }
+
+    /// The `go` statement that started the task of `step`.
+    pub(super) fn spawner(&self, step: Number) -> Option<Number> {
+        self.giver((Kind::TaskSpawn, self.log.get(step)?.task(), 0))
+    }
+
+    /// The RPC of the last event of this kind before the record `moment`.
+    pub(super) fn rpc(&self, kind: Kind, moment: Number) -> Option<Call> {
+        let rpcs = self.rpcs.get_or_init(|| {
+            Rpcs::new(self.trace).all().flat_map(|rpc| {
+                let ends = [rpc.send, rpc.recvs.last().copied()];
+                rpc.recvs.iter().copied().chain(rpc.return_).map(move |event| (event, ends))
+            })
+            .collect()
+        });
+        let trace = self.trace;
+        let [send, recv] = *rpcs.get(&self.events_before(moment).find(|event| event.kind() == Some(kind))?.id())?;
+        let handler = recv.and_then(|recv| {
+            let task = number_of(trace, trace.event(recv).task()?)?;
+            let first = *self.log.steps_of_task(task, self.log.after_events(recv.0 + 1)..moment).first()?;
+            Some(self.log.get(first)?.frame())
+        });
+        Some(Call { caller: send.and_then(|send| step_of(self.log, trace.event(send))), handler })
+    }
+}

@@ -1,0 +1,95 @@
+//! "Why again and again?": the loops that kept a test waiting, and the exits that they did not take.
+
+use std::ops::Range;
+
+use super::branches::{MAX_STEPS, obstacle_note};
+use super::log::{Number, Record};
+use super::program::StatementKind;
+use super::search::{Ask, DETOUR, Search, Trail};
+use crate::collections::{BTreeMap, CompactSort};
+
+/// A loop with fewer rounds, or one that took less time, is not retrying.
+const MIN_ROUNDS: usize = 3;
+const MIN_WAIT_NS: u64 = 1_000_000;
+
+impl Search<'_> {
+    /// Leads to the loops and waits of the calls that the tester had made and that had not returned at `moment`.
+    pub(super) fn follow_unfinished(&mut self, moment: Number, trail: Trail) {
+        let log = self.log;
+        let mut current = Vec::from_iter(log.tasks().filter_map(|task| log.current_step(task, moment)));
+        current.order_by_cached_key(|step| std::cmp::Reverse(*step));
+        for top in
+            current.into_iter().filter(|top| log.stack(*top).any(|step| self.is_tester(step))).collect::<Vec<_>>()
+        {
+            log.stack(top).for_each(|step| self.follow_loops(step, trail));
+            let awaits = log.statement(top).filter(|_| !self.is_tester(top)).map_or(&[][..], |it| &it.awaits);
+            if !awaits.is_empty() {
+                self.show(top, Ask::Nothing, trail.plus(DETOUR), "a call of the test is waiting here".into());
+            }
+            for (id, _) in log.program.statements().filter(|(_, it)| it.targets.iter().any(|it| awaits.contains(it))) {
+                self.follow_absent(id, top..moment, None, trail.plus(DETOUR), 0);
+            }
+        }
+    }
+
+    /// Leads to the exits that were not taken, of the loops that the call of `step` ran last.
+    fn follow_loops(&mut self, step: Number, trail: Trail) {
+        let log = self.log;
+        let Some(current) = log.statement(step) else { return };
+        // By the statement of a round: their count, the last one, and where their loop began.
+        let mut loops = BTreeMap::<u32, (usize, Number, Option<Number>)>::new();
+        let mut earliest = step;
+        for earlier in log.back_in_call(step).take(MAX_STEPS) {
+            let Some((record, statement)) = log.get(earlier).zip(log.statement(earlier)) else { break };
+            earliest = earlier;
+            if statement.kind == StatementKind::Round {
+                let (count, _, start) = loops.entry(record.id()).or_insert((0, earlier, None));
+                *count += usize::from(start.is_none());
+            } else if statement.kind == StatementKind::Loop {
+                let own = loops
+                    .iter_mut()
+                    .filter(|(id, _)| log.program.statement(**id).is_some_and(|it| it.start == record.id()));
+                own.for_each(|(_, (_, _, start))| *start = start.or(Some(earlier)));
+            }
+        }
+        for (id, (count, last, start)) in loops {
+            let Some(round) = log.program.statement(id) else { continue };
+            let is_open = current.guards.iter().any(|guard| guard.statement == id || guard.statement == round.start);
+            let waited =
+                log.get(last).zip(log.get(start.unwrap_or(earliest))).map_or(0, |(a, b)| a.ts().saturating_sub(b.ts()));
+            let waits_for_condition = is_open && !round.flows.is_empty() && !self.is_tester(last);
+            if count < MIN_ROUNDS || waited < MIN_WAIT_NS || round.exits.is_empty() && !waits_for_condition {
+                continue;
+            }
+            let (at_least, time) =
+                (if start.is_none() { "at least " } else { "" }, crate::text::duration::format(waited));
+            let ask = if round.exits.is_empty() { Ask::Inputs } else { Ask::Nothing };
+            let trail = trail.with_obstacle(true);
+            self.show(last, ask, trail, format!("went round {at_least}{count} times in {time}"));
+            let frame = log.get(step).map(Record::frame);
+            for exit in &round.exits {
+                self.follow_exit(*exit, start.unwrap_or(earliest)..step + 1, frame, trail.plus(1));
+            }
+        }
+    }
+
+    /// As [`Search::follow_absent`], within one call.
+    fn follow_exit(&mut self, exit: u32, within: Range<Number>, frame: Option<Number>, trail: Trail) {
+        let (log, Some(goal)) = (self.log, self.log.program.statement(exit)) else { return };
+        for guard in goal.guards.iter().rev() {
+            let steps = log.steps_of_statement(guard.statement, within.clone()).iter().rev().take(MAX_STEPS);
+            let steps = steps.filter(|it| log.get(**it).map(Record::frame) == frame);
+            let blocked = Vec::from_iter(
+                steps.filter(|it| self.outcome(**it).is_some_and(|it| (it == guard.outcome) == guard.avoided)),
+            );
+            if let Some((last, branch)) = blocked.first().and_then(|last| Some((**last, log.statement(**last)?))) {
+                return self.show(
+                    last,
+                    Ask::Inputs,
+                    trail,
+                    obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src),
+                );
+            }
+        }
+    }
+}

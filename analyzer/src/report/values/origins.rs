@@ -1,0 +1,365 @@
+//! "Why this value?": from an expression to the steps that produced its value.
+
+use peerscope_format::vocabulary::Kind as EventKind;
+
+use super::log::{Kind, Number, Record};
+use super::program::{Flow, FlowKind, StatementKind};
+use super::search::{Ask, DETOUR, Part, SHORT_DETOUR, Search, Trail};
+
+/// How many writes to the parts of a struct or map are followed when all of it matters.
+const MAX_PARTIAL_WRITES: usize = 3;
+/// Bounds the walks through types, which a damaged file could make circular.
+const MAX_NESTING: usize = 16;
+
+/// A part of memory just before a record.
+#[derive(Clone, Copy)]
+pub(super) struct Location {
+    pub(super) address: u64,
+    pub(super) of: u16,
+    pub(super) moment: Number,
+}
+
+fn joined<'r>(first: impl IntoIterator<Item = Part<'r>>, rest: &[Part<'r>]) -> Vec<Part<'r>> {
+    first.into_iter().chain(rest.iter().copied()).take(MAX_NESTING).collect()
+}
+
+impl<'r> Search<'r> {
+    pub(super) fn follow_inputs(&mut self, step: Number, trail: Trail) {
+        let (log, Some(statement)) = (self.log, self.log.statement(step)) else { return };
+        self.decides = true;
+        statement.flows.iter().for_each(|flow| self.follow(step, flow, &[], trail));
+        for (number, _) in log.values(step).filter(|(_, record)| record.is_write()) {
+            self.follow_write(number, &[], trail);
+        }
+    }
+
+    pub(super) fn follow_write(&mut self, write: Number, path: &[Part<'r>], trail: Trail) {
+        let Some(record) = self.log.get(write) else { return };
+        let (step, Some(operand)) = (record.step(), self.log.program.operand(record.id())) else { return };
+        let is_parameter = self.log.statement(step).is_some_and(|it| it.kind == StatementKind::Enter);
+        self.decides |= operand.text.contains(['.', '[']) && !is_parameter;
+        if record.is(Kind::WriteEntry) {
+            // The value may be right, and the key wrong.
+            let keys = self.log.values(step).take_while(|(number, _)| *number < write);
+            let key = keys.filter(|(_, it)| it.is(Kind::Read) && it.summary() == record.summary()).last();
+            key.inspect(|(number, key)| _ = self.follow_record(*number, *key, &[], trail.plus(SHORT_DETOUR)));
+        }
+        match &operand.flow {
+            Some(flow) if flow.kind == FlowKind::Output => self.follow_output(write, flow, path, trail),
+            Some(flow) => self.follow(step, flow, path, trail),
+            None => {}
+        }
+    }
+
+    fn follow_all(&mut self, step: Number, flows: &'r [Flow], trail: Trail) {
+        flows.iter().for_each(|flow| self.follow(step, flow, &[], trail));
+    }
+
+    fn follow_first(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
+        flow.parts.first().inspect(|part| self.follow(step, part, path, trail));
+    }
+
+    /// The value of `flow` that `step` recorded as a number.
+    fn recorded(&self, step: Number, operand: u32) -> Option<i64> {
+        self.log.value(step, operand).map(|(_, record)| record.summary() as i64)
+    }
+
+    /// Adds the leads for the part of `flow` that `path` leads to.
+    pub(super) fn follow(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
+        let fields = || flow.names.iter().map(|name| Part::Field(name));
+        match flow.kind {
+            FlowKind::Constant | FlowKind::Zero | FlowKind::Deleted => self.end_at_constant(step, flow, path, trail),
+            FlowKind::Same => self.follow_first(step, flow, path, trail),
+            FlowKind::Field => self.follow_first(step, flow, &joined(fields(), path), trail),
+            FlowKind::Load => self.follow_load(step, flow, path, trail),
+            FlowKind::Entry => self.follow_entry(step, flow, path, trail),
+            FlowKind::Parameter => self.follow_parameter(step, flow.index, path, trail),
+            FlowKind::Call => self.follow_call(step, flow, path, trail),
+            FlowKind::Receive => {
+                let moment = self.log.value(step, flow.operand).map_or(step, |(number, _)| number);
+                let sender = self.links.sender(moment).and_then(|it| Some((it, self.log.statement(it)?)));
+                for (sender, flow) in sender.iter().flat_map(|(step, it)| it.flows.iter().map(|flow| (*step, flow))) {
+                    self.lead(sender, Ask::Flow(flow, path.to_vec()), trail);
+                }
+            }
+            FlowKind::Element | FlowKind::Member => {
+                let log = self.log;
+                let start = log.statement(step).map_or(0, |round| round.start);
+                let (id, mut rounds) = (log.get(step).map(Record::id), -1);
+                let first = log.back_in_call(step).find(|earlier| {
+                    rounds += i64::from(log.get(*earlier).map(Record::id) == id);
+                    log.get(*earlier).is_some_and(|record| record.id() == start)
+                });
+                // The order of a map's entries is a decision of its own.
+                self.decides |= flow.kind == FlowKind::Member;
+                let index = Some(Part::Index(Some(rounds))).filter(|_| flow.kind == FlowKind::Element);
+                let path = if index.is_some() { joined(index, path) } else { Vec::new() };
+                first.inspect(|first| self.follow_first(*first, flow, &path, trail));
+            }
+            FlowKind::Literal => match path.split_first() {
+                Some((Part::Field(name), rest)) => match flow.names.iter().zip(&flow.parts).find(|it| it.0 == name) {
+                    Some((_, part)) => self.follow(step, part, rest, trail),
+                    None => self.end_at_constant(step, flow, path, trail),
+                },
+                _ => self.compute(step, flow, trail),
+            },
+            FlowKind::Slice | FlowKind::Append | FlowKind::Concatenate | FlowKind::Elements => {
+                self.follow_element(step, flow, path, trail);
+            }
+            FlowKind::And | FlowKind::Or => {
+                // A part that settled the outcome by itself is the only one that matters.
+                let settling = i64::from(flow.kind == FlowKind::Or);
+                self.decides = true;
+                match flow.parts.iter().find(|part| self.recorded(step, part.operand) == Some(settling)) {
+                    Some(part) => self.follow(step, part, &[], trail),
+                    None => self.follow_all(step, &flow.parts, trail),
+                }
+            }
+            FlowKind::Compute | FlowKind::Length | FlowKind::Output => self.compute(step, flow, trail),
+        }
+    }
+
+    fn compute(&mut self, step: Number, flow: &'r Flow, trail: Trail) {
+        self.decides = true;
+        let parts = flow.parts.iter().filter(|part| part.kind != FlowKind::Constant);
+        parts.for_each(|part| self.follow(step, part, &[], trail));
+    }
+
+    /// Only the branches that led here can explain more.
+    fn end_at_constant(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
+        if let (Some(Part::Field(name)), FlowKind::Zero | FlowKind::Literal) = (path.first(), flow.kind) {
+            self.notes.push(format!("`{name}` starts with its zero value here"));
+        }
+        self.decides = true;
+        self.follow_all(step, if flow.kind == FlowKind::Zero { &flow.parts } else { &[] }, trail);
+        self.follow_guards(step, trail.plus(SHORT_DETOUR));
+    }
+
+    /// Follows one element through an operation on slices, which is only shown if it adds or moves that element.
+    fn follow_element(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
+        let Some((Part::Index(Some(index)), rest)) = path.split_first() else { return self.compute(step, flow, trail) };
+        let (bound, index) = (self.recorded(step, flow.key).unwrap_or(0), *index);
+        let at = |index: i64| joined([Part::Index(Some(index))], rest);
+        let beyond = index.saturating_sub(bound);
+        let (part, path) = match flow.kind {
+            FlowKind::Slice => (0, at(index.saturating_add(bound))),
+            FlowKind::Elements => (index, rest.to_vec()),
+            _ if index < bound => (0, path.to_vec()),
+            FlowKind::Append => (beyond.saturating_add(1), rest.to_vec()),
+            _ => (1, at(beyond)),
+        };
+        if flow.kind == FlowKind::Slice && bound != 0 {
+            self.decides = true;
+            flow.parts.get(1).inspect(|low| self.follow(step, low, &[], trail.plus(SHORT_DETOUR)));
+        } else if flow.kind != FlowKind::Slice {
+            self.decides = part > 0 || flow.kind == FlowKind::Elements;
+        }
+        flow.parts.get(part as usize).inspect(|part| self.follow(step, part, &path, trail));
+    }
+
+    fn follow_load(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
+        let Some((number, record)) = self.log.value(step, flow.operand) else { return };
+        if record.is(Kind::Write) {
+            // The expression creates an object.
+            return self.follow_write(number, path, trail);
+        }
+        // Reading shared state is a choice, unlike passing a variable on.
+        self.decides |= !flow.names.is_empty()
+            && flow.parts.first().is_some_and(|it| it.kind == FlowKind::Constant)
+            && self.receiver(step).is_some_and(|object| self.is_inside(object, record.address()));
+        if let Some(index) = flow.parts.get(1).filter(|index| index.kind != FlowKind::Constant) {
+            self.follow(step, index, &[], trail.plus(DETOUR / 2));
+        }
+        let written = self.follow_record(number, record, path, trail);
+        if written.is_none() {
+            let index = Part::Index(self.recorded(step, flow.key));
+            let names = flow.names.iter().map(|name| if name == "[]" { index } else { Part::Field(name) });
+            match flow.parts.first().filter(|base| base.kind != FlowKind::Constant) {
+                Some(base) => self.follow(step, base, &joined(names, path), trail),
+                None => self.is_cut_off |= self.log.first() > 1,
+            }
+        }
+        self.follow_absent_writes(step, &flow.target, written.unwrap_or(0)..number, trail);
+    }
+
+    /// Follows a value that was read from memory. Returns the last write to it.
+    pub(super) fn follow_record(
+        &mut self,
+        moment: Number,
+        read: Record,
+        path: &[Part<'r>],
+        trail: Trail,
+    ) -> Option<Number> {
+        let shown = self.log.program.type_of(read.shown_type())?;
+        if shown.kind == "ptr" && read.summary() != 0 && !path.is_empty() {
+            let target = Location { address: read.summary(), of: shown.element, moment };
+            if let Some(write) = self.follow_location(target, path, trail) {
+                return Some(write);
+            }
+        } else if shown.kind == "map" {
+            for (write, record) in self.log.writes_to_map(read.summary(), moment).take(MAX_PARTIAL_WRITES) {
+                self.lead(record.step(), Ask::Write(write, Vec::new()), trail.plus(SHORT_DETOUR));
+            }
+        }
+        // Uninstrumented code has changed it since, or the memory was reused.
+        let range = read.address()..read.address() + 1;
+        let last = self.log.writes_to(range, moment).next().and_then(|write| self.log.get(write.number));
+        let is_other = |last: Record| last.declared_type() == read.declared_type() && last.summary() != read.summary();
+        if shown.kind != "struct" && last.is_some_and(is_other) {
+            return None;
+        }
+        self.follow_location(Location { address: read.address(), of: read.declared_type(), moment }, path, trail)
+    }
+
+    /// Adds leads for the writes that are visible in a part of `place`. Returns the last.
+    pub(super) fn follow_location(
+        &mut self,
+        mut place: Location,
+        mut path: &[Part<'r>],
+        trail: Trail,
+    ) -> Option<Number> {
+        let (log, program) = (self.log, &self.log.program);
+        while let Some((Part::Field(name), rest)) = path.split_first()
+            && let Some(field) = program.type_of(place.of)?.fields.iter().find(|field| field.name == *name)
+        {
+            (place.address, place.of, path) = (place.address.saturating_add(field.offset), field.of, rest);
+        }
+        let range = place.address..place.address.saturating_add(program.size_of(place.of));
+        let (mut last, mut partial) = (None, Vec::new());
+        for write in log.writes_to(range.clone(), place.moment) {
+            let record = log.get(write.number)?;
+            last = last.or(Some(write.number));
+            if write.range.start <= range.start && range.end <= write.range.end {
+                let inner = self.path_to(record.declared_type(), range.start - write.range.start, place.of);
+                self.lead_to_write(write.number, joined(inner, path), trail);
+                self.follow_restore(place, write.number, trail);
+                break;
+            } else if partial.len() == MAX_PARTIAL_WRITES {
+                break;
+            } else if !partial.contains(&write.range) {
+                partial.push(write.range.clone());
+                self.lead(record.step(), Ask::Write(write.number, Vec::new()), trail);
+            }
+        }
+        last
+    }
+
+    /// Of a statement that keeps updating its own result, such as a counter, it also leads to the value before the first time.
+    fn lead_to_write(&mut self, write: Number, path: Vec<Part<'r>>, trail: Trail) {
+        let (log, Some(record)) = (self.log, self.log.get(write)) else { return };
+        self.lead(record.step(), Ask::Write(write, path.clone()), trail);
+        let reads_itself = |it: Record| it.is(Kind::Read) && it.address() == record.address();
+        if path.is_empty() && log.values(record.step()).any(|(_, it)| reads_itself(it)) {
+            let earlier = log.writes_to(record.address()..record.address() + 1, write);
+            let series = earlier.take_while(|it| log.get(it.number).is_some_and(|it| it.id() == record.id()));
+            if let Some(first) = series.last().and_then(|first| Some((first.number, log.get(first.number)?))) {
+                self.lead(first.1.step(), Ask::Write(first.0, path), trail);
+            }
+        }
+    }
+
+    /// The fields or indexes that lead from a value of type `outer` to the one of type `inner` at `offset`.
+    fn path_to(&self, mut outer: u16, mut offset: u64, inner: u16) -> Vec<Part<'r>> {
+        let (program, mut path) = (&self.log.program, Vec::new());
+        while outer != inner && path.len() < MAX_NESTING {
+            let fields = program.type_of(outer).map_or(&[][..], |it| &it.fields);
+            let covers = |start: u64, of| (start..start + program.size_of(of)).contains(&offset);
+            let Some(field) = fields.iter().find(|field| covers(field.offset, field.of)) else { break };
+            path.push(Part::Field(&field.name));
+            (outer, offset) = (field.of, offset - field.offset);
+        }
+        path
+    }
+
+    fn follow_entry(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
+        self.decides = true;
+        flow.parts
+            .get(1)
+            .filter(|it| it.kind != FlowKind::Constant)
+            .inspect(|key| self.follow(step, key, &[], trail.plus(DETOUR / 2)));
+        let Some((number, key)) = self.log.value(step, flow.key) else {
+            return self.follow_first(step, flow, &[], trail);
+        };
+        let write = self.log.writes_to_map(key.address(), number).find(|(_, it)| it.summary() == key.summary());
+        match write {
+            Some((write, record)) => self.lead(record.step(), Ask::Write(write, path.to_vec()), trail),
+            None => self.follow_first(step, flow, &[], trail.plus(2 * DETOUR)),
+        }
+        let trail = trail.with_obstacle(trail.is_obstacle || write.is_none());
+        self.follow_absent_writes(step, &flow.target, write.map_or(0, |it| it.0)..number, trail);
+    }
+
+    fn follow_call(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
+        let log = self.log;
+        let end = log.value(step, flow.operand).map_or(Number::MAX, |(number, _)| number);
+        let is_callee =
+            |call: &&Number| log.statement(**call).is_some_and(|it| flow.name.is_empty() || it.function == flow.name);
+        let call = log.calls_of(step).iter().filter(|call| **call < end).rfind(is_callee);
+        let last = call.and_then(|call| log.last_step(*call)).and_then(|last| Some((last, log.statement(last)?)));
+        match last.and_then(|(last, statement)| Some((last, statement.flows.get(flow.index)?, statement.kind))) {
+            Some((last, result, StatementKind::Return)) if result.kind == FlowKind::Constant && result.parts.is_empty() && self.is_guarded(last) => {
+                // The branch before it says all.
+                self.lead(last, Ask::Guards, trail);
+            }
+            Some((last, result, StatementKind::Return)) => self.lead(last, Ask::Flow(result, path.to_vec()), trail),
+            _ => self.compute(step, flow, trail),
+        }
+    }
+
+        fn is_guarded(&self, step: Number) -> bool {
+        self.log.statement(step).is_some_and(|statement| !statement.guards.is_empty())
+    }
+
+    fn follow_parameter(&mut self, step: Number, index: usize, path: &[Part<'r>], trail: Trail) {
+        let (log, Some(callee)) = (self.log, self.log.statement(step)) else { return };
+        let caller = log.stack(step).nth(1);
+        if caller.is_none()
+            && let Some(rpc) = self.links.rpc(EventKind::RpcRecv, step)
+        {
+            let call = rpc.caller.and_then(|caller| Some((caller, log.statement(caller)?.call(&["Call", "Go"])?)));
+            // The receiver and the method's name precede the request.
+            if let Some((caller, request)) =
+                call.and_then(|(it, call)| Some((it, call.parts.get(2).filter(|_| index == 1)?)))
+            {
+                self.lead(caller, Ask::Flow(request, path.to_vec()), trail);
+            }
+            return;
+        }
+        let Some(caller) = caller.or_else(|| self.links.spawner(step)) else { return };
+        let calls = log.statement(caller).map_or(&[][..], |it| &it.calls);
+        let named = |name: &str| calls.iter().find(|call| call.name == name);
+        if let Some(argument) = named(&callee.function).or_else(|| named("")).and_then(|call| call.parts.get(index)) {
+            self.lead(caller, Ask::Flow(argument, path.to_vec()), trail);
+        }
+    }
+
+    /// Follows what uninstrumented code has stored: a reply, or a decoded value.
+    fn follow_output(&mut self, write: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
+        let (log, Some(record)) = (self.log, self.log.get(write)) else { return };
+        let rpc = self.links.rpc(EventKind::RpcReturn, write).filter(|rpc| rpc.caller == Some(record.step()));
+        let Some(rpc) = rpc else {
+            if !self.follow_decoded(record, path, trail) {
+                self.compute(record.step(), flow, trail);
+            }
+            return;
+        };
+        let Some((handler, moment)) = rpc.handler.and_then(|handler| Some((handler, log.leave(handler)?))) else {
+            self.decides = true;
+            return self.notes.push("no handler replied to this call".into());
+        };
+        let reply = log.values(handler).filter(|(_, it)| self.parameter_index(*it) == Some(2)).last();
+        let of = reply.and_then(|(_, it)| log.program.type_of(it.shown_type())).map_or(0, |it| it.element);
+        let place = Location { address: reply.map_or(0, |(_, it)| it.summary()), of, moment };
+        if self.follow_location(place, path, trail).is_none()
+            && let Some(last) = log.last_step(handler)
+        {
+            let name = if let Some(Part::Field(name)) = path.first() { format!("`{name}` of ") } else { String::new() };
+            self.show(last, Ask::Guards, trail, format!("the handler ends here without assigning {name}its reply"));
+        }
+    }
+
+    pub(super) fn parameter_index(&self, record: Record) -> Option<usize> {
+        let flow = self.log.program.operand(record.id())?.flow.as_ref()?;
+        (flow.kind == FlowKind::Parameter).then_some(flow.index)
+    }
+}

@@ -1,0 +1,192 @@
+//! What the rewriter knows of a program: its statements, how their values depend on each other, and its types.
+
+use serde::Deserialize;
+
+use crate::collections::FxHashMap;
+
+/// Statements and operands are numbered from 1.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Program {
+    statements: Vec<Statement>,
+    operands: Vec<Operand>,
+    #[serde(skip)]
+    types: FxHashMap<u16, Type>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Statement {
+    pub(super) src: String,
+    pub(super) function: String,
+    /// The type of the method's receiver.
+    pub(super) receiver: String,
+    pub(super) kind: StatementKind,
+    /// The branches on which it depends, from the outermost.
+    pub(super) guards: Vec<Guard>,
+    /// Its condition, its results, the values that it sends, or a call that is the whole statement.
+    pub(super) flows: Vec<Flow>,
+    pub(super) calls: Vec<Flow>,
+    /// The variables, fields and types of channels that it can change.
+    pub(super) targets: Vec<String>,
+    /// The types of channels from which it receives.
+    pub(super) awaits: Vec<String>,
+    /// Of a round, the statement that begins its loop.
+    #[serde(rename = "loop")]
+    pub(super) start: u32,
+    /// Of a round, the statements that leave its loop.
+    pub(super) exits: Vec<u32>,
+}
+
+#[derive(Clone, Copy, Default, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum StatementKind {
+    Enter,
+    If,
+    Switch,
+    Case,
+    Loop,
+    Round,
+    Return,
+    Exit,
+    #[default]
+    Simple,
+}
+
+/// The outcome of a condition is 0 or 1. That of a switch, select or loop is the statement that runs next.
+#[derive(Clone, Copy, Deserialize)]
+pub(super) struct Guard {
+    pub(super) statement: u32,
+    pub(super) outcome: u32,
+    /// Whether any outcome but this one is needed.
+    #[serde(default)]
+    pub(super) avoided: bool,
+}
+
+/// An expression whose value is recorded.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Operand {
+    /// Empty for a new object, and for a part of a condition.
+    pub(super) text: String,
+    /// Of a write, the value that it stores.
+    pub(super) flow: Option<Flow>,
+}
+
+/// Where the value of an expression comes from.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Flow {
+    pub(super) kind: FlowKind,
+    pub(super) operand: u32,
+    /// The operand of an index, a key, a lower bound, or the slice that is appended to.
+    pub(super) key: u32,
+    /// The number of a parameter or a result. The receiver is parameter 0.
+    pub(super) index: usize,
+    /// The function that is called.
+    pub(super) name: String,
+    /// The fields of a literal, or those that a load passes, with `[]` for an index.
+    pub(super) names: Vec<String>,
+    pub(super) target: String,
+    pub(super) parts: Vec<Flow>,
+}
+
+#[derive(Clone, Copy, Default, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum FlowKind {
+    #[default]
+    Constant,
+    Zero,
+    Deleted,
+    Parameter,
+    Receive,
+    /// The value of its part.
+    Same,
+    /// Read from memory. Its parts are the pointer or slice through which it is reached, and its index.
+    Load,
+    /// Its parts are a map and a key.
+    Entry,
+    /// A field of a value that has no address.
+    Field,
+    /// Its parts are a slice and its bounds.
+    Slice,
+    /// A struct.
+    Literal,
+    /// A slice or map.
+    Elements,
+    /// The variable of a loop over a slice.
+    Element,
+    /// A variable of a loop over a map.
+    Member,
+    Compute,
+    And,
+    Or,
+    Length,
+    /// Its parts are the receiver and the arguments.
+    Call,
+    /// What a call of uninstrumented code stored through an argument. Its parts are those of the call.
+    Output,
+    Append,
+    Concatenate,
+}
+
+#[derive(Default)]
+pub(super) struct Type {
+    /// As in Go's `reflect`.
+    pub(super) kind: String,
+    pub(super) size: u64,
+    /// What a pointer points to.
+    pub(super) element: u16,
+    pub(super) fields: Vec<Field>,
+}
+
+pub(super) struct Field {
+    pub(super) name: String,
+    pub(super) offset: u64,
+    pub(super) of: u16,
+}
+
+impl Program {
+    /// Each line of `types` has an ID, a kind, a size and an element, then each field's name, offset and type.
+    pub(super) fn parse(statements: &[u8], types: &str) -> Result<Program, String> {
+        let mut program: Program = serde_json::from_slice(statements).map_err(|error| error.to_string())?;
+        let parse = |line: &str| {
+            let words = Vec::from_iter(line.split(' '));
+            let ([id, kind, size, element], rest) = words.split_first_chunk()?;
+            let field = |it: &[&str]| {
+                Some(Field { name: it[0].into(), offset: it[1].parse::<u32>().ok()?.into(), of: it[2].parse().ok()? })
+            };
+            let (size, fields) = (size.parse::<u32>().ok()?.into(), rest.chunks_exact(3).map_while(field).collect());
+            Some((id.parse().ok()?, Type { kind: (*kind).into(), size, element: element.parse().ok()?, fields }))
+        };
+        program.types = types.lines().filter_map(parse).collect();
+        Ok(program)
+    }
+
+    pub(super) fn statement(&self, id: u32) -> Option<&Statement> {
+        self.statements.get((id as usize).checked_sub(1)?)
+    }
+
+    pub(super) fn statements(&self) -> impl Iterator<Item = (u32, &Statement)> {
+        (1..).zip(&self.statements)
+    }
+
+    pub(super) fn operand(&self, id: u32) -> Option<&Operand> {
+        self.operands.get((id as usize).checked_sub(1)?)
+    }
+
+    pub(super) fn type_of(&self, id: u16) -> Option<&Type> {
+        self.types.get(&id)
+    }
+
+    pub(super) fn size_of(&self, id: u16) -> u64 {
+        self.type_of(id).map_or(0, |it| it.size)
+    }
+}
+
+impl Statement {
+    /// Its call of a function with one of these names.
+    pub(super) fn call(&self, names: &[&str]) -> Option<&Flow> {
+        self.calls.iter().find(|call| names.contains(&&*call.name))
+    }
+}

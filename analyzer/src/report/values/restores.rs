@@ -1,0 +1,67 @@
+//! Values that were saved and restored, or that a restore left out.
+
+use super::log::{Kind, Number, Record};
+use super::origins::Location;
+use super::search::{Ask, Part, SHORT_DETOUR, Search, Trail};
+
+const ENCODERS: [&str; 2] = ["Encode", "Marshal"];
+const DECODERS: [&str; 2] = ["Decode", "Unmarshal"];
+/// How far the calls and steps around an encoder or decoder are searched.
+const MAX_STEPS: usize = 200;
+
+impl<'r> Search<'r> {
+    /// How many steps of the same call, up to `step`, call one of `names`.
+    fn ordinal(&self, step: Number, names: &[&str]) -> usize {
+        let earlier = self.log.back_in_call(step).take(MAX_STEPS).filter_map(|step| self.log.statement(step));
+        earlier.filter(|statement| statement.call(names).is_some()).count()
+    }
+
+    /// If `write` stores a decoded value, leads to the latest step that encoded an equal value in the same position.
+    pub(super) fn follow_decoded(&mut self, write: Record, path: &[Part<'r>], trail: Trail) -> bool {
+        let (log, step) = (self.log, write.step());
+        if log.statement(step).and_then(|statement| statement.call(&DECODERS)).is_none() {
+            return false;
+        }
+        let is_decoded = |(_, it): &(Number, Record)| it.is(Kind::Write);
+        let position = log.values(step).filter(is_decoded).take_while(|(_, it)| it.id() != write.id()).count();
+        let (ordinal, peer) = (self.ordinal(step, &DECODERS) + position, self.links.peer(step));
+        let mut candidates = Vec::new();
+        for (id, statement) in log.program.statements() {
+            let Some(value) = statement.call(&ENCODERS).and_then(|call| call.parts.last()) else { continue };
+            let is_equal = |it: Record| it.summary() == write.summary() && it.shown_type() == write.shown_type();
+            let steps = log.steps_of_statement(id, 0..step).iter().rev();
+            let steps = steps.filter(|it| log.value(**it, value.operand).is_none_or(|(_, it)| is_equal(it)));
+            let steps = steps.take(MAX_STEPS / 10).filter(|it| self.ordinal(**it, &ENCODERS) == ordinal);
+            candidates.extend(steps.map(|it| ((self.links.peer(*it) == peer, *it), value)));
+        }
+        self.decides = true;
+        if let Some(((_, encoder), value)) = candidates.into_iter().max_by_key(|(rank, _)| *rank) {
+            self.lead(encoder, Ask::Flow(value, path.to_vec()), trail);
+        }
+        true
+    }
+
+    /// If the object that `place` is in was restored after `write`, shows the last field that was.
+    pub(super) fn follow_restore(&mut self, place: Location, write: Number, trail: Trail) {
+        let log = self.log;
+        let step_of = |number| log.get(number).map(Record::step);
+        let task_of = |number| step_of(number).and_then(|step| log.get(step)).map(Record::task);
+        let is_creation =
+            |number| log.get(number).and_then(|it| log.program.operand(it.id())).is_some_and(|it| it.text.is_empty());
+        // An initial value is written at most once after the creation.
+        let mut earlier = log.writes_to(place.address..place.address.saturating_add(1), write + 1).take(2);
+        let Some(object) = earlier.find(|it| is_creation(it.number)) else { return };
+        let (task, mut later) =
+            (task_of(object.number), Vec::from_iter(log.writes_to(object.range.clone(), place.moment)));
+        later.retain(|it| it.number > write);
+        let first = later.iter().rev().take(MAX_STEPS).filter(|it| task_of(it.number) == task);
+        let restores = first.filter_map(|it| step_of(it.number)).filter(|step| self.ordinal(*step, &DECODERS) > 0);
+        let Some(last) = restores.last() else { return };
+        let fields = log.get(object.number).and_then(|it| log.program.type_of(it.declared_type())).map(|it| &it.fields);
+        let offset = place.address.saturating_sub(object.range.start);
+        if let Some(field) = fields.and_then(|fields| fields.iter().rfind(|field| field.offset <= offset)) {
+            let note = format!("this restores other fields; `{}` keeps its initial value", field.name);
+            self.show(last, Ask::Nothing, trail.plus(SHORT_DETOUR), note);
+        }
+    }
+}

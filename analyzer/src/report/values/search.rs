@@ -1,0 +1,201 @@
+//! The search for the steps that explain a failure, nearest first.
+//!
+//! Each lead has a cost: the length of the chain that led to it. Copies and the tester's code are cheap to pass, so that
+//! the few places of a story go to statements that decide something.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+use super::links::Links;
+use super::log::{Log, Number};
+use super::program::{Flow, Statement, StatementKind};
+use crate::collections::{FxHashMap, FxHashSet};
+
+/// What it costs to pass a step.
+const SHOWN: u32 = 10;
+const PASSED: u32 = 1;
+/// What it costs to turn from a value to its index, to the branch that let it be computed, or to what else could have
+/// changed it.
+pub(super) const DETOUR: u32 = 12;
+/// The same, where the value alone explains little, such as a constant.
+pub(super) const SHORT_DETOUR: u32 = 2;
+
+const MAX_LEADS: usize = 20_000;
+/// How many executions of one statement are followed, unless they only pass a value on.
+const MAX_VISITS: u32 = 4;
+const MAX_TESTER_PLACES: usize = 2;
+
+/// Leads from a value to the part of it that matters.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Part<'r> {
+    Field(&'r str),
+    Index(Option<i64>),
+}
+
+/// What to ask of a step.
+#[derive(Clone)]
+pub(super) enum Ask<'r> {
+    /// Where this part of one of its expressions came from.
+    Flow(&'r Flow, Vec<Part<'r>>),
+    /// Where this part of the value of one of its writes came from.
+    Write(Number, Vec<Part<'r>>),
+    /// Where all that it read came from.
+    Inputs,
+    /// Why it ran.
+    Guards,
+    /// Nothing; it is only shown.
+    Nothing,
+}
+
+#[derive(Clone)]
+pub(super) struct Lead<'r> {
+    pub(super) step: Number,
+    pub(super) ask: Ask<'r>,
+    pub(super) trail: Trail,
+    pub(super) note: Option<String>,
+}
+
+impl Lead<'_> {
+    /// Whether it follows a value, and not a branch.
+    pub(super) fn is_value(&self) -> bool {
+        matches!(self.ask, Ask::Flow(..) | Ask::Write(..))
+    }
+}
+
+/// How the search got to a lead.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Trail {
+    cost: u32,
+    /// The index of the last place.
+    parent: Option<usize>,
+    /// Whether the value kept something from happening, so that it matters why it did not change.
+    pub(super) is_obstacle: bool,
+}
+
+impl Trail {
+    pub(super) fn plus(self, cost: u32) -> Trail {
+        Trail { cost: self.cost + cost, ..self }
+    }
+
+    pub(super) fn cost(self) -> u32 {
+        self.cost
+    }
+
+    pub(super) fn with_obstacle(self, is_obstacle: bool) -> Trail {
+        Trail { is_obstacle, ..self }
+    }
+}
+
+/// A step that is worth showing.
+pub(super) struct Found {
+    pub(super) step: Number,
+    pub(super) parent: Option<usize>,
+    pub(super) notes: Vec<String>,
+}
+
+pub(super) struct Search<'r> {
+    pub(super) log: &'r Log,
+    pub(super) links: Links<'r>,
+    is_tester: &'r dyn Fn(&str) -> bool,
+    /// The leads from the step that is being examined.
+    pub(super) fresh: Vec<Lead<'r>>,
+    /// Whether that step does more than pass a value on.
+    pub(super) decides: bool,
+    pub(super) notes: Vec<String>,
+    /// The statements whose absence has been looked into, with the object that they would have run on.
+    pub(super) missed: FxHashSet<(u32, Option<u64>)>,
+    /// Whether a value was last written before the log begins.
+    pub(super) is_cut_off: bool,
+}
+
+impl<'r> Search<'r> {
+    pub(super) fn new(log: &'r Log, links: Links<'r>, is_tester: &'r dyn Fn(&str) -> bool) -> Search<'r> {
+        let (fresh, notes, missed) = Default::default();
+        Search { log, links, is_tester, fresh, decides: false, notes, missed, is_cut_off: false }
+    }
+
+    pub(super) fn is_tester(&self, step: Number) -> bool {
+        self.log.statement(step).is_some_and(|statement| (self.is_tester)(&statement.src))
+    }
+
+    pub(super) fn lead(&mut self, step: Number, ask: Ask<'r>, trail: Trail) {
+        self.fresh.push(Lead { step, ask, trail, note: None });
+    }
+
+    pub(super) fn show(&mut self, step: Number, ask: Ask<'r>, trail: Trail, note: String) {
+        self.fresh.push(Lead { step, ask, trail, note: Some(note) });
+    }
+
+    /// Follows the leads until `most` places are found. They are in the order of their cost, each on a line of its own.
+    pub(super) fn run(&mut self, most: usize) -> Vec<Found> {
+        let (mut leads, mut queue) = (Vec::<Lead<'r>>::new(), BinaryHeap::new());
+        let (mut found, mut places) = (Vec::<Found>::new(), FxHashMap::<&str, usize>::default());
+        let (mut seen, mut visits, mut tester_places) = (FxHashSet::default(), FxHashMap::<u32, u32>::default(), 0);
+        let mut last = (0, None);
+        while found.len() < most && leads.len() < MAX_LEADS {
+            for mut lead in self.fresh.drain(..) {
+                (lead.trail.cost, lead.trail.parent) = (lead.trail.cost + last.0, last.1.or(lead.trail.parent));
+                queue.push(Reverse((lead.trail.cost, leads.len())));
+                leads.push(lead);
+            }
+            let Some(Reverse((_, index))) = queue.pop() else { break };
+            let Lead { step, ask, trail, note } = leads[index].clone();
+            let (Some(record), Some(statement)) = (self.log.get(step), self.log.statement(step)) else { continue };
+            let key = match &ask {
+                Ask::Flow(flow, path) => (std::ptr::from_ref(*flow).addr(), path.clone()),
+                Ask::Write(write, path) => (*write as usize, path.clone()),
+                _ => (0, Vec::new()),
+            };
+            if !seen.insert((step, std::mem::discriminant(&ask), key, trail.is_obstacle, note.is_some())) {
+                continue;
+            }
+            self.decides = note.is_some();
+            self.notes = Vec::from_iter(note);
+            self.examine(step, ask, trail);
+            let is_tester = self.is_tester(step);
+            let known = places.get(&*statement.src).copied();
+            last = (PASSED, None);
+            if !self.decides {
+                continue;
+            }
+            let visits = visits.entry(record.id()).or_default();
+            *visits += 1;
+            if *visits > MAX_VISITS {
+                self.fresh.clear();
+            } else if let Some(known) = known {
+                if found[known].step == step || found[known].notes.is_empty() && !self.notes.is_empty() {
+                    found[known].step = step;
+                    self.notes.retain(|note| !found[known].notes.contains(note));
+                    found[known].notes.append(&mut self.notes);
+                }
+                // Another execution of a line explains the one that is shown only in part.
+                let is_same = is_tester || trail.parent == Some(known) || found[known].step == step;
+                last = (if is_same { PASSED } else { SHOWN + DETOUR }, Some(known));
+            } else if !is_tester || tester_places < MAX_TESTER_PLACES {
+                tester_places += usize::from(is_tester);
+                places.insert(&statement.src, found.len());
+                last = (if is_tester { PASSED } else { SHOWN }, Some(found.len()));
+                found.push(Found { step, parent: trail.parent, notes: std::mem::take(&mut self.notes) });
+            }
+        }
+        found
+    }
+
+    fn examine(&mut self, step: Number, ask: Ask<'r>, trail: Trail) {
+        match ask {
+            Ask::Flow(flow, path) => {
+                // Of several returns, it matters which one was taken.
+                let is_choice = |it: &Statement| it.kind == StatementKind::Return && it.guards.iter().any(|it| !it.avoided);
+                self.decides |= self.log.statement(step).is_some_and(is_choice);
+                self.follow(step, flow, &path, trail);
+            }
+            Ask::Write(write, path) => self.follow_write(write, &path, trail),
+            Ask::Inputs => self.follow_inputs(step, trail),
+            Ask::Guards => return self.follow_guards(step, trail),
+            Ask::Nothing => return,
+        }
+        if self.decides {
+            self.follow_guards(step, trail.plus(DETOUR));
+        }
+    }
+}
