@@ -7,6 +7,7 @@ use std::collections::{HashMap, HashSet};
 use super::{FindingNote, Report, WitnessNote};
 use crate::collections::CompactSort;
 use crate::detect::finding::{Severity, TEST_FAILED};
+use crate::detect::registry;
 
 /// The occurrences of one bug. Every index refers to [`Report::findings`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -163,7 +164,16 @@ fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[us
             None => stack.push((number, 0)),
         }
     }
-    stack.order_by_key(|(root, _)| std::cmp::Reverse((worst[*root], *root)));
+    // A service's error is a better start than a failure of unknown cause, even without a link to it.
+    let unexplained = findings.iter().filter(|it| it.detector == TEST_FAILED && it.caused_by.is_empty());
+    let unexplained: HashSet<_> = unexplained.map(|it| &it.test).collect();
+    let leads = |root: usize| {
+        let finding = &findings[groups[root].shown];
+        finding.severity == Severity::Error
+            && unexplained.contains(&finding.test)
+            && registry::find(finding.detector).is_some_and(|detector| detector.family() == "service")
+    };
+    stack.order_by_key(|(root, _)| std::cmp::Reverse((!leads(*root), worst[*root], *root)));
     // The stack reverses them, so a failed test follows its siblings.
     children.iter_mut().for_each(|it| it.order_by_key(|child| findings[groups[*child].shown].detector != TEST_FAILED));
     let mut groups: Vec<Option<Group>> = groups.into_iter().map(Some).collect();

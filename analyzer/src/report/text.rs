@@ -167,20 +167,22 @@ fn files(pen: &mut Pen<'_>, report: &Report, groups: &[Group], verbose: bool) ->
 /// Each root cause with its consequences. Unless `in_full`, a bug of severity info is only counted if there are worse ones.
 fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool) -> io::Result<()> {
     let has_worse = report.worst() != Some(Severity::Info);
-    let (mut hidden, mut is_listing_unrelated) = (0, false);
+    let (mut hidden, mut is_listing_unrelated, mut leads) = (0, false, true);
     for (number, bug) in groups.chunk_by(|_, next| next.depth > 0).enumerate() {
         let is_info = bug.iter().all(|group| report.findings[group.shown].severity == Severity::Info);
         if !in_full && (number >= MAX_ROOTS || is_info && has_worse) {
             hidden += bug.len();
             continue;
         }
+        // An error that precedes a failure of unknown cause is not set aside.
+        leads &= bug[0].is_unrelated;
         let is_brief = !in_full && is_side_finding(report, groups, &bug[0]);
-        if bug[0].is_unrelated && !is_listing_unrelated {
+        if bug[0].is_unrelated && !is_listing_unrelated && !leads {
             pen.end()?;
             let hint = if is_brief { " (see `check --verbose`)" } else { "" };
             pen.line(Ink::Faint, format_args!("{UNRELATED}{hint}:"))?;
         }
-        is_listing_unrelated = bug[0].is_unrelated;
+        is_listing_unrelated = bug[0].is_unrelated && !leads;
         if is_brief {
             finding::title(pen, report, &bug[0], 0)?;
             hidden += bug.len() - 1;

@@ -61,6 +61,21 @@ fn an_earlier_error_off_the_path_leaves_the_cause_unknown() {
 }
 
 #[test]
+fn a_service_error_precedes_a_failure_of_unknown_cause() {
+    let events = r#"{"ts":5,"test":"t","peer":0,"task":2,"kind":"log","service":"take","msg":"take","args":{"index":5,"digest":"a"}}
+        {"ts":6,"test":"t","peer":0,"task":2,"kind":"log","service":"write","msg":"write","args":{"field":"KV.data","key":"k","value":"x"}}
+        {"ts":7,"test":"t","peer":0,"task":2,"kind":"log","service":"write","msg":"write","args":{"field":"KV.seq","key":1,"value":1}}
+        {"ts":8,"test":"t","peer":0,"task":2,"kind":"log","service":"encode","msg":"encode","args":{"sizes":{"kv.data":1},"bytes":30}}
+        {"ts":9,"test":"t","peer":1,"task":3,"kind":"log","service":"install","msg":"install","args":{"index":5}}
+        {"ts":10,"test":"t","peer":1,"task":3,"kind":"log","service":"decode","msg":"decode","args":{"target":"kv.data","fields":"KV.data"}}"#;
+    let report = check(events, "one(1) failed to reach agreement", &["state-not-restored"]);
+    assert_eq!(outline(&report), "-state-not-restored test-failed -double-vote");
+    let text = text(&report);
+    assert!(text.contains("; first: state-not-restored") && !text.contains("which led to"), "{text}");
+    assert!(text.find("[test-failed/1]") < text.find("no link to the failure"), "{text}");
+}
+
+#[test]
 fn the_same_error_is_the_cause_of_two_leaders_in_its_term_only() {
     let second = r#"{"ts":5,"test":"t","peer":1,"term":1,"kind":"role","role":"leader"}"#;
     let outline = |why| outline(&check(second, why, &["two-leaders-in-term"]));

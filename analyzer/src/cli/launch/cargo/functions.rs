@@ -108,7 +108,7 @@ mod tests {
         #[test]
         fn any_name_has_a_path_without_brackets(name in "[a-z<>{}:& é-]{0,40}") {
             let path = path(&name);
-            prop_assert!(!path.contains(['<', '>', '{', '}']) && path.ends_with(short(&path)));
+            prop_assert!(!path.contains(['<', '>', '{', '}']) && path.ends_with(short(&path)), "{}", path);
             prop_assert_eq!(classify(&path).line, 0);
         }
     }
