@@ -13,6 +13,8 @@ mod program;
 mod restores;
 mod search;
 mod story;
+#[cfg(test)]
+mod tests;
 
 use std::fmt;
 use std::path::Path;

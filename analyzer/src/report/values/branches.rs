@@ -40,12 +40,21 @@ impl Search<'_> {
             else {
                 continue;
             };
-            let Some(kind) = log.statement(branch).filter(|it| it.awaits.is_empty()).map(|it| it.kind) else { continue };
+            let Some(kind) = log.statement(branch).filter(|it| it.awaits.is_empty()).map(|it| it.kind) else {
+                continue;
+            };
             if kind == StatementKind::Loop {
                 continue;
             }
             let is_loop = kind == StatementKind::Round;
-            let cost = extra + if is_loop { 2 * DETOUR } else if guard.avoided { SHORT_DETOUR } else { 0 };
+            let cost = extra
+                + if is_loop {
+                    2 * DETOUR
+                } else if guard.avoided {
+                    SHORT_DETOUR
+                } else {
+                    0
+                };
             self.lead(branch, Ask::Inputs, trail.plus(cost));
             is_contained = !guard.avoided && !is_loop;
             extra += DETOUR / 2;

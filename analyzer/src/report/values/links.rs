@@ -90,11 +90,13 @@ impl<'r> Links<'r> {
     /// The RPC of the last event of this kind before the record `moment`.
     pub(super) fn rpc(&self, kind: Kind, moment: Number) -> Option<Call> {
         let rpcs = self.rpcs.get_or_init(|| {
-            Rpcs::new(self.trace).all().flat_map(|rpc| {
-                let ends = [rpc.send, rpc.recvs.last().copied()];
-                rpc.recvs.iter().copied().chain(rpc.return_).map(move |event| (event, ends))
-            })
-            .collect()
+            Rpcs::new(self.trace)
+                .all()
+                .flat_map(|rpc| {
+                    let ends = [rpc.send, rpc.recvs.last().copied()];
+                    rpc.recvs.iter().copied().chain(rpc.return_).map(move |event| (event, ends))
+                })
+                .collect()
         });
         let trace = self.trace;
         let [send, recv] = *rpcs.get(&self.events_before(moment).find(|event| event.kind() == Some(kind))?.id())?;

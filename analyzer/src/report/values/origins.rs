@@ -297,7 +297,9 @@ impl<'r> Search<'r> {
         let call = log.calls_of(step).iter().filter(|call| **call < end).rfind(is_callee);
         let last = call.and_then(|call| log.last_step(*call)).and_then(|last| Some((last, log.statement(last)?)));
         match last.and_then(|(last, statement)| Some((last, statement.flows.get(flow.index)?, statement.kind))) {
-            Some((last, result, StatementKind::Return)) if result.kind == FlowKind::Constant && result.parts.is_empty() && self.is_guarded(last) => {
+            Some((last, result, StatementKind::Return))
+                if result.kind == FlowKind::Constant && result.parts.is_empty() && self.is_guarded(last) =>
+            {
                 // The branch before it says all.
                 self.lead(last, Ask::Guards, trail);
             }
@@ -306,7 +308,7 @@ impl<'r> Search<'r> {
         }
     }
 
-        fn is_guarded(&self, step: Number) -> bool {
+    fn is_guarded(&self, step: Number) -> bool {
         self.log.statement(step).is_some_and(|statement| !statement.guards.is_empty())
     }
 

@@ -185,7 +185,8 @@ impl<'r> Search<'r> {
         match ask {
             Ask::Flow(flow, path) => {
                 // Of several returns, it matters which one was taken.
-                let is_choice = |it: &Statement| it.kind == StatementKind::Return && it.guards.iter().any(|it| !it.avoided);
+                let is_choice =
+                    |it: &Statement| it.kind == StatementKind::Return && it.guards.iter().any(|it| !it.avoided);
                 self.decides |= self.log.statement(step).is_some_and(is_choice);
                 self.follow(step, flow, &path, trail);
             }
