@@ -3,6 +3,7 @@
 pub mod found;
 pub mod past;
 pub mod search;
+pub(crate) mod statements;
 pub mod waiting;
 
 pub use peerscope_analyzer::{query, statistics};

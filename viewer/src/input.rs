@@ -4,4 +4,5 @@ pub mod follow;
 pub mod load;
 pub mod memory;
 pub mod remedy;
+pub(crate) mod replay;
 pub(crate) mod source;

@@ -2,20 +2,36 @@
 //! exhaustive enum.
 
 use eframe::egui::{Key, KeyboardShortcut, Modifiers};
+use peerscope_analyzer::values::StepId;
 
-/// A change to the source pane.
+/// A change to the source pane, or to the selected statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SourceCommand {
     /// Shows or hides the pane.
     Toggle,
+    /// Selects the next statement of the same goroutine.
+    NextStatement,
+    /// Selects the previous one.
+    PreviousStatement,
+    /// Selects a statement.
+    Select(StepId),
+    /// Selects the statement that wrote a value, given as its statement and its index there.
+    GoToWriter(StepId, usize),
 }
 
 /// The title, command and keys of each entry in the Code menu and in the help.
-pub(crate) const SOURCE_COMMANDS: &[(&str, SourceCommand, &[KeyboardShortcut])] =
-    &[("Source pane", SourceCommand::Toggle, &[key(Key::Num8)])];
+pub(crate) const SOURCE_COMMANDS: &[(&str, SourceCommand, &[KeyboardShortcut])] = &[
+    ("Source pane", SourceCommand::Toggle, &[key(Key::Num8)]),
+    ("Previous statement", SourceCommand::PreviousStatement, &[key(Key::F7), alt(Key::K)]),
+    ("Next statement", SourceCommand::NextStatement, &[key(Key::F8), alt(Key::J)]),
+];
 
 const fn key(key: Key) -> KeyboardShortcut {
     KeyboardShortcut::new(Modifiers::NONE, key)
+}
+
+const fn alt(key: Key) -> KeyboardShortcut {
+    KeyboardShortcut::new(Modifiers::ALT, key)
 }
 
 #[cfg(test)]

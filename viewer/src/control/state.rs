@@ -32,6 +32,7 @@ use self::folding::Folding;
 pub use self::grouping::{FindingGroup, Grouping, Line, lines};
 pub use self::loaded::Loaded;
 use self::navigation::History;
+use self::stepping::Stepped;
 use crate::analysis::found::Found;
 use crate::analysis::statistics::Counted;
 use crate::control::bookmarks::Bookmark;
@@ -166,6 +167,7 @@ pub struct State {
     pub touched: bool,
     /// Whether the source pane is shown. It is remembered separately, because fields cannot be added to [`Settings`].
     pub(crate) shows_source: bool,
+    stepped: Option<Stepped>,
     /// Whether the time was marked later than anything was selected.
     is_range_last: bool,
     folding: Folding,
@@ -252,6 +254,7 @@ impl State {
             resting: None,
             touched: false,
             shows_source: true,
+            stepped: None,
             is_range_last: false,
             folding: Folding::default(),
             history: History::default(),

@@ -1,10 +1,12 @@
 //! A trace with its facts, which borrow it, as one thing that threads can share.
 
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::read::Problem;
+use peerscope_analyzer::values::Replay;
 
 use crate::time::axis::{Idle, Times};
 
@@ -23,17 +25,26 @@ self_cell::self_cell!(
     }
 );
 
+/// The detailed replay that belongs to a run.
+pub(crate) enum Details {
+    /// The run is itself the replay, with this log.
+    Own(Box<Replay>),
+    /// The replay is another run, in this folder.
+    Folder(PathBuf),
+}
+
 /// A trace, what reading it said, and its facts.
 pub struct Run {
     cell: Cell,
     idle: OnceLock<bool>,
+    details: OnceLock<Details>,
 }
 
 impl Run {
     /// The run that `trace` tells; `problems` are what reading it said. No fact is computed yet.
     pub fn new(trace: Trace, problems: Vec<Problem>) -> Run {
         let cell = Cell::new(Read { trace, problems }, |read| Facts::new(&read.trace, &read.problems));
-        Run { cell, idle: OnceLock::new() }
+        Run { cell, idle: OnceLock::new(), details: OnceLock::new() }
     }
 
     /// The trace.
@@ -49,6 +60,27 @@ impl Run {
     /// Whether the program is idle for long: there is an axis that leaves that out. The first to ask has all events looked at.
     pub fn is_idle(&self) -> bool {
         *self.idle.get_or_init(|| Idle::is_any(Times::new(self.trace(), 0)))
+    }
+
+    /// Adds the detailed replay, which loads after the run is first shown. Only the first call has an effect.
+    pub(crate) fn set_details(&self, details: Details) {
+        self.details.get_or_init(|| details);
+    }
+
+    /// The statements and values of the run, if it is a detailed replay.
+    pub(crate) fn replay(&self) -> Option<&Replay> {
+        match self.details.get()? {
+            Details::Own(replay) => Some(replay),
+            Details::Folder(_) => None,
+        }
+    }
+
+    /// The folder with the detailed replay of this run.
+    pub(crate) fn replay_folder(&self) -> Option<&Path> {
+        match self.details.get()? {
+            Details::Own(_) => None,
+            Details::Folder(folder) => Some(folder),
+        }
     }
 
     /// Gives `use_facts` the facts.

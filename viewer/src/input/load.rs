@@ -19,7 +19,7 @@ use peerscope_analyzer::settings::Settings;
 use crate::data::run::Run;
 use crate::data::scene::Scene;
 use crate::input::memory;
-use crate::input::remedy;
+use crate::input::{remedy, replay};
 use crate::time::axis::Axis;
 
 mod panics;
@@ -211,6 +211,9 @@ impl Job {
         self.begin(Doing::Checks);
         // Nobody waits for it now; who wants another axis should not have to.
         run.is_idle();
+        if let Some(details) = replay::find(run.trace()) {
+            run.set_details(details);
+        }
         let options = Options { source_root: folder, ..settings.options };
         let report = run.facts(|facts| check_facts_watched(facts, &options, &self.shared.reading));
         // Whoever stopped it wants no report.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::Read as _;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -113,6 +114,13 @@ impl SourceFile {
         names::safe(&clip(self.raw(number), MAX_LINE).replace('\t', "    "), MAX_LINE)
     }
 
+    /// The lines from the top-level Go function that contains line `number` up to the next one.
+    pub(crate) fn function_around(&self, number: usize) -> Range<usize> {
+        let starts_function = |line: &usize| self.raw(*line).starts_with("func ");
+        let first = (1..=number.min(self.len())).rfind(starts_function).unwrap_or(1);
+        first..(number.saturating_add(1)..=self.len()).find(starts_function).unwrap_or(usize::MAX)
+    }
+
     fn raw(&self, number: usize) -> &str {
         let Some(start) = number.checked_sub(1).and_then(|index| self.starts.get(index)) else { return "" };
         let end = self.starts.get(number).map_or(self.text.len(), |end| *end as usize);
@@ -135,6 +143,12 @@ mod tests {
         assert_eq!([0, 1, 2, 3, 5].map(|line| file.line(line)), ["", "    one", "", "\\u{1b}[2J\\u{202e}", ""]);
         assert_eq!(file.line(4).chars().count(), MAX_LINE);
         assert_eq!(SourceFile::new(String::new(), false).len(), 0);
+    }
+
+    #[test]
+    fn a_function_extends_to_the_next_one() {
+        let file = SourceFile::new("package p\nfunc a() {\n\tgo func() {}()\n}\nfunc b() {\n}\n".into(), false);
+        assert_eq!([1, 3, 5].map(|line| file.function_around(line)), [1..2, 2..5, 5..usize::MAX]);
     }
 
     #[test]

@@ -1,9 +1,9 @@
 //! The source pane in the whole window. Tests run in the package's folder, so its own files serve as sources.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::time::{Duration, UNIX_EPOCH};
 
-use eframe::egui::Key;
+use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 
 use super::common::{Folder, Viewer};
@@ -13,7 +13,7 @@ const TRACE: &str = r#"{"peerscope":1,"unit":"ns"}
 {"ts":2,"test":"TestVote","peer":0,"task":1,"kind":"log","msg":"hello","src":"tests/app/source.rs:2"}
 {"ts":3,"test":"TestVote","peer":0,"task":1,"kind":"log","msg":"bye","src":"gone.rs:2"}
 "#;
-const NEARBY_LINE: &str = "use std::fs::File;";
+const NEARBY_LINE: &str = "use std::fs::{self, File};";
 const CHANGED: &str = "the file was modified after the run, so lines may have moved";
 
 fn shows(viewer: &Viewer, label: &str) -> bool {
@@ -55,4 +55,27 @@ fn a_file_that_is_newer_than_the_trace_has_a_warning() {
     let mut viewer = Viewer::open(&[&trace], None);
     select_hello(&mut viewer);
     assert!(shows(&viewer, NEARBY_LINE) && shows(&viewer, CHANGED));
+}
+
+#[test]
+fn a_run_leads_to_its_detailed_replay_where_keys_step() {
+    let folder = Folder::new();
+    fs::create_dir(folder.path("values")).expect("a folder");
+    for name in ["shop.jsonl", "values.records", "values.statements", "values.types"] {
+        let recorded = fs::read(format!("../analyzer/tests/replay/values/{name}")).expect("the analyzer's sample");
+        folder.file(&format!("values/{name}"), recorded);
+    }
+    let mut viewer = Viewer::open(&[&folder.file("run.jsonl", TRACE)], None);
+    viewer.press(Key::F8);
+    assert_eq!(viewer.app().message(), Some("stepping needs the trace of a detailed replay"));
+    viewer.0.get_by_label("Show values").click();
+    viewer.0.run_ok();
+    viewer.settle();
+    assert!(shows(&viewer, "Source: shop_test.go:10"));
+    viewer.press(Key::F7);
+    assert!(shows(&viewer, "Source: shop.go:35"));
+    viewer.press_with(Modifiers::ALT, Key::K);
+    assert!(shows(&viewer, "Source: shop.go:34"));
+    viewer.press(Key::F8);
+    assert!(shows(&viewer, "Source: shop.go:35"));
 }

@@ -39,6 +39,7 @@ impl State {
         self.event = self.event.and_then(|event| again(old, new, event));
         self.lane = None;
         self.finding = None;
+        self.stepped = None;
         // They are looked for in the new trace by whoever keeps them.
         for bookmark in self.bookmarks.iter_mut().flat_map(Arc::make_mut) {
             bookmark.event = bookmark.event.filter(|event| event.index() < new.len());
@@ -75,7 +76,7 @@ impl State {
                     true => (span(place.view), place.range.map(span)),
                     false => (place.view, place.range),
                 };
-                Place { event, arranged, view, range, lane: None, finding: None, alone: false, ..place }
+                Place { event, arranged, view, range, stepped: None, lane: None, finding: None, alone: false, ..place }
             };
             std::mem::take(&mut self.history).moved(moved)
         } else {

@@ -32,6 +32,7 @@ impl State {
     /// Takes note that the user went somewhere: who leaves the end does not want to be led back.
     pub(super) fn went(&mut self, loaded: &Loaded) {
         self.at_end &= self.view.contains(loaded.scene.span.end);
+        self.stepped.take_if(|stepped| stepped.event != self.event);
         self.update_rows(loaded);
     }
 

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use peerscope_analyzer::model::EventId;
 
 use super::again::Around;
+use super::stepping::Stepped;
 use super::{Effect, Loaded, State};
 use crate::control::command::Command;
 use crate::data::scene::Scene;
@@ -26,6 +27,7 @@ pub(super) struct Place {
     pub(super) view: Span,
     pub(super) scroll: f64,
     pub(super) event: Option<EventId>,
+    pub(super) stepped: Option<Stepped>,
     pub(super) lane: Option<usize>,
     pub(super) finding: Option<usize>,
     pub(super) alone: bool,
@@ -152,6 +154,7 @@ impl State {
             }
             selecting => {
                 self.moment = None;
+                self.stepped.take_if(|_| *selecting != Command::FitSelection);
                 self.select_by(selecting, loaded);
             }
         }
@@ -186,6 +189,7 @@ impl State {
             view,
             scroll: self.scroll,
             event,
+            stepped: self.stepped,
             lane,
             finding,
             alone: self.alone,
@@ -234,6 +238,7 @@ impl State {
         }
         self.arranged = there.arranged;
         (self.event, self.lane) = (there.event, there.lane.filter(|_| is_here));
+        self.stepped = there.stepped;
         self.folding.visited = self.lane;
         self.update_rows(loaded);
         self.set_scroll(there.scroll);

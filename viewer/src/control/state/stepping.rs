@@ -1,9 +1,19 @@
-//! The selected source line.
+//! The selected source line, and stepping through the statements of a detailed replay.
 
 use peerscope_analyzer::model::{Dense, EventId};
+use peerscope_analyzer::values::{Replay, StepId};
 
+use super::navigation::Step;
 use super::{Effect, Loaded, State};
+use crate::analysis::statements::{event_of, statement_of};
 use crate::control::source::SourceCommand;
+
+/// A statement that the user stepped to. It stays selected while the event that was selected with it does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Stepped {
+    statement: StepId,
+    pub(super) event: Option<EventId>,
+}
 
 impl State {
     /// The event whose source is shown: the selected one, or else the witness at the selected finding's responsible line.
@@ -17,16 +27,63 @@ impl State {
         self.event.or_else(witness).filter(|event| event.index() < loaded.run.trace().len())
     }
 
+    /// The statement that the user stepped to, or else the one that recorded [`State::source_event`].
+    pub(crate) fn statement(&self, loaded: &Loaded) -> Option<StepId> {
+        let replay = loaded.run.replay()?;
+        let stepped = self.stepped.map(|stepped| stepped.statement);
+        stepped.or_else(|| statement_of(replay, loaded.run.trace(), self.source_event(loaded)?))
+    }
+
     /// The selected `file:line`, not escaped.
     pub(crate) fn source_location(&self, loaded: &Loaded) -> Option<String> {
-        loaded.run.trace().event(self.source_event(loaded)?).src().map(str::to_owned)
+        let event = self.source_event(loaded).filter(|_| self.stepped.is_none());
+        let of_event = event.and_then(|event| loaded.run.trace().event(event).src()).map(str::to_owned);
+        of_event.or_else(|| Some(loaded.run.replay()?.step(self.statement(loaded)?).src))
     }
 
     /// Carries out a command of the source pane.
-    pub(crate) fn apply_source(&mut self, command: SourceCommand, _: Option<&Loaded>) -> Option<Effect> {
-        match command {
-            SourceCommand::Toggle => self.shows_source ^= true,
+    pub(crate) fn apply_source(&mut self, command: SourceCommand, loaded: Option<&Loaded>) -> Option<Effect> {
+        let neighbor = |step: fn(&Replay, StepId) -> Option<StepId>, end: &'static str| {
+            let current = loaded.and_then(|loaded| Some((loaded.run.replay()?, self.statement(loaded)?)));
+            let (replay, current) = current.ok_or("select an event that the detailed replay covers")?;
+            step(replay, current).ok_or(end)
+        };
+        let replayed = loaded.and_then(|loaded| Some((loaded, loaded.run.replay()?)));
+        let (target, step) = match (command, replayed) {
+            (SourceCommand::Toggle, _) => {
+                self.shows_source ^= true;
+                return None;
+            }
+            (_, None) => (Err("stepping needs the trace of a detailed replay"), Step::Walk),
+            (SourceCommand::NextStatement, _) => {
+                (neighbor(Replay::next, "this is the goroutine's last recorded statement"), Step::Walk)
+            }
+            (SourceCommand::PreviousStatement, _) => {
+                (neighbor(Replay::previous, "this is the goroutine's first recorded statement"), Step::Walk)
+            }
+            (SourceCommand::Select(statement), _) => (Ok(statement), Step::Large),
+            (SourceCommand::GoToWriter(statement, index), Some((loaded, replay))) => {
+                let writer = replay.writer(loaded.run.trace(), statement, index);
+                (writer.ok_or("no recorded statement wrote this value"), Step::Large)
+            }
+        };
+        match target {
+            Ok(statement) => replayed.map(|(loaded, replay)| self.step_to(loaded, replay, statement, step))?,
+            Err(why) => return Some(Effect::Say(why)),
         }
         None
+    }
+
+    /// Selects a statement, and the event before it, so that the timeline and the other panels follow.
+    fn step_to(&mut self, loaded: &Loaded, replay: &Replay, statement: StepId, step: Step) {
+        let before = self.place();
+        match event_of(replay, loaded.run.trace(), statement) {
+            Some(event) => self.select(loaded, event, None),
+            None => (self.event, self.lane) = (None, None),
+        }
+        self.stepped = Some(Stepped { statement, event: self.event });
+        (self.moment, self.touched, self.shows_source) = (None, true, true);
+        self.went(loaded);
+        self.remember(before, step);
     }
 }

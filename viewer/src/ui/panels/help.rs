@@ -17,6 +17,7 @@ const MOUSE: &[(&str, &str)] = &[
     ("right click", "on a name: hide or move"),
     ("drag a peer's name", "move the peer"),
     ("hover", "describe a block, arrow or lane"),
+    ("click a value", "go to the statement that wrote it"),
     ("drop files", "open them as one run"),
 ];
 

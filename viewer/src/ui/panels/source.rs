@@ -1,4 +1,4 @@
-//! The source file at the selected line.
+//! The source file at the selected line. After a detailed replay, it shows values beside the lines and steps through statements.
 
 mod lines;
 #[cfg(test)]
@@ -21,7 +21,7 @@ pub(crate) fn show(
     state: &State,
     loaded: &Loaded,
     commands: &mut Vec<Command>,
-    _: &mut Vec<SourceCommand>,
+    source_commands: &mut Vec<SourceCommand>,
 ) {
     let src = state.source_location(loaded);
     let place = src.as_deref().and_then(split);
@@ -29,6 +29,7 @@ pub(crate) fn show(
     ui.spacing_mut().interact_size.y = HEADING;
     ui.spacing_mut().button_padding = vec2(6.0, 0.0);
     ui.allocate_ui_with_layout(vec2(ui.available_width(), HEADING), Layout::right_to_left(Align::Center), |ui| {
+        buttons(ui, state, loaded, commands, source_commands);
         ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
             if let Some(src) = &src {
                 let title = format!("Source: {}", names::safe(src, 200));
@@ -48,7 +49,7 @@ pub(crate) fn show(
         });
     });
     if let Some(((name, line), file)) = place.zip(file) {
-        lines::Lines::new(ui, state, loaded, (name, line), &file).show(ui, commands);
+        lines::Lines::new(ui, state, loaded, (name, line), &file).show(ui, commands, source_commands);
     }
 }
 
@@ -85,4 +86,32 @@ fn author(state: &State, loaded: &Loaded) -> Option<String> {
     let task = event.task().map(|task| names::short_task(trace, task));
     let parts: Vec<String> = event.peer().map(|peer| names::peer(trace, peer)).into_iter().chain(task).collect();
     Some(parts.join(" · "))
+}
+
+/// The buttons for stepping, or one that opens the detailed replay. They are added from right to left.
+fn buttons(
+    ui: &mut Ui,
+    state: &State,
+    loaded: &Loaded,
+    commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
+) {
+    if loaded.run.replay().is_some() {
+        let can_step = state.statement(loaded).is_some();
+        let steps = [
+            ("Step →", SourceCommand::NextStatement, "Go to this goroutine's next statement (F8)"),
+            ("← Step back", SourceCommand::PreviousStatement, "Go to this goroutine's previous statement (F7)"),
+        ];
+        for (title, command, about) in steps {
+            let button = ui.add_enabled(can_step, Button::new(RichText::new(title).size(12.0)));
+            if button.on_hover_text(about).on_disabled_hover_text("The replay has no statement here").clicked() {
+                source_commands.push(command);
+            }
+        }
+    } else if let Some(folder) = loaded.run.replay_folder() {
+        let button = ui.button(RichText::new("Show values").size(12.0));
+        if button.on_hover_text("Open the detailed replay of the failed test").clicked() {
+            commands.push(Command::Open(vec![folder.to_owned()]));
+        }
+    }
 }

@@ -37,7 +37,13 @@ pub(super) fn show(
             field(ui, &name, &value);
         }
     }
-    source(ui, trace.event(event).src(), commands);
+    if source(ui, trace.event(event).src()) {
+        // After stepping, the selected line is a statement's and not this event's.
+        if state.source_location(loaded).as_deref() != trace.event(event).src() {
+            commands.push(Command::Select(event));
+        }
+        commands.push(Command::OpenSource);
+    }
     // Of an outline nobody can tell what belongs to the event.
     if loaded.is_outline() {
         heading(ui, "Related events");
@@ -83,16 +89,16 @@ fn head(ui: &mut Ui, facts: &Facts<'_>, clock: Clock, event: EventId) {
     ui.add_space(4.0);
 }
 
-fn source(ui: &mut Ui, src: Option<&str>, commands: &mut Vec<Command>) {
-    let Some(src) = src.map(|src| names::safe(src, 300)) else { return };
+/// Shows the location and its line, and returns whether the user asked to open it.
+fn source(ui: &mut Ui, src: Option<&str>) -> bool {
+    let Some(src) = src.map(|src| names::safe(src, 300)) else { return false };
     heading(ui, "Source");
+    let mut wants_editor = false;
     ui.with_layout(Layout::right_to_left(Align::Min), |ui| {
         if ui.small_button("Copy").on_hover_text("Copy file:line to the clipboard").clicked() {
             ui.ctx().copy_text(src.clone());
         }
-        if ui.small_button("Open").on_hover_text("Open this line in your editor").clicked() {
-            commands.push(Command::OpenSource);
-        }
+        wants_editor = ui.small_button("Open").on_hover_text("Open this line in your editor").clicked();
         ui.with_layout(Layout::left_to_right(Align::Min), |ui| {
             ui.add(Label::new(RichText::new(&src).size(12.0).monospace()).truncate()).on_hover_text(&src);
         });
@@ -100,6 +106,7 @@ fn source(ui: &mut Ui, src: Option<&str>, commands: &mut Vec<Command>) {
     if let Some(line) = quoted(ui, &src) {
         code(ui, &line);
     }
+    wants_editor
 }
 
 /// The line of the program that `src` names, if it stands below the folder where the viewer was started. The line that was

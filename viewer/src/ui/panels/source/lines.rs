@@ -1,15 +1,20 @@
-//! The visible lines of a source file, with witness numbers in the margin.
+//! The visible lines of a source file, with witness numbers in the margin and values on the right.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 
 use eframe::egui::{
-    Align, Align2, FontId, Id, Label, Layout, Rect, RichText, ScrollArea, Sense, TextWrapMode, Ui, Vec2, WidgetInfo,
-    accesskit::Role, vec2,
+    Align, Align2, Button, FontId, Id, Label, Layout, Rect, RichText, ScrollArea, Sense, TextWrapMode, Ui, Vec2,
+    WidgetInfo, accesskit::Role, vec2,
 };
 use peerscope_analyzer::model::EventId;
 use peerscope_analyzer::report::FindingNote;
+use peerscope_analyzer::values::{Step, StepId, Value};
 
+use crate::analysis::statements::leading_to;
 use crate::control::command::Command;
+use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
 use crate::input::source::{SourceFile, split};
@@ -19,17 +24,40 @@ use crate::render::colors::Palette;
 const ROW: f32 = 17.0;
 const DIGIT: f32 = 7.3;
 const MARGIN: f32 = 20.0;
+/// The space between a line and its values, in points.
+const GAP: f32 = 16.0;
 /// The share of the pane above a line that is scrolled to. The lines that led to it matter more than those after it.
 const ABOVE: f32 = 0.6;
+/// The most values beside one line, and the most characters of a name or value there. The tooltip has more.
+const MAX_VALUES: usize = 12;
+const MAX_VALUE: usize = 48;
+
+type Statements = Arc<BTreeMap<usize, (StepId, Step)>>;
 
 /// What was shown in the last frame.
 #[derive(Clone, Default)]
 struct Shown {
-    /// The scene's version, the file and the line.
-    selection: (u64, String, usize),
+    /// The scene's version, the file, the line and the statement.
+    selection: (u64, String, usize, Option<StepId>),
     size: Vec2,
     /// The rows that were visible, counted from 0.
     visible: Range<usize>,
+    statements: Statements,
+    /// The lines whose values do not fit beside them and get a row below, in ascending order.
+    wrapped: Arc<[usize]>,
+}
+
+impl Shown {
+    fn row_of(&self, line: usize) -> usize {
+        (line - 1).saturating_add(self.wrapped.partition_point(|wrapped| *wrapped < line))
+    }
+
+    /// The line in a row, and whether the row holds only its values.
+    fn line_at(&self, row: usize) -> (usize, bool) {
+        let value_rows = self.wrapped.iter().enumerate().map(|(above, line)| line + above);
+        let above = value_rows.clone().take_while(|other| *other <= row).count();
+        (row + 1 - above, value_rows.take(above).next_back() == Some(row))
+    }
 }
 
 /// The lines of one file, for one frame.
@@ -51,35 +79,47 @@ impl<'a> Lines<'a> {
         (name, line): (&'a str, usize),
         file: &'a SourceFile,
     ) -> Lines<'a> {
-        let selection = (loaded.scene.version(), name.to_owned(), line);
-        let shown: Shown = ui.data(|data| data.get_temp(id())).unwrap_or_default();
+        let statement = state.statement(loaded);
+        let selection = (loaded.scene.version(), name.to_owned(), line, statement);
+        let mut shown: Shown = ui.data(|data| data.get_temp(id())).unwrap_or_default();
         let size = ui.available_size();
         let is_new = shown.selection != selection;
+        if is_new {
+            let replayed = loaded.run.replay().zip(statement);
+            let replayed = replayed.filter(|(replay, id)| split(&replay.step(*id).src).is_some_and(|at| at.0 == name));
+            shown.statements = Arc::new(replayed.map(|(replay, id)| leading_to(replay, id, file)).unwrap_or_default());
+        }
+        if is_new || shown.size != size {
+            let overflows = |line: usize, step: &Step| line <= file.len() && width(&file.line(line), step) > size.x;
+            let wrapped = shown.statements.iter().filter(|(line, (_, step))| overflows(**line, step));
+            shown.wrapped = wrapped.map(|(line, _)| *line).collect();
+        }
         // The first and last rows may be cut off, and a selected line needs some context.
         let context = [line.saturating_sub(2).max(1), line.saturating_add(3).min(file.len().max(1))];
-        let is_in_view = shown.selection.1 == name && context.iter().all(|it| shown.visible.contains(&(it - 1)));
+        let is_in_view =
+            shown.selection.1 == name && context.iter().all(|it| shown.visible.contains(&shown.row_of(*it)));
         let needs_scrolling = shown.size != size || is_new && !is_in_view;
         let finding = loaded.report.as_ref().and_then(|report| report.findings.get(state.finding?));
         Lines { name, file, line, finding, shown: Shown { selection, size, ..shown }, needs_scrolling }
     }
 
-    pub(super) fn show(mut self, ui: &mut Ui, commands: &mut Vec<Command>) {
+    pub(super) fn show(mut self, ui: &mut Ui, commands: &mut Vec<Command>, source_commands: &mut Vec<SourceCommand>) {
         ui.spacing_mut().item_spacing = vec2(4.0, 0.0);
         ui.spacing_mut().interact_size.y = ROW - 2.0;
         ui.spacing_mut().button_padding = vec2(4.0, 0.0);
         ui.style_mut().wrap_mode = Some(TextWrapMode::Extend);
         let mut area = ScrollArea::both().id_salt("source").auto_shrink(false).min_scrolled_height(0.0);
-        let (count, height) = (self.file.len(), self.shown.size.y);
+        let (count, height) = (self.file.len() + self.shown.wrapped.len(), self.shown.size.y);
         if self.needs_scrolling {
-            let top = (self.line - 1).saturating_sub((height * ABOVE / ROW) as usize) as f32 * ROW;
+            let top = self.shown.row_of(self.line).saturating_sub((height * ABOVE / ROW) as usize) as f32 * ROW;
             area = area.scroll_offset(vec2(0.0, top.min(count as f32 * ROW - height).max(0.0)));
         }
         let rows = area.show_rows(ui, ROW, count, |ui, rows| {
-            for row in rows.start + 1..=rows.end {
+            for row in rows.clone().map(|row| self.shown.line_at(row)) {
                 let size = vec2(ui.available_width(), ROW);
                 ui.push_id(row, |ui| {
                     ui.allocate_ui_with_layout(size, Layout::left_to_right(Align::Center), |ui| {
-                        self.row(ui, row, commands);
+                        self.row(ui, row, commands, source_commands);
                     });
                 });
             }
@@ -89,7 +129,13 @@ impl<'a> Lines<'a> {
         ui.data_mut(|data| data.insert_temp(id(), self.shown));
     }
 
-    fn row(&self, ui: &mut Ui, number: usize, commands: &mut Vec<Command>) {
+    fn row(
+        &self,
+        ui: &mut Ui,
+        (number, is_below): (usize, bool),
+        commands: &mut Vec<Command>,
+        source_commands: &mut Vec<SourceCommand>,
+    ) {
         let palette = Palette::of(ui.visuals());
         let is_selected = number == self.line;
         if is_selected {
@@ -98,8 +144,19 @@ impl<'a> Lines<'a> {
         }
         let text = self.file.line(number);
         let numbers = (self.file.len().ilog10() + 1) as f32 * DIGIT + 8.0;
-        self.witness(ui, number, commands);
-        self.code(ui, number, numbers, text);
+        if is_below {
+            let indentation = (text.len() - text.trim_start().len()) as f32 * DIGIT;
+            ui.allocate_space(vec2(MARGIN + numbers + indentation, ROW));
+        } else {
+            self.witness(ui, number, commands);
+            self.code(ui, number, numbers, text);
+        }
+        let statement =
+            self.shown.statements.get(&number).filter(|_| is_below || !self.shown.wrapped.contains(&number));
+        if let Some((id, step)) = statement {
+            ui.add_space(GAP);
+            values(ui, *id, step, self.shown.selection.3 == Some(*id), source_commands);
+        }
     }
 
     /// A line's number, in a column of this width, and its text.
@@ -140,4 +197,60 @@ impl<'a> Lines<'a> {
 
 fn id() -> Id {
     Id::unique("source lines")
+}
+
+/// An estimate of the width of a line with its number and values, in points; 0 if there are no values.
+fn width(code: &str, step: &Step) -> f32 {
+    let values = step.values.iter().take(MAX_VALUES).map(|value| describe(value, MAX_VALUE).chars().count() + 1);
+    match values.sum::<usize>() + step.outcome.map_or(0, |_| "false ".len()) {
+        0 => 0.0,
+        values => MARGIN + 2.0 * GAP + ("0000".len() + code.chars().count() + values) as f32 * DIGIT,
+    }
+}
+
+/// `x = 1` for a read and `x ← 2` for a write, with at most `limit` characters on each side.
+fn describe(value: &Value, limit: usize) -> String {
+    let sign = if value.is_write { '←' } else { '=' };
+    format!("{} {sign} {}", names::safe(&value.name, limit), names::safe(&value.text, limit))
+}
+
+/// A condition's outcome, and a button for each value that the statement read or wrote.
+fn values(ui: &mut Ui, id: StepId, step: &Step, is_selected: bool, commands: &mut Vec<SourceCommand>) {
+    let palette = Palette::of(ui.visuals());
+    let small = |text: String| RichText::new(text).font(FontId::monospace(11.0));
+    if let Some(outcome) = step.outcome {
+        ui.label(small(outcome.to_string()).color(palette.text_strong()).italics());
+        ui.add_space(6.0);
+    }
+    for (index, value) in step.values.iter().enumerate().take(MAX_VALUES) {
+        let (color, action, command) = match value.is_write {
+            true if is_selected => (palette.text_strong(), "where it came from", SourceCommand::GoToWriter(id, index)),
+            true => (palette.text_strong(), "this statement", SourceCommand::Select(id)),
+            false => (palette.accent(), "the statement that wrote it", SourceCommand::GoToWriter(id, index)),
+        };
+        let color = Palette::legible(color, palette.raised());
+        let button = ui.add(Button::new(small(describe(value, MAX_VALUE)).color(color))).on_hover_ui(|ui| {
+            ui.add(Label::new(small(describe(value, names::MAX_TEXT))).wrap());
+            ui.weak(format!("Click to go to {action}"));
+        });
+        if button.clicked() {
+            commands.push(command);
+        }
+    }
+    if step.values.len() > MAX_VALUES {
+        ui.label(small(format!("and {} more", step.values.len() - MAX_VALUES)).weak());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_that_do_not_fit_get_the_row_below_their_line() {
+        let shown = Shown { wrapped: [1, 3, 4].into(), ..Shown::default() };
+        let rows = [(1, false), (1, true), (2, false), (3, false), (3, true), (4, false), (4, true), (5, false)];
+        assert_eq!(Vec::from_iter((0..8).map(|row| shown.line_at(row))), rows);
+        assert_eq!([1, 2, 3, 4, 5].map(|line| shown.row_of(line)), [0, 2, 3, 5, 7]);
+    }
 }

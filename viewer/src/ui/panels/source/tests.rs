@@ -1,12 +1,16 @@
 //! The source pane, driven by its labels.
 
 use std::fs;
+use std::path::Path;
 
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable as _;
 use peerscope_analyzer::model::EventId;
 
 use super::*;
+use crate::data::run::Run;
+use crate::data::scene::Scene;
+use crate::input::replay;
 use crate::input::source::Sources;
 use crate::ui::panels::details::tests::{Bench, loaded};
 
@@ -22,6 +26,11 @@ impl Pane {
         fs::write(project.path().join(file), text).expect("a file");
         loaded.sources = Sources::new(project.path().to_owned(), loaded.run.trace());
         let frame = |ui: &mut Ui, Bench { state, loaded, commands }: &mut Bench| {
+            if ui.ctx().cumulative_pass_nr() == 0 {
+                // The buttons' arrows need the viewer's fonts, which apply from the next frame on.
+                crate::ui::app::install_letters(ui.ctx());
+                return ui.ctx().request_repaint();
+            }
             let mut source_commands = Vec::new();
             show(ui, state, loaded, commands, &mut source_commands);
             for command in commands.drain(..) {
@@ -114,4 +123,64 @@ fn the_heading_explains_a_line_that_cannot_be_shown() {
         pane.apply(&Command::Select(EventId(event)));
         assert!(pane.shows(reason), "{reason}");
     }
+}
+
+/// The analyzer's recorded replay, just after `Buy` has received its second reply.
+fn shop() -> Pane {
+    let project = Path::new(env!("CARGO_MANIFEST_DIR")).join("../analyzer/tests/replay");
+    let paths = vec![project.join("values/shop.jsonl")];
+    let (trace, problems) = peerscope_analyzer::read::read(&paths).expect("it is a trace");
+    let run = Run::new(trace, problems);
+    run.set_details(replay::find(run.trace()).expect("it has a log"));
+    let received = run.trace().events().filter(|event| event.src() == Some("shop.go:34")).last().expect("a reply").id();
+    let scene = run.facts(Scene::new);
+    let text = fs::read_to_string(project.join("shop.go")).expect("its source");
+    let mut pane = Pane::new(Loaded::new(paths, run.into(), scene), "shop.go", &text);
+    pane.apply(&Command::Select(received));
+    pane
+}
+
+#[test]
+fn steps_go_back_and_forth_until_something_else_is_selected() {
+    let mut pane = shop();
+    let received = pane.harness.state().state.event.expect("it is selected");
+    pane.click("← Step back");
+    assert!(pane.shows("Source: shop.go:33"));
+    assert!(pane.harness.state().state.event < Some(received), "the timeline follows");
+    pane.click("Step →");
+    pane.click("Step →");
+    assert!(pane.shows("Source: shop.go:35") && pane.shows("answer.Status = \"\""));
+    pane.apply(&Command::Select(received));
+    assert!(pane.shows("Source: shop.go:34") && !pane.shows("answer.Status = \"\""));
+}
+
+#[test]
+fn a_click_on_a_value_goes_to_its_writer_and_back_returns() {
+    let mut pane = shop();
+    pane.click("Step →");
+    pane.click("answer.Status = \"\"");
+    assert!(pane.shows("Source: shop.go:34"));
+    pane.apply(&Command::Back);
+    assert!(pane.shows("Source: shop.go:35"));
+    pane.apply(&Command::Forward);
+    assert!(pane.shows("Source: shop.go:34"));
+}
+
+#[test]
+fn only_the_branch_that_this_call_took_has_values() {
+    let mut pane = shop();
+    let trace = pane.harness.state().loaded.run.trace();
+    let sent = trace.events().filter(|event| event.src() == Some("shop.go:17")).last().expect("a reply").id();
+    pane.apply(&Command::Select(sent));
+    let reaches_return = (0..4).any(|_| {
+        pane.click("Step →");
+        pane.shows("Source: shop.go:28")
+    });
+    assert!(reaches_return);
+    assert!(pane.shows("false"));
+    assert!(!pane.shows("s.stock ← 1"));
+    pane.harness.get_all_by_label("s.stock = 1").next().expect("the condition read it").click();
+    pane.harness.run();
+    assert!(pane.shows("Source: shop.go:25") && pane.shows("true") && pane.shows("s.stock ← 1"));
+    assert!(pane.harness.state().state.event < Some(sent), "it was written by the first call");
 }

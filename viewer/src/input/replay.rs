@@ -1,0 +1,16 @@
+//! Finds the detailed replay that `peerscope test --simulate` records after a failure.
+
+use std::path::Path;
+
+use peerscope_analyzer::model::Trace;
+use peerscope_analyzer::values::Replay;
+
+use crate::data::run::Details;
+
+/// Loads the log beside the trace, which can take a second, or else looks for a replay in the subfolder `values`.
+pub(crate) fn find(trace: &Trace) -> Option<Details> {
+    let file = Path::new(&trace.sources().first()?.name);
+    let folder = file.with_file_name("values");
+    let own = Replay::beside(file).map(|replay| Details::Own(Box::new(replay)));
+    own.or_else(|| Replay::is_in(&folder).then_some(Details::Folder(folder)))
+}
