@@ -72,23 +72,18 @@ type detailer struct {
 	guards     []guard
 	enclosing  []breakable
 	jumps      []jump
-	replaced   []edit
+	earlier    []edit // Those of the other passes.
 }
 
 func recordValues(p *Package, table *statementTable, isDetailed func(*types.Package) bool) {
 	for _, f := range p.Files {
-		var replaced []edit
-		for _, e := range f.edits {
-			if e.from < e.to {
-				replaced = append(replaced, e)
-			}
-		}
+		earlier := f.edits[:len(f.edits):len(f.edits)]
 		for _, decl := range f.AST.Decls {
 			fn, ok := decl.(*ast.FuncDecl)
 			if !ok || fn.Body == nil || p.Info.Defs[fn.Name] == nil || isLogging(p.Info.Defs[fn.Name]) {
 				continue
 			}
-			d := detailer{File: f, pkg: p, table: table, isDetailed: isDetailed, function: fn.Name.Name, replaced: replaced}
+			d := detailer{File: f, pkg: p, table: table, isDetailed: isDetailed, function: fn.Name.Name, earlier: earlier}
 			d.receiver = p.Info.Defs[fn.Name].Type().(*types.Signature).Recv()
 			d.body(p.Info.Defs[fn.Name].Type().(*types.Signature), fn.Type, fn.Body)
 		}

@@ -65,7 +65,7 @@ func (d *detailer) receiverOf(method *ast.SelectorExpr, function *types.Func, ou
 	}
 	result := d.expression(method.X)
 	_, isStruct := d.pkg.Info.TypeOf(method.X).Underlying().(*types.Struct)
-	if isStruct && d.pkg.Info.Types[method.X].Addressable() && !d.isDetailed(function.Pkg()) {
+	if isStruct && d.isAddressable(method.X) && !d.isDetailed(function.Pkg()) {
 		d.inPlace("Lent", method.X, output)
 		d.current.Targets = append(d.current.Targets, result.Target)
 	}
@@ -83,7 +83,7 @@ func (d *detailer) builtin(n *ast.CallExpr, name string) *flow {
 	case "delete":
 		if d.isMap(n.Args[0]) {
 			entry := d.entry(n.Args[0], n.Args[1], &ast.IndexExpr{X: n.Args[0], Index: n.Args[1]}, &flow{Kind: "deleted"})
-			d.current.Targets = append(d.current.Targets, entry.Target)
+			d.current.Targets = append(d.current.Targets, entry.Target+" deleted")
 		}
 		return constantFlow
 	case "append":

@@ -54,8 +54,28 @@ func (d *detailer) newOperand(e ast.Expr, stored *flow) int {
 // isReplaced reports whether another edit replaces an end of the node.
 func (d *detailer) isReplaced(node ast.Node) bool {
 	from, to := d.tokens.Offset(node.Pos()), d.tokens.Offset(node.End())
-	for _, e := range d.replaced {
+	for _, e := range d.earlier {
 		if e.from < from && from < e.to || e.from < to && to < e.to {
+			return true
+		}
+	}
+	return false
+}
+
+// isAddressable is false for a field of a struct that another edit passes through a function.
+func (d *detailer) isAddressable(e ast.Expr) bool {
+	selector, isSelector := stripParens(e).(*ast.SelectorExpr)
+	if isSelector && d.pkg.Info.Selections[selector] != nil {
+		if _, isStruct := d.pkg.Info.TypeOf(selector.X).Underlying().(*types.Struct); isStruct {
+			return !d.isWrapped(selector.X) && d.isAddressable(selector.X)
+		}
+	}
+	return d.pkg.Info.Types[e].Addressable()
+}
+
+func (d *detailer) isWrapped(node ast.Node) bool {
+	for _, e := range d.earlier {
+		if e.from == d.tokens.Offset(node.Pos()) && e.order[0] == openingEdit && e.order[1] == int(node.Pos()-node.End()) {
 			return true
 		}
 	}
@@ -290,7 +310,7 @@ func (d *detailer) expression(e ast.Expr) *flow {
 		return d.expression(paren.X)
 	} else if info.Value != nil || !info.IsValue() || info.IsNil() {
 		return constantFlow
-	} else if info.Addressable() {
+	} else if d.isAddressable(e) {
 		result := d.place(e)
 		result.Operand = d.inPlace("Read", e, nil)
 		return result

@@ -102,7 +102,7 @@ impl Replay {
 
     /// The step that recorded `event`.
     pub fn step_of(&self, trace: &Trace, event: EventId) -> Option<StepId> {
-        links::step_of(&self.log, trace.event(event)).map(StepId)
+        links::cause_of(&self.log, trace.event(event)).map(StepId)
     }
 
     /// The details of a step. They are empty if there is no such step.
@@ -173,6 +173,10 @@ impl Replay {
                 shown.push((number, value));
             }
         }
+                // The length of a slice is in the way beside one of its elements.
+        let names = Vec::from_iter(shown.iter().map(|(_, it)| it.name.clone()));
+        let is_part = |name: &str| names.iter().any(|it| it.strip_prefix(name).is_some_and(|it| it.starts_with('[')) || *it == format!("len({name})"));
+        shown.retain(|(_, it)| it.is_write || !is_part(&it.name));
         shown
     }
 

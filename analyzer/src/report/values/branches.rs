@@ -34,7 +34,7 @@ impl Search<'_> {
         let trail = trail.with_obstacle(false);
         // A branch that jumps over the step says less than one that contains it.
         let (mut extra, mut is_contained) = (0, false);
-        for guard in statement.guards.iter().rev().take(3) {
+        for guard in statement.guards.iter().rev().take(4) {
             let steps = log.steps_of_statement(guard.statement, record.frame()..step).iter().rev().take(MAX_STEPS);
             let Some(branch) = steps.copied().find(|it| log.get(*it).is_some_and(|it| it.frame() == record.frame()))
             else {
@@ -43,20 +43,12 @@ impl Search<'_> {
             let Some(kind) = log.statement(branch).filter(|it| it.awaits.is_empty()).map(|it| it.kind) else {
                 continue;
             };
-            if kind == StatementKind::Loop {
+            if matches!(kind, StatementKind::Loop | StatementKind::Round) {
                 continue;
             }
-            let is_loop = kind == StatementKind::Round;
-            let cost = extra
-                + if is_loop {
-                    2 * DETOUR
-                } else if guard.avoided {
-                    SHORT_DETOUR
-                } else {
-                    0
-                };
+            let cost = extra + if guard.avoided { SHORT_DETOUR } else { 0 };
             self.lead(branch, Ask::Inputs, trail.plus(cost));
-            is_contained = !guard.avoided && !is_loop;
+            is_contained = !guard.avoided;
             extra += DETOUR / 2;
             if is_contained {
                 break;

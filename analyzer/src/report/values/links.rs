@@ -11,16 +11,29 @@ use crate::model::{Event, EventId, TaskId, Trace};
 
 /// How far back in a task an event is looked for.
 const MAX_EVENTS_BACK: usize = 200;
+const MAX_STEPS_BACK: usize = 10_000;
 
 fn number_of(trace: &Trace, task: TaskId) -> Option<u64> {
     trace.tasks().id(task).to_string().parse().ok()
 }
 
+/// The task of `event`, unless the log ended long before it.
+fn task_of(log: &Log, event: Event<'_>) -> Option<u64> {
+    let last = log.get(log.end().checked_sub(1)?)?.events().saturating_add(MAX_EVENTS_BACK as u32);
+    number_of(event.trace(), event.task().filter(|_| event.id().0 <= last)?)
+}
+
 /// The step during which `event` was recorded.
-pub(super) fn step_of(log: &Log, event: Event<'_>) -> Option<Number> {
-    let is_recorded = log.get(log.end().checked_sub(1)?)?.events() + MAX_EVENTS_BACK as u32 >= event.id().0;
-    let task = number_of(event.trace(), event.task().filter(|_| is_recorded)?)?;
-    log.current_step(task, log.after_events(event.id().0 + 1))
+fn step_of(log: &Log, event: Event<'_>) -> Option<Number> {
+    log.current_step(task_of(log, event)?, log.after_events(event.id().0 + 1))
+}
+
+/// As [`step_of`], or the last step before that on the event's line. A change of state is recorded when its lock is released.
+pub(super) fn cause_of(log: &Log, event: Event<'_>) -> Option<Number> {
+    let steps = log.steps_of_task(task_of(log, event)?, 0..log.after_events(event.id().0 + 1));
+    let is_there = |step: &&Number| log.statement(**step).map(|it| &*it.src) == event.src();
+    // The calls that a panic has left have ended by the time it is recorded.
+    steps.iter().rev().take(MAX_STEPS_BACK).find(is_there).copied().or_else(|| step_of(log, event)).or(steps.last().copied())
 }
 
 /// The two ends of an RPC.

@@ -18,9 +18,10 @@ impl Search<'_> {
         let log = self.log;
         let mut current = Vec::from_iter(log.tasks().filter_map(|task| log.current_step(task, moment)));
         current.order_by_cached_key(|step| std::cmp::Reverse(*step));
-        for top in
-            current.into_iter().filter(|top| log.stack(*top).any(|step| self.is_tester(step))).collect::<Vec<_>>()
-        {
+        // A call that began before the log does may have been the tester's too.
+        let is_cut_off = |step| log.get(step).is_some_and(|it| (1..log.first()).contains(&it.caller()));
+        current.retain(|top| log.stack(*top).any(|step| self.is_tester(step) || is_cut_off(step)));
+        for top in current {
             log.stack(top).for_each(|step| self.follow_loops(step, trail));
             let awaits = log.statement(top).filter(|_| !self.is_tester(top)).map_or(&[][..], |it| &it.awaits);
             if !awaits.is_empty() {

@@ -137,6 +137,9 @@ impl<'r> Search<'r> {
 
     /// Follows one element through an operation on slices, which is only shown if it adds or moves that element.
     fn follow_element(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
+        if flow.parts.is_empty() && path.is_empty() {
+            return;
+        }
         let Some((Part::Index(Some(index)), rest)) = path.split_first() else { return self.compute(step, flow, trail) };
         let (bound, index) = (self.recorded(step, flow.key).unwrap_or(0), *index);
         let at = |index: i64| joined([Part::Index(Some(index))], rest);
@@ -201,6 +204,9 @@ impl<'r> Search<'r> {
                 self.lead(record.step(), Ask::Write(write, Vec::new()), trail.plus(SHORT_DETOUR));
             }
         }
+        // Which object a pointer leads to is seldom in doubt.
+        let is_identity = shown.kind == "ptr" && read.summary() != 0 && path.is_empty();
+        let trail = trail.plus(if is_identity { 3 * DETOUR } else { 0 });
         // Uninstrumented code has changed it since, or the memory was reused.
         let range = read.address()..read.address() + 1;
         let last = self.log.writes_to(range, moment).next().and_then(|write| self.log.get(write.number));
@@ -285,7 +291,24 @@ impl<'r> Search<'r> {
             Some((write, record)) => self.lead(record.step(), Ask::Write(write, path.to_vec()), trail),
             None => self.follow_first(step, flow, &[], trail.plus(2 * DETOUR)),
         }
-        let trail = trail.with_obstacle(trail.is_obstacle || write.is_none());
+        let is_deleted = |(_, it): (Number, Record)| {
+            self.log
+                .program
+                .operand(it.id())
+                .and_then(|it| it.flow.as_ref())
+                .is_some_and(|it| it.kind == FlowKind::Deleted)
+        };
+        let is_missing = write.is_none_or(is_deleted);
+        // Deletions have a target of their own, since they cannot add what is missing.
+        if !is_missing {
+            self.follow_absent_writes(
+                step,
+                &format!("{} deleted", flow.target),
+                write.map_or(0, |it| it.0)..number,
+                trail,
+            );
+        }
+        let trail = trail.with_obstacle(trail.is_obstacle || is_missing);
         self.follow_absent_writes(step, &flow.target, write.map_or(0, |it| it.0)..number, trail);
     }
 

@@ -23,7 +23,8 @@ pub(super) const SHORT_DETOUR: u32 = 2;
 const MAX_LEADS: usize = 20_000;
 /// How many executions of one statement are followed, unless they only pass a value on.
 const MAX_VISITS: u32 = 4;
-const MAX_TESTER_PLACES: usize = 2;
+/// One more is shown if it has a note.
+const MAX_TESTER_PLACES: usize = 1;
 
 /// Leads from a value to the part of it that matters.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -171,7 +172,7 @@ impl<'r> Search<'r> {
                 // Another execution of a line explains the one that is shown only in part.
                 let is_same = is_tester || trail.parent == Some(known) || found[known].step == step;
                 last = (if is_same { PASSED } else { SHOWN + DETOUR }, Some(known));
-            } else if !is_tester || tester_places < MAX_TESTER_PLACES {
+            } else if !is_tester || tester_places < MAX_TESTER_PLACES + usize::from(!self.notes.is_empty()) {
                 tester_places += usize::from(is_tester);
                 places.insert(&statement.src, found.len());
                 last = (if is_tester { PASSED } else { SHOWN }, Some(found.len()));

@@ -81,8 +81,8 @@ pub fn start_of_failure(facts: &Facts<'_>, report: &Report) -> Option<(EventId, 
         || root.class != Class::Happened;
     let witness = root.witnesses.iter().find(|it| it.is_responsible).or(root.witnesses.last());
     let trace = facts.trace();
-    let failure =
-        facts.failures().first().map(|it| it.event).or(facts.panics().first().map(|it| it.said.unwrap_or(it.end)));
+    let panic = facts.panics().first().map(|it| it.said.unwrap_or(it.end));
+    let failure = facts.failures().first().map(|it| it.event).into_iter().chain(panic).min();
     match is_symptom {
         true => Some((failure.unwrap_or(EventId((trace.len() as u32).checked_sub(1)?)), true)),
         false => Some((EventId(witness?.event), false)),
@@ -160,15 +160,18 @@ impl Replay {
                 let (event, moment) = (trace.event(event), log.after_events(event.0 + 1));
                 let asserted = event.src().filter(|_| event.kind() == Some(Kind::TestEnd));
                 let step =
-                    asserted.and_then(|src| self.last_step_at(src, moment)).or_else(|| links::step_of(log, event));
+                    asserted.and_then(|src| self.last_step_at(src, moment)).or_else(|| links::cause_of(log, event));
                 let moment =
                     step.map_or(moment, |step| start(search, step).max(if asserted.is_some() { 0 } else { moment }));
-                search.follow_unfinished(moment, trail.plus(if is_symptom { 0 } else { 4 * DETOUR }));
+                // What else was going on has no bearing on a panic or a broken rule.
+                if is_symptom && facts.panics().is_empty() || step.is_none() {
+                    search.follow_unfinished(moment, trail);
+                }
                 return Ok(moment);
             }
             Question::Event(id) => {
                 let event = Some(*id).filter(|id| (id.0 as usize) < trace.len()).map(|id| trace.event(id));
-                let step = event.and_then(|event| links::step_of(log, event));
+                let step = event.and_then(|event| links::cause_of(log, event));
                 return step
                     .map(|step| start(search, step))
                     .ok_or(format!("no recorded statement belongs to event {}", id.0));

@@ -12,6 +12,9 @@ use super::output::Panic;
 use super::protocol::{Awaited, Kind, Operation, Origin, POINTS, Record};
 use super::symbols::Symbols;
 
+/// The task, the mode and the number of an acquisition.
+type Hold = (u64, &'static str, u64);
+
 /// The first ID of a task or object in a trace that also has those of the recorder.
 const FIRST_BESIDE_RECORDER: u64 = 1_000_000;
 
@@ -71,8 +74,8 @@ pub(super) struct Translator<'a> {
     objects: HashMap<Object, u64>,
     /// By ID, the number of a lock's acquisitions or of a condition's notifications.
     counts: HashMap<u64, u64>,
-    /// By lock and thread, the task, mode and number of each hold.
-    holds: BTreeMap<(u64, u32), Vec<(u64, &'static str, u64)>>,
+    /// By lock and thread.
+    holds: BTreeMap<(u64, u32), Vec<Hold>>,
     /// The record that is being translated.
     record: Record,
 }

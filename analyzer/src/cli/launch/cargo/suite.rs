@@ -123,7 +123,10 @@ impl Suite {
         let whole = unit(None, false, arguments.to_vec());
         let has_harness = command::is_test(command) && has_harness(path);
         let names = match arguments.iter().skip_while(|word| *word != "--exact").nth(1) {
-            _ if !command::is_test(command) => return Ok(self.units.push(whole)),
+            _ if !command::is_test(command) => {
+ self.units.push(whole);
+ return Ok(());
+ }
             Some(name) if command::is_nextest(command) => vec![name.to_string_lossy().into_owned()],
             _ if has_harness => self.list(&whole)?,
             _ => vec![crate_name(path)],

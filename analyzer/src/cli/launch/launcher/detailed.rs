@@ -27,6 +27,8 @@ pub(crate) const DIRECTORY: &str = "values";
 const VARIABLE: &str = "PEERSCOPE_VALUES";
 /// A replay takes a few times as long as the run. After this, the user is better off without it.
 const TIME_LIMIT: Duration = Duration::from_secs(60);
+/// For a test that does not end, it is enough to see it go round.
+const ENDLESS_LIMIT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum When {
@@ -94,7 +96,7 @@ impl Launcher {
     fn story_of(&self, test: &Test, outcome: &Outcome, run: &Run<'_>, directory: &Path) -> Result<Story, String> {
         let settings = &self.checker.settings;
         let overlay = self.project.as_ref().ok_or("it is not Go")?.instrument_values(settings).map_err(message)?;
-        let time_limit = Some(self.options.time_limit.map_or(TIME_LIMIT, |limit| TIME_LIMIT.min(2 * limit)));
+        let time_limit = Some(if matches!(outcome.end, End::TookTooLong(_)) { ENDLESS_LIMIT } else { TIME_LIMIT });
         let build = Build { is_simulated: true, overlay: Some(overlay), time_limit, ..Build::default() };
         let original = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
         let record = |alone: bool, last: Option<EventId>| {
