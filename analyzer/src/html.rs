@@ -13,6 +13,7 @@ mod state;
 mod steps;
 mod summary;
 mod timeline;
+mod values;
 
 use std::io::{self, Write};
 
@@ -22,6 +23,7 @@ use crate::collections::BTreeMap;
 use crate::detect::finding::Severity;
 use crate::facts::Facts;
 use crate::model::Event;
+use crate::report::values::Story;
 use crate::report::{self, Invocation, Report};
 
 const STYLE: &str = include_str!("html/page.css");
@@ -47,6 +49,7 @@ pub struct Page {
     evidence: Figures<(Severity, bool), EVIDENCE_BYTES>,
     tests: Vec<summary::Test>,
     timelines: Figures<bool, TIMELINES_BYTES>,
+    story: Story,
 }
 
 impl Page {
@@ -69,6 +72,11 @@ impl Page {
         self.findings += report.findings.len();
     }
 
+    /// Adds the story of a failure's values, in place of any other.
+    pub fn add_story(&mut self, story: Story) {
+        self.story = story;
+    }
+
     /// Writes the page. `report` is that of the only run, or those of all runs [appended](Report::append) in the order added.
     ///
     /// # Errors
@@ -86,6 +94,7 @@ impl Page {
             out.nest("main", |out| {
                 finding::index(out, report, &groups[..written]);
                 out.append(&findings);
+                values::write(out, &self.story);
                 summary::write_tests(out, self, report.traces.len() > 1);
                 summary::coverage(out, report);
             });

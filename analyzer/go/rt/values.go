@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// "PATH EVENTS". The files are PATH.PID.records and PATH.PID.types. Recording ends after that many events.
+	// "PATH EVENTS[,FIRST,LAST]...". The files are PATH.PID.records and PATH.PID.types. Recording ends after that
+	// many events, and leaves out the functions in those ranges of statements.
 	valuesEnv     = "PEERSCOPE_VALUES"
 	valuesVersion = 1
 	// The log is a ring of this many records, after one with their count and the version.
@@ -40,6 +41,7 @@ type valueRecord [6]uint64
 type valueLog struct {
 	records  []valueRecord
 	maxEvent uint64
+	leftOut  []uint64
 	types    int // The descriptor of the file that describes them.
 	stacks   table[*valueStack]
 	current  *valueStack
@@ -53,7 +55,11 @@ func openValues(setting string) *valueLog {
 		return nil
 	}
 	l, path := &valueLog{}, strings.Join(words[:len(words)-1], " ")+"."+strconv.Itoa(os.Getpid())
-	l.maxEvent, _ = strconv.ParseUint(words[len(words)-1], 10, 32)
+	for _, word := range strings.Split(words[len(words)-1], ",") {
+		number, _ := strconv.ParseUint(word, 10, 32)
+		l.leftOut = append(l.leftOut, number)
+	}
+	l.maxEvent, l.leftOut = l.leftOut[0], l.leftOut[1:]
 	const size, flags = (valueWindow + 1) * int(unsafe.Sizeof(valueRecord{})), syscall.O_RDWR | syscall.O_CREAT | syscall.O_CLOEXEC
 	file, err := syscall.Open(path+".records", flags|syscall.O_EXCL, 0o600)
 	if err == nil {
@@ -86,6 +92,7 @@ type Frame struct {
 	stack             *valueStack
 	caller            *Frame
 	first, last, step uint64
+	isLeftOut         bool
 	pending           []pendingWrite
 	maps              []uint64 // Those whose keys are being evaluated.
 }
@@ -115,12 +122,15 @@ func topFrame() *Frame {
 	if values == nil {
 		return nil
 	}
-	return values.stack().top
+	if top := values.stack().top; top != nil && !top.isLeftOut {
+		return top
+	}
+	return nil
 }
 
 func (f *Frame) add(kind uint64, id uint32, a, b, c, d uint64) uint64 {
 	count := &values.records[0][0]
-	if *count >= maxRecords || uint64(eventCount) > values.maxEvent {
+	if f.isLeftOut || *count >= maxRecords || uint64(eventCount) > values.maxEvent {
 		return f.last
 	}
 	number := *count + 1
@@ -170,6 +180,9 @@ func Enter(statement uint32) *Frame {
 	stack := values.stack()
 	f := &Frame{stack: stack, caller: stack.top, first: values.records[0][0] + 1}
 	stack.top = f
+	for i := 1; i < len(values.leftOut); i += 2 {
+		f.isLeftOut = f.isLeftOut || values.leftOut[i-1] <= uint64(statement) && uint64(statement) <= values.leftOut[i]
+	}
 	f.addStep(enterRecord, statement)
 	return f
 }

@@ -10,9 +10,10 @@ use peerscope_analyzer::html::Page;
 use peerscope_analyzer::read::{self, Reading};
 use peerscope_analyzer::report::{FORMATS, Invocation, Report, check_facts, custom};
 use peerscope_analyzer::settings::Settings;
+use peerscope_analyzer::values::{PLACES, Question};
 
 use super::selection::{self, Selection};
-use super::{Exit, Failure, input, output, progress};
+use super::{Exit, Failure, input, output, progress, why};
 
 const HELP: &str = "\
 Examples:
@@ -138,6 +139,10 @@ fn check(
     report.add_invariants(&trace, &invariants, &settings.options).map_err(invalid)?;
     if let Some(page) = page {
         page.add_run(&facts, &report, invocation);
+        let root = settings.options.source_root.as_deref();
+        if let Some(story) = paths.iter().find_map(|path| why::story(path, &Question::Failure, 0..PLACES, root).ok()) {
+            page.add_story(story);
+        }
     }
     if is_only_run {
         mem::forget(facts);

@@ -1,13 +1,14 @@
 //! `peerscope why`: where a value of a replayed run came from, or why a line did not run.
 
 use std::io::Write;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::EventId;
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report;
-use peerscope_analyzer::values::{PLACES, Question, Replay};
+use peerscope_analyzer::values::{PLACES, Question, Replay, Story};
 
 use super::args::{self, Format};
 use super::launch::launcher::detailed::DIRECTORY;
@@ -60,19 +61,30 @@ pub(super) struct Args {
     format: Format,
 }
 
-pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let directory = find(&args.directory)?;
+/// The places of the answer to `question` about the replay in or below `directory`.
+pub(super) fn story(
+    directory: &Path,
+    question: &Question,
+    places: Range<usize>,
+    root: Option<&Path>,
+) -> Result<Story, Failure> {
+    let directory = find(directory)?;
     let (replay, settings) = (Replay::open(&directory).map_err(Failure::Input)?, input::project_settings());
     let Reading { trace, problems, .. } = input::open_with(&place::traces(&directory), &settings)?;
+    let facts = Facts::new(&trace, &problems);
+    let report = report::check_facts(&facts, &settings.options);
+    replay.story((&facts, &report), question, places, root).map_err(Failure::Input)
+}
+
+pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let question = match (args.line, args.value, args.event) {
         (Some(line), value, _) => Question::Line(line, value),
         (None, Some(value), _) => Question::Variable(value),
         (None, None, event) => event.map_or(Question::Failure, |event| Question::Event(EventId(event))),
     };
-    let (facts, first) = (Facts::new(&trace, &problems), if args.continues { PLACES } else { 0 });
-    let (report, places) = (report::check_facts(&facts, &settings.options), first..args.places.saturating_add(first));
-    let story =
-        replay.story((&facts, &report), &question, places.clone(), Some(&args.source_root)).map_err(Failure::Input)?;
+    let first = if args.continues { PLACES } else { 0 };
+    let places = first..args.places.saturating_add(first);
+    let story = story(&args.directory, &question, places.clone(), Some(&args.source_root))?;
     output::print(Exit::Clean, |out| match args.format {
         Format::Json => report::write_json(out, &story),
         Format::Text if story.places.is_empty() => writeln!(out, "the recorded statements explain nothing further"),

@@ -173,9 +173,13 @@ impl Replay {
                 shown.push((number, value));
             }
         }
-                // The length of a slice is in the way beside one of its elements.
+        // The length of a slice is in the way beside one of its elements.
         let names = Vec::from_iter(shown.iter().map(|(_, it)| it.name.clone()));
-        let is_part = |name: &str| names.iter().any(|it| it.strip_prefix(name).is_some_and(|it| it.starts_with('[')) || *it == format!("len({name})"));
+        let is_part = |name: &str| {
+            names
+                .iter()
+                .any(|it| it.strip_prefix(name).is_some_and(|it| it.starts_with('[')) || *it == format!("len({name})"))
+        };
         shown.retain(|(_, it)| it.is_write || !is_part(&it.name));
         shown
     }

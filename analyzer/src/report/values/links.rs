@@ -33,7 +33,14 @@ pub(super) fn cause_of(log: &Log, event: Event<'_>) -> Option<Number> {
     let steps = log.steps_of_task(task_of(log, event)?, 0..log.after_events(event.id().0 + 1));
     let is_there = |step: &&Number| log.statement(**step).map(|it| &*it.src) == event.src();
     // The calls that a panic has left have ended by the time it is recorded.
-    steps.iter().rev().take(MAX_STEPS_BACK).find(is_there).copied().or_else(|| step_of(log, event)).or(steps.last().copied())
+    steps
+        .iter()
+        .rev()
+        .take(MAX_STEPS_BACK)
+        .find(is_there)
+        .copied()
+        .or_else(|| step_of(log, event))
+        .or(steps.last().copied())
 }
 
 /// The two ends of an RPC.

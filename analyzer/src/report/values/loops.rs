@@ -7,10 +7,22 @@ use super::log::{Number, Record};
 use super::program::StatementKind;
 use super::search::{Ask, DETOUR, Search, Trail};
 use crate::collections::{BTreeMap, CompactSort};
+use crate::text::duration;
 
 /// A loop with fewer rounds, or one that took less time, is not retrying.
 const MIN_ROUNDS: usize = 3;
 const MIN_WAIT_NS: u64 = 1_000_000;
+
+/// One execution of a loop.
+struct Retry {
+    /// Its last round.
+    last: Number,
+    count: usize,
+    /// Whether its start was seen.
+    is_whole: bool,
+    waited_ns: u64,
+    records: Range<Number>,
+}
 
 impl Search<'_> {
     /// Leads to the loops and waits of the calls that the tester had made and that had not returned at `moment`.
@@ -21,8 +33,14 @@ impl Search<'_> {
         // A call that began before the log does may have been the tester's too.
         let is_cut_off = |step| log.get(step).is_some_and(|it| (1..log.first()).contains(&it.caller()));
         current.retain(|top| log.stack(*top).any(|step| self.is_tester(step) || is_cut_off(step)));
+        let loops = Vec::from_iter(current.iter().flat_map(|top| log.stack(*top)).flat_map(|step| self.retries(step)));
+        let longest = loops.iter().map(|it| it.waited_ns).max().unwrap_or(0);
+        for retry in loops {
+            // The loop that has lasted longest comes first.
+            let trail = trail.plus(DETOUR * (longest / retry.waited_ns).ilog2());
+            self.follow_retry(&retry, trail.with_obstacle(true));
+        }
         for top in current {
-            log.stack(top).for_each(|step| self.follow_loops(step, trail));
             let awaits = log.statement(top).filter(|_| !self.is_tester(top)).map_or(&[][..], |it| &it.awaits);
             if !awaits.is_empty() {
                 self.show(top, Ask::Nothing, trail.plus(DETOUR), "a call of the test is waiting here".into());
@@ -33,10 +51,10 @@ impl Search<'_> {
         }
     }
 
-    /// Leads to the exits that were not taken, of the loops that the call of `step` ran last.
-    fn follow_loops(&mut self, step: Number, trail: Trail) {
-        let log = self.log;
-        let Some(current) = log.statement(step) else { return };
+    /// The loops that the call of `step` ran last, if they look like retries.
+    fn retries(&self, step: Number) -> Vec<Retry> {
+        let (log, mut retries) = (self.log, Vec::new());
+        let Some(current) = log.statement(step) else { return retries };
         // By the statement of a round: their count, the last one, and where their loop began.
         let mut loops = BTreeMap::<u32, (usize, Number, Option<Number>)>::new();
         let mut earliest = step;
@@ -62,15 +80,19 @@ impl Search<'_> {
             if count < MIN_ROUNDS || waited < MIN_WAIT_NS || round.exits.is_empty() && !waits_for_condition {
                 continue;
             }
-            let (at_least, time) =
-                (if start.is_none() { "at least " } else { "" }, crate::text::duration::format(waited));
-            let ask = if round.exits.is_empty() { Ask::Inputs } else { Ask::Nothing };
-            let trail = trail.with_obstacle(true);
-            self.show(last, ask, trail, format!("went round {at_least}{count} times in {time}"));
-            let frame = log.get(step).map(Record::frame);
-            for exit in &round.exits {
-                self.follow_exit(*exit, start.unwrap_or(earliest)..step + 1, frame, trail.plus(1));
-            }
+            let records = start.unwrap_or(earliest)..step + 1;
+            retries.push(Retry { last, count, is_whole: start.is_some(), waited_ns: waited, records });
+        }
+        retries
+    }
+
+    fn follow_retry(&mut self, retry: &Retry, trail: Trail) {
+        let Some((record, round)) = self.log.get(retry.last).zip(self.log.statement(retry.last)) else { return };
+        let (at_least, time) = (if retry.is_whole { "" } else { "at least " }, duration::format(retry.waited_ns));
+        let ask = if round.exits.is_empty() { Ask::Inputs } else { Ask::Nothing };
+        self.show(retry.last, ask, trail, format!("went round {at_least}{} times in {time}", retry.count));
+        for exit in &round.exits {
+            self.follow_exit(*exit, retry.records.clone(), Some(record.frame()), trail.plus(1));
         }
     }
 

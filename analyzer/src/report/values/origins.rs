@@ -298,7 +298,8 @@ impl<'r> Search<'r> {
                 .and_then(|it| it.flow.as_ref())
                 .is_some_and(|it| it.kind == FlowKind::Deleted)
         };
-        let is_missing = write.is_none_or(is_deleted);
+        self.is_cut_off |= write.is_none() && self.log.first() > 1;
+        let is_missing = write.map_or(self.log.first() == 1, is_deleted);
         // Deletions have a target of their own, since they cannot add what is missing.
         if !is_missing {
             self.follow_absent_writes(

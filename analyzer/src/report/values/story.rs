@@ -134,6 +134,23 @@ impl Replay {
         Ok(Story { places, log, continues, incomplete: search.is_cut_off })
     }
 
+    /// The ranges of statements that another replay can leave out, so that its log reaches further back. They are in
+    /// other packages than the tester and the first place in the user's code.
+    #[doc(hidden)]
+    pub fn unrelated_to(&self, story: &Story) -> Vec<(u32, u32)> {
+        fn package(src: &str) -> &str {
+            src.rsplit_once('/').map_or("", |(folder, _)| folder)
+        }
+        let Some(first) = story.places.iter().find(|place| !course::is_tester_file(&place.src)) else {
+            return Vec::new();
+        };
+        let statements = Vec::from_iter(self.log.program.statements());
+        let packages = statements.chunk_by(|one, other| package(&one.1.src) == package(&other.1.src));
+        let has_run = |id| !self.log.steps_of_statement(id, 0..Number::MAX).is_empty();
+        let others = packages.filter(|all| !["", package(&first.src)].contains(&package(&all[0].1.src)));
+        others.filter(|all| all.iter().any(|it| has_run(it.0))).map(|all| (all[0].0, all[all.len() - 1].0)).collect()
+    }
+
     /// Adds the first leads, and returns the record that the question is about.
     fn ask(
         &self,
@@ -159,8 +176,10 @@ impl Replay {
                     start_of_failure(facts, report).ok_or("the run has no failure; ask about a line")?;
                 let (event, moment) = (trace.event(event), log.after_events(event.0 + 1));
                 let asserted = event.src().filter(|_| event.kind() == Some(Kind::TestEnd));
-                let step =
-                    asserted.and_then(|src| self.last_step_at(src, moment)).or_else(|| links::cause_of(log, event));
+                // A run that was stopped ends at an event like any other.
+                let is_telling = !is_symptom || !facts.panics().is_empty() || event.kind() == Some(Kind::TestEnd);
+                let step = asserted.and_then(|src| self.last_step_at(src, moment));
+                let step = step.or_else(|| links::cause_of(log, event).filter(|_| is_telling));
                 let moment =
                     step.map_or(moment, |step| start(search, step).max(if asserted.is_some() { 0 } else { moment }));
                 // What else was going on has no bearing on a panic or a broken rule.

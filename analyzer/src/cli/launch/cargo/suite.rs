@@ -124,9 +124,9 @@ impl Suite {
         let has_harness = command::is_test(command) && has_harness(path);
         let names = match arguments.iter().skip_while(|word| *word != "--exact").nth(1) {
             _ if !command::is_test(command) => {
- self.units.push(whole);
- return Ok(());
- }
+                self.units.push(whole);
+                return Ok(());
+            }
             Some(name) if command::is_nextest(command) => vec![name.to_string_lossy().into_owned()],
             _ if has_harness => self.list(&whole)?,
             _ => vec![crate_name(path)],

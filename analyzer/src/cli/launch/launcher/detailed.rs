@@ -38,6 +38,15 @@ pub(crate) enum When {
     Never,
 }
 
+/// What a replay records.
+#[derive(Default)]
+struct Extent {
+    /// The event after which it stops recording.
+    last: Option<EventId>,
+    /// The first and last statements of packages.
+    left_out: Vec<(u32, u32)>,
+}
+
 /// A detailed replay, or why there is none.
 pub(crate) struct Detailed {
     test: String,
@@ -99,9 +108,9 @@ impl Launcher {
         let time_limit = Some(if matches!(outcome.end, End::TookTooLong(_)) { ENDLESS_LIMIT } else { TIME_LIMIT });
         let build = Build { is_simulated: true, overlay: Some(overlay), time_limit, ..Build::default() };
         let original = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
-        let record = |alone: bool, last: Option<EventId>| {
+        let record = |alone: bool, extent: &Extent| {
             let run = Run { test: alone.then_some(&test.name), echo: false, has_started: None, jobs: None, ..*run };
-            let file = self.record(&build, &run, (directory, &test.id), last)?;
+            let file = self.record(&build, &run, (directory, &test.id), extent)?;
             // Where real time ended a run, its events are not comparable.
             let is_comparable = !matches!(outcome.end, End::TookTooLong(_));
             match compare::difference(&original, slice::from_ref(&file), Some(&test.id)).filter(|_| is_comparable) {
@@ -109,9 +118,9 @@ impl Launcher {
                 None => Ok(file),
             }
         };
-        let (mut alone, mut last) = (true, None);
+        let (mut alone, mut extent) = (true, Extent::default());
         loop {
-            let file = match record(alone, last) {
+            let file = match record(alone, &extent) {
                 // The test may depend on those before it.
                 Err(_) if alone && !test.ran_alone && outcome.tests.len() > 1 => {
                     alone = false;
@@ -122,12 +131,17 @@ impl Launcher {
             let (trace, problems) = read::read(&[file]).map_err(|error| error.to_string())?;
             let (replay, facts) = (Replay::open(directory)?, Facts::new(&trace, &problems));
             let report = report::check_facts(&facts, &settings.options);
-            match values::start_of_failure(&facts, &report) {
-                None => return Ok(Story::default()),
-                // The log keeps only its last records, so another replay has to end at the failure.
-                Some((event, _)) if last.is_none() && !replay.covers(event) => last = Some(event),
-                Some(_) => return replay.story((&facts, &report), &Question::Failure, 0..PLACES, self.source_root()),
+            let Some((event, _)) = values::start_of_failure(&facts, &report) else { return Ok(Story::default()) };
+            // The log keeps only its last records. Further replays end at the failure, and then leave packages out.
+            if extent.last.replace(event).is_none() && !replay.covers(event) {
+                continue;
             }
+            let story = replay.story((&facts, &report), &Question::Failure, 0..PLACES, self.source_root())?;
+            let unrelated = replay.unrelated_to(&story);
+            if !story.incomplete || unrelated.is_empty() || !extent.left_out.is_empty() {
+                return Ok(story);
+            }
+            extent.left_out = unrelated;
         }
     }
 
@@ -137,16 +151,17 @@ impl Launcher {
         build: &Build,
         run: &Run<'_>,
         (directory, test): (&Path, &str),
-        last: Option<EventId>,
+        extent: &Extent,
     ) -> Result<PathBuf, String> {
         let unusable = |error: io::Error| format!("{}: {error}", directory.display());
         let _ = fs::remove_dir_all(directory);
         let place = Place::new(Some(directory), Path::new(""))?;
         let prefix = std::path::absolute(directory.join("process")).map_err(unusable)?;
-        let limit = last.map_or(u32::MAX, |event| event.0.saturating_add(1));
+        let limit = extent.last.map_or(u32::MAX, |event| event.0.saturating_add(1));
+        let left_out = String::from_iter(extent.left_out.iter().map(|(first, last)| format!(",{first},{last}")));
         // Without garbage collection, no two objects have the same address.
         let own = [
-            (VARIABLE, format!("{} {limit}", prefix.display())),
+            (VARIABLE, format!("{} {limit}{left_out}", prefix.display())),
             ("GOGC", "off".into()),
             ("GOMEMLIMIT", "2GiB".into()),
         ];

@@ -1,0 +1,37 @@
+//! The story of a failure's values.
+
+use super::markup::Markup;
+use crate::report::duration;
+use crate::report::values::{Place, Story};
+
+pub(super) fn write(out: &mut Markup, story: &Story) {
+    if story.places.is_empty() {
+        return;
+    }
+    out.element("section.card", &[("id", &"values")], |out| {
+        out.leaf("h2", "Values");
+        out.leaf(
+            "p.faint",
+            "What led to the failure in a detailed replay. Each line explains the one that it is under.",
+        );
+        places(out, &story.places);
+        story.log.iter().for_each(|message| out.leaf("p.faint", format_args!("Last logged: {message}")));
+    });
+}
+
+/// The first of `all` has the least depth.
+fn places(out: &mut Markup, all: &[Place]) {
+    out.nest("ul", |out| {
+        for family in all.chunk_by(|_, next| next.depth > all[0].depth) {
+            let (place, explanations) = (&family[0], &family[1..]);
+            out.nest("li", |out| {
+                out.leaf("strong", &place.src);
+                out.leaf("code", format_args!(" {}", place.excerpt.as_deref().unwrap_or_default()));
+                out.leaf("div.faint", format_args!("at {}  {}", duration::format(place.ts), place.facts()));
+                if !explanations.is_empty() {
+                    places(out, explanations);
+                }
+            });
+        }
+    });
+}
