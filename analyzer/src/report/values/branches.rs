@@ -134,6 +134,8 @@ impl Search<'_> {
                 break;
             } else if let Some(last) = blocked.first() {
                 let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
+                // That a switch took another case is to be expected.
+                let trail = trail.plus(if branch.kind == StatementKind::Switch { 2 * DETOUR } else { 0 });
                 return self.show(**last, Ask::Inputs, trail.with_obstacle(true), note);
             } else if !steps.is_empty() {
                 return;

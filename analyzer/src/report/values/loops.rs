@@ -27,7 +27,7 @@ struct Retry {
 impl Search<'_> {
     /// Leads to the loops and waits of the calls that the tester had made and that had not returned at `moment`.
     pub(super) fn follow_unfinished(&mut self, moment: Number, trail: Trail) {
-        let log = self.log;
+        let (log, trail) = (self.log, trail.of_wait());
         let mut current = Vec::from_iter(log.tasks().filter_map(|task| log.current_step(task, moment)));
         current.order_by_cached_key(|step| std::cmp::Reverse(*step));
         // A call that began before the log does may have been the tester's too.

@@ -71,11 +71,17 @@ pub(super) struct Trail {
     parent: Option<usize>,
     /// Whether the value kept something from happening, so that it matters why it did not change.
     pub(super) is_obstacle: bool,
+    /// Whether it starts at a wait. Otherwise, what did not happen is a side question.
+    is_wait: bool,
 }
 
 impl Trail {
     pub(super) fn plus(self, cost: u32) -> Trail {
         Trail { cost: self.cost + cost, ..self }
+    }
+
+    pub(super) fn of_wait(self) -> Trail {
+        Trail { is_wait: true, ..self }
     }
 
     pub(super) fn cost(self) -> u32 {
@@ -175,7 +181,8 @@ impl<'r> Search<'r> {
             } else if !is_tester || tester_places < MAX_TESTER_PLACES + usize::from(!self.notes.is_empty()) {
                 tester_places += usize::from(is_tester);
                 places.insert(&statement.src, found.len());
-                last = (if is_tester { PASSED } else { SHOWN }, Some(found.len()));
+                let is_aside = trail.is_obstacle && !trail.is_wait;
+                last = (if is_tester { PASSED } else { SHOWN + u32::from(is_aside) * DETOUR }, Some(found.len()));
                 found.push(Found { step, parent: trail.parent, notes: std::mem::take(&mut self.notes) });
             }
         }

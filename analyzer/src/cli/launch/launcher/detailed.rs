@@ -6,7 +6,7 @@ use std::time::Duration;
 use std::{fs, slice};
 
 use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::EventId;
+use peerscope_analyzer::model::{EventId, Trace};
 use peerscope_analyzer::read;
 use peerscope_analyzer::report::escape::{Escaped, quoted};
 use peerscope_analyzer::report::{self, Report};
@@ -45,6 +45,8 @@ struct Extent {
     last: Option<EventId>,
     /// The first and last statements of packages.
     left_out: Vec<(u32, u32)>,
+    /// Whether its trace is cut back to its first hang, as that of the run was.
+    ends_at_hang: bool,
 }
 
 /// A detailed replay, or why there is none.
@@ -111,14 +113,16 @@ impl Launcher {
         let record = |alone: bool, extent: &Extent| {
             let run = Run { test: alone.then_some(&test.name), echo: false, has_started: None, jobs: None, ..*run };
             let file = self.record(&build, &run, (directory, &test.id), extent)?;
-            // Where real time ended a run, its events are not comparable.
-            let is_comparable = !matches!(outcome.end, End::TookTooLong(_));
-            match compare::difference(&original, slice::from_ref(&file), Some(&test.id)).filter(|_| is_comparable) {
+            // Where real time ended a run, its events are not comparable. Further replays are of the same program.
+            let is_compared = !matches!(outcome.end, End::TookTooLong(_)) && extent.last.is_none();
+            match is_compared.then(|| compare::difference(&original, slice::from_ref(&file), Some(&test.id))).flatten()
+            {
                 Some(difference) => Err(format!("the replay differed: {difference}")),
                 None => Ok(file),
             }
         };
-        let (mut alone, mut extent) = (true, Extent::default());
+        let (mut alone, mut extent) =
+            (true, Extent { ends_at_hang: matches!(outcome.end, End::Hung(_)), ..Extent::default() });
         loop {
             let file = match record(alone, &extent) {
                 // The test may depend on those before it.
@@ -169,18 +173,17 @@ impl Launcher {
         let selection = if run.test.is_some() { Selection::default() } else { self.left_out().selection(false) };
         let attempt =
             self.attempt(build, &selection, &place, &Run { variables: &variables, ..*run }).map_err(message)?;
+        if extent.ends_at_hang {
+            self.check(&place, attempt.end).map_err(message)?;
+        }
         let has_test = |file: &PathBuf| {
-            let has = |trace: peerscope_analyzer::model::Trace| {
-                trace.tests().ids().any(|id| trace.tests().id(id).to_string() == test)
-            };
+            let has = |trace: Trace| trace.tests().ids().any(|id| trace.tests().id(id).to_string() == test);
             read::read(slice::from_ref(file)).is_ok_and(|(trace, _)| has(trace))
         };
         let file = place.traces().into_iter().find(has_test).ok_or("the replay did not reach the test")?;
         for other in place.files().into_iter().filter(|other| *other != file) {
             let _ = fs::remove_file(other);
         }
-        // It is cut back to its first hang, as the run was.
-        self.check(&place, attempt.end).map_err(message)?;
         let written = prefix.with_extension(process_of(&file).unwrap_or_default().to_string());
         let statements = build.overlay.as_ref().map(|overlay| overlay.statements()).unwrap_or_default();
         values::collect(directory, &statements, &written).map_err(unusable)?;
