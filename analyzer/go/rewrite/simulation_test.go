@@ -23,9 +23,13 @@ func simulatedBinary(t *testing.T, flags ...string) func(env string, args ...str
 }
 
 func simulatedBinaryOf(t *testing.T, dir string, flags ...string) func(env string, args ...string) (string, []traceEvent) {
+	return binaryOf(t, dir, options{simulated: true}, flags...)
+}
+
+func binaryOf(t *testing.T, dir string, chosen options, flags ...string) func(env string, args ...string) (string, []traceEvent) {
 	f := &fixture{t: t, dir: dir}
 	var err error
-	if f.env, _, err = prepare(f.dir, f.dir, t.TempDir(), "../rt", options{simulated: true}); err != nil {
+	if f.env, _, err = prepare(f.dir, f.dir, t.TempDir(), "../rt", chosen); err != nil {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(t.TempDir(), "simulated.test")

@@ -177,7 +177,7 @@ impl<'r> Search<'r> {
                 }
                 // Another execution of a line explains the one that is shown only in part.
                 let is_same = is_tester || trail.parent == Some(known) || found[known].step == step;
-                last = (if is_same { PASSED } else { SHOWN + DETOUR }, Some(known));
+                last = (if is_same { PASSED } else { SHOWN + 2 * DETOUR }, Some(known));
             } else if !is_tester || tester_places < MAX_TESTER_PLACES + usize::from(!self.notes.is_empty()) {
                 tester_places += usize::from(is_tester);
                 places.insert(&statement.src, found.len());
@@ -204,7 +204,7 @@ impl<'r> Search<'r> {
             Ask::Nothing => return,
         }
         if self.decides {
-            self.follow_guards(step, trail.plus(DETOUR));
+            self.follow_guards(step, trail.plus(DETOUR / 2));
         }
     }
 }

@@ -107,6 +107,9 @@ impl Launcher {
     fn story_of(&self, test: &Test, outcome: &Outcome, run: &Run<'_>, directory: &Path) -> Result<Story, String> {
         let settings = &self.checker.settings;
         let overlay = self.project.as_ref().ok_or("it is not Go")?.instrument_values(settings).map_err(message)?;
+        if !overlay.statements().is_file() {
+            return Err("the rewriter wrote no table of statements".into());
+        }
         let time_limit = Some(if matches!(outcome.end, End::TookTooLong(_)) { ENDLESS_LIMIT } else { TIME_LIMIT });
         let build = Build { is_simulated: true, overlay: Some(overlay), time_limit, ..Build::default() };
         let original = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
