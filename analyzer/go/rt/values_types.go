@@ -43,7 +43,7 @@ func describeType(t reflect.Type) *valueType {
 	number := func(n uint64) string { return " " + strconv.FormatUint(n, 10) }
 	rest := number(0)
 	switch t.Kind() {
-	case reflect.Pointer:
+	case reflect.Pointer, reflect.Slice:
 		rest = number(uint64(describeType(t.Elem()).id))
 	case reflect.Struct:
 		for i := 0; i < t.NumField(); i++ {
@@ -71,6 +71,7 @@ func hashBytes(p unsafe.Pointer, size uintptr) uint64 {
 
 // summarize returns the type of what is shown, which for an interface is that of its content, and a number: the value,
 // the length of a slice, an address, or a hash of a struct. A string has its length and a hash there, and 14 bytes of text.
+// In place of text, a slice has the address of its elements.
 func (t *valueType) summarize(p unsafe.Pointer) (shown *valueType, number uint64, text [2]uint64) {
 	switch t.kind {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
@@ -88,7 +89,7 @@ func (t *valueType) summarize(p unsafe.Pointer) (shown *valueType, number uint64
 		}
 		number = uint64(len(s))<<32 | mix(hashBytes(unsafe.Pointer(unsafe.StringData(s)), uintptr(len(s))), text[1])>>32
 	case reflect.Slice:
-		number = uint64((*[3]uintptr)(p)[1])
+		number, text[0] = uint64((*[3]uintptr)(p)[1]), addressKey(*(*unsafe.Pointer)(p))
 	case reflect.Struct:
 		for i, field := range t.fields {
 			// Addresses change when a value is encoded and decoded.

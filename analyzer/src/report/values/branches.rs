@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::log::{Number, Record};
-use super::program::{Guard, StatementKind};
+use super::program::{Guard, Statement, StatementKind};
 use super::search::{Ask, DETOUR, SHORT_DETOUR, Search, Trail};
 
 /// How many executions of a statement, or steps of a call, are looked at.
@@ -29,11 +29,18 @@ impl Search<'_> {
 
     /// Leads to the nearest branch that let `step` run, in its call or around it.
     pub(super) fn follow_guards(&mut self, step: Number, trail: Trail) {
+        if let Some((extra, caller)) = self.follow_branches(step, trail).zip(self.log.stack(step).nth(1)) {
+            self.lead(caller, Ask::Call, trail.with_obstacle(false).plus(extra));
+        }
+    }
+
+    /// Leads to the nearest branches in the call of `step`. If none contains it, returns the cost of looking further.
+    pub(super) fn follow_branches(&mut self, step: Number, trail: Trail) -> Option<u32> {
         let log = self.log;
-        let Some((record, statement)) = log.get(step).zip(log.statement(step)) else { return };
+        let (record, statement) = log.get(step).zip(log.statement(step))?;
         let trail = trail.with_obstacle(false);
         // A branch that jumps over the step says less than one that contains it.
-        let (mut extra, mut is_contained) = (0, false);
+        let mut extra = 0;
         for guard in statement.guards.iter().rev().take(4) {
             let steps = log.steps_of_statement(guard.statement, record.frame()..step).iter().rev().take(MAX_STEPS);
             let Some(branch) = steps.copied().find(|it| log.get(*it).is_some_and(|it| it.frame() == record.frame()))
@@ -48,15 +55,12 @@ impl Search<'_> {
             }
             let cost = extra + if guard.avoided { SHORT_DETOUR } else { 0 };
             self.lead(branch, Ask::Inputs, trail.plus(cost));
-            is_contained = !guard.avoided;
-            extra += DETOUR / 2;
-            if is_contained {
-                break;
+            if !guard.avoided {
+                return None;
             }
+            extra += DETOUR / 2;
         }
-        if !is_contained && let Some(caller) = log.stack(step).nth(1) {
-            self.lead(caller, Ask::Guards, trail.plus(extra));
-        }
+        Some(extra)
     }
 
     /// The outcome of a branch, as in a [`Guard`].
@@ -119,7 +123,8 @@ impl Search<'_> {
             let steps = log.steps_of_statement(id, within.clone()).iter().rev().take(MAX_STEPS).copied();
             Vec::from_iter(steps.filter(|it| address.zip(search.receiver(*it)).is_none_or(|(own, it)| own == it.0)))
         };
-        if !executions(self, id).is_empty() {
+        // A call that did run may have been for another object, and may have been skipped at other times.
+        if depth == 0 && !executions(self, id).is_empty() {
             return;
         }
         let mut awaited = &statement.awaits[..0];
@@ -130,6 +135,10 @@ impl Search<'_> {
             let blocks = |step: &&Number| self.outcome(**step).is_some_and(|it| (it == guard.outcome) == guard.avoided);
             let blocked = Vec::from_iter(steps.iter().filter(blocks));
             if !branch.awaits.is_empty() {
+                if let Some(last) = blocked.first() {
+                    let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
+                    self.show(**last, Ask::Nothing, trail.plus(2 * DETOUR), note);
+                }
                 awaited = &branch.awaits;
                 break;
             } else if let Some(last) = blocked.first() {
@@ -141,7 +150,10 @@ impl Search<'_> {
                 return;
             }
         }
-        let enables = |other: &super::program::Statement| match awaited {
+        if !executions(self, id).is_empty() {
+            return;
+        }
+        let enables = |other: &Statement| match awaited {
             [] => other.call(&[&statement.function]).is_some(),
             _ => other.targets.iter().any(|target| awaited.contains(target)),
         };

@@ -99,6 +99,11 @@ impl Record {
         self.0[3]
     }
 
+    /// Of a slice, the address of its first element.
+    pub(super) fn elements(self) -> u64 {
+        self.0[4] & ADDRESS_MASK
+    }
+
     /// A short string, or both ends of a long one.
     pub(super) fn text(self) -> [u8; 14] {
         std::array::from_fn(|index| self.0[4 + index / 8].to_le_bytes()[index % 8])

@@ -12,6 +12,9 @@ use crate::text::duration;
 /// A loop with fewer rounds, or one that took less time, is not retrying.
 const MIN_ROUNDS: usize = 3;
 const MIN_WAIT_NS: u64 = 1_000_000;
+/// A send that takes this long has no receiver.
+const MIN_BLOCKED_NS: u64 = 1_000_000_000;
+const MAX_RECENT: u32 = 24;
 
 /// One execution of a loop.
 struct Retry {
@@ -30,6 +33,15 @@ impl Search<'_> {
         let (log, trail) = (self.log, trail.of_wait());
         let mut current = Vec::from_iter(log.tasks().filter_map(|task| log.current_step(task, moment)));
         current.order_by_cached_key(|step| std::cmp::Reverse(*step));
+        let now = current.first().and_then(|step| log.get(*step)).map_or(0, Record::ts);
+        for (top, record) in current.iter().filter_map(|top| Some((*top, log.get(*top)?))).collect::<Vec<_>>() {
+            let sends = log
+                .statement(top)
+                .is_some_and(|it| it.awaits.is_empty() && it.targets.iter().any(|it| it.starts_with("chan ")));
+            if sends && !self.is_tester(top) && now.saturating_sub(record.ts()) >= MIN_BLOCKED_NS {
+                self.show(top, Ask::Nothing, trail.plus(DETOUR), "still waits to send".into());
+            }
+        }
         // A call that began before the log does may have been the tester's too.
         let is_cut_off = |step| log.get(step).is_some_and(|it| (1..log.first()).contains(&it.caller()));
         current.retain(|top| log.stack(*top).any(|step| self.is_tester(step) || is_cut_off(step)));
@@ -48,6 +60,33 @@ impl Search<'_> {
             for (id, _) in log.program.statements().filter(|(_, it)| it.targets.iter().any(|it| awaits.contains(it))) {
                 self.follow_absent(id, top..moment, None, trail.plus(DETOUR), 0);
             }
+        }
+    }
+
+    /// Whether the task of `step` had been retrying, or ran it because a wait ended.
+    pub(super) fn has_waited(&self, step: Number) -> bool {
+        let (log, guards) = (self.log, self.log.statement(step).map_or(&[][..], |it| &it.guards));
+        let is_select =
+            guards.last().and_then(|it| log.program.statement(it.statement)).is_some_and(|it| !it.awaits.is_empty());
+        is_select || log.stack(step).any(|step| !self.retries(step).is_empty())
+    }
+
+    /// Leads to the last decisions of the user's code, for a failure that no value connects with it.
+    pub(super) fn follow_recent(&mut self, moment: Number, trail: Trail) {
+        let log = self.log;
+        let branches =
+            log.program.statements().filter(|(_, it)| matches!(it.kind, StatementKind::If | StatementKind::Case));
+        let mut last =
+            Vec::from_iter(branches.filter_map(|(id, _)| log.steps_of_statement(id, 0..moment).last().copied()));
+        last.retain(|step| !self.is_tester(*step));
+        last.order();
+        for (rank, step) in (0..MAX_RECENT).zip(last.into_iter().rev()) {
+            self.show(
+                step,
+                Ask::Inputs,
+                trail.plus(rank * DETOUR / 2),
+                "one of the last branches before the failure".into(),
+            );
         }
     }
 

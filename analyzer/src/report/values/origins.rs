@@ -161,7 +161,14 @@ impl<'r> Search<'r> {
     }
 
     fn follow_load(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
-        let Some((number, record)) = self.log.value(step, flow.operand) else { return };
+        let Some((number, record)) = self.log.value(step, flow.operand) else {
+            // The step panicked before it got the value.
+            return flow
+                .parts
+                .iter()
+                .filter(|it| it.kind != FlowKind::Constant)
+                .for_each(|it| self.follow(step, it, &[], trail));
+        };
         if record.is(Kind::Write) {
             // The expression creates an object.
             return self.follow_write(number, path, trail);
@@ -213,6 +220,20 @@ impl<'r> Search<'r> {
         let is_other = |last: Record| last.declared_type() == read.declared_type() && last.summary() != read.summary();
         if shown.kind != "struct" && last.is_some_and(is_other) {
             return None;
+        }
+        if let ("slice", Some((Part::Index(Some(index)), rest))) = (&*shown.kind, path.split_first()) {
+            // An element that was assigned since the slice was.
+            let size = self.log.program.size_of(shown.element);
+            let address = read.elements().wrapping_add(size.wrapping_mul(*index as u64));
+            let since = last.map_or(0, Record::step);
+            if self
+                .log
+                .writes_to(address..address.saturating_add(size), moment)
+                .next()
+                .is_some_and(|it| it.number > since)
+            {
+                return self.follow_location(Location { address, of: shown.element, moment }, rest, trail);
+            }
         }
         self.follow_location(Location { address: read.address(), of: read.declared_type(), moment }, path, trail)
     }
@@ -327,7 +348,13 @@ impl<'r> Search<'r> {
                 // The branch before it says all.
                 self.lead(last, Ask::Guards, trail);
             }
-            Some((last, result, StatementKind::Return)) => self.lead(last, Ask::Flow(result, path.to_vec()), trail),
+            Some((last, result, StatementKind::Return)) => {
+                // If a method always returns the same, the type of its receiver decided.
+                if result.kind == FlowKind::Constant && log.statement(last).is_some_and(|it| !it.receiver.is_empty()) {
+                    self.follow_first(step, flow, &[], trail);
+                }
+                self.lead(last, Ask::Flow(result, path.to_vec()), trail);
+            }
             _ => self.compute(step, flow, trail),
         }
     }

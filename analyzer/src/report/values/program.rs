@@ -135,7 +135,7 @@ pub(super) struct Type {
     /// As in Go's `reflect`.
     pub(super) kind: String,
     pub(super) size: u64,
-    /// What a pointer points to.
+    /// What a pointer or slice points to.
     pub(super) element: u16,
     pub(super) fields: Vec<Field>,
 }

@@ -44,6 +44,8 @@ pub(super) enum Ask<'r> {
     Inputs,
     /// Why it ran.
     Guards,
+    /// Why it made its call. It is shown if that depends on a branch.
+    Call,
     /// Nothing; it is only shown.
     Nothing,
 }
@@ -197,10 +199,17 @@ impl<'r> Search<'r> {
                     |it: &Statement| it.kind == StatementKind::Return && it.guards.iter().any(|it| !it.avoided);
                 self.decides |= self.log.statement(step).is_some_and(is_choice);
                 self.follow(step, flow, &path, trail);
+                if !self.decides && self.log.statement(step).is_some_and(|it| it.kind == StatementKind::Return) {
+                    self.follow_branches(step, trail.plus(DETOUR));
+                }
             }
             Ask::Write(write, path) => self.follow_write(write, &path, trail),
             Ask::Inputs => self.follow_inputs(step, trail),
             Ask::Guards => return self.follow_guards(step, trail),
+            Ask::Call => {
+                self.decides = self.log.statement(step).is_some_and(|it| !it.guards.is_empty());
+                return self.follow_guards(step, trail);
+            }
             Ask::Nothing => return,
         }
         if self.decides {

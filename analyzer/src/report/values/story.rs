@@ -16,6 +16,7 @@ use crate::facts::Facts;
 use crate::model::EventId;
 use crate::report::escape::{Escaped, clip};
 use crate::report::excerpt::Excerpts;
+use crate::report::log::describe;
 use crate::report::style::{Ink, Pen};
 use crate::report::{Report, Style, duration};
 
@@ -24,6 +25,8 @@ pub const PLACES: usize = 12;
 const MAX_VALUES: usize = 6;
 const MAX_LOG_LINES: usize = 3;
 const MAX_INDENT: usize = 6;
+/// The cost of places that nothing connects with the failure.
+const LAST_RESORT: u32 = 100 * DETOUR;
 
 /// What a story starts from.
 #[derive(Clone, Debug)]
@@ -125,12 +128,9 @@ impl Replay {
         let places = in_tree_order(&found).into_iter().filter(|(index, _)| places.contains(index)).map(place).collect();
         let end = log.get(moment.saturating_sub(1)).map_or(0, |record| record.events());
         let messages = trace.events_of(&[Kind::Log]).filter(|it| it.id().0 < end && !it.src().is_some_and(is_tester));
-        let messages = Vec::from_iter(messages.filter_map(|event| Some(event.id()).filter(|_| event.src().is_some())));
+        let messages = Vec::from_iter(messages.filter_map(|event| Some(event).filter(|_| event.src().is_some())));
         let last = &messages[messages.len().saturating_sub(MAX_LOG_LINES)..];
-        let log = last
-            .iter()
-            .map(|message| clip(crate::words::event_text(facts, *message).trim_end(), 200).into_owned())
-            .collect();
+        let log = last.iter().map(|message| clip(describe(*message).trim_end(), 200).into_owned()).collect();
         Ok(Story { places, log, continues, incomplete: search.is_cut_off })
     }
 
@@ -182,10 +182,12 @@ impl Replay {
                 let step = step.or_else(|| links::cause_of(log, event).filter(|_| is_telling));
                 let moment =
                     step.map_or(moment, |step| start(search, step).max(if asserted.is_some() { 0 } else { moment }));
-                // What else was going on has no bearing on a panic or a broken rule.
-                if is_symptom && facts.panics().is_empty() || step.is_none() {
-                    search.follow_unfinished(moment, trail);
+                // What else was going on has little bearing on a wrong value, and none on a panic.
+                if step.is_none_or(|step| search.is_tester(step)) {
+                    let has_waited = step.is_none_or(|step| !is_symptom || search.has_waited(step));
+                    search.follow_unfinished(moment, trail.plus(if has_waited { 0 } else { 6 * DETOUR }));
                 }
+                search.follow_recent(moment, trail.plus(LAST_RESORT));
                 return Ok(moment);
             }
             Question::Event(id) => {

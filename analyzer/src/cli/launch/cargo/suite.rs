@@ -102,7 +102,7 @@ impl Suite {
             return Ok(Suite { build_failure: Some(Tail::read(calls.path()).0), ..suite });
         }
         let files = fs::read_dir(calls.path()).into_iter().flatten().flatten().map(|entry| entry.path());
-        let files = files.filter(|file| file.file_name().is_some_and(|it| it.to_string_lossy().starts_with("call-")));
+        let files = files.filter(|file| file.file_name().is_some_and(|it| it.to_string_lossy().starts_with("tmp.")));
         let mut all = Vec::from_iter(files.filter_map(|file| Call::parse(&fs::read(file).ok()?, &cargo)));
         // Nextest makes its calls in parallel.
         all.order_by_cached_key(|call| call.words.clone());

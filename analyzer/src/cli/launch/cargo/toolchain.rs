@@ -38,7 +38,7 @@ exec ${PEERSCOPE_RUSTC_WRAPPER:+"$PEERSCOPE_RUSTC_WRAPPER"} "$@"
 const RUNNER: &str = r#"#!/bin/sh
 case $1 in */rustdoctest*) exec "$@" ;; esac
 for word; do [ "$word" != --list ] || exec "$@"; done
-{ printf '%s\0' "$(pwd -P)" $# "$@"; cat /proc/$$/environ; } >"$(mktemp "$PEERSCOPE_CALLS/call-XXXXXXXX")"
+{ printf '%s\0' "$(pwd -P)" $# "$@"; cat /proc/$$/environ; } >"$(mktemp -p "$PEERSCOPE_CALLS")"
 "#;
 
 pub(super) struct Toolchain {
