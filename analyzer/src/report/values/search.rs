@@ -184,7 +184,7 @@ impl<'r> Search<'r> {
                 tester_places += usize::from(is_tester);
                 places.insert(&statement.src, found.len());
                 let is_aside = trail.is_obstacle && !trail.is_wait;
-                last = (if is_tester { PASSED } else { SHOWN + u32::from(is_aside) * DETOUR }, Some(found.len()));
+                last = (if is_tester { PASSED } else { SHOWN + u32::from(is_aside) * 2 * DETOUR }, Some(found.len()));
                 found.push(Found { step, parent: trail.parent, notes: std::mem::take(&mut self.notes) });
             }
         }
@@ -207,7 +207,9 @@ impl<'r> Search<'r> {
             Ask::Inputs => self.follow_inputs(step, trail),
             Ask::Guards => return self.follow_guards(step, trail),
             Ask::Call => {
-                self.decides = self.log.statement(step).is_some_and(|it| !it.guards.is_empty());
+                let mut guards = self.log.statement(step).into_iter().flat_map(|it| &it.guards);
+                let is_choice = |it: &Statement| matches!(it.kind, StatementKind::If | StatementKind::Switch);
+                self.decides = guards.any(|it| self.log.program.statement(it.statement).is_some_and(is_choice));
                 return self.follow_guards(step, trail);
             }
             Ask::Nothing => return,
