@@ -270,7 +270,9 @@ fn nothing_is_left_for_later() {
     // CI runs these.
     let reasons = ["needs a display; .ci/run gives it one", "needs `chromium` on PATH; .ci/run installs it"];
     let in_ci = |line: &String| {
-        line.starts_with("analyzer/tests/simulate.rs:") && line.contains("#[ignore = ")
+        // A fixture has one for the simulator to report.
+        ["analyzer/tests/simulate.rs:", "samples/flaky/"].iter().any(|path| line.starts_with(path))
+            && line.contains("#[ignore = ")
             || reasons.iter().any(|reason| line.contains(reason))
     };
     let left: Vec<_> = uses("", &[], &banned).into_iter().filter(|line| !in_ci(line)).collect();

@@ -160,7 +160,9 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     runs::all(&Plan {
         runs,
         budget,
-        provoker: args.provoke.then(|| Provoker::new(&launcher, means, strategy, args.search)),
+        provoker: args
+            .provoke
+            .then(|| Provoker::new(&launcher, means, strategy, args.search).limited(runs.unwrap_or(usize::MAX))),
         searched: args.searched,
         first,
         resume,

@@ -34,18 +34,25 @@ pub struct Search {
     network: Network,
     /// The size of the first trace.
     events: Option<u64>,
+    /// How many runs there will be at most.
+    runs: u64,
 }
 
 impl Search {
     /// Before any run.
     pub fn new(means: Means, strategy: Strategy) -> Search {
-        Search { means, steering: Steering::new(strategy), network: Network::default(), events: None }
+        Search { means, steering: Steering::new(strategy), network: Network::default(), events: None, runs: u64::MAX }
     }
 
     /// Also tries these faults, which a healthy test may assume never happen.
     pub fn with_faults(mut self, faults: Vec<Fault>) -> Search {
         self.network.requested = faults;
         self
+    }
+
+    /// Shortens the first stage, so that most of this many runs are left for the second.
+    pub fn limit(&mut self, runs: u64) {
+        self.runs = runs;
     }
 
     /// Learns from a run.
@@ -58,7 +65,7 @@ impl Search {
     /// The plan of the run at this position in the search, from 0.
     pub fn plan(&mut self, position: u64, seed: u64) -> Vec<Injection> {
         let mut random = Random(!seed);
-        let first_stage = FIRST_STAGE_EVENTS / self.events.unwrap_or(0).max(1);
+        let first_stage = (FIRST_STAGE_EVENTS / self.events.unwrap_or(0).max(1)).min(self.runs / 3);
         let is_first_stage = position <= first_stage.clamp(*FIRST_STAGE_RUNS.start(), *FIRST_STAGE_RUNS.end());
         match self.means {
             Means::Delays => self.second_stage(&mut random, seed),
@@ -95,5 +102,8 @@ mod tests {
             assert!(!plan.is_empty());
             assert_eq!(plan.iter().all(Injection::is_preemption), position <= 100, "{position}");
         }
+        search.limit(30);
+        assert!(search.plan(10, 1).iter().all(Injection::is_preemption));
+        assert!(!search.plan(11, 1).iter().all(Injection::is_preemption));
     }
 }

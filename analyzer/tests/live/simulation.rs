@@ -49,7 +49,7 @@ fn the_seed_is_given_or_chosen_and_is_the_number_of_a_soak_run() {
     expect(&mut with_go(&stage, "soak --simulate --seed 8 -n 2 -j 1 go test", script), 0, &["simulated time: 2 s"]);
     assert_eq!(calls(&stage, "seed")[1..], ["seed 0", "seed 8", "seed 9"]);
     assert!(calls(&stage, "-out").iter().all(|call| call.contains("-simulate")));
-    expect(&mut with_go(&stage, "test --simulate cargo test", ""), 2, &["only on instrumented Go code"]);
+    expect(&mut with_go(&stage, "test --simulate true", ""), 2, &["works only on code that it builds"]);
 }
 
 #[test]

@@ -63,6 +63,14 @@ impl Provoker {
         Provoker { search: Mutex::new(Search::new(means, strategy).with_faults(args.faults)), shrunk: Mutex::default() }
     }
 
+    /// For a search of at most this many runs.
+    pub(crate) fn limited(mut self, runs: usize) -> Provoker {
+        if let Ok(search) = self.search.get_mut() {
+            search.limit(runs as u64);
+        }
+        self
+    }
+
     /// Executes `run`, at this position in the search, in the empty directory `folder`. Leaves the execution that it
     /// returns there.
     pub(crate) fn run(
