@@ -1,5 +1,6 @@
 //! "Why again and again?": the loops that kept a test waiting, and the exits that they did not take.
 
+use std::cmp::Reverse;
 use std::ops::Range;
 
 use super::branches::{MAX_STEPS, obstacle_note};
@@ -14,6 +15,8 @@ const MIN_ROUNDS: usize = 3;
 const MIN_WAIT_NS: u64 = 1_000_000;
 /// A send that takes this long has no receiver.
 const MIN_BLOCKED_NS: u64 = 1_000_000_000;
+/// How many of the last executions of an exit's condition are compared.
+const MAX_COMPARED: usize = 30;
 const MAX_RECENT: u32 = 24;
 
 /// One execution of a loop.
@@ -32,7 +35,7 @@ impl Search<'_> {
     pub(super) fn follow_unfinished(&mut self, moment: Number, trail: Trail) {
         let (log, trail) = (self.log, trail.of_wait());
         let mut current = Vec::from_iter(log.tasks().filter_map(|task| log.current_step(task, moment)));
-        current.order_by_cached_key(|step| std::cmp::Reverse(*step));
+        current.order_by_cached_key(|step| Reverse(*step));
         let now = current.first().and_then(|step| log.get(*step)).map_or(0, Record::ts);
         for (top, record) in current.iter().filter_map(|top| Some((*top, log.get(*top)?))).collect::<Vec<_>>() {
             let sends = log
@@ -135,6 +138,22 @@ impl Search<'_> {
         }
     }
 
+    /// Of the executions of a condition, the latest of the rarest kind among those that got furthest in it. A clerk's
+    /// last reply is usually a follower's, and the leader's says more.
+    fn most_telling(&self, steps: &[&Number]) -> Option<Number> {
+        let log = self.log;
+        let is_plain = |it: &Record| {
+            log.program.type_of(it.shown_type()).is_some_and(|it| ["string", "bool"].contains(&&*it.kind))
+        };
+        let mut kinds = BTreeMap::<Vec<u64>, (usize, Number)>::new();
+        for step in steps.iter().take(MAX_COMPARED) {
+            let values = log.values(**step).map(|(_, it)| it).filter(is_plain).map(Record::summary).collect();
+            kinds.entry(values).or_insert((0, **step)).0 += 1;
+        }
+        let best = kinds.into_iter().max_by_key(|(values, (count, step))| (values.len(), Reverse(*count), *step));
+        best.map(|(_, (_, step))| step)
+    }
+
     /// As [`Search::follow_absent`], within one call.
     fn follow_exit(&mut self, exit: u32, within: Range<Number>, frame: Option<Number>, trail: Trail) {
         let (log, Some(goal)) = (self.log, self.log.program.statement(exit)) else { return };
@@ -144,7 +163,9 @@ impl Search<'_> {
             let blocked = Vec::from_iter(
                 steps.filter(|it| self.outcome(**it).is_some_and(|it| (it == guard.outcome) == guard.avoided)),
             );
-            if let Some((last, branch)) = blocked.first().and_then(|last| Some((**last, log.statement(**last)?))) {
+            if let Some((last, branch)) =
+                self.most_telling(&blocked).and_then(|last| Some((last, log.statement(last)?)))
+            {
                 return self.show(
                     last,
                     Ask::Inputs,

@@ -185,6 +185,11 @@ impl Program {
 }
 
 impl Statement {
+    /// The folder of its file.
+    pub(super) fn package(&self) -> &str {
+        self.src.rsplit_once('/').map_or("", |(folder, _)| folder)
+    }
+
     /// Its call of a function with one of these names.
     pub(super) fn call(&self, names: &[&str]) -> Option<&Flow> {
         self.calls.iter().find(|call| names.contains(&&*call.name))

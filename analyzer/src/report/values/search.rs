@@ -75,6 +75,8 @@ pub(super) struct Trail {
     pub(super) is_obstacle: bool,
     /// Whether it starts at a wait. Otherwise, what did not happen is a side question.
     is_wait: bool,
+    /// Whether it has left the package of the first place.
+    is_abroad: bool,
 }
 
 impl Trail {
@@ -140,7 +142,7 @@ impl<'r> Search<'r> {
         let (mut leads, mut queue) = (Vec::<Lead<'r>>::new(), BinaryHeap::new());
         let (mut found, mut places) = (Vec::<Found>::new(), FxHashMap::<&str, usize>::default());
         let (mut seen, mut visits, mut tester_places) = (FxHashSet::default(), FxHashMap::<u32, u32>::default(), 0);
-        let mut last = (0, None);
+        let (mut last, mut home) = ((0, None), None);
         while found.len() < most && leads.len() < MAX_LEADS {
             for mut lead in self.fresh.drain(..) {
                 (lead.trail.cost, lead.trail.parent) = (lead.trail.cost + last.0, last.1.or(lead.trail.parent));
@@ -150,6 +152,15 @@ impl<'r> Search<'r> {
             let Some(Reverse((_, index))) = queue.pop() else { break };
             let Lead { step, ask, trail, note } = leads[index].clone();
             let (Some(record), Some(statement)) = (self.log.get(step), self.log.statement(step)) else { continue };
+            // A service's story would otherwise fill up with the lines of its Raft.
+            if !trail.is_abroad
+                && !self.is_tester(step)
+                && *home.get_or_insert(statement.package()) != statement.package()
+            {
+                leads[index].trail = Trail { is_abroad: true, ..trail.plus(4 * DETOUR) };
+                queue.push(Reverse((leads[index].trail.cost, index)));
+                continue;
+            }
             let key = match &ask {
                 Ask::Flow(flow, path) => (std::ptr::from_ref(*flow).addr(), path.clone()),
                 Ask::Write(write, path) => (*write as usize, path.clone()),

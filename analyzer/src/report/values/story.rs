@@ -138,16 +138,14 @@ impl Replay {
     /// other packages than the tester and the first place in the user's code.
     #[doc(hidden)]
     pub fn unrelated_to(&self, story: &Story) -> Vec<(u32, u32)> {
-        fn package(src: &str) -> &str {
-            src.rsplit_once('/').map_or("", |(folder, _)| folder)
-        }
         let Some(first) = story.places.iter().find(|place| !course::is_tester_file(&place.src)) else {
             return Vec::new();
         };
         let statements = Vec::from_iter(self.log.program.statements());
-        let packages = statements.chunk_by(|one, other| package(&one.1.src) == package(&other.1.src));
+        let packages = statements.chunk_by(|one, other| one.1.package() == other.1.package());
         let has_run = |id| !self.log.steps_of_statement(id, 0..Number::MAX).is_empty();
-        let others = packages.filter(|all| !["", package(&first.src)].contains(&package(&all[0].1.src)));
+        let others =
+            packages.filter(|all| !all[0].1.package().is_empty() && all.iter().all(|it| it.1.src != first.src));
         others.filter(|all| all.iter().any(|it| has_run(it.0))).map(|all| (all[0].0, all[all.len() - 1].0)).collect()
     }
 
