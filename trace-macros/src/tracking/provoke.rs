@@ -98,10 +98,9 @@ fn has_virtual_clock() -> bool {
     #[cfg(feature = "tokio")]
     {
         let (of_tokio, real) = (::tokio::time::Instant::now(), std::time::Instant::now());
-        while real.elapsed().is_zero() {
-            std::hint::spin_loop();
-        }
-        if of_tokio.elapsed().is_zero() {
+        // Under `peerscope --simulate` the system's clock stands still too, and a delay takes virtual time.
+        let has_moved = (0..100_000).any(|_| !real.elapsed().is_zero());
+        if has_moved && of_tokio.elapsed().is_zero() {
             return true;
         }
     }
