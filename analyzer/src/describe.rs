@@ -4,7 +4,6 @@ pub(crate) mod raft;
 
 use peerscope_format::vocabulary::Body;
 
-use crate::collections::CompactSort;
 use crate::facts::{Facts, Socket, Wait, WaitOn};
 use crate::model::{EventId, LockId, PeerId, RpcId, TaskId, Trace};
 use crate::text::enumerate;
@@ -23,7 +22,7 @@ impl Words<'_> {
     pub(crate) fn peers(self, peers: &[PeerId]) -> String {
         const MOST: usize = 12;
         let mut peers = peers.to_vec();
-        peers.order_by_key(|peer| self.0.peers().id(*peer));
+        peers.sort_by_key(|peer| self.0.peers().id(*peer));
         let mut names: Vec<_> = peers.iter().map(|peer| self.0.peers().name(*peer).into_owned()).collect();
         if names.windows(2).any(|pair| pair[0] == pair[1]) {
             names = peers.iter().map(|peer| self.full_name(*peer)).collect();

@@ -23,7 +23,6 @@ use self::gaps::{ambiguous, filtered, inferred, unscoped};
 use self::linker::{Linked, Raised};
 use self::registry::DETECTORS;
 use self::suppress::Allowed;
-use crate::collections::CompactSort;
 use crate::facts::Facts;
 use crate::parallel;
 
@@ -93,7 +92,7 @@ pub fn run_unless(
 /// stopped.
 fn prepare(facts: &Facts<'_>, detectors: &[&Detector], is_stopped: &(dyn Fn() -> bool + Sync)) -> Option<()> {
     let mut needs: Vec<Need> = detectors.iter().flat_map(|detector| detector.needs).copied().collect();
-    needs.order();
+    needs.sort();
     needs.dedup();
     let compute = |need: Need| match need {
         Need::Order => drop(facts.order()),
@@ -126,6 +125,6 @@ fn side_by_side<T: Sync, R: Send>(
         queue.take_while(|_| !is_stopped()).map(|(place, item)| (place, work(item))).collect::<Vec<_>>()
     });
     let mut done: Vec<_> = parts.into_iter().flatten().collect();
-    done.order_by_key(|(place, _)| *place);
+    done.sort_by_key(|(place, _)| *place);
     (done.len() == items.len()).then(|| done.into_iter().map(|(_, result)| result).collect())
 }

@@ -19,9 +19,9 @@ mod steps;
 use std::borrow::Cow;
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::extent::Extents;
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::diagnose::finding::{Finding, Object, Severity, TASK_PANICKED, TEST_FAILED};
 use crate::facts::Facts;
 use crate::model::{ClusterId, EventId, PeerId, TestId, Trace};
@@ -58,13 +58,13 @@ pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -
     noise::remove(facts, &mut raised, family);
     hang::blame_workers(facts, &mut raised);
     for Raised { finding, .. } in &mut raised {
-        finding.peers.order();
+        finding.peers.sort();
         finding.peers.dedup();
     }
     // Findings are large: sort by a cached key first, which moves each only once.
-    raised.order_by_cached_key(|raised| raised.finding.deed);
+    raised.sort_by_cached_key(|raised| raised.finding.deed);
     for tied in raised.chunk_by_mut(|one, other| one.finding.deed == other.finding.deed) {
-        tied.order_by(|one, other| key(one).cmp(&key(other)));
+        tied.sort_by(|one, other| key(one).cmp(&key(other)));
     }
     let extents = Extents::new(facts, raised.len());
     let mut causes = links::causes(facts, &extents, &raised);
@@ -92,7 +92,7 @@ fn failures_first(trace: &Trace, linked: Vec<Linked>) -> Vec<Linked> {
         new_places[old] = new;
     }
     let mut linked: Vec<_> = new_places.iter().copied().zip(linked).collect();
-    linked.order_by_cached_key(|(place, _)| *place);
+    linked.sort_by_cached_key(|(place, _)| *place);
     linked.iter_mut().flat_map(|(_, it)| &mut it.caused_by).for_each(|cause| *cause = new_places[*cause]);
     linked.into_iter().map(|(_, it)| it).collect()
 }
@@ -159,7 +159,7 @@ fn group(
         let mut caused_by: Vec<usize> = causes[place].iter().map(|&cause| group_of[cause]).collect();
         // A failed test has a few causes, the best first.
         if detector != TEST_FAILED {
-            caused_by.order();
+            caused_by.sort();
         }
         let mut seen = FxHashSet::default();
         caused_by.retain(|cause| seen.insert(*cause));

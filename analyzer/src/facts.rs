@@ -57,10 +57,13 @@ pub(crate) use self::sync::wait_graph::{Cancelled, Misdirected, Unpolled, blocke
 pub use self::sync::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};
 #[doc(hidden)]
 pub use self::trace::coverage::{Coverage, PeerCoverage};
+use std::collections::{BTreeMap, BTreeSet};
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use self::trace::losses::Losses;
 use self::trace::stops::Stops;
 use self::trace::{failures, panics};
-use crate::collections::{BTreeMap, BTreeSet, FxHashMap, FxHashSet};
 use crate::model::{ConditionId, EventId, GroupId, PeerId, PeerScope, TimerId, Trace};
 use crate::order::Order;
 use crate::parallel;

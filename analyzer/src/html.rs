@@ -15,11 +15,11 @@ mod summary;
 mod timeline;
 mod values;
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use self::bands::Bands;
 use self::markup::Markup;
-use crate::collections::BTreeMap;
 use crate::detect::finding::Severity;
 use crate::facts::Facts;
 use crate::model::Event;

@@ -64,7 +64,6 @@ extern crate self as peerscope_analyzer;
 
 #[cfg(feature = "cli")]
 mod cli;
-mod collections;
 mod course;
 mod describe;
 pub mod detect;

@@ -57,9 +57,9 @@ pub(crate) use self::seen::Seen;
 pub(crate) use self::stacks::Stacks;
 pub use self::table::Table;
 pub use self::tables::{PeerScope, Tables, Task};
-use self::tasks::Tasks;
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
+use self::tasks::Tasks;
 
 /// The events of one run, merged from one or more files.
 ///

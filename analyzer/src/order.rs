@@ -45,8 +45,9 @@ use self::clocks::Clocks;
 pub use self::past::Past;
 use self::places::Places;
 pub use self::steps::Steps;
+use rustc_hash::FxHashMap;
+
 use self::sweep::{Bounds, Sweep};
-use crate::collections::FxHashMap;
 use crate::model::{Dense, Edge, Edges, EventId, Grouped, Trace};
 
 /// A clock: by chain, the number after the latest event of it that is known; 0 = none. Chains beyond its end: none.

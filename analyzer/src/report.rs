@@ -46,7 +46,6 @@ pub use self::ci::Invocation;
 pub use self::groups::Group;
 pub use self::json::write as write_json;
 pub use self::style::Style;
-use crate::collections::CompactSort;
 use crate::detect::detector::{Detector, Thresholds};
 use crate::detect::finding::{Class, Severity};
 use crate::detect::registry;
@@ -456,7 +455,7 @@ impl Report {
             clean.contains(&name) || is_idle(idle, name)
         };
         both.retain(|name| good(&self.clean, &self.idle, name) && good(clean, idle, name));
-        both.order();
+        both.sort();
         both.dedup();
         self.idle.retain(|(name, _)| is_idle(idle, name));
         self.clean = both;

@@ -10,7 +10,6 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 pub use self::summary::Summary;
-use crate::collections::CompactSort;
 use crate::facts::{Facts, Holds, Rpc, Wait, WaitOn};
 use crate::model::{EventId, LockId, PeerId};
 use crate::query::Query;
@@ -171,7 +170,7 @@ struct Members {
 
 impl Members {
     fn cut(&mut self) {
-        self.longest.order();
+        self.longest.sort();
         self.longest.truncate(MOST_MEMBERS);
     }
 }
@@ -317,7 +316,7 @@ impl Counter<'_, '_> {
             }
         }
         let mut locks: Vec<Waited> = locks.into_values().collect();
-        locks.order_by_key(|lock| (Reverse(lock.all), lock.lock));
+        locks.sort_by_key(|lock| (Reverse(lock.all), lock.lock));
         (tally.finish(), locks)
     }
 

@@ -1,5 +1,6 @@
 //! `peerscope completions` and `peerscope man`: files generated from the command-line definition.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -8,7 +9,6 @@ use peerscope_analyzer::detect::registry::{DETECTORS, FAMILIES};
 use peerscope_analyzer::report::WARNING;
 
 use super::{Exit, Failure, output};
-use crate::collections::BTreeSet;
 
 /// Print a shell completion script
 #[derive(clap::Args)]

@@ -3,6 +3,7 @@
 mod provoked;
 mod results;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs;
 use std::io::Write;
@@ -24,7 +25,6 @@ use super::launch::{cache, go, private, simulation};
 use super::selection::Selection;
 use super::soak::{provoke, schedules};
 use super::{Exit, Failure, args, output, progress};
-use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 
 const HELP: &str = "\
 Go code is instrumented through a build overlay, so your files are not changed. Reports of `go test -race` become \
@@ -242,7 +242,7 @@ fn directory_in_cache() -> Result<PathBuf, Failure> {
     let _lock = cache::lock(&runs)?;
     let entries = fs::read_dir(&runs).into_iter().flatten().flatten();
     let mut numbers: Vec<u32> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
-    numbers.order();
+    numbers.sort();
     for old in numbers.iter().rev().skip(KEPT).map(|number| runs.join(number.to_string())) {
         if !read::is_being_written(&old.join(OUTPUT)) {
             let _ = fs::remove_dir_all(old);

@@ -1,7 +1,8 @@
 //! Chains and circles of waits: what several detectors and the stuck report say about them, in words.
 
+use std::collections::BTreeMap;
+
 use super::finding::{Class, Finding, Object};
-use crate::collections::{BTreeMap, CompactSort};
 use crate::describe::Words;
 pub(crate) use crate::facts::doubts::may_be_released_by_others;
 use crate::facts::{
@@ -257,7 +258,7 @@ pub(crate) fn finish(facts: &Facts<'_>, finding: &mut Finding) {
     finding.order_witnesses();
     finding.term = facts.trace().event(finding.deed).term();
     finding.peers = finding.witnesses.iter().filter_map(|witness| facts.trace().event(witness.event).peer()).collect();
-    finding.peers.order();
+    finding.peers.sort();
     finding.peers.dedup();
 }
 

@@ -8,9 +8,9 @@ pub(crate) mod unscoped;
 
 use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::finding::Gap;
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::facts::Facts;
 use crate::model::{EventId, PeerId, RpcId, Source};
@@ -75,7 +75,7 @@ pub(crate) fn of_peers(facts: &Facts<'_>, peers: Vec<PeerId>, say: impl Fn(bool)
 }
 
 fn of_any_peers(facts: &Facts<'_>, mut peers: Vec<PeerId>, say: &dyn Fn(bool) -> String) -> Option<Gap> {
-    peers.order();
+    peers.sort();
     peers.dedup();
     let one = peers.len() == 1;
     (!peers.is_empty()).then(|| {
@@ -236,7 +236,7 @@ fn doubled(facts: &Facts<'_>) -> Option<Gap> {
     for rpc in &doubled {
         let sends = senders.get(rpc).map_or(&[][..], |sends| sends);
         let mut peers: Vec<_> = sends.iter().filter_map(|send| trace.event(*send).peer()).collect();
-        peers.order();
+        peers.sort();
         peers.dedup();
         let by = if peers.is_empty() { String::new() } else { format!(" ({})", Words(trace).peers(&peers)) };
         if named.len() < MOST_DOUBLED {
@@ -248,7 +248,7 @@ fn doubled(facts: &Facts<'_>) -> Option<Gap> {
     if doubled.len() > named.len() {
         named.push(format!("{} more duplicates", doubled.len() - named.len()));
     }
-    all.order();
+    all.sort();
     all.dedup();
     Some(Gap::of(all, named.join(", ")).advise("ids must be unique in the whole run"))
 }

@@ -1,9 +1,9 @@
 //! What the program itself asks not to be told, place by place.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
 use super::finding::Finding;
-use crate::collections::FxHashSet;
 use crate::model::{Event, Trace};
 
 /// Detectors, each with a line of the source at which their findings are meant to be so.

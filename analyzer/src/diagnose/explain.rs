@@ -1,13 +1,13 @@
 //! Connects each failed test to the findings on its path.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
 use super::extent::Extents;
 use super::failure::Failure;
 use super::links::{MAX_CAUSES, ancestors};
 use super::path::{self, Fit, Suspect};
 use super::{Family, Raised, TASK_PANICKED, steps};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::course::{self, Symptom};
 use crate::diagnose::finding::{Class, Object, Severity, TEST_FAILED};
 use crate::facts::trace::panics;
@@ -122,7 +122,7 @@ fn link(
         .filter(|(chain, _)| !chain.contains(&target))
         .map(|(chain, place)| (chain.into_iter().min(), place))
         .collect();
-    chains.order();
+    chains.sort();
     let mut chosen: Vec<usize> = Vec::new();
     for (_, place) in chains {
         let is_new = chosen.iter().all(|other| raised[*other].detector != raised[place].detector);

@@ -3,8 +3,8 @@
 use std::cell::OnceCell;
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::diagnose::finding::Finding;
 use crate::facts::Facts;
 use crate::model::{Event, EventId};

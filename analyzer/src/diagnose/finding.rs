@@ -2,7 +2,6 @@
 
 use peerscope_format::value::Term;
 
-use crate::collections::CompactSort;
 use crate::model::{EventId, PeerId, PeerScope, RpcId, TaskId, VariableId};
 
 /// The detector whose findings diagnosis starts from.
@@ -204,7 +203,7 @@ impl Finding {
     /// Puts the witnesses into the trace's order, which extends happens-before. An event that several parts of the story
     /// named keeps the first of their texts.
     pub fn order_witnesses(&mut self) {
-        self.witnesses.order_by_key(|witness| witness.event);
+        self.witnesses.sort_by_key(|witness| witness.event);
         self.witnesses.dedup_by_key(|witness| witness.event);
     }
 }

@@ -1,9 +1,9 @@
 //! Follows waits to the task that the others wait for.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::diagnose::finding::{Object, Witness};
 use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
@@ -89,7 +89,7 @@ pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witnes
         is_ours && !is_ordinary && lasted(wait) >= LONG_NS / 4
     };
     let mut starts = Vec::from_iter(graph.stuck().iter().filter(is_notable));
-    starts.order_by_key(|stuck| (!graph.is_proven(stuck.wait.task), stuck.via.is_none(), stuck.wait.begin));
+    starts.sort_by_key(|stuck| (!graph.is_proven(stuck.wait.task), stuck.via.is_none(), stuck.wait.begin));
     let mut lines = FxHashSet::default();
     let starts = starts.into_iter().filter(|stuck| lines.insert(trace.event(stuck.wait.begin).src())).take(MAX_CHAINS);
     let waits = starts.flat_map(|stuck| graph.chain(stuck.wait.task).into_iter().take(MAX_WAITS));

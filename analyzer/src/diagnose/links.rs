@@ -4,10 +4,10 @@
 //! history and a peer's progress span the whole run, so there both findings must also concern the same entries or term.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
 use super::extent::Extents;
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::diagnose::finding::{Finding, Object, Severity};
 use crate::facts::Facts;
 use crate::model::EventId;
@@ -62,11 +62,11 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
         if causes[place].iter().any(is_write) {
             causes[place].retain(|cause| !elections.contains(cause));
         }
-        causes[place].order();
+        causes[place].sort();
         causes[place].dedup();
     }
     // Only an edge from a later event to an earlier one can close a cycle.
-    backward.order();
+    backward.sort();
     backward.dedup();
     for edges in backward.chunk_by(|one, other| one.0 == other.0) {
         let actor = edges[0].0;

@@ -1,7 +1,8 @@
 //! Removes findings that a Go programmer cannot act on.
 
+use rustc_hash::FxHashSet;
+
 use super::{Family, Raised, TASK_PANICKED};
-use crate::collections::FxHashSet;
 use crate::course;
 use crate::diagnose::finding::{Object, Severity, TEST_FAILED};
 use crate::facts::Facts;

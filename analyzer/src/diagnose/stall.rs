@@ -1,8 +1,8 @@
 //! Finds the step at which a cluster stopped making progress.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
-use crate::collections::FxHashSet;
 use crate::facts::{Facts, Link, PeerState, PeerStates};
 use crate::model::{Event, EventId, PeerId};
 

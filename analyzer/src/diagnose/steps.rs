@@ -7,7 +7,6 @@ use super::extent::Extents;
 use super::failure::Failure;
 use super::hang::{self, LONG_NS, elapsed};
 use super::stall::{Stall, Step};
-use crate::collections::CompactSort;
 use crate::course::{self, Symptom};
 use crate::describe::Words;
 use crate::diagnose::finding::{CAUSE_UNKNOWN, Finding, Witness};
@@ -81,7 +80,7 @@ fn add(finding: &mut Finding, witnesses: impl IntoIterator<Item = Witness>) {
             finding.witnesses.push(witness);
         }
     }
-    finding.witnesses.order_by_key(|witness| witness.event);
+    finding.witnesses.sort_by_key(|witness| witness.event);
 }
 
 /// Adds the path to a `test-failed` finding without a cause. A hint says only what the events that it adds show.

@@ -1,9 +1,11 @@
 //! Reduces runs to counts of behaviors, per test.
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 use std::fmt::{Arguments, Write};
 
-use crate::collections::{BTreeMap, CompactSort, FxHashMap};
+use rustc_hash::FxHashMap;
+
 use crate::detect::finding::Severity;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, LineId, PeerId, TestId};
@@ -100,7 +102,7 @@ impl Corpus {
             let events = rpc.replies.iter().chain(&rpc.return_).chain(rpc.used);
             methods.extend(events.filter_map(|event| Some((*event, rpc.method?))));
         }
-        methods.order();
+        methods.sort();
         let mut methods = methods.into_iter().peekable();
         let mut scan = Scan { corpus: self, tests: BTreeMap::new(), key: String::new(), state: State::default() };
         scan.tests.entry(None).or_default();

@@ -1,10 +1,10 @@
 //! Separates differences from timing noise, and ranks them.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::behaviors::{Behavior, Class, Corpus, Sample, Test};
 use super::{Comparison, Difference, Frequency, Options};
-use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 
 /// The accepted probability that the exact test calls any behavior of two equivalent sets significant.
 const ALPHA: f64 = 0.01;
@@ -53,7 +53,7 @@ pub(super) fn compare(corpus: &Corpus, options: Options) -> Comparison {
     }
     result.differ = options.known_to_fail || candidates.iter().any(|it| it.difference.significant);
     // Of the behaviors of one event, prefer a transition, which has the higher id, to the plain action.
-    candidates.order_by_key(|it| {
+    candidates.sort_by_key(|it| {
         (!it.is_relevant, Reverse(it.grade), it.position, corpus.behaviors[it.id].class, Reverse(it.id))
     });
     // One incident must not fill the screen, so its further symptoms go to the end.
@@ -139,7 +139,7 @@ impl<'c> Sides<'c> {
         let lengths = test.runs.iter().enumerate().map(|(index, run)| {
             let mut ratios: Vec<_> =
                 routine.iter().map(|it| f64::from(it[index].count) / f64::from(it[0].count)).collect();
-            ratios.order_by(f64::total_cmp);
+            ratios.sort_by(f64::total_cmp);
             (*run, ratios.get(ratios.len() / 2).copied().unwrap_or(1.0))
         });
         // Behaviors that occur in the same runs are one comparison.

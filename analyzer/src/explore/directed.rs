@@ -3,10 +3,11 @@
 //! A prediction's witnesses show a step of each task, in an order that was harmless. Holding back every task at its step, except
 //! the one that came last, lets that one overtake the others.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::Kind;
 
 use super::plan::{Point, Rule, test_name};
-use crate::collections::{BTreeMap, CompactSort};
 use crate::detect::finding::Class;
 use crate::model::{Event, EventId, Trace};
 use crate::report::FindingNote;
@@ -42,7 +43,7 @@ pub(super) fn plans(trace: &Trace, finding: &FindingNote) -> Vec<Vec<Rule>> {
         }
     }
     let mut steps = Vec::from_iter(steps.into_values().map(|(_, event, point)| (event, point)));
-    steps.order();
+    steps.sort();
     let [(first, _), .., (last, _)] = steps[..] else { return Vec::new() };
     // Long enough for the last task to get there, with two significant digits.
     let gap = trace.event(last).ts().saturating_sub(trace.event(first).ts());

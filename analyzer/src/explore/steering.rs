@@ -4,15 +4,15 @@
 //! a window between two critical sections, sends a request, belongs to a predicted finding, has seldom been tried, or
 //! led to new lines and lock orders before. In Rust, a predicted finding first gets a few runs with directed rules.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::BuildHasher;
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxBuildHasher;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::directed;
 use super::plan::{Delay, Effect, Injection, Point, Rule};
-use crate::collections::{BTreeMap, BTreeSet, FxHashMap, FxHashSet};
 use crate::course;
 use crate::detect::finding::{Class, TEST_FAILED};
 use crate::model::{Event, Trace, granted};

@@ -3,7 +3,6 @@
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::markup::Markup;
-use crate::collections::CompactSort;
 use crate::facts::{Facts, Link, PeerStates};
 use crate::model::{Dense, EventId, PeerId};
 
@@ -126,7 +125,7 @@ impl Legend {
     }
 
     pub(super) fn write(mut self, out: &mut Markup, note: &str) {
-        self.0.order();
+        self.0.sort();
         out.nest("p.caption", |out| {
             for (shape, color, text) in &self.0 {
                 out.nest("span.key", |out| {

@@ -3,7 +3,6 @@
 use peerscope_format::vocabulary::Kind;
 
 use super::markup::Markup;
-use crate::collections::CompactSort;
 use crate::detect::registry;
 use crate::model::{ClientId, Event, EventId, PeerId, PeerScope, TaskId, Trace};
 use crate::report::FindingNote;
@@ -59,7 +58,7 @@ impl<'t> Lanes<'t> {
             }
         }
         let mut all = lanes.all.clone();
-        all.order_by_key(|lane| lanes.peer(*lane).map(|peer| peers.id(peer)));
+        all.sort_by_key(|lane| lanes.peer(*lane).map(|peer| peers.id(peer)));
         all.extend(involved.iter().any(|lane| !lanes.all.contains(lane)).then_some(Lane::Other));
         Lanes { all, ..lanes }
     }

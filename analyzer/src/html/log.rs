@@ -1,12 +1,13 @@
 //! The events around a proof, in one column per lane.
 
+use std::collections::BTreeSet;
+
 use peerscope_format::vocabulary::Kind;
 
 use super::Run;
 use super::lanes::{Lane, Lanes, is_synchronization};
 use super::markup::Markup;
 use super::steps::Step;
-use crate::collections::BTreeSet;
 use crate::model::{Event, EventId};
 use crate::words::event_text;
 use crate::words::names::count;

@@ -1,9 +1,10 @@
 //! The steps of a proof: its witnesses, and the other ends of the messages and operations that they belong to.
 
+use std::collections::BTreeSet;
+
 use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend};
 
 use super::lanes::Lanes;
-use crate::collections::{BTreeSet, CompactSort};
 use crate::facts::Facts;
 use crate::model::{Event, EventId, Trace};
 use crate::report::{FindingNote, WitnessNote};
@@ -44,7 +45,7 @@ pub(super) fn steps<'a>(facts: &'a Facts<'_>, finding: &'a FindingNote, lanes: &
         }
     }
     steps.extend(context.into_iter().map(|id| Step { event: trace.event(id), witness: None }));
-    steps.order_by_key(|step| step.event.id());
+    steps.sort_by_key(|step| step.event.id());
     steps
 }
 

@@ -1,11 +1,11 @@
 //! The verdict of the check, the verdict of each test, and the coverage.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::markup::Markup;
 use super::timeline::Extent;
 use super::{LIST_BYTES, Page, Run, TESTS_BYTES, bands};
-use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::report::text::coverage::inapplicable;
 use crate::report::verdicts::{self, Verdict};
@@ -121,7 +121,7 @@ fn describe(trace: &TraceNote) -> String {
 /// The tests with their timelines, the worst first.
 pub(super) fn write_tests(out: &mut Markup, page: &Page, with_files: bool) {
     let mut tests: Vec<_> = page.tests.iter().enumerate().collect();
-    tests.order_by_key(|(_, test)| Reverse(test.verdict));
+    tests.sort_by_key(|(_, test)| Reverse(test.verdict));
     out.element("section.card", &[("id", &"tests")], |out| {
         out.leaf("h2", if page.tests.iter().any(|test| test.verdict.is_some()) { "Tests" } else { "Timeline" });
         let mut written = 0;

@@ -3,13 +3,13 @@
 //! Each lane is rasterized first, so its size depends on the width of the figure and not on the length of the run.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::Run;
 use super::bands::{Band, COLORS, Legend, color};
 use super::lanes::Lane;
 use super::markup::Markup;
-use crate::collections::{BTreeSet, CompactSort};
 use crate::facts::WaitOn;
 use crate::model::{EventId, PeerId, TaskId};
 use crate::report::duration;
@@ -89,8 +89,8 @@ fn lanes(run: &Run<'_, '_>, extent: &Extent) -> Vec<Lane> {
     let witnesses = extent.findings.iter().take(1).flat_map(|index| &run.report.findings[*index].witnesses);
     let involved: BTreeSet<_> = witnesses.filter_map(|witness| trace.event(EventId(witness.event)).task()).collect();
     let mut tasks = Vec::from_iter(extent.tasks.iter().copied());
-    tasks.order_by_key(|task| Reverse((involved.contains(task), trace.task_events(*task).len())));
-    tasks[..extent.tasks.len().min(MAX_LANES)].order();
+    tasks.sort_by_key(|task| Reverse((involved.contains(task), trace.task_events(*task).len())));
+    tasks[..extent.tasks.len().min(MAX_LANES)].sort();
     tasks.into_iter().map(Lane::Task).collect()
 }
 
@@ -202,7 +202,7 @@ impl Timeline<'_, '_> {
         let findings = findings.iter().map(|index| &self.run.report.findings[*index]);
         let mut marks: Vec<_> =
             findings.filter_map(|it| Some((self.x(EventId(it.responsible()?.event)), it))).collect();
-        marks.order_by_key(|(x, finding)| (x / 10, finding.severity));
+        marks.sort_by_key(|(x, finding)| (x / 10, finding.severity));
         marks.dedup_by_key(|(x, _)| *x / 10);
         for (x, finding) in marks {
             let path = format!("M{x} -3l-4 -8h8zV{height}");

@@ -7,8 +7,6 @@ use super::plan::{Part, Plan};
 use super::search::{Outcome, Search};
 use super::{Budget, Call, Model, Violation};
 
-use crate::collections::CompactSort;
-
 /// One look costs at most this part of the budget, or twice what the first search did.
 const LOOKS: u64 = 32;
 
@@ -25,7 +23,7 @@ pub(super) fn violation<M: Model>(
     let place = |number: &u32| plan.operations[*number as usize].place;
     if plan.returns.len() > 1 {
         let mut returned: Vec<usize> = plan.returns.iter().flatten().map(place).collect();
-        returned.order();
+        returned.sort();
         let core = study.smallest(returned, None);
         let operation = core.last().copied().unwrap_or_default();
         return Violation { operation, prefix: Vec::new(), core, states: Vec::new() };

@@ -5,8 +5,9 @@
 
 use std::hash::Hash;
 
+use rustc_hash::FxHashMap;
+
 use super::{Call, Model, Role};
-use crate::collections::{CompactSort, FxHashMap};
 
 /// How an operation counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,7 +81,7 @@ impl<'h, O: Eq + Hash> Plan<'h, O> {
     ) -> Self {
         let mut chosen: Vec<(usize, Part)> =
             (0..history.len()).filter_map(|place| Some((place, part(place)?))).collect();
-        chosen.order_by_key(|(place, _)| (history[*place].clock, history[*place].called));
+        chosen.sort_by_key(|(place, _)| (history[*place].clock, history[*place].called));
         let clocks = history.iter().map(|call| call.clock + 1).max().unwrap_or(1);
         let mut returns = vec![Vec::new(); clocks];
         for (number, (place, part)) in chosen.iter().enumerate() {
@@ -93,7 +94,7 @@ impl<'h, O: Eq + Hash> Plan<'h, O> {
             let call = &history[chosen[number as usize].0];
             call.returned.unwrap_or(u64::MAX).max(call.called)
         };
-        returns.iter_mut().for_each(|returns| returns.order_by_key(|number| returned(*number)));
+        returns.iter_mut().for_each(|returns| returns.sort_by_key(|number| returned(*number)));
         let mut plan = Plan {
             operations: Vec::with_capacity(chosen.len()),
             needs: Vec::with_capacity(chosen.len() * clocks),
@@ -193,7 +194,7 @@ impl<'h, O: Eq + Hash> Plan<'h, O> {
                     self.need(*number, 0) <= rank as u32 && model.may_become(state, read.operation)
                 };
                 guides.origins[rank] = left.iter().filter(may_leave).map(|(number, _)| *number).collect();
-                guides.origins[rank].order_by_key(|number| std::cmp::Reverse(self.operations[*number as usize].rank));
+                guides.origins[rank].sort_by_key(|number| std::cmp::Reverse(self.operations[*number as usize].rank));
             }
         }
         self.guides = guides;

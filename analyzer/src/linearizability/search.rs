@@ -3,10 +3,11 @@
 use std::hash::Hash;
 use std::rc::Rc;
 
+use rustc_hash::FxHashMap;
+
 use super::plan::{NEVER, Plan, Planned};
 use super::seen::Seen;
 use super::{Budget, Model, Role};
-use crate::collections::FxHashMap;
 
 /// What a search came to.
 pub(super) enum Outcome {

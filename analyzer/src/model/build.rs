@@ -8,6 +8,7 @@ use peerscope_format::shape::ResolvedShape;
 use peerscope_format::value::{FieldType, FromValue, Id, Term, Value, ValueRef};
 use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::Context;
+use rustc_hash::FxHashMap;
 
 use super::columns::{Columns, Growing, MAX_SHAPES, Part};
 use super::edges::{Collector, Edge, Edges, Locks, in_order};
@@ -17,7 +18,6 @@ use super::scopes::{Interner, Scopes};
 use super::{
     Correction, Dense, Event, EventId, EventsOf, PeerScope, Scope, Source, SourceId, SourceShape, Tables, Trace,
 };
-use crate::collections::FxHashMap;
 use crate::parallel;
 
 /// Events are numbered with 32 bits, of which the last values have meanings of their own.

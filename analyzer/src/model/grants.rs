@@ -9,9 +9,10 @@
 
 use std::collections::VecDeque;
 
+use rustc_hash::FxHashMap;
+
 use super::packed::Packer;
 use super::{Dense, Event, EventId, LineId, LockId, OrNone, Stacks};
-use crate::collections::FxHashMap;
 
 /// What an event does to a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

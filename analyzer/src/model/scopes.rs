@@ -3,9 +3,9 @@
 use std::sync::OnceLock;
 
 use peerscope_format::value::{Id, Term};
+use rustc_hash::FxHashMap;
 
 use super::{Dense, LineId, PeerId, Scope, SourceId, Table, TaskId};
-use crate::collections::FxHashMap;
 
 /// The scopes that the heads of events refer to, by row.
 #[derive(Debug, Default)]

@@ -2,7 +2,7 @@
 
 use std::hash::Hash;
 
-use crate::collections::FxHashMap;
+use rustc_hash::FxHashMap;
 
 /// Stacks whose rows expire. An empty stack is removed and a stack of one row does not allocate, so short tasks are cheap.
 #[derive(Debug)]

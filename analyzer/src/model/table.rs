@@ -5,9 +5,9 @@ use std::hash::Hash;
 use std::marker::PhantomData;
 
 use peerscope_format::value::Id;
+use rustc_hash::FxHashMap;
 
 use super::id::Dense;
-use crate::collections::FxHashMap;
 
 /// The objects of one type, such as locks. Each is identified by its recorded id and the scope in which that id is unique: a
 /// file, or a test and cluster.

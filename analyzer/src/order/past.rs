@@ -1,6 +1,7 @@
 //! The past of one event. Of each line it is a beginning, so that one event a line tells all of it: the last that is in it.
 
-use crate::collections::FxHashSet;
+use rustc_hash::FxHashSet;
+
 use crate::model::{Dense, EventId, LineId, Trace};
 
 /// All that happened before one event, and the event itself.

@@ -2,10 +2,11 @@
 
 use std::rc::Rc;
 
+use rustc_hash::FxHashMap;
+
 use super::clocks::Clocks;
 use super::places::Places;
 use super::{Clock, Givers, Index, NO_CLOCK, News};
-use crate::collections::FxHashMap;
 use crate::model::{Dense, Edge, EventId, Grouped, Trace};
 
 /// How far clocks may grow; beyond it no more are kept.

@@ -12,13 +12,13 @@ mod settle;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use self::fit::{Fitted, Link, Span, Unsteady, fit};
 use self::settle::settle;
 use super::clocks::moment;
 use super::runs::enumerate;
-use crate::collections::BTreeMap;
 use crate::model::{Accuracy, Correction, Dense, Draft, EventId, Source, SourceId, Trace};
 use crate::text::duration::ms;
 

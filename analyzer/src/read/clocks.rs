@@ -2,6 +2,7 @@
 //! events of a process that began later stand later. Files without it, and those of other machines, count from their own begin;
 //! what these clocks are to each other only messages can say (see [`super::align`]).
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use peerscope_format::header::TraceHeader;
@@ -9,7 +10,6 @@ use peerscope_format::json;
 use peerscope_format::wire::{Image, Tick};
 
 use super::content::{MARK, Opened};
-use crate::collections::BTreeMap;
 
 /// How long after the first file of its machine each began, in ns.
 pub(super) fn begins<'p>(paths: impl ExactSizeIterator<Item = &'p Path>) -> Vec<u64> {

@@ -1,10 +1,11 @@
 //! Separates the server logs of unrelated clusters, whose terms must not be compared.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use peerscope_format::value::Value;
 use peerscope_format::wire::{Definition, Problem, ProblemKind, Tables};
 
 use super::import::Imported;
-use crate::collections::{BTreeMap, BTreeSet};
 
 /// The formats of server logs. A cluster runs only one of these libraries.
 const SERVERS: [&str; 3] = ["etcd", "hashicorp-raft", "tikv"];

@@ -4,7 +4,6 @@ use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
 use super::{Error, content};
-use crate::collections::CompactSort;
 
 /// The extensions of the files that a folder contributes. Logs and captured output must be named explicitly.
 pub(super) const EXTENSIONS: &[&str] = &["pscope", "jsonl", "ndjson"];
@@ -75,7 +74,7 @@ pub(super) fn in_folder(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBu
         let known: Vec<_> = extensions.iter().map(|extension| format!(".{extension}")).collect();
         return Err(failed(format!("contains no trace file ({}); pass logs by name", known.join(", "))));
     }
-    files.order();
+    files.sort();
     Ok(files)
 }
 

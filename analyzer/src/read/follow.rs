@@ -1,5 +1,6 @@
 //! A run that goes on: its files, also those that come later, and the events that came since somebody asked.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
@@ -9,7 +10,6 @@ use super::content::MARK;
 use super::scan::Scan;
 use super::tail::Tail;
 use super::{Error, Unread, files};
-use crate::collections::{BTreeMap, BTreeSet};
 use crate::model::{Dense, Trace};
 
 /// A run that is followed: one native file, or a folder of them. Neither need be there yet.

@@ -1,9 +1,10 @@
 //! What the events themselves say about the trace: that something is missing, or that this version does not know them.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::{Problem, ProblemKind};
-use crate::collections::BTreeMap;
 use crate::model::{SourceId, Trace};
 
 /// So many reasons or kinds are told one by one; the others are counted.

@@ -1,6 +1,7 @@
 //! Whether a run goes on: how much its writers have committed, told by the heads of chunks alone. That is cheap enough to be
 //! asked many times a second of a trace of any length.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
@@ -10,7 +11,6 @@ use peerscope_format::wire::{CHUNK_HEAD, ChunkHead, ChunkRole, FILE_HEAD, FileHe
 
 use super::content::MARK;
 use super::{files, is_being_written};
-use crate::collections::BTreeMap;
 
 /// A thread may be held up before it says that it has a chunk; so many unused ones on end mean that the rest is unused too.
 const UNUSED: u32 = 64;

@@ -1,5 +1,6 @@
 //! Chooses the reader for a file by its content, not its name.
 
+use std::collections::BTreeSet;
 use std::io::BufReader;
 use std::path::Path;
 
@@ -10,7 +11,6 @@ use peerscope_import::{FORMATS, Reader, Rule};
 use super::Error;
 use super::content::{MARK, Opened};
 use super::progress::{Progress, Watched};
-use crate::collections::BTreeSet;
 
 /// The result of reading one file.
 pub(super) struct Imported {

@@ -1,13 +1,12 @@
 //! Finds the runs in a folder.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use peerscope_format::header::{RUN, TraceHeader};
 
 use super::{clocks, content, files};
-use crate::collections::{BTreeSet, CompactSort};
 
 /// How many levels of subfolders are searched.
 const MAX_DEPTH: usize = 3;
@@ -45,7 +44,7 @@ pub fn list_runs(path: &Path) -> io::Result<Vec<RunFiles>> {
         RunFiles { name: relative.or(path.file_name()).unwrap_or(path.as_os_str()).display().to_string(), files }
     };
     let mut runs: Vec<_> = found.into_iter().map(named).collect();
-    runs.order_by_cached_key(|run| natural_key(&run.name));
+    runs.sort_by_cached_key(|run| natural_key(&run.name));
     Ok(runs)
 }
 
@@ -96,7 +95,7 @@ fn search(folder: &Path, depth: usize, visited: &mut BTreeSet<PathBuf>) -> io::R
 fn by_mark(mut files: Vec<(PathBuf, TraceHeader)>) -> Vec<Vec<PathBuf>> {
     let is_race_report =
         |file: &Path| file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"race."));
-    files.order_by_key(|(file, _)| is_race_report(file));
+    files.sort_by_key(|(file, _)| is_race_report(file));
     let mut groups: Vec<Vec<PathBuf>> = Vec::new();
     let (mut copies, mut marked, mut started) = (HashMap::new(), HashMap::new(), HashMap::new());
     for (file, header) in files {
@@ -130,7 +129,7 @@ fn hold_different_peers(groups: &[Vec<PathBuf>]) -> bool {
         return false;
     }
     let mut by_size: Vec<_> = groups.iter().collect();
-    by_size.order_by_cached_key(|files| files[0].metadata().map_or(0, |file| file.len()));
+    by_size.sort_by_cached_key(|files| files[0].metadata().map_or(0, |file| file.len()));
     // Self-contained runs can have different peers too, for example if ids contain a random port.
     let mut names_outside_peer = false;
     let peers = by_size.into_iter().take(SAMPLE).filter_map(|files| {

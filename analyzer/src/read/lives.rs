@@ -1,12 +1,14 @@
 //! Peers that start in several processes of one run. A recorder knows how often a peer has started in its own process; that
 //! another process ran it before, only who reads both can see: the later one is the peer's next incarnation.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::header::RUN;
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
 use super::clocks::moment;
 use super::{Problem, ProblemKind};
-use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::model::{Dense, EventId, PeerId, SourceId, Trace};
 
 /// Which files are of one run.
@@ -77,7 +79,7 @@ pub(super) fn number(trace: &mut Trace, together: &Together) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut later: FxHashMap<(SourceId, PeerId), u64> = FxHashMap::default();
     for (peer, mut lives) in lives(trace) {
-        lives.order_by_key(|life| (life.start.is_none(), life.start.unwrap_or(life.first)));
+        lives.sort_by_key(|life| (life.start.is_none(), life.start.unwrap_or(life.first)));
         let (mut next, mut before): (u64, Option<&Life>) = (0, None);
         let starts = lives.partition_point(|life| life.start.is_some());
         for life in &lives[..starts] {

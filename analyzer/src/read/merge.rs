@@ -12,7 +12,8 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 use std::ops::Range;
 
-use crate::collections::FxHashMap;
+use rustc_hash::FxHashMap;
+
 use crate::model::{Edge, EventId, Trace};
 
 /// Merges `runs`, which are ranges of `draft`'s events with times that never run backwards, and together all of them. `edges`

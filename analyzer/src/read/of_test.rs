@@ -3,6 +3,7 @@
 //! What other tests did is left out. What belongs to no test stays in: a thread that nobody tracked may hand on a lock or a
 //! value between tasks of this one, and without it their order would be lost.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
@@ -14,7 +15,6 @@ use peerscope_format::wire::{EventChunk, Image, RawRecord, ReadError};
 use super::Error;
 use super::outline::written;
 use super::tail::Tail;
-use crate::collections::BTreeSet;
 
 /// A test that may still run, from the moment on at which this was made. Of what was recorded before, only the latest is seen.
 pub(crate) struct OfTest {

@@ -13,13 +13,13 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::{
     self, Clock, EventChunk, Image, RawRecord, Records, put_context, put_head, put_simulated, put_task, put_term,
 };
+use rustc_hash::FxHashMap;
 
 use self::density::Density;
 use super::decode::corrupt;
 use super::progress::Progress;
 use super::scan::Scan;
 use super::{ProblemKind, Reading, Unread};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::parallel;
 
 /// A run from afar.
@@ -144,7 +144,7 @@ impl Walk<'_> {
             done.extend(chunks);
             density.add_all(counts);
         }
-        done.order_by_key(|chunk| (chunk.file, chunk.place));
+        done.sort_by_key(|chunk| (chunk.file, chunk.place));
         (done, density)
     }
 }
@@ -206,7 +206,7 @@ impl<'i> OfFile<'i> {
             head.last = Some(record);
         };
         kept.extend(self.heads.iter_mut().filter_map(|head| head.last.take()));
-        kept.order_by_key(|record| record.values.start);
+        kept.sort_by_key(|record| record.values.start);
         kept.dedup_by_key(|record| record.values.start);
         let payload = written(&kept, chunk);
         (events, kept.len(), EventChunk { offset: chunk.offset, base_ticks: chunk.base_ticks, payload }, broken)

@@ -1,10 +1,10 @@
 //! The parts of a simulated suite: processes that ran at the same time, each with a virtual clock that starts at zero.
 //! They are read as if one had run after the other.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Value;
 use peerscope_format::wire::Image;
-
-use crate::collections::BTreeMap;
 
 /// For each image, the total length of the parts before its own, in ns; 0 if it is not of a part.
 pub(super) fn offsets(images: &[&Image]) -> Vec<u64> {

@@ -1,11 +1,12 @@
 //! Whether several files can be one run. Nothing forbids to read two runs as one, but what is then found between them
 //! never happened, so that it must be said.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::lives::Together;
 use super::{Problem, ProblemKind};
-use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 use crate::model::{Dense, Event, PeerId, SourceId, Trace};
 
 /// Files of one run may be written one after the other, but not with more time between them than this.
@@ -24,7 +25,7 @@ pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
     }
     for (files, peers) in afresh {
         let mut ids: Vec<_> = peers.iter().map(|peer| trace.peers().id(*peer)).collect();
-        ids.order();
+        ids.sort();
         ids.dedup();
         if ids.len() == 1 && together.by_mark.have(files.iter().copied()) {
             // A process of one peer that was started again.

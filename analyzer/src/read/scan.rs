@@ -13,7 +13,6 @@ use super::interleave::Interleave;
 use super::merge::{merge, settle};
 use super::progress::{Progress, Stage};
 use super::{Problem, ProblemKind, Reading, Unread, gaps, lives, runs};
-use crate::collections::CompactSort;
 use crate::model::{Correction, Draft, Order, Source, SourceId};
 
 /// Events taken in so far.
@@ -94,7 +93,7 @@ impl Scan {
         // One writer's chunks follow one another; those of several overlap, and are opened in the order of their begins.
         let mut numbered: Vec<(u32, EventChunk)> = (0..).zip(chunks).collect();
         if !one_writer {
-            numbered.order_by_key(|(_, chunk)| chunk.base_ticks);
+            numbered.sort_by_key(|(_, chunk)| chunk.base_ticks);
         }
         self.draft.reserve(numbered.iter().map(|(_, chunk)| chunk.payload.len()).sum());
         let mut begins: Vec<(u32, Option<u64>)> = Vec::with_capacity(numbered.len());
@@ -122,7 +121,7 @@ impl Scan {
             return;
         }
         self.runs.push(first..self.draft.len() as u32);
-        broken.order_by_key(|problem| problem.offset);
+        broken.sort_by_key(|problem| problem.offset);
         self.problems.extend(broken.into_iter().map(|problem| of_file(source, problem)));
         if !ended {
             let detail = match stopped.filter(|stopped| stopped.why != StopReason::Observed) {

@@ -18,8 +18,6 @@ use peerscope_format::wire::{
     Tables, Tick, put_context, put_head, put_simulated, put_task,
 };
 
-use crate::collections::CompactSort;
-
 /// So many unused chunks on end mean that the rest is unused too. Chunks are handed out one by one, but a thread may be
 /// held up before it says that it has one.
 const UNUSED: u32 = 64;
@@ -132,7 +130,7 @@ impl Tail {
         for (number, head) in definitions {
             self.definitions(number, &head)?;
         }
-        self.tables.clock.order();
+        self.tables.clock.sort();
         while self.chunks.get(self.first_open).is_some_and(|chunk| chunk.is_done) {
             self.first_open += 1;
         }
@@ -278,7 +276,7 @@ impl Tail {
 impl Tail {
     /// The records among the definitions that are due, as a chunk: others refer to what they introduce.
     fn take_kept(&mut self, is_due: impl Fn(u64) -> bool) -> Option<EventChunk> {
-        self.kept.order_by_key(|(ticks, _)| *ticks);
+        self.kept.sort_by_key(|(ticks, _)| *ticks);
         let due = self.kept.partition_point(|(ticks, _)| is_due(*ticks));
         let base_ticks = self.kept.get(..due)?.first()?.0;
         let (mut payload, mut before) = (Vec::new(), base_ticks);

@@ -1,8 +1,9 @@
 //! The part of a trace that stays: with each event all that it needs.
 
+use rustc_hash::FxHashMap;
+
 use super::Ignored;
 use super::needs::{Needs, What};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Facts, Hold, Mode};
 use crate::model::{Dense, EventId, LineId, LockId};
 
@@ -60,7 +61,7 @@ impl<'r, 't> Cut<'r, 't> {
             let last_of = |line| trace.line_events(LineId::from_index(line)).before(self.since).last();
             last.extend(others.filter_map(last_of));
         }
-        last.order();
+        last.sort();
         last
     }
 

@@ -2,8 +2,8 @@
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::facts::Facts;
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, Edge, Edges, Event, EventId, LockId, Trace, for_each_group, granted};
@@ -129,7 +129,7 @@ impl Needs {
             sources.of_events().chain(acquires).filter_map(|need| Some((trace.event(need.event).line()?.index(), need)))
         };
         let starts = for_each_group(trace.line_count(), all, |needs| {
-            needs.order_by_key(|need| need.event);
+            needs.sort_by_key(|need| need.event);
             rows.extend(needs.iter().map(|need| [need.event.0.into(), need.code()]));
         });
         Needs { starts, rows: rows.finish() }

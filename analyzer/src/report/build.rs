@@ -1,10 +1,10 @@
 //! From a verdict to a report: looks up names, phases and source lines.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
 use super::excerpt::Excerpts;
 use super::{ClockNote, FindingNote, GapNote, Options, ProblemNote, Report, TraceNote, WitnessNote, unseen};
-use crate::collections::{CompactSort, FxHashSet};
 use crate::detect::detector::Detector;
 use crate::detect::finding::Witness;
 use crate::detect::linker::Linked;
@@ -54,7 +54,7 @@ pub(super) fn findings(trace: &Trace, options: &Options, findings: Vec<Linked>) 
 
 fn ids(trace: &Trace, peers: &[PeerId]) -> Vec<String> {
     let mut ids: Vec<_> = peers.iter().map(|peer| trace.peers().id(*peer)).collect();
-    ids.order();
+    ids.sort();
     ids.iter().map(ToString::to_string).collect()
 }
 

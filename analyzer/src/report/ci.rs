@@ -5,13 +5,13 @@ pub(super) mod junit;
 mod paths;
 pub(super) mod sarif;
 
+use std::collections::BTreeSet;
 use std::io;
 
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::escape::{clip, escape};
 use super::{Detail, Group, Options, Report, text};
-use crate::collections::BTreeSet;
 use crate::detect::finding::Severity;
 use crate::model::Trace;
 use crate::read::ProblemKind;

@@ -14,7 +14,6 @@ use std::sync::{Mutex, PoisonError};
 pub use self::file::{is_findings_file, load, save};
 use super::escape::clip;
 use super::{FindingNote, Options, Report, build, log};
-use crate::collections::CompactSort;
 use crate::detect::finding::{Class, Finding, Nature, Severity, TEST_FAILED, Witness};
 use crate::detect::linker::Linked;
 use crate::detect::registry;
@@ -104,7 +103,7 @@ impl Report {
             let findings = invariant.violations.iter().map(|violation| finding(trace, invariant, violation));
             let mut findings: Vec<_> = findings.filter(|it| !allowed.silences(trace, detector, it)).collect();
             self.suppressed += (invariant.violations.len() - findings.len()) as u64;
-            findings.order_by(|one, other| (one.deed, &one.title).cmp(&(other.deed, &other.title)));
+            findings.sort_by(|one, other| (one.deed, &one.title).cmp(&(other.deed, &other.title)));
             for (number, finding) in (1..).zip(findings) {
                 linked.push(Linked {
                     id: format!("{detector}/{number}"),
@@ -115,7 +114,7 @@ impl Report {
                 });
             }
         }
-        linked.order_by_key(|linked| linked.finding.deed);
+        linked.sort_by_key(|linked| linked.finding.deed);
         let added = build::findings(trace, options, linked);
         link_failed_tests(trace, &added, &mut self.findings);
         self.findings.splice(..0, added);
@@ -181,7 +180,7 @@ fn finding(trace: &Trace, invariant: &Invariant, violation: &Violation) -> Findi
         finding.peers.extend(event.peer());
     }
     finding.order_witnesses();
-    finding.peers.order();
+    finding.peers.sort();
     finding.peers.dedup();
     finding.term = trace.event(last).term();
     finding

@@ -6,7 +6,6 @@ use peerscope_format::json;
 
 use super::style::{Ink, Pen, Style};
 use super::{Options, text};
-use crate::collections::CompactSort;
 use crate::detect::detector::{Detector, Threshold};
 use crate::detect::registry::{DETECTORS, FAMILIES};
 use crate::read;
@@ -23,7 +22,7 @@ pub fn family(out: &mut dyn Write, style: Style, name: &str) -> io::Result<()> {
     let mut pen = Pen::new(out, style);
     let width = DETECTORS.iter().map(|detector| detector.name.len()).max().unwrap_or(0);
     let mut detectors: Vec<_> = DETECTORS.iter().filter(|detector| detector.matches(name)).collect();
-    detectors.order_by_key(|detector| detector.family());
+    detectors.sort_by_key(|detector| detector.family());
     for detector in detectors {
         pen.put(Ink::Strong, format_args!("{:width$}", detector.name))?;
         pen.put(Ink::Faint, format_args!("  {:16}", detector.family()))?;

@@ -5,7 +5,6 @@
 use std::collections::{HashMap, HashSet};
 
 use super::{FindingNote, Report, WitnessNote};
-use crate::collections::CompactSort;
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::registry;
 
@@ -133,7 +132,7 @@ fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
         let causes = causes(shown).filter_map(shown_for).filter(|cause| seen.insert(*cause)).collect();
         let mut peers: Vec<String> = occurrences.iter().flat_map(|index| findings[*index].peers.clone()).collect();
         if occurrences.len() > 1 {
-            peers.order_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
+            peers.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
             peers.dedup();
         }
         let count = own().map(|index| findings[index].count).sum();
@@ -173,9 +172,9 @@ fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[us
             && unexplained.contains(&finding.test)
             && registry::find(finding.detector).is_some_and(|detector| detector.family() == "service")
     };
-    stack.order_by_key(|(root, _)| std::cmp::Reverse((!leads(*root), worst[*root], *root)));
+    stack.sort_by_key(|(root, _)| std::cmp::Reverse((!leads(*root), worst[*root], *root)));
     // The stack reverses them, so a failed test follows its siblings.
-    children.iter_mut().for_each(|it| it.order_by_key(|child| findings[groups[*child].shown].detector != TEST_FAILED));
+    children.iter_mut().for_each(|it| it.sort_by_key(|child| findings[groups[*child].shown].detector != TEST_FAILED));
     let mut groups: Vec<Option<Group>> = groups.into_iter().map(Some).collect();
     let mut ordered = Vec::with_capacity(groups.len());
     let mut is_unrelated = false;

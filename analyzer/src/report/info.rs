@@ -1,14 +1,15 @@
 //! What a trace is: where it comes from, who wrote it, how much of it there is, and what is missing.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 use serde::Serialize;
 
 use super::panics::{self, PanicNote};
 use super::style::{Ink, Pen, Style};
 use super::{ClockNote, TraceNote, build};
-use crate::collections::{BTreeMap, CompactSort, FxHashSet};
 use crate::facts::{Facts, Hold, WaitOn};
 use crate::model::{Dense, PeerId, TaskId, Trace};
 use crate::read::Problem;
@@ -71,7 +72,7 @@ impl Info {
             unix_start = unix_start.or(Some(event.ts()).filter(|ts| is_unix_time(*ts)));
         }
         let mut kinds: Vec<_> = kinds.into_iter().map(|(kind, count)| (kind.to_owned(), count)).collect();
-        kinds.order_by(|one, other| other.1.cmp(&one.1).then_with(|| one.0.cmp(&other.0)));
+        kinds.sort_by(|one, other| other.1.cmp(&one.1).then_with(|| one.0.cmp(&other.0)));
         Info {
             traces: build::traces(trace, problems),
             headers: trace.sources().iter().map(|source| header(&source.header)).collect(),
@@ -325,7 +326,7 @@ fn locks(trace: &Trace, facts: &Facts<'_>) -> Vec<LockInfo> {
     let peers = trace.peers();
     let mut locks: Vec<_> = trace.locks().ids().collect();
     // Peer by peer, then what belongs to none.
-    locks.order_by_key(|lock| {
+    locks.sort_by_key(|lock| {
         let owner = facts.holds().owner(*lock);
         let owner = owner.map(|peer| (peers.scope(peer), peers.id(peer)));
         (owner.is_none(), owner, trace.locks().name(*lock), *lock)

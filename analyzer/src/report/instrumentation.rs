@@ -1,9 +1,10 @@
 //! Completes a report with what automatic instrumentation recorded about its own limits.
 
+use std::collections::BTreeSet;
+
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::{GapNote, Options, Report, template};
-use crate::collections::{BTreeSet, CompactSort};
 use crate::detect::detector::Detector;
 use crate::detect::gaps::{LOST, inferred};
 use crate::detect::registry::DETECTORS;
@@ -51,7 +52,7 @@ pub(super) fn complete(
     let mut gaps: Vec<_> = recorded_gaps(trace).collect();
     // Each package is instrumented alone, so that type may be a part of a Raft that is recorded.
     gaps.retain(|gap| !(gap.why.starts_with(UNRECOGNIZED_RAFT) && trace.has_terms()));
-    gaps.order_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING) && !gap.why.starts_with(UNRECOGNIZED_RAFT));
+    gaps.sort_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING) && !gap.why.starts_with(UNRECOGNIZED_RAFT));
     let mut options = options.clone();
     let wrong: Vec<_> = gaps.iter().filter_map(|gap| gap.why.strip_prefix(WRONG_MAPPING)).collect();
     let has_wrong_mapping = !wrong.is_empty();

@@ -7,7 +7,6 @@ use serde_json::ser::{CompactFormatter, Formatter, Serializer};
 
 use super::escape::is_unsafe;
 use super::{ClockNote, Detail, FindingNote, Format, GapNote, Group, Report, TraceNote, WitnessNote};
-use crate::collections::CompactSort;
 
 /// The row of [`super::FORMATS`]; JSON has no colours.
 pub(super) const FORMAT: Format = Format { name: "json", write: |report, out, _| report.write_json(out) };
@@ -107,7 +106,7 @@ struct GapDto<'r> {
 pub(super) fn check(report: &Report, out: &mut dyn Write, detail: Detail) -> io::Result<()> {
     let mut groups = if detail.all { report.ungrouped() } else { report.groups() };
     // In this order every cause precedes its consequences.
-    groups.order_by_key(|group| group.occurrences[0]);
+    groups.sort_by_key(|group| group.occurrences[0]);
     write(
         out,
         &Check {

@@ -13,10 +13,11 @@ use peerscope_format::value::{FieldType, Id, ValueRef};
 use peerscope_format::vocabulary::{Body, Kind};
 
 pub use self::json::{follow_json, write_json};
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::escape::{clip, escape};
 use super::style::{Ink, Pen, Style};
 use super::template;
-use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 use crate::describe::Words;
 use crate::facts::Guesses;
 use crate::model::{Accuracy, Dense, Event, EventId, PeerId, Table, TaskId, Trace};
@@ -164,7 +165,7 @@ pub fn misses(trace: &Trace, options: &Options) -> Vec<String> {
 /// All ids and names of a table, and each row in words, in the order of ids.
 fn all_names<I: Dense, S: Copy + Eq + Hash>(table: &Table<I, S>) -> (BTreeSet<String>, Vec<String>) {
     let mut rows: Vec<I> = table.ids().collect();
-    rows.order_by_key(|row| table.id(*row));
+    rows.sort_by_key(|row| table.id(*row));
     let mut there = BTreeSet::new();
     let mut all: Vec<String> = Vec::new();
     for row in rows {
@@ -181,7 +182,7 @@ fn all_names<I: Dense, S: Copy + Eq + Hash>(table: &Table<I, S>) -> (BTreeSet<St
 /// The peers in the order of their columns: those of one test or cluster beside each other, by their ids.
 pub fn by_column(trace: &Trace, peers: impl IntoIterator<Item = PeerId>) -> Vec<PeerId> {
     let mut peers: Vec<PeerId> = peers.into_iter().collect();
-    peers.order_by_key(|peer| (trace.peers().scope(*peer), trace.peers().id(*peer)));
+    peers.sort_by_key(|peer| (trace.peers().scope(*peer), trace.peers().id(*peer)));
     peers
 }
 

@@ -4,15 +4,16 @@ mod wire;
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::collections::hash_map::Entry;
 use std::hash::Hash;
 use std::io::{self, Write};
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
 use self::wire::{Slice, Track, Writer};
 use super::{Report, ci, log};
-use crate::collections::{CompactSort, Entry, FxHashMap};
 use crate::describe::Words;
 use crate::facts::{Facts, Mode};
 use crate::model::{Event, EventId, PeerId, SourceId, TaskId, TestId, Trace};
@@ -110,7 +111,7 @@ impl Export<'_, '_> {
     /// Messages share one track per peer, because a lab has a task for each RPC and arrows between those are unreadable.
     fn events(&mut self, facts: &Facts<'_>) -> io::Result<()> {
         let mut flows = deliveries(facts);
-        flows.order();
+        flows.sort();
         let incoming: FxHashMap<_, _> = flows.iter().map(|(_, receive)| *receive).zip(1..).collect();
         let mut outgoing = flows.iter().map(|(send, _)| *send).zip(1..).peekable();
         let mut tracks = FxHashMap::default();
@@ -224,7 +225,7 @@ fn cached<K: Eq + Hash>(
     create: impl FnOnce() -> io::Result<Track>,
 ) -> io::Result<Track> {
     Ok(match tracks.entry(key) {
-        Entry::Occupied(entry) => *entry,
+        Entry::Occupied(entry) => *entry.get(),
         Entry::Vacant(entry) => *entry.insert(create()?),
     })
 }

@@ -19,10 +19,11 @@ use self::blocks::{Block, blocks, fold};
 use self::goroutines::Dump;
 use self::helpers::LastDeeds;
 pub use self::stalls::Stalls;
+use std::collections::BTreeSet;
+
 use self::stalls::cause;
 use super::panics::{self, PanicNote};
 use super::style::{Ink, Pen, Style};
-use crate::collections::{BTreeSet, CompactSort};
 use crate::describe::Words;
 use crate::detect::chains;
 use crate::detect::gaps::filtered;
@@ -219,9 +220,9 @@ impl StuckReport {
             note.reason = hidden.remove(&task).filter(|_| note.outlook == Outlook::Hung);
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }
-        waiting.order_by_key(|(_, note)| (note.since_ts, note.event));
+        waiting.sort_by_key(|(_, note)| (note.since_ts, note.event));
         // Who holds a lock matters most, then who has been silent longest.
-        running.order_by_key(|note| (note.holds.is_empty(), note.since_ts, note.event));
+        running.sort_by_key(|note| (note.holds.is_empty(), note.since_ts, note.event));
         let blocks = blocks(&facts, graph, &waiting, from_slots);
         let circles = graph.cycles().iter();
         let circles = circles.map(|cycle| cycle.steps.iter().map(|step| words.waiter(&step.wait)).collect()).collect();

@@ -4,12 +4,12 @@ pub(crate) mod coverage;
 pub(crate) mod finding;
 mod lanes;
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use super::escape::{clip, quoted};
 use super::style::{Ink, Pen, Style};
 use super::{Detail, Format, Group, Report};
-use crate::collections::BTreeSet;
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::gaps::{CUT_OFF, LOG_ENDS, STOPPED};
 use crate::detect::registry;

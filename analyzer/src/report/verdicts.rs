@@ -1,9 +1,10 @@
 //! The recorded result of each test, and the findings that belong to it.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::Report;
-use crate::collections::{BTreeMap, CompactSort};
 use crate::model::{Dense, EventId, TestId, Trace};
 
 /// The result of a test, from best to worst.
@@ -67,6 +68,6 @@ pub fn of_tests(trace: &Trace, report: &Report) -> Vec<TestResult> {
             tests[id.index()].findings.push(index);
         }
     }
-    tests.order_by_key(|test| begins.get(&test.id));
+    tests.sort_by_key(|test| begins.get(&test.id));
     tests
 }

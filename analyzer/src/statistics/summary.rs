@@ -1,12 +1,13 @@
 //! The output of `peerscope stats`: exact percentiles per method and lock, as text or JSON.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
+use rustc_hash::FxHashMap;
 use serde::Serialize;
 
 use super::{Clock, Counter, Wish};
-use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::facts::Facts;
 use crate::query::Query;
 use crate::report::duration;
@@ -82,7 +83,7 @@ fn distributions<'a>(samples: impl Iterator<Item = Sample<'a>>) -> Vec<Distribut
         }
     });
     let mut all: Vec<_> = all.collect();
-    all.order_by_key(|row| Reverse(row.total_ns));
+    all.sort_by_key(|row| Reverse(row.total_ns));
     all
 }
 
@@ -136,7 +137,7 @@ impl Summary {
             write_table(out, &header.concat(), rows.iter().map(|row| row.cells(failed.is_some())))?;
         }
         let mut kinds: Vec<_> = self.kinds.iter().collect();
-        kinds.order_by_key(|(_, count)| Reverse(**count));
+        kinds.sort_by_key(|(_, count)| Reverse(**count));
         write_table(
             out,
             &["Events", "count"],

@@ -1,7 +1,8 @@
 //! The tables of RPCs, one-way messages and client operations.
 
+use rustc_hash::FxHashMap;
+
 use super::declare::{Json, elapsed, table};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Guesses, Rpc, Rpcs};
 use crate::model::{Event, EventId, Trace};
 use crate::report::log::fields::{Field, Fields};
@@ -46,7 +47,7 @@ table! {
 
 fn rpcs<'a>(rpcs: &'a Rpcs<'_>) -> impl Iterator<Item = (EventId, Rpc<'a>)> {
     let mut order: Vec<_> = rpcs.first_steps().collect();
-    order.order_by_key(|(first, _)| *first);
+    order.sort_by_key(|(first, _)| *first);
     order.into_iter().map(|(first, id)| (first, rpcs.get(id)))
 }
 

@@ -1,8 +1,9 @@
 //! The tables of events, tests and findings.
 
+use rustc_hash::FxHashMap;
+
 use super::Input;
 use super::declare::{Json, elapsed, table};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::Facts;
 use crate::model::{EventId, TestId};
 use crate::report::log::describe;
@@ -82,7 +83,7 @@ fn tests<'t>(facts: &Facts<'t>) -> Vec<Test<'t>> {
     }
     rows.extend(open.into_values().chain(unlisted.into_iter().map(|(id, first)| new(id, first, None))));
     // A panic or a time limit also fails a test that records no verdict.
-    rows.order_by_key(|test| (test.id, test.first));
+    rows.sort_by_key(|test| (test.id, test.first));
     for failure in facts.failures() {
         let id = trace.event(failure.event).test();
         let begun = rows.partition_point(|test| (test.id, test.first) <= (id, failure.event));
@@ -92,7 +93,7 @@ fn tests<'t>(facts: &Facts<'t>) -> Vec<Test<'t>> {
             (test.verdict, test.reason) = (Some("fail"), Some(failure.message));
         }
     }
-    rows.order_by_key(|test| test.first);
+    rows.sort_by_key(|test| test.first);
     rows
 }
 

@@ -1,7 +1,6 @@
 //! The tables of lock holds, waits and tasks.
 
 use super::declare::{elapsed, table};
-use crate::collections::CompactSort;
 use crate::facts::{Facts, Mode, WaitOn};
 use crate::model::{EventId, TaskId, Trace};
 use crate::value::Id;
@@ -86,6 +85,6 @@ table! {
 fn tasks(trace: &Trace) -> Vec<(EventId, TaskId)> {
     let row = |id| Some((trace.lifetime(id).first.or(trace.lifetime(id).spawn)?, id));
     let mut rows: Vec<_> = trace.tasks().ids().filter_map(row).collect();
-    rows.order();
+    rows.sort();
     rows
 }

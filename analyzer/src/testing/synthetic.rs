@@ -4,6 +4,7 @@ mod cluster;
 mod raft;
 mod tasks;
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -13,8 +14,6 @@ use peerscope_format::shape::{Encoding, Field, Shape};
 use peerscope_format::value::{Term, Value, put_text};
 use peerscope_format::varint::put_u64;
 use peerscope_format::wire::{Context, EventChunk, Image, ImageBuilder, RawRecord, put_context, put_head, put_term};
-
-use crate::collections::{BTreeMap, CompactSort};
 
 pub use self::cluster::cluster;
 pub use self::raft::raft;
@@ -77,7 +76,7 @@ pub fn recorded(events: u64) -> Image {
     }
     chunks.extend(tasks.into_values().filter_map(|mut task| task.close()));
     // Chunks are numbered when they are taken.
-    chunks.order_by_key(|chunk| chunk.base_ticks);
+    chunks.sort_by_key(|chunk| chunk.base_ticks);
     image.header.one_writer = false;
     Image { chunks, ..image }
 }

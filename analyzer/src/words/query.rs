@@ -1,6 +1,5 @@
 //! Event queries, such as `kind:lock.wait peer:2 >5ms ticker`. An event must match every word.
 
-use crate::collections::CompactSort;
 use crate::facts::Facts;
 use crate::model::{Event, EventId};
 use crate::report::duration;
@@ -44,7 +43,7 @@ impl Query {
     pub fn parse(text: &str) -> Result<Query, String> {
         let mut parts = text.split_whitespace().map(part).collect::<Result<Vec<_>, _>>()?;
         // What is cheap to ask rules out most events before their words are made.
-        parts.order_by_key(|part| match part {
+        parts.sort_by_key(|part| match part {
             Part::Kind(_) | Part::Term(_) => 0,
             Part::Peer(_) | Part::Task(_) | Part::Test(_) | Part::Source(_) => 1,
             Part::Longer(_) | Part::Shorter(_) => 2,

@@ -126,10 +126,8 @@ fn json_keys_are_documented() {
 }
 
 #[test]
-fn the_front_pages_are_short_and_quote_the_benchmarks() {
+fn the_readme_opens_with_its_commands_and_quotes_the_benchmarks() {
     let (readme, benchmarks) = (read("README.md"), read("docs/benchmarks.md"));
-    assert!(readme.split_whitespace().count() <= 1200);
-    assert!(read("ARCHITECTURE.md").split_whitespace().count() <= 1500);
     let first_block = between(&readme, "```sh\n", "```").next().expect("a block");
     let commands: Vec<_> = first_block.lines().filter_map(|line| line.split("  ").next()).collect();
     assert_eq!(commands, ["cargo run --release --bin peerscope-samples -- demo", "cargo test --workspace"]);

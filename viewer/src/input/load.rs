@@ -22,7 +22,6 @@ use crate::input::memory;
 use crate::input::{remedy, replay};
 use crate::time::axis::Axis;
 
-mod panics;
 #[cfg(test)]
 mod tests;
 
@@ -96,10 +95,7 @@ impl Loading {
     ) -> Loading {
         let (send, steps) = channel();
         let shared = Arc::<Shared>::default();
-        let job = Arc::new(Job { shared: Arc::clone(&shared), send: send.clone(), wake: Box::new(wake) });
-        if cfg!(panic = "abort") {
-            panics::watch(&job);
-        }
+        let job = Job { shared: Arc::clone(&shared), send: send.clone(), wake: Box::new(wake) };
         let spawned = thread::Builder::new().name("load".to_owned()).spawn(move || job.run(work));
         if let Err(error) = spawned {
             // There is nobody who could fail later.
@@ -148,7 +144,7 @@ struct Job {
 
 impl Job {
     /// Does `work`; what it fails or panics with becomes the last step.
-    fn run(self: Arc<Self>, work: impl FnOnce(&Job) -> Result<(), String>) {
+    fn run(self, work: impl FnOnce(&Job) -> Result<(), String>) {
         // After a panic nothing of what it worked on is used again.
         let failed = match catch_unwind(AssertUnwindSafe(|| work(&self))) {
             Ok(Ok(())) => None,
@@ -156,13 +152,9 @@ impl Job {
             Err(panic) => Some(internal_error(&*panic)),
         };
         memory::give_back();
-        self.finish(failed.as_deref());
-    }
-
-    fn finish(&self, failed: Option<&str>) {
         self.begin(Doing::Done);
         if let Some(why) = failed {
-            self.tell(Step::Failed(one_line(why)));
+            self.tell(Step::Failed(one_line(&why)));
         }
     }
 

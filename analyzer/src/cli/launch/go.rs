@@ -8,6 +8,7 @@ pub(super) mod prebuilt;
 pub(crate) mod races;
 mod toolchain;
 
+use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -28,7 +29,6 @@ use super::processes::Process;
 use super::simulation::refusal;
 use super::supervisor::End;
 use crate::cli::{Failure, input, progress};
-use crate::collections::BTreeMap;
 
 const PRINT_MAPPING: &str = "-print-mapping";
 const VALUES: &str = "-values";

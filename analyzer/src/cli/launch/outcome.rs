@@ -1,5 +1,6 @@
 //! Checks a finished run: its findings, the result of each test, and the tests that were not recorded.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -22,7 +23,6 @@ use super::recording::{self, Recorded, Unrecorded};
 use super::supervisor::End;
 use super::transcript::Transcript;
 use crate::cli::Failure;
-use crate::collections::{BTreeMap, BTreeSet};
 
 /// The subdirectory of a run for the child processes of tests that passed, which a later `check` must not count either.
 pub(crate) const CHILDREN: &str = "children";

@@ -9,8 +9,6 @@ use peerscope_analyzer::read;
 
 use super::private;
 
-use crate::collections::CompactSort;
-
 /// Where a run is recorded.
 #[derive(Debug)]
 pub(crate) enum Place {
@@ -155,7 +153,7 @@ fn traces_in(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
     files.retain(|file| file.extension().is_some_and(|extension| extension == EXTENSION) && file.is_file());
-    files.order();
+    files.sort();
     files
 }
 

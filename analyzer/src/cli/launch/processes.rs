@@ -1,5 +1,6 @@
 //! The processes of a finished command, and which of them are checked together.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -12,8 +13,6 @@ use peerscope_analyzer::vocabulary::Kind;
 use peerscope_format::header::TraceHeader;
 use peerscope_format::value::Value;
 use peerscope_format::wire::Image;
-
-use crate::collections::BTreeMap;
 
 /// A trace file, and what its header records about its process.
 #[derive(Clone)]

@@ -1,5 +1,6 @@
 //! Compares the tests that ran with the tests in the traces. A test that was not recorded has no verdict.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -10,7 +11,6 @@ use super::go::packages::Packages;
 use super::processes::Process;
 use super::simulation::refusal;
 use super::transcript::{PackageRun, Transcript};
-use crate::collections::{BTreeMap, BTreeSet};
 
 /// Tests that ran and were not recorded, for one cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]

@@ -1,5 +1,6 @@
 //! Supervises a recorded command: detects hangs while it runs, and records in its traces when and why it was ended.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::File;
 use std::io::{self, IsTerminal, Write};
@@ -13,7 +14,6 @@ use peerscope_format::wire::{Image, ReadError};
 use super::place::Place;
 use crate::cli::os::{self, Job};
 use crate::cli::{input, live};
-use crate::collections::BTreeMap;
 
 /// How a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

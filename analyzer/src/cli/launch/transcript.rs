@@ -1,12 +1,12 @@
 //! Reads from a command's output which tests it ran, in the formats of `go test` and of Rust's test harness.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::path::Path;
 
 use peerscope_analyzer::report::verdicts::Verdict;
 
 use super::captured::{self, Line};
-use crate::collections::{BTreeMap, BTreeSet};
 
 /// One execution of a Go test binary.
 #[derive(Debug, Default, PartialEq)]

@@ -9,7 +9,6 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use crate::cli::os::{self, Caught, Job, ProcessId, Signals};
-use crate::collections::CompactSort;
 
 /// What we fetch instead of obeying.
 pub(super) const FETCHED: &[i32] =
@@ -86,7 +85,7 @@ impl Family {
         }
         let by_request = by_ctrl_c || self.told.is_some() && status > 128;
         let mut left = self.job.survivors();
-        left.order();
+        left.sort();
         Some(Ended { status, by_request, left })
     }
 }

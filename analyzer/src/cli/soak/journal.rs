@@ -1,5 +1,6 @@
 //! The journal of a soak: the command, then one line of JSON for each finished run.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
@@ -12,7 +13,6 @@ use crate::cli::launch::private;
 use crate::cli::launch::recording::Unrecorded;
 use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::{Failure, os};
-use crate::collections::BTreeMap;
 
 /// Not `.jsonl`, which would be read as a trace.
 pub(super) const JOURNAL: &str = "journal.ndjson";

@@ -18,6 +18,8 @@ use peerscope_analyzer::explore::steering::Strategy;
 use self::attempts::Attempts;
 use self::trial::{Failed, Trial};
 pub(crate) use self::verdict::{Provocation, Verdict};
+use std::collections::BTreeSet;
+
 use super::causes::Cause;
 use super::schedules::{self, SCHEDULE};
 use crate::cli::Failure;
@@ -25,7 +27,6 @@ use crate::cli::launch::launcher::{Launcher, Run};
 use crate::cli::launch::outcome::Outcome;
 use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
-use crate::collections::BTreeSet;
 
 /// A schedule with more arrivals than this has one entry for each line instead.
 const MAX_ARRIVALS: usize = 200;

@@ -1,5 +1,6 @@
 //! Executes the runs of a soak, several at once, each on its own thread and in its own folder.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
@@ -22,7 +23,6 @@ use crate::cli::launch::simulation::SOAK_RUN;
 use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
 use crate::cli::{Failure, input, progress};
-use crate::collections::BTreeSet;
 
 /// How many passing runs are kept for `diff` by default.
 const KEEP_PASSING: usize = 5;

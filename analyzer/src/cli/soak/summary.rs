@@ -1,5 +1,6 @@
 //! The result of a soak: the failure rate, and the failed runs grouped by root cause.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::PathBuf;
 
@@ -16,7 +17,6 @@ use crate::cli::launch::captured::OUTPUT;
 use crate::cli::launch::recording::Unrecorded;
 use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
-use crate::collections::{BTreeMap, BTreeSet, CompactSort};
 
 pub(super) struct Summary {
     pub(super) folder: PathBuf,
@@ -96,7 +96,7 @@ impl Summary {
             groups.entry(cause).or_default().push(record);
         }
         let mut groups: Vec<_> = groups.into_iter().collect();
-        groups.order_by_key(|(_, group)| std::cmp::Reverse(group.len()));
+        groups.sort_by_key(|(_, group)| std::cmp::Reverse(group.len()));
         groups
     }
 
@@ -181,7 +181,7 @@ impl Summary {
             }
         }
         let mut groups = Vec::from_iter(groups.into_values());
-        groups.iter_mut().for_each(|group| group.order_by_key(|(_, it)| (!it.is_first_excused(), it.needed)));
+        groups.iter_mut().for_each(|group| group.sort_by_key(|(_, it)| (!it.is_first_excused(), it.needed)));
         groups
     }
 

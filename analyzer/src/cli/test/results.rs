@@ -1,5 +1,6 @@
 //! The results of a test command: one line per test, the findings, the coverage gaps and the exit status.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::Path;
 
@@ -16,7 +17,6 @@ use crate::cli::launch::outcome::{Outcome, Test};
 use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
 use crate::cli::{Exit, Failure, os, output};
-use crate::collections::{BTreeMap, BTreeSet};
 
 /// The repetitions of a test that have the same result.
 struct Line {

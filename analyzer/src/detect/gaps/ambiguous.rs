@@ -1,6 +1,7 @@
 //! Gaps from ambiguous input: a detector is not clean if events that it depends on could not be understood.
 
-use crate::collections::FxHashSet;
+use rustc_hash::FxHashSet;
+
 use crate::detect::detector::Detector;
 use crate::detect::finding::{Gap, Outcome};
 use crate::facts::Facts;

@@ -4,7 +4,6 @@ use peerscope_format::filter::{FILTER_KEY, Filter, Level, Wanted};
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
 
-use crate::collections::CompactSort;
 use crate::describe::Words;
 use crate::detect::finding::Gap;
 use crate::facts::Facts;
@@ -54,7 +53,7 @@ fn gap(trace: &Trace, kinds: &[Kind], peers: &[PeerId], filter: &str) -> Option<
 fn peers_in(trace: &Trace, source: SourceId) -> Vec<PeerId> {
     let of_source = trace.base_scopes().iter().filter(|scope| scope.source == source);
     let mut peers: Vec<PeerId> = of_source.filter_map(|scope| scope.peer).collect();
-    peers.order();
+    peers.sort();
     peers.dedup();
     peers
 }

@@ -1,7 +1,8 @@
 //! Folds logs of any length into columns of a given total width.
 
+use std::collections::BTreeSet;
+
 use super::{Cell, Column, Row};
-use crate::collections::BTreeSet;
 use crate::facts::{Entry, Log, Slot};
 use crate::model::EventId;
 

@@ -6,8 +6,8 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
-use crate::collections::FxHashSet;
 use crate::facts::Coverage;
 use crate::model::{Dense, Event, PeerId, SourceId, Trace};
 

@@ -1,11 +1,11 @@
 //! Commit and apply indexes: how far each peer came, and how far it had come before.
 
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use peerscope_format::value::{Ids, LogIndex};
 use peerscope_format::vocabulary::{Apply, Commit, Fault, Kind, PeerStart, Snapshot};
 
-use crate::collections::BTreeSet;
 use crate::facts::Losses;
 use crate::facts::store::packed::behind;
 use crate::facts::trace::lives::{Lives, Turn};

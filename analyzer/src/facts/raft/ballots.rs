@@ -4,7 +4,6 @@ use peerscope_format::value::{FromValue, Id, Term, ValueRef};
 use peerscope_format::vocabulary::{Kind, RpcReply};
 
 use super::exchanges::is_prevote;
-use crate::collections::CompactSort;
 use crate::facts::trace::lives::Lives;
 use crate::model::{Event, EventId, PeerId, Trace};
 
@@ -134,12 +133,12 @@ impl Ballots {
         if all.iter().all(|ballot| ballot.restored) {
             unreadable.extend(trace.events_of(&[Kind::Vote]).filter_map(Event::peer));
         }
-        unreadable.order();
+        unreadable.sort();
         unreadable.dedup();
-        all.order_by_key(|ballot| (ballot.voter, ballot.term));
+        all.sort_by_key(|ballot| (ballot.voter, ballot.term));
         let mut by_candidate: Vec<u32> = (0..all.len() as u32).collect();
-        by_candidate.order_by_key(|place| (all[*place as usize].candidate, all[*place as usize].term));
-        cleared.order();
+        by_candidate.sort_by_key(|place| (all[*place as usize].candidate, all[*place as usize].term));
+        cleared.sort();
         Ballots { all, by_candidate, unreadable, cleared }
     }
 

@@ -1,8 +1,9 @@
 //! What peers say of themselves: the events in which a peer's term, role or vote changes, by peer.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::Kind;
 
-use crate::collections::BTreeMap;
 use crate::model::{Event, EventId, PeerId, Trace};
 
 /// The `term`, `role` and `vote` events of each peer, in the trace's order.

@@ -2,8 +2,8 @@
 
 use peerscope_format::value::{IdSets, Ids};
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::facts::Losses;
 use crate::model::{Event, EventId, PeerId, PeerScope, Trace};
 
@@ -20,12 +20,12 @@ impl Config {
         let joint = joint.iter().flat_map(|sets| sets.iter());
         let sets = voters.into_iter().chain(joint).map(|ids| {
             let mut set: Vec<_> = ids.iter().filter_map(|id| trace.peer_of(event, id)).collect();
-            set.order();
+            set.sort();
             set.dedup();
             set
         });
         let mut sets: Vec<_> = sets.filter(|set| !set.is_empty()).collect();
-        sets.order();
+        sets.sort();
         sets.dedup();
         (!sets.is_empty()).then_some(Config { sets })
     }

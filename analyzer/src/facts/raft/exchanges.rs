@@ -1,8 +1,8 @@
 //! What requests and replies mean to Raft, and when a leader exchanged them.
 
 use peerscope_format::vocabulary::{Body, Kind, MsgSend, RpcRecv, RpcReply, RpcSend};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::facts::{Entry, Facts, Rpc};
 use crate::model::{Event, EventId, PeerId, Trace};
 

@@ -2,9 +2,9 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
 use super::steps::{Section, last_of_section, last_of_step};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Advanced, Entry, Facts, Log, Mark, Rewrite, Slot, clusters};
 use crate::model::{Dense, EventId, PeerId};
 
@@ -69,7 +69,7 @@ impl Commitments {
             }
         }
         found.farthest = farthest.into_values().collect();
-        found.farthest.order_by_key(|commitment| (commitment.cluster, commitment.term));
+        found.farthest.sort_by_key(|commitment| (commitment.cluster, commitment.term));
         for place in 1..found.farthest.len() {
             let [before, now] = [place - 1, place].map(|place| found.farthest[place]);
             if before.cluster == now.cluster && before.at.index >= now.at.index {

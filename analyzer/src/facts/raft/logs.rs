@@ -12,7 +12,8 @@ use peerscope_format::vocabulary::Kind;
 use std::hash::{Hash, Hasher};
 
 pub(crate) use self::anomalies::Lowest;
-use crate::collections::FxHashSet;
+use rustc_hash::FxHashSet;
+
 use crate::facts::{Accounts, Coverage, Facts, Losses, Stops};
 use crate::model::{Dense, Event, EventId, Grouped, PeerId, Trace};
 

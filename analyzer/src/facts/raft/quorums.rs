@@ -3,8 +3,8 @@
 //! A majority is missing only if even those of whom the trace does not show all would not have made it one.
 
 use peerscope_format::value::Term;
+use rustc_hash::FxHashMap;
 
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::Facts;
 use crate::model::{Event, PeerId, SourceId};
 
@@ -55,7 +55,7 @@ impl<'f, 't> Quorums<'f, 't> {
         let known = self.known.entry((config, event.source())).or_insert_with(|| {
             let of_set = |set: &Vec<PeerId>| {
                 let mut known: Vec<_> = set.iter().map(|peer| shown(*peer)).collect();
-                known.order();
+                known.sort();
                 known
             };
             sets.iter().map(of_set).collect()

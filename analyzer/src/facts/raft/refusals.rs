@@ -3,9 +3,9 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
 use super::exchanges::{is_named, is_prevote, reply_content};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Ballot, Facts, Rpc};
 use crate::model::{EventId, PeerId};
 
@@ -52,7 +52,7 @@ impl<'f, 't> Refusals<'f, 't> {
             }
         }
         for handled in requests.values_mut() {
-            handled.order();
+            handled.sort();
             (1..handled.len()).for_each(|place| handled[place].1 = handled[place].1.max(handled[place - 1].1));
         }
         Refusals { facts, replies: refusals, requests }

@@ -2,8 +2,8 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::facts::trace::losses::said_lost;
 use crate::model::{Event, EventId, PeerId, Trace};
 

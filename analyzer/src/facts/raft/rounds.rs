@@ -9,7 +9,8 @@ pub(crate) mod message;
 use peerscope_format::value::Term;
 
 pub use self::message::is_plain_heartbeat;
-use crate::collections::FxHashMap;
+use rustc_hash::FxHashMap;
+
 use crate::facts::{Advanced, Facts, Mark};
 use crate::model::{Dense, Event, EventId, PeerId, TestId};
 

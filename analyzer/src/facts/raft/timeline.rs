@@ -1,9 +1,9 @@
 //! An index of every change to the Raft state, which gives the state at any event by binary search.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
 use super::logs::Lowest;
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Facts, PeerState, PeerStates, STATE_KINDS, Voted, clusters};
 use crate::model::{Dense, Event, EventId, PeerId, PeerScope, TestId, Trace};
 
@@ -108,7 +108,7 @@ impl<'t> Timeline<'t> {
             }
         }
         for group in timeline.groups.iter_mut().filter(|group| !group.peers.is_empty()) {
-            group.peers.order_by_key(|peer| trace.peers().id(*peer));
+            group.peers.sort_by_key(|peer| trace.peers().id(*peer));
             group.divergences = facts.logs().divergences(&group.peers);
             group.term_decreases = facts.logs().term_decreases(&group.peers);
         }

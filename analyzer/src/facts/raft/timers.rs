@@ -1,8 +1,8 @@
 //! Which timers are election timers, whatever they are called.
 
 use peerscope_format::vocabulary::{Kind, TimerSet};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::facts::canonical_role;
 use crate::model::{Event, TimerId, Trace};
 

@@ -12,8 +12,8 @@ use std::collections::VecDeque;
 use peerscope_format::shape::Slot;
 use peerscope_format::value::{Id, ValueRef};
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::model::{ClusterId, Event, EventId, LineId, PeerId, TestId, Trace};
 
 /// So many sends of a link are kept as candidates; a trace of losses alone must not cost more and more.

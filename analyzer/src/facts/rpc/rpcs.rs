@@ -5,8 +5,8 @@ use std::sync::OnceLock;
 
 use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::{Kind, ReplyUsed, RpcRecv, RpcReply, RpcReturn, RpcSend};
+use rustc_hash::FxHashSet;
 
-use crate::collections::FxHashSet;
 use crate::facts::store::packed::{TextId, Texts, at, behind};
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, Event, EventId, EventLists, Grouped, OrNone, PeerId, RpcId, Trace};

@@ -1,11 +1,11 @@
 //! Compares what the replicas of a service wrote for the same entry.
 
 use peerscope_format::value::ValueRef;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::replicas::{Applied, Replicas, Write, is_local};
 use super::requests::Request;
 use super::steps::fingerprint;
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::model::{EventId, Trace};
 
 /// Two replicas that applied one entry differently.

@@ -2,9 +2,9 @@
 
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::{Apply, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::steps::{self, Step, Tail, fingerprint};
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::model::{Event, EventId, PeerId, PeerScope, TaskId, Trace};
 
 /// A peer and its incarnation.

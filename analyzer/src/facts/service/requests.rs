@@ -1,11 +1,13 @@
 //! Follows each client request through its RPCs and log entries to the writes that executed it.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::{MapRef, ValueRef};
 use peerscope_format::vocabulary::{Kind, LogAppend};
+use rustc_hash::FxHashMap;
 
 use super::replicas::{Applied, Replica, Replicas, Write, replica};
 use super::steps::{Step, fingerprint};
-use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::facts::Facts;
 use crate::model::{Event, EventId, TaskId, Trace};
 
@@ -132,7 +134,7 @@ pub(super) fn follow<'t>(facts: &Facts<'t>, replicas: &Replicas<'t>) -> Vec<Requ
             requests[*request].applied.push(position);
         }
     }
-    requests.order_by_key(|request| request.call);
+    requests.sort_by_key(|request| request.call);
     requests
 }
 
@@ -140,7 +142,7 @@ fn calls<'t>(trace: &'t Trace, steps: &[Step<'t>]) -> Vec<Request<'t>> {
     let mut events: Vec<_> = trace.events_of(&[Kind::OpCall, Kind::OpReturn]).map(|event| (event, None)).collect();
     let controller = steps.iter().filter(|step| matches!(step.name, "call" | "return"));
     events.extend(controller.map(|step| (step.event, step.get::<&str>("op"))));
-    events.order_by_key(|(event, _)| event.id());
+    events.sort_by_key(|(event, _)| event.id());
     let (mut requests, mut open) = (Vec::new(), FxHashMap::default());
     for (event, op) in events {
         let is_call = op.is_some() || event.kind() == Some(Kind::OpCall);

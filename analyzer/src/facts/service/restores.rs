@@ -1,8 +1,11 @@
 //! Finds replicated state that a replica lacks after a snapshot.
 
+use std::collections::BTreeMap;
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use super::comparison::Divergence;
 use super::replicas::{Replica, Replicas, Restore, Write, replica};
-use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
 use crate::model::{EventId, PeerScope, Trace};
 
 /// A replica that continued after a snapshot without some of the state that the snapshot stands for.
@@ -102,7 +105,7 @@ pub(super) fn omissions<'t>(
             });
         }
     }
-    found.order_by_key(|omission| omission.event);
+    found.sort_by_key(|omission| omission.event);
     let mut seen = FxHashSet::default();
     found.retain(|omission| !omission.missing.is_empty() && seen.insert(omission.replica));
     found

@@ -10,9 +10,9 @@
 
 use peerscope_format::value::MapRef;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
 use super::versions::{self, Version, accessed};
-use crate::collections::FxHashMap;
 use crate::facts::{Facts, Hold, Mode};
 use crate::model::{Event, EventId, LineId, LockId, PeerId, VariableId};
 

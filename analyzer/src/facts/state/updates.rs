@@ -4,8 +4,8 @@
 //! before it, and the read after the last of those.
 
 use peerscope_format::vocabulary::{Kind, VarRead, VarWrite};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::facts::Facts;
 use crate::model::{Dense, Event, EventId, LineId, VariableId};
 

@@ -2,8 +2,8 @@
 
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::facts::Facts;
 use crate::model::{Event, EventId, VariableId};
 

@@ -1,6 +1,7 @@
 //! Optional events and texts in few bytes, for the rows of facts: there is one for each hold, wait and RPC.
 
-use crate::collections::FxHashMap;
+use rustc_hash::FxHashMap;
+
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, EventId, OrNone};
 

@@ -5,8 +5,8 @@
 //! not seen.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::facts::state::versions::value;
 use crate::facts::{Facts, Outlook, Root, Wait, WaitOn};
 use crate::model::{ConditionId, Event, EventId, LineId, LockId, VariableId};

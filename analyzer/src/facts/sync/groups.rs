@@ -1,8 +1,9 @@
 //! Wait groups: all that was done to each, in the trace's order.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::{Body, Kind};
 
-use crate::collections::BTreeMap;
 use crate::facts::Facts;
 use crate::model::{EventId, GroupId};
 

@@ -13,12 +13,12 @@ mod spans;
 mod walk;
 
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::hands::Hands;
 use self::index::Index;
 use self::spans::Spans;
 use self::walk::{Found, Walk};
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::facts::store::list::{List, Store};
 use crate::facts::trace::losses::Losses;
 use crate::model::{Dense, EventId, LineId, LockId, OrNone, PeerId, TaskId, Trace};

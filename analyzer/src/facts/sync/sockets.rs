@@ -3,8 +3,8 @@
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::facts::sync::wait_graph::flag;
 use crate::facts::{Facts, Wait, WaitOn};
 use crate::model::{ChannelId, Event, PeerId, Trace};

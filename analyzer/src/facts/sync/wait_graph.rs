@@ -40,7 +40,8 @@ use self::processes::Process;
 pub(crate) use self::requests::Cancelled;
 use self::schedule::Schedule;
 pub(crate) use self::signals::Misdirected;
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use crate::facts::trace::stops::{Stops, test_ends};
 use crate::facts::{Facts, Hold, Mode, Policy, Wait, WaitOn};
 use crate::model::{Event, EventId, LockId, RpcId, SourceId, TaskId, TestId};
@@ -269,7 +270,7 @@ impl WaitGraph {
 
     /// The graph of `waits`, which are open right after `now`, in the order of their begins.
     fn of_waits(facts: &Facts<'_>, mut waits: Vec<Wait>, now: EventId) -> Self {
-        waits.order_by_key(|wait| wait.task);
+        waits.sort_by_key(|wait| wait.task);
         let trace = facts.trace();
         let strangers = trace.tasks().ids().map(|task| trace.lifetime(task)).filter(|life| life.spawn.is_none());
         let mut moment = Moment {
@@ -304,7 +305,7 @@ impl WaitGraph {
                 .find(|wait| needs_any && !blockers.is_empty() && !moment.of_case(&graph, wait).0.is_empty());
             graph.stuck.push(Stuck { wait: *blocked.unwrap_or(&cases[0]), blockers, root, needs_any, via: None });
         }
-        graph.stuck.order_by_key(|stuck| stuck.wait.task);
+        graph.stuck.sort_by_key(|stuck| stuck.wait.task);
         let (helpless, awake) = graph.find_helpless(&moment, &waits);
         graph.find_cycles(&moment, &helpless);
         graph.find_ends();

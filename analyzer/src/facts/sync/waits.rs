@@ -37,10 +37,10 @@ mod spans;
 use peerscope_format::filter::{FILTER_KEY, Filter, Wanted};
 use peerscope_format::value::{Id, Value};
 use peerscope_format::vocabulary::{Body, Kind, RpcSend, Sleep, Waiting};
+use rustc_hash::FxHashMap;
 
 use self::open::Opens;
 use self::spans::{Span, Spans};
-use crate::collections::FxHashMap;
 use crate::facts::Rpcs;
 use crate::facts::store::list::{List, Store};
 use crate::facts::trace::losses::{Losses, said_lost};

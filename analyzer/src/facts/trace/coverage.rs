@@ -1,9 +1,9 @@
 //! Coverage: what the trace does not show, so that a detector can say what it could not judge.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
 use super::losses::{leaves_holes, said_lost};
-use crate::collections::FxHashSet;
 use crate::model::{Dense, Event, PeerId, Scope, Seen, SourceId, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
 

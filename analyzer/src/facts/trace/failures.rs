@@ -4,9 +4,9 @@ use std::borrow::Cow;
 
 use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
 use super::panics::{last_panic, message};
-use crate::collections::{CompactSort, FxHashSet};
 use crate::model::{EventId, Trace};
 
 /// A failed test.
@@ -61,7 +61,7 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
     if failures.is_empty() {
         failures.extend(timed_out(trace));
     }
-    failures.order_by_key(|failure| failure.event);
+    failures.sort_by_key(|failure| failure.event);
     failures
 }
 

@@ -4,9 +4,11 @@
 //! its whole file. One that says `events: 0` is none. What a recorder merely counted, and what a damaged file lacks,
 //! has no place: whatever is open at the end may have ended in it.
 
-use peerscope_format::vocabulary::{Body, Kind};
+use std::collections::BTreeSet;
 
-use crate::collections::{BTreeSet, CompactSort, FxHashMap};
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
 use crate::model::{Dense, Event, EventId, PeerId, SourceId, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
 
@@ -51,7 +53,7 @@ impl Losses {
             .filter(|problem| problem.kind == ProblemKind::Truncated)
             .filter_map(|problem| problem.source)
             .collect();
-        losses.unplaced.order();
+        losses.unplaced.sort();
         losses.unplaced.dedup();
         losses
     }

@@ -1,8 +1,9 @@
 //! Who belongs to a group of peers.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use peerscope_format::vocabulary::{Body, Kind};
 
-use crate::collections::{BTreeMap, BTreeSet};
 use crate::model::{ClusterId, PeerId, TestId, Trace};
 
 /// Peers that work together: those of one cluster in one test.

@@ -3,8 +3,8 @@
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Body, Kind, TaskJoined};
+use rustc_hash::FxHashMap;
 
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::Facts;
 use crate::model::{Event, EventId, TaskId, Trace};
 
@@ -65,7 +65,7 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
     }
     let stops = facts.stops();
     panics.retain(|panic| !stops.before(trace.event(panic.deed())).is_some_and(|stop| stop.by_force));
-    panics.order_by_key(Panic::deed);
+    panics.sort_by_key(Panic::deed);
     panics
 }
 

@@ -1,8 +1,8 @@
 //! Peers that were ended: by whom a trace says so, and when.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::model::{Event, EventId, PeerId, SourceId, TestId, Trace};
 
 /// The end of a peer's incarnation.

@@ -1,6 +1,7 @@
 //! Givers that no event names: the last thing that a line did before something else.
 
-use crate::collections::{CompactSort, FxHashMap};
+use rustc_hash::FxHashMap;
+
 use crate::model::{Dense, Event, EventId, LineId, TaskId, Trace};
 
 /// `taker` follows the last event of `line` that stands before `at`.
@@ -16,7 +17,7 @@ pub(super) fn last_before(trace: &Trace, mut wanted: Vec<Behind>, mut found: imp
     if wanted.is_empty() {
         return;
     }
-    wanted.order();
+    wanted.sort();
     let mut wanted = wanted.into_iter().peekable();
     let mut last: Vec<Option<EventId>> = Vec::new();
     for event in trace.events() {

@@ -3,7 +3,8 @@
 //! `seq` counts the changes of a group, and a pass names the last that it saw. Where nobody counts them, the order of
 //! the file says it, if one writer wrote that.
 
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use crate::model::{Event, EventId, GroupId, LineId};
 
 /// So many may wait for one group before each `group.done` no longer has an edge to each of them, whose number would be
@@ -46,7 +47,7 @@ impl Groups {
         add: &mut impl FnMut(EventId, EventId) -> bool,
     ) {
         let mut steps = self.0;
-        steps.order_by_key(|step| step.group);
+        steps.sort_by_key(|step| step.group);
         for steps in steps.chunk_by(|one, other| one.group == other.group) {
             let is_counted = steps.iter().any(|step| step.seq.is_some());
             let place = |step: &Step| match step.seq {

@@ -8,9 +8,9 @@
 //! made room.
 
 use peerscope_format::value::Id;
+use rustc_hash::FxHashMap;
 
 use super::Behind;
-use crate::collections::{CompactSort, FxHashMap};
 use crate::model::{ChannelId, Event, EventId, LineId};
 
 /// Sends and receives, gathered while events pass by.
@@ -145,7 +145,7 @@ impl Items {
         });
         let mut room: Vec<_> = room.collect();
         // They come out of a table whose order means nothing.
-        room.order();
+        room.sort();
         room
     }
 }

@@ -3,7 +3,8 @@
 //! `seq` names it. An emitter that counts no notifies leaves that to the order of its file: there it is known if there
 //! was only one since the wait began.
 
-use crate::collections::FxHashMap;
+use rustc_hash::FxHashMap;
+
 use crate::model::{ConditionId, Event, EventId, LineId};
 
 /// Notifies and those whom they woke, gathered while events pass by.

@@ -5,9 +5,9 @@
 //! value says so, it follows what that writer had told by then.
 
 use peerscope_format::value::{Value, ValueRef};
+use rustc_hash::FxHashMap;
 
 use super::behind::Behind;
-use crate::collections::FxHashMap;
 use crate::model::{Event, EventId, VariableId};
 
 /// Writes that release and reads that acquire, gathered while events pass by.

@@ -9,7 +9,6 @@
 use super::messages::{MOST_DRIFT, Messages};
 use super::region::Region;
 use super::rules::{Middle, Rule, between, middle, raise};
-use crate::collections::CompactSort;
 use crate::model::Accuracy;
 
 /// The messages between two clocks: first those that went from the first to the second.
@@ -200,7 +199,7 @@ impl<'l> Group<'l> {
         let reference = members[0];
         let mut links: Vec<_> = links.into_iter().map(|link| (link, drift(link))).collect();
         // The surest first.
-        links.order_by(|(_, one), (_, other)| (one.1 - one.0).total_cmp(&(other.1 - other.0)));
+        links.sort_by(|(_, one), (_, other)| (one.1 - one.0).total_cmp(&(other.1 - other.0)));
         let packs = links.iter().map(|(link, (least, most))| {
             let [one, other] = link.clocks;
             [Rule { from: other, to: one, by: *least }, Rule { from: one, to: other, by: -most }]
@@ -236,7 +235,7 @@ impl<'l> Group<'l> {
             }
             packs.push(((-room).max(0.0), room.max(0.0), rules));
         }
-        packs.order_by(|one, other| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
+        packs.sort_by(|one, other| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
         let packs: Vec<[Rule; 2]> = packs.into_iter().map(|(.., rules)| rules).collect();
         self.estimate.offsets = middle(self.reference, members, self.spans.len(), &packs, SLACK_NS).numbers;
         let Estimate { offsets, .. } = &self.estimate;

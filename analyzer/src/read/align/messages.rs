@@ -1,7 +1,5 @@
 //! The messages between two clocks, of which only the convex hull is kept: all others say nothing that it does not say.
 
-use crate::collections::CompactSort;
-
 /// Two clocks never differ more in speed than this: quartz is off by less than 100 ppm, and who sets a clock by a better one
 /// (NTP) speeds it up or slows it down by 500 ppm at most.
 pub(super) const MOST_DRIFT: f64 = 1e-3;
@@ -33,7 +31,7 @@ impl Messages {
 
     /// Leaves out all but the hull: the upper one, as the line of a steady clock lies above all points.
     pub(super) fn thin(&mut self) {
-        self.points.order_by(|one, other| one[0].total_cmp(&other[0]).then(one[1].total_cmp(&other[1])));
+        self.points.sort_by(|one, other| one[0].total_cmp(&other[0]).then(one[1].total_cmp(&other[1])));
         // Exact, as a message left out by mistake could then arrive too early.
         let product = |one: f64, other: f64| (one as i128).saturating_mul(other as i128);
         let mut hull: Vec<[f64; 2]> = Vec::new();

@@ -4,7 +4,6 @@
 
 use super::fit::{Link, Span};
 use super::rules::{Rule, raise};
-use crate::collections::CompactSort;
 use crate::model::Correction;
 
 /// What no message asks for; any two can be added.
@@ -23,7 +22,7 @@ pub(super) fn settle(clocks: &mut [Correction], spans: &[Span], groups: &[usize]
     let mut rules: Vec<Rule<i128>> = rules.filter(can_hold).flatten().collect();
     let mut parts = vec![0; clocks.len()];
     while let Err(mut circle) = raise(&mut parts, &rules, 0) {
-        circle.order();
+        circle.sort();
         for place in circle.into_iter().rev() {
             rules.swap_remove(place);
         }

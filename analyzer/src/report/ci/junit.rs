@@ -1,10 +1,10 @@
 //! JUnit XML: one test case for each detector and each test. It has a failure or an error exactly if the check fails.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use super::paths::Paths;
 use super::{Invocation, details, gaps, line};
-use crate::collections::BTreeMap;
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::registry;
 use crate::report::{Format, Report};

@@ -1,5 +1,6 @@
 //! SARIF 2.1.0: findings are results with their witnesses as a code flow, and coverage gaps are notifications.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
 
@@ -7,7 +8,6 @@ use serde_json::{Value, json};
 
 use super::paths::Paths;
 use super::{Invocation, gaps, line, trace_of};
-use crate::collections::BTreeSet;
 use crate::detect::finding::Severity;
 use crate::detect::registry;
 use crate::report::{Format, Group, Report, WitnessNote, write_json};

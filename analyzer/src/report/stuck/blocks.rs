@@ -1,9 +1,11 @@
 //! Groups waiting tasks by the root of their waits, and folds repetitions so that the text stays short.
 
+use std::collections::BTreeMap;
 use std::hash::Hash;
 
+use rustc_hash::FxHashMap;
+
 use super::TaskNote;
-use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::finding::Severity;
 use crate::facts::{Facts, Outlook, Root, WaitGraph};
@@ -76,7 +78,7 @@ pub(super) fn blocks(
     for (number, cycle) in graph.cycles().iter().enumerate() {
         let mut peers: Vec<PeerId> =
             cycle.steps.iter().filter_map(|step| facts.trace().event(step.wait.begin).peer()).collect();
-        peers.order();
+        peers.sort();
         peers.dedup();
         let of = if peers.is_empty() { String::new() } else { format!(" of {}", words.peers(&peers)) };
         let title = match cycle.steps.len() {

@@ -3,13 +3,13 @@
 //! A dump shows neither lock holders nor earlier events, so its goroutines are not part of the wait-for graph.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::io;
 
 use peerscope_format::vocabulary::Kind;
 use peerscope_import::go::GOROUTINE_TOPIC;
 
 use super::TaskNote;
-use crate::collections::{BTreeMap, CompactSort};
 use crate::facts::Outlook;
 use crate::model::{Event, EventId, Trace};
 use crate::report::escape::clip;
@@ -117,7 +117,7 @@ impl Dump {
         let minutes =
             |members: &[usize]| members.iter().map(|index| self.notes[*index].for_ns / MINUTE_NS).max().unwrap_or(0);
         let mut groups: Vec<_> = self.groups.iter().collect();
-        groups.order_by_cached_key(|((priority, ..), members)| (*priority, Reverse((minutes(members), size(members)))));
+        groups.sort_by_cached_key(|((priority, ..), members)| (*priority, Reverse((minutes(members), size(members)))));
         let (mut lines, mut hidden) = (0, 0_usize);
         for ((priority, src, state), members) in groups {
             // Lock waiters must leave space for the holder, which is blocked on something else.
@@ -147,7 +147,7 @@ impl Dump {
         members.iter().for_each(|index| *counts.entry(&self.notes[*index].hop).or_default() += 1);
         counts.remove("");
         let mut counts = Vec::from_iter(counts);
-        counts.order_by_key(|(_, waiters)| Reverse(*waiters));
+        counts.sort_by_key(|(_, waiters)| Reverse(*waiters));
         let mut parts: Vec<_> =
             counts.iter().take(MAX_OBJECTS).map(|(object, waiters)| format!("{object} ({waiters})")).collect();
         parts.extend((counts.len() > MAX_OBJECTS).then(|| format!("{} more", counts.len() - MAX_OBJECTS)));

@@ -2,8 +2,8 @@
 //! or somebody did too early, or has ended.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::facts::{Facts, Wait, WaitGraph, WaitOn};
 use crate::model::{Event, EventId};

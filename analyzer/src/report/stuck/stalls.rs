@@ -1,7 +1,8 @@
 //! Tracks which hangs of a running program have been reported. [`Facts::outlook`](crate::facts::Facts::outlook) decides what is one.
 
+use std::collections::BTreeSet;
+
 use super::{StuckReport, TaskNote};
-use crate::collections::BTreeSet;
 use crate::facts::{Outlook, Root, Stuck, WaitGraph};
 use crate::model::Trace;
 

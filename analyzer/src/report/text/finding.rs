@@ -1,10 +1,10 @@
 //! The parts of one finding in the text report: title, witnesses and fix.
 
+use std::collections::BTreeSet;
 use std::io;
 
 use super::lanes::Lanes;
 use super::{MAX_TITLE, WIDTH};
-use crate::collections::BTreeSet;
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};
 use crate::report::{FindingNote, Group, Report, WitnessNote};

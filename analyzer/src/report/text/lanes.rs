@@ -2,7 +2,6 @@
 
 use std::io;
 
-use crate::collections::CompactSort;
 use crate::report::WitnessNote;
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};
@@ -22,7 +21,7 @@ impl<'r> Lanes<'r> {
     pub(super) fn new(witnesses: &'r [WitnessNote]) -> Lanes<'r> {
         let mut peers: Vec<(&str, usize)> =
             witnesses.iter().filter_map(|witness| Some((witness.peer.as_deref()?, witness.colour))).collect();
-        peers.order_by_key(|(_, colour)| *colour);
+        peers.sort_by_key(|(_, colour)| *colour);
         peers.dedup();
         if !(2..=MOST).contains(&peers.len()) {
             peers.clear();

@@ -3,9 +3,9 @@
 use std::cell::OnceCell;
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
 use super::log::{Log, Number};
-use crate::collections::FxHashMap;
 use crate::facts::Rpcs;
 use crate::model::{Event, EventId, TaskId, Trace};
 

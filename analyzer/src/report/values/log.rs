@@ -3,8 +3,9 @@
 use std::iter::successors;
 use std::ops::Range;
 
+use rustc_hash::FxHashMap;
+
 use super::program::{Program, Statement};
-use crate::collections::FxHashMap;
 
 /// The size of a record, and of the header.
 pub(super) const RECORD_BYTES: usize = 48;

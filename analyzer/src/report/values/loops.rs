@@ -1,13 +1,13 @@
 //! "Why again and again?": the loops that kept a test waiting, and the exits that they did not take.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::branches::{MAX_STEPS, obstacle_note};
 use super::log::{Number, Record};
 use super::program::StatementKind;
 use super::search::{Ask, DETOUR, Search, Trail};
-use crate::collections::{BTreeMap, CompactSort};
 use crate::text::duration;
 
 /// A loop with fewer rounds, or one that took less time, is not retrying.
@@ -35,7 +35,7 @@ impl Search<'_> {
     pub(super) fn follow_unfinished(&mut self, moment: Number, trail: Trail) {
         let (log, trail) = (self.log, trail.of_wait());
         let mut current = Vec::from_iter(log.tasks().filter_map(|task| log.current_step(task, moment)));
-        current.order_by_cached_key(|step| Reverse(*step));
+        current.sort_by_cached_key(|step| Reverse(*step));
         let now = current.first().and_then(|step| log.get(*step)).map_or(0, Record::ts);
         for (top, record) in current.iter().filter_map(|top| Some((*top, log.get(*top)?))).collect::<Vec<_>>() {
             let sends = log
@@ -82,7 +82,7 @@ impl Search<'_> {
         let mut last =
             Vec::from_iter(branches.filter_map(|(id, _)| log.steps_of_statement(id, 0..moment).last().copied()));
         last.retain(|step| !self.is_tester(*step));
-        last.order();
+        last.sort();
         for (rank, step) in (0..MAX_RECENT).zip(last.into_iter().rev()) {
             self.show(
                 step,

@@ -1,8 +1,7 @@
 //! What the rewriter knows of a program: its statements, how their values depend on each other, and its types.
 
+use rustc_hash::FxHashMap;
 use serde::Deserialize;
-
-use crate::collections::FxHashMap;
 
 /// Statements and operands are numbered from 1.
 #[derive(Default, Deserialize)]

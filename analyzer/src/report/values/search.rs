@@ -6,10 +6,11 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use super::links::Links;
 use super::log::{Log, Number};
 use super::program::{Flow, Statement, StatementKind};
-use crate::collections::{FxHashMap, FxHashSet};
 
 /// What it costs to pass a step.
 const SHOWN: u32 = 10;

@@ -1,5 +1,6 @@
 //! A test that runs, and the verdict on what it did.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, BufWriter};
@@ -15,7 +16,6 @@ use peerscope_format::wire::Image;
 use super::Checks;
 use super::ending::Ending;
 use super::places::{self, Place};
-use crate::collections::BTreeSet;
 use crate::facts::{Facts, Outlook};
 use crate::model::{EventId, TaskId, Trace};
 use crate::read::{self, OfTest, Own, Problem};

@@ -18,12 +18,6 @@ pub const MAX_LINE: usize = 8 << 20;
 /// # Errors
 /// If the input cannot be read, has an unsupported header, or has neither a header nor an event.
 pub fn read(input: &mut impl BufRead) -> Result<(Image, Vec<Problem>), ReadError> {
-    read_any(input)
-}
-
-/// Not generic, so that the reader is compiled once.
-fn read_any(mut input: &mut dyn BufRead) -> Result<(Image, Vec<Problem>), ReadError> {
-    let input = &mut input;
     let refuse = |why| Err(ReadError::Corrupt(Corrupt(why)));
     let mut begin = Vec::new();
     input.take(4096).read_to_end(&mut begin)?;

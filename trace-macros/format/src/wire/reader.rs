@@ -13,22 +13,13 @@ use super::{
 use crate::header::TraceHeader;
 use crate::varint::Cursor;
 
-/// Any file, so that the reader is compiled once.
-trait Input: Read + Seek {}
-
-impl<F: Read + Seek> Input for F {}
-
 impl Image {
     /// Reads a file as far as it goes; it may be growing meanwhile, or overwrite its oldest events.
     ///
     /// # Errors
     /// If the file cannot be read at all, or is not a trace.
     pub fn read(file: &mut (impl Read + Seek)) -> Result<(Image, Vec<Problem>), ReadError> {
-        Image::read_all(file)
-    }
-
-    fn read_all(mut file: &mut dyn Input) -> Result<(Image, Vec<Problem>), ReadError> {
-        let mut reader = Reader::new(&mut file)?;
+        let mut reader = Reader::new(file)?;
         let (mut events, others) = reader.all_chunks()?;
         // What has been overwritten by now is left out wherever else it may still stand, so that the rest is whole from
         // there on; whatever is overwritten from now on was read before.
@@ -64,11 +55,7 @@ impl Image {
     /// # Errors
     /// As [`Image::read`].
     pub fn read_slots(file: &mut (impl Read + Seek)) -> Result<(Image, Vec<Problem>), ReadError> {
-        Image::read_only_slots(file)
-    }
-
-    fn read_only_slots(mut file: &mut dyn Input) -> Result<(Image, Vec<Problem>), ReadError> {
-        let mut reader = Reader::new(&mut file)?;
+        let mut reader = Reader::new(file)?;
         let others = reader.other_chunks()?;
         let found = reader.slots(&others.tasks)?;
         others.definitions.iter().try_for_each(|number| reader.definitions(*number))?;

@@ -92,7 +92,7 @@ fn a_panic_fails_too() {
     let job = Job { shared: Arc::default(), send, wake: Box::new(|| ()) };
     let hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(|_| ()));
-    Arc::new(job).run(|_| panic!("index out of\nbounds"));
+    job.run(|_| panic!("index out of\nbounds"));
     std::panic::set_hook(hook);
     let Ok(Step::Failed(why)) = steps.recv() else { panic!("it fails") };
     assert!(why.ends_with("index out of\\nbounds"), "{why}");
@@ -106,7 +106,7 @@ fn whoever_drops_a_load_hears_no_more_of_it() {
     let job = Job { shared: Arc::default(), send, wake: Box::new(move || *count.lock().expect("not poisoned") += 1) };
     drop(Loading { steps, shared: Arc::clone(&job.shared) });
     assert!(job.shared.reading.is_stopped());
-    Arc::new(job).run(|job| job.load(&[PathBuf::from("never-read.jsonl")], Axis::Real, true));
+    job.run(|job| job.load(&[PathBuf::from("never-read.jsonl")], Axis::Real, true));
     assert_eq!(*woken.lock().expect("not poisoned"), 0);
 }
 
@@ -120,7 +120,7 @@ fn a_check_that_nobody_waits_for_any_more_brings_no_report() {
     let other = Arc::clone(&shared);
     // Whoever is woken by the first step has gone on to another file.
     let job = Job { shared, send, wake: Box::new(move || other.reading.stop()) };
-    Arc::new(job).run(|job| job.load(&[path], Axis::Real, true));
+    job.run(|job| job.load(&[path], Axis::Real, true));
     let steps: Vec<Step> = steps.iter().collect();
     assert!(matches!(&steps[..], [Step::Opened(..)]), "{} steps", steps.len());
 }

@@ -5,13 +5,13 @@
 //! open behind it (a hold, a wait) may have ended in what is missing. What was kept but is in doubt (a time that ran
 //! backwards) says that 0 events are missing.
 
+use std::collections::BTreeSet;
+
 use peerscope_analyzer::read::{Problem, ProblemKind};
 use peerscope_format::shape::{Encoding, Field, Record, ResolvedShape, Shape};
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_format::wire::{self, Corrupt, Definition, EventChunk, FIRST_SHAPE, Image, put_head};
-
-use crate::collections::BTreeSet;
 
 /// Something that is missing, or in doubt.
 pub(super) struct Damage {

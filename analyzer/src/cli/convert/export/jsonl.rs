@@ -12,11 +12,11 @@ use peerscope_analyzer::read;
 use peerscope_format::json::LineWriter;
 use peerscope_format::value::Value;
 use peerscope_format::wire::Context;
+use rustc_hash::FxHashMap;
 
 use super::damage::{self, Damage};
 use super::{Exporter, Failure};
 use crate::cli::input;
-use crate::collections::FxHashMap;
 
 pub(super) const EXPORTER: Exporter = Exporter { extension: "jsonl", write };
 

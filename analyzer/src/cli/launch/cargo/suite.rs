@@ -18,7 +18,6 @@ use crate::cli::launch::captured::{OUTPUT, Tail};
 use crate::cli::launch::transcript::Transcript;
 use crate::cli::launch::{cache, private};
 use crate::cli::{Failure, input, progress};
-use crate::collections::CompactSort;
 
 /// The options of the test harness that change what a test does. The others select tests or format results.
 const MODES: [&str; 4] = ["--ignored", "--include-ignored", "--bench", "--test"];
@@ -105,7 +104,7 @@ impl Suite {
         let files = files.filter(|file| file.file_name().is_some_and(|it| it.to_string_lossy().starts_with("tmp.")));
         let mut all = Vec::from_iter(files.filter_map(|file| Call::parse(&fs::read(file).ok()?, &cargo)));
         // Nextest makes its calls in parallel.
-        all.order_by_cached_key(|call| call.words.clone());
+        all.sort_by_cached_key(|call| call.words.clone());
         all.into_iter().try_for_each(|call| suite.add(call, &command, &target))?;
         Ok(suite)
     }

@@ -21,7 +21,6 @@ use crate::cli::launch::processes::process_of;
 use crate::cli::launch::supervisor::{End, ns};
 use crate::cli::launch::{place, private};
 use crate::cli::os::ProcessId;
-use crate::collections::CompactSort;
 
 /// Less than this is within the noise of a real machine.
 const NOTABLE_SLOWDOWN_NS: u64 = 100_000_000;
@@ -53,7 +52,7 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     let leader = translator.id(unit.has_harness.into());
     let mut events = translator.events;
     add_result(&mut events, &Ended { process, log, end, output, recorded: recorded.as_ref(), leader, now });
-    events.order_by_key(|event| event.ts);
+    events.sort_by_key(|event| event.ts);
     let mut image = merge(header, &events, recorded.as_ref(), unit.test.as_deref())?.finish();
     image.lost_events = recorded.iter().flat_map(|trace| trace.sources()).map(|source| source.lost_events).sum();
     match end {

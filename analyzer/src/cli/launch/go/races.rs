@@ -18,7 +18,6 @@ use crate::cli::Failure;
 use crate::cli::launch::place::Place;
 use crate::cli::launch::private;
 use crate::cli::launch::processes::process_of;
-use crate::collections::CompactSort;
 
 /// How much of one process's reports is converted: thousands of races.
 const MAX_BYTES: u64 = 16 << 20;
@@ -41,7 +40,7 @@ pub(crate) fn convert(place: &Place, root: Option<&Path>) -> Result<Vec<PathBuf>
     let prefix = log_prefix(place);
     let entries = prefix.parent().and_then(|directory| fs::read_dir(directory).ok()).into_iter().flatten().flatten();
     let mut logs: Vec<_> = entries.map(|entry| entry.path()).filter(|path| path.with_extension("") == prefix).collect();
-    logs.order();
+    logs.sort();
     let mut traces = Vec::new();
     for log in logs {
         let path = log.with_added_extension("jsonl");
@@ -102,7 +101,7 @@ fn events(log: &str, trace: &Trace, root: &Path) -> Vec<Value> {
             events.push(event);
         }
     }
-    events.order_by_key(|event| event["ts"].as_u64());
+    events.sort_by_key(|event| event["ts"].as_u64());
     let end = events.last().map_or(json!(0), |last| last["ts"].clone());
     events.push(json!({"ts": end, "kind": "process.end", "how": "exit 0"}));
     events

@@ -5,6 +5,7 @@
 
 pub(super) mod files;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
@@ -17,7 +18,6 @@ use crate::cli::launch::processes::Process;
 use crate::cli::launch::recording::Unrecorded;
 use crate::cli::launch::supervisor::{End, ns};
 use crate::cli::{Failure, input};
-use crate::collections::{BTreeSet, CompactSort};
 
 /// The environment variable with the number of a part, from 1. The recorder copies it to the trace.
 const PART: &str = "PEERSCOPE_PART";
@@ -117,7 +117,7 @@ impl Launcher {
         let workers = run.jobs.unwrap_or(1).min(count);
         let done = crate::parallel::repeat(workers, || Vec::from_iter(std::iter::from_fn(take)));
         let mut done = Vec::from_iter(done.into_iter().flatten());
-        done.order_by_key(|(index, _)| *index);
+        done.sort_by_key(|(index, _)| *index);
         done.into_iter().map(|(_, outcome)| outcome).collect()
     }
 

@@ -1,5 +1,6 @@
 //! Runs a simulated Cargo command: each test in a process of its own, several at a time, with the results in order.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
@@ -24,7 +25,6 @@ use crate::cli::launch::scratch::Scratch;
 use crate::cli::launch::simulation::{self, refusal};
 use crate::cli::launch::supervisor::{End, Supervisor};
 use crate::cli::os::Job;
-use crate::collections::BTreeMap;
 
 /// The status with which Cargo fails.
 const FAILED: End = End::Status(101);

@@ -14,7 +14,6 @@ use peerscope_analyzer::{read, words};
 use regex::Regex;
 
 use crate::cli::launch::processes::{Process, process_of};
-use crate::collections::CompactSort;
 
 /// The fields with the number of a task or object, which depends on the tests that ran before.
 const IDS: [&str; 13] =
@@ -38,7 +37,7 @@ pub(crate) fn difference(first: &[PathBuf], second: &[PathBuf], test: Option<&st
 /// The readable traces that have `test`, in an order that is the same in each run.
 fn traces<'f>(files: &'f [PathBuf], test: Option<&'f str>) -> impl Iterator<Item = Trace> + 'f {
     let mut files: Vec<_> = files.iter().collect();
-    files.order_by_cached_key(|file| {
+    files.sort_by_cached_key(|file| {
         let process = Process::read(file.to_path_buf());
         (["directory", "program"].map(|key| process.meta(key).map(str::to_owned)), process.part(), process_of(file))
     });

@@ -4,6 +4,7 @@
 //! each test at doubling distances. The process runs on while nothing watches, so its trace is cut back afterwards; the
 //! [`Watcher`] only saves the time that it would spend beyond that point.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -24,7 +25,6 @@ use crate::cli::launch::private;
 use crate::cli::launch::supervisor::ns;
 use crate::cli::live;
 use crate::cli::os::{self, Job};
-use crate::collections::BTreeMap;
 
 /// Kills the simulated processes that have passed a checkpoint with a hang.
 pub(crate) struct Watcher {

@@ -1,9 +1,10 @@
 //! The tests that cannot be simulated, and how a test binary is told to run without them, or to run only them.
 
+use std::collections::BTreeMap;
+
 use super::refusal::Refusal;
 use crate::cli::launch::go::packages::Packages;
 use crate::cli::launch::recording::Unrecorded;
-use crate::collections::BTreeMap;
 
 /// The environment variable with the path of a [`Selection`].
 pub(crate) const SELECTION: &str = "PEERSCOPE_SELECTION";

@@ -1,8 +1,9 @@
 //! Tasks of several peers wait for each other in a circle, through locks and remote calls.
 
+use std::collections::BTreeSet;
+
 use peerscope_format::vocabulary::Kind;
 
-use crate::collections::{BTreeSet, CompactSort};
 use crate::describe::Words;
 use crate::detect::chains::{self, closed_at, crosses_peers};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -107,7 +108,7 @@ fn hops(facts: &Facts<'_>, cycle: &Cycle) -> Vec<Hop> {
 
 fn peers(hops: &[Hop]) -> Vec<PeerId> {
     let mut peers: Vec<_> = hops.iter().flat_map(|hop| [hop.caller, hop.callee]).flatten().collect();
-    peers.order();
+    peers.sort();
     peers.dedup();
     peers
 }

@@ -7,7 +7,6 @@ use peerscope_format::vocabulary::{Body, Kind};
 
 use super::operations::judge::{Judged, Violated, judge};
 use super::operations::{Object, Operations, RealTime, words};
-use crate::collections::CompactSort;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{self, Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, filtered, missing_parts};
@@ -77,7 +76,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let bytes = usize::try_from(thresholds.value(&MEMORY)).unwrap_or(usize::MAX).saturating_mul(1 << 20);
     let (mut unknown, mut before, mut held_before) = (Vec::new(), Vec::new(), None);
     // Small ones first: what they leave is for the others.
-    objects.order_by_key(|object| object.operations.len());
+    objects.sort_by_key(|object| object.operations.len());
     for (object, left) in objects.iter().zip((1..=objects.len() as u64).rev()) {
         let mut budget = Budget { steps: steps / left, bytes };
         steps -= budget.steps;

@@ -8,7 +8,10 @@ use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::{Body, Kind, OpCall};
 
 pub(crate) use self::real_time::RealTime;
-use crate::collections::{BTreeMap, CompactSort, FxHashMap};
+use std::collections::BTreeMap;
+
+use rustc_hash::FxHashMap;
+
 use crate::model::{ClientId, ClusterId, EventId, TestId, Trace};
 
 /// The objects that the vocabulary knows.
@@ -112,7 +115,7 @@ impl<'t> Operations<'t> {
             }
             found.objects.extend(by_key(sort, operations));
         }
-        found.unreadable.order();
+        found.unreadable.sort();
         found.unreadable.dedup();
         found
     }
@@ -158,7 +161,7 @@ fn pair(trace: &Trace) -> (Vec<Operation<'_>>, usize) {
 fn by_key(sort: Sort, operations: Vec<Operation<'_>>) -> Vec<Object<'_>> {
     let keys: Vec<Vec<String>> = operations.iter().map(judge::keys).collect();
     let mut names: Vec<&str> = keys.iter().flatten().map(String::as_str).collect();
-    names.order();
+    names.sort();
     names.dedup();
     let place = |key: &String| names.binary_search(&key.as_str()).unwrap_or_default();
     // By name: another that it is joined with, or itself.

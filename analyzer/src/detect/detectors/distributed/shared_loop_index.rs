@@ -7,9 +7,11 @@
 //!
 //! A fan-out is what a loop starts in one go. Whoever sleeps, waits or is answered between two starts does something else: he tries again.
 
-use peerscope_format::vocabulary::{Body, Kind, TaskSpawn, VarWrite, Waiting};
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::collections::{BTreeMap, BTreeSet, FxHashMap};
+use peerscope_format::vocabulary::{Body, Kind, TaskSpawn, VarWrite, Waiting};
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};

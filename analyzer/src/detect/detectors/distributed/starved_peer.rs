@@ -3,9 +3,11 @@
 //! To wait for a lock is what locks are for. A peer starves only where the holder does not work but waits in turn: for
 //! the answer to a call, or for ever.
 
-use peerscope_format::vocabulary::Kind;
+use std::collections::BTreeMap;
 
-use crate::collections::{BTreeMap, CompactSort, FxHashMap};
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::chains::{finish, is_for_ever};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -138,7 +140,7 @@ fn waiting_requests(
             }
         }
     }
-    handled.values_mut().for_each(|handled| handled.order());
+    handled.values_mut().for_each(|handled| handled.sort());
     for wait in facts.waits().on_locks() {
         let WaitOn::Lock(lock) = wait.on else { continue };
         let Some((of_lock, handled)) = requests.get_mut(&lock).zip(handled.get(&wait.task)) else { continue };

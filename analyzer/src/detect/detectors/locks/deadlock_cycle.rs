@@ -1,8 +1,8 @@
 //! Tasks of one process wait for each other in a circle.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
 
-use crate::collections::FxHashSet;
 use crate::describe::Words;
 use crate::detect::chains::{self, LONGEST_STORY, finish, hold, tell};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

@@ -1,6 +1,7 @@
 //! Whether a task could have come for a lock while another one had it, though in the trace it did not.
 
-use crate::collections::BTreeMap;
+use std::collections::BTreeMap;
+
 use crate::detect::finding::Gap;
 use crate::facts::{Facts, Hold};
 use crate::model::{EventId, TaskId};

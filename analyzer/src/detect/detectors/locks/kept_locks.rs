@@ -1,6 +1,9 @@
 //! What tasks do with a lock in their hands that lasts, and who waits for the lock meanwhile.
 
-use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
+use std::collections::BTreeMap;
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use crate::describe::Words;
 use crate::detect::finding::{Finding, Object};
 use crate::facts::{Facts, Hold, Mode, Wait, WaitOn};
@@ -104,7 +107,7 @@ impl Waiters {
             latest
         });
         let latest_ends = latest_ends.collect();
-        ends.order();
+        ends.sort();
         Waiters { waits, latest_ends, ends }
     }
 
@@ -165,7 +168,7 @@ pub(crate) fn finish<T>(facts: &Facts<'_>, finding: &mut Finding, cases: &[Kept<
     }
     finding.order_witnesses();
     finding.peers = cases.iter().filter_map(|case| trace.event(case.begin).peer()).collect();
-    finding.peers.order();
+    finding.peers.sort();
     finding.peers.dedup();
     finding.term = trace.event(worst.begin).term();
     finding.acts = cases.iter().map(|case| Object::Hold(case.hold.acquire)).collect();

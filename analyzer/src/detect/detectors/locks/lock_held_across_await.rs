@@ -3,10 +3,12 @@
 //! Which locks do, their `lock.new` says (`awaited` is not said of them), or a wait for one that blocked a thread in the midst of a poll. A
 //! lock that is awaited may be held across an `await`: whoever waits for it gives the thread back.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
 use super::kept_locks::{Kept, by_place, finish, kept, worst};
-use crate::collections::{BTreeMap, FxHashMap};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};

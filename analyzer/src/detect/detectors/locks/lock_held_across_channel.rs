@@ -5,10 +5,12 @@
 //! that end of the channel. Where the partner never takes the lock, others may have to wait for a while, but nobody for ever; that is
 //! not told here. Nor is a channel on which the run did hang.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::encounters::{Encounter, Encounters};
-use crate::collections::{BTreeMap, BTreeSet, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

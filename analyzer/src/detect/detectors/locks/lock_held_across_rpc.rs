@@ -16,9 +16,9 @@
 use std::cell::LazyCell;
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::kept_locks::{Kept, by_place, finish, kept, worst};
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
@@ -155,7 +155,7 @@ fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
         |case: &Kept<Call>| case.what.certainty == Certainty::Certain || case.queue.blocks && !facts.coverage().cut_off;
     let proved = cases.iter().any(sure);
     cases.retain(|case| sure(case) == proved);
-    cases.order_by_key(|case| case.begin);
+    cases.sort_by_key(|case| case.begin);
     let deed = cases.first()?.begin;
     let worst = worst(&cases)?;
     let lock = words.lock(facts, worst.hold.lock, trace.event(worst.begin).peer());

@@ -3,9 +3,10 @@
 //! That nobody will do it follows from a standstill alone: whoever could is among those who wait, and some of them wait for
 //! this very lock. While somebody is awake, he may do it, and there is nothing to say.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::Kind;
 
-use crate::collections::BTreeMap;
 use crate::describe::Words;
 use crate::detect::chains::{self, LONGEST_STORY, class_if_hung, finish, shows_all, tell};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

@@ -5,8 +5,8 @@
 //! task and be dropped there: of such a lock it is a suspicion.
 
 use peerscope_format::vocabulary::{Kind, LockAcquire};
+use rustc_hash::FxHashMap;
 
-use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::{finish, may_be_released_by_others};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -69,7 +69,7 @@ fn kept(facts: &Facts<'_>) -> Vec<Hold> {
     let ended = |hold: &Hold| hold.task.and_then(|task| trace.lifetime(task).end).is_some_and(|end| end > hold.acquire);
     let mut kept: Vec<Hold> =
         trace.locks().ids().filter_map(|lock| holds.still_held(lock).filter(ended).last()).collect();
-    kept.order_by_key(|hold| hold.acquire);
+    kept.sort_by_key(|hold| hold.acquire);
     kept
 }
 

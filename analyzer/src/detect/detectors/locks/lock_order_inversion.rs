@@ -5,9 +5,9 @@
 //! that what is written within others does not matter either, no more than a suspicion.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
 
 use super::lock_orders::{LockOrders, Pattern};
-use crate::collections::{CompactSort, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -89,7 +89,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let reorder = Reorder::new(facts);
     let mut search = Search { facts, orders: &orders, firm: reorder.firm(false), reorder, found: Vec::new(), reported };
     // Short cycles first, since their fix often covers the long ones; then those whose requests came closest to meeting.
-    circles.order_by_cached_key(|cycle| {
+    circles.sort_by_cached_key(|cycle| {
         let requests = || cycle.iter().map(|place| orders.patterns[*place].example().0);
         (cycle.len(), requests().max().zip(requests().min()).map(|(last, first)| last - first))
     });
@@ -149,7 +149,7 @@ impl<'t> Search<'_, 't> {
             return true;
         }
         let mut locks: Vec<LockId> = patterns.iter().map(|pattern| pattern.wants.0).collect();
-        locks.order();
+        locks.sort();
         *work = work.saturating_sub(1 + self.found.len());
         if *work == 0 {
             return false;

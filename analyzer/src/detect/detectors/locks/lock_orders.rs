@@ -4,7 +4,10 @@
 //! patterns of which each wants a lock that the next has, and the last one that the first has. It is none if two of them have
 //! a lock in common that they cannot have at once (a *gate*): they never come there together.
 
-use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
+use std::collections::BTreeMap;
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use crate::facts::{Facts, Hold, Mode};
 use crate::model::{Dense, EventId, Grouped, LineId, LockId};
 
@@ -140,7 +143,7 @@ impl<'t> LockOrders<'t> {
                 budget -= limit - DEEP;
                 continue;
             }
-            has.order_by_key(|(lock, _)| *lock);
+            has.sort_by_key(|(lock, _)| *lock);
             let place = *known.entry((wants, has)).or_insert_with_key(|(_, has)| {
                 budget -= has.len().saturating_sub(DEEP);
                 self.patterns.push(Pattern { wants, has: has.clone(), requests: BTreeMap::new() });
@@ -153,7 +156,7 @@ impl<'t> LockOrders<'t> {
             self.locks_at.entry(src).or_default().extend(pattern.has.iter().chain([&pattern.wants]).map(|it| it.0));
         }
         for locks in self.locks_at.values_mut() {
-            locks.order();
+            locks.sort();
             locks.dedup();
         }
     }
@@ -173,7 +176,7 @@ impl<'t> LockOrders<'t> {
         for (place, pattern) in self.patterns.iter().enumerate() {
             pattern.has.iter().for_each(|(lock, _)| having.entry(*lock).or_default().push(place));
         }
-        having.values_mut().for_each(|places| places.order_by_key(|place| self.patterns[*place].wants.0));
+        having.values_mut().for_each(|places| places.sort_by_key(|place| self.patterns[*place].wants.0));
         // Each pattern of a cycle needs a task of its own.
         let tasks: FxHashSet<&LineId> = self.patterns.iter().flat_map(|pattern| pattern.requests.keys()).collect();
         for length in 2..=tasks.len().min(LONGEST) {

@@ -7,9 +7,11 @@
 //! Holds in which the holder waits for something himself are left out: then the lock is kept across that, or tasks take turns at a
 //! channel behind it, and whoever waits has nothing to do.
 
-use peerscope_format::vocabulary::Kind;
+use std::collections::BTreeMap;
 
-use crate::collections::{BTreeMap, CompactSort, FxHashMap};
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -121,7 +123,7 @@ fn queues(facts: &Facts<'_>, thresholds: &Thresholds) -> BTreeMap<LockId, Vec<Wa
     }
     let mut queues: BTreeMap<LockId, Vec<Waiter>> = BTreeMap::new();
     for ((lock, task), mut waits) in waiters {
-        waits.order_by_key(|(ns, wait)| (*ns, wait.begin));
+        waits.sort_by_key(|(ns, wait)| (*ns, wait.begin));
         let waiter = Waiter { task, waits, life_ns: life_ns(task) };
         if is_most(waiter.usual().0.saturating_mul(waiter.waits.len() as u64), waiter.life_ns) {
             queues.entry(lock).or_default().push(waiter);
@@ -178,7 +180,7 @@ fn tell(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
         hold.release.map(|release| ts(release).saturating_sub(ts(hold.acquire)))
     };
     let mut by_length: Vec<&Hold> = holds.iter().collect();
-    by_length.order_by_key(|hold| (length(hold), hold.acquire));
+    by_length.sort_by_key(|hold| (length(hold), hold.acquire));
     let usual = by_length[by_length.len() / 2];
     let lock = words.lock(facts, usual.lock, trace.event(usual.acquire).peer());
     let tasks: Vec<TaskId> = waiters.iter().map(|waiter| waiter.task).collect();
@@ -202,7 +204,7 @@ fn tell(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
     }
     finish(facts, &mut finding);
     finding.acts = holds.iter().map(|hold| Object::Hold(hold.acquire)).collect();
-    finding.acts.order();
+    finding.acts.sort();
     finding.acts.dedup();
     finding
 }

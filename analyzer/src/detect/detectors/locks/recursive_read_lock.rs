@@ -4,9 +4,10 @@
 //! and writes alternate, so one day somebody will. Where all writes came before the first nested read or after the
 //! last, they may be those of a program that sets the lock up, and then only reads.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::{Kind, LockAcquire};
 
-use crate::collections::BTreeMap;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

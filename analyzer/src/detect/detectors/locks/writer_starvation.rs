@@ -1,8 +1,8 @@
 //! A task waits to write, while reader after reader is let in before it.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
-use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -60,7 +60,7 @@ impl Readers {
         let reads = facts.holds().of_lock(lock).filter(|hold| hold.mode == Mode::Shared);
         let (acquires, mut asked): (Vec<_>, Vec<_>) =
             reads.map(|hold| (hold.acquire, hold.wait.unwrap_or(hold.acquire))).unzip();
-        asked.order();
+        asked.sort();
         Readers { acquires, asked }
     }
 

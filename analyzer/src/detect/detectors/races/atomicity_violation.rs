@@ -5,8 +5,8 @@
 
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::{finish, section};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

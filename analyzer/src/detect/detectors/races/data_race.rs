@@ -7,11 +7,13 @@
 //!
 //! Races that did not happen, as the tasks took their locks in a lucky order, `predicted_races` finds if it is asked to.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_import::go::RACE_TOPIC;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::predicted_races::{self, Place, PredictedRace};
-use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -230,7 +232,7 @@ impl Accesses {
         if access.writes {
             let others = self.reads.drain().filter(|(reader, _)| *reader != line);
             let mut reads: Vec<EventId> = others.map(|(_, read)| read).filter(races_with).collect();
-            reads.order();
+            reads.sort();
             reads.into_iter().for_each(races);
             self.write = Some((line, event));
         } else {

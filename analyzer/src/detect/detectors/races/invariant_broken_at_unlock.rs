@@ -4,8 +4,8 @@
 //! changes anything sees what was left.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
 
-use crate::collections::FxHashSet;
 use crate::describe::Words;
 use crate::detect::chains::{finish, section};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

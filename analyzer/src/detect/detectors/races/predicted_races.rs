@@ -6,9 +6,11 @@
 //! What is cheap to rule out goes first: accesses with a lock in common; variables and tasks whose accesses something else orders,
 //! whoever has which lock. What is left is looked for among events that are near each other, and only then in the whole trace.
 
-use peerscope_format::vocabulary::{Body, Kind};
+use std::collections::BTreeMap;
 
-use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use crate::facts::{Facts, Hold, Mode};
 use crate::model::{EventId, LineId, LockId, VariableId};
 use crate::reorder::{Firm, Ignored, Meeting, NEAR, Reorder, windows};
@@ -118,7 +120,7 @@ fn accesses<'t>(facts: &Facts<'t>) -> BTreeMap<VariableId, Vec<Accesses<'t>>> {
         let (Some(variable), Some(line)) = (variable, event.line()) else { continue };
         let holds = facts.holds().held_by_line_at(line, event.id());
         let mut locks: Vec<_> = holds.map(|hold| (hold.lock, facts.holds().mode_at(&hold, event.id()))).collect();
-        locks.order_by_key(|(lock, _)| *lock);
+        locks.sort_by_key(|(lock, _)| *lock);
         let groups = variables.entry(variable).or_default();
         let place = places.entry((variable, line, event.src(), writes, locks)).or_insert_with_key(|key| {
             let (_, line, src, writes, locks) = key;
@@ -152,7 +154,7 @@ impl<'f, 't> Search<'f, 't> {
         let of = |group: &Accesses<'_>| (group.line, group.writes);
         let all = groups.iter().flat_map(|group| group.events.iter().map(move |event| (*event, of(group))));
         let mut all: Vec<(EventId, (LineId, bool))> = all.collect();
-        all.order_by_key(|(event, _)| *event);
+        all.sort_by_key(|(event, _)| *event);
         let mut write: Option<EventId> = None;
         // By line: its last read since.
         let mut reads: FxHashMap<LineId, EventId> = FxHashMap::default();

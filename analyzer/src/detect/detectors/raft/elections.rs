@@ -3,8 +3,8 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
-use crate::collections::{CompactSort, FxHashMap};
 use crate::detect::chains::section;
 use crate::detect::finding::Object;
 use crate::facts::raft::changes::Changes;
@@ -108,7 +108,7 @@ impl<'f, 't> Past<'f, 't> {
             in_time && self.asked_as_candidate(claim.peer, facts.rpcs().get(*rpc).send)
         };
         let mut counted: Vec<_> = used.iter().filter(counts).copied().collect();
-        counted.order();
+        counted.sort();
         counted
     }
 
@@ -130,7 +130,7 @@ impl Past<'_, '_> {
         let votes = past.votes.get(&(claim.peer, term)).map_or(&[][..], |votes| votes);
         let in_time = |(_, vote): &&(PeerId, EventId)| !past.facts.order().before(claim.event, *vote);
         let mut votes: Vec<_> = votes.iter().filter(in_time).copied().collect();
-        votes.order_by_key(|(_, event)| *event);
+        votes.sort_by_key(|(_, event)| *event);
         let counted = past.counted(claim, candidacy.map(|(began, _)| began));
         Election { claim: *claim, candidacy, led, votes, counted }
     }

@@ -1,9 +1,10 @@
 //! Shared reporting for the detectors that check a peer's commit, apply and snapshot indexes against a bound.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::Kind;
 
 use super::protocol;
-use crate::collections::BTreeMap;
 use crate::detect::finding::{Finding, Outcome};
 use crate::facts::{Advance, Facts, Mark};
 

@@ -1,8 +1,8 @@
 //! Where whoever judges a consensus protocol is blind.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
-use crate::collections::FxHashSet;
 use crate::detect::finding::Gap;
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;

@@ -1,9 +1,10 @@
 //! What the Raft liveness detectors share: counting rounds, the severity of a stall, witness text and coverage gaps.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, TestEnd};
 
-use crate::collections::{BTreeMap, CompactSort};
 use crate::describe::Words;
 use crate::detect::finding::{Finding, Gap, Nature, Object};
 use crate::detect::gaps;
@@ -107,14 +108,14 @@ pub(crate) fn quorum<'r>(
 ) -> Option<Vec<&'r Round>> {
     let sets = voters(facts, sender.peer, at)?;
     let mut replies: Vec<_> = replies.collect();
-    replies.order_by_key(|round| round.returned);
+    replies.sort_by_key(|round| round.returned);
     let mut needed = Vec::new();
     for set in sets {
         let count = set.len() / 2 + 1 - usize::from(set.contains(&sender.peer));
         let members: Vec<_> = replies.iter().copied().filter(|round| set.binary_search(&round.to).is_ok()).collect();
         needed.extend_from_slice(members.get(..count)?);
     }
-    needed.order_by_key(|round| round.returned);
+    needed.sort_by_key(|round| round.returned);
     needed.dedup_by_key(|round| round.returned);
     (!needed.is_empty()).then_some(needed)
 }
@@ -149,7 +150,7 @@ pub(crate) fn leaderless<'f>(facts: &'f Facts<'_>) -> Vec<Leaderless<'f>> {
     let scope = |peer| facts.trace().peers().scope(peer);
     let claimed = facts.roles().claims().iter().map(|claim| (scope(claim.peer), claim.term));
     let mut led: Vec<_> = claimed.chain(facts.rounds().leaders.iter().map(|it| (scope(it.peer), it.term))).collect();
-    led.order();
+    led.sort();
     let mut runs: BTreeMap<(PeerScope, usize), Vec<&Sender>> = BTreeMap::new();
     for candidate in facts.rounds().candidates.iter().filter(|candidate| is_complete(facts, candidate.first)) {
         if let Err(next) = led.binary_search(&(scope(candidate.peer), candidate.term)) {

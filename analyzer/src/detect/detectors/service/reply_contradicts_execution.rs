@@ -2,9 +2,9 @@
 
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::shared::{self, name, peer};
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Object, Outcome};
 use crate::facts::Facts;

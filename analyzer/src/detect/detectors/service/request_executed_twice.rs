@@ -3,7 +3,6 @@
 use peerscope_format::vocabulary::Kind;
 
 use super::shared::{self, name, peer};
-use crate::collections::CompactSort;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Outcome};
 use crate::facts::Facts;
@@ -119,7 +118,7 @@ fn new_configurations<'a, 't>(facts: &'a Facts<'t>, request: &Request<'t>) -> Ve
     let entries = request.applied.iter().map(|position| &facts.service().replicas.applied[*position]);
     let is_new = |write: &&Write<'_>| write.how == "push" && write.field.to_lowercase().ends_with("configs");
     let mut found: Vec<_> = entries.filter_map(|entry| Some((entry, entry.writes.iter().find(is_new)?))).collect();
-    found.order_by_key(|(entry, _)| entry.index);
+    found.sort_by_key(|(entry, _)| entry.index);
     found.dedup_by_key(|(entry, _)| entry.index);
     found
 }
@@ -136,7 +135,7 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
     let mut entries: Vec<_> = case.executions.iter().map(|(applied, _)| *applied).collect();
     if entries.is_empty() {
         entries.extend(request.applied.iter().map(|position| &replicas.applied[*position]));
-        entries.order_by_key(|applied| applied.index);
+        entries.sort_by_key(|applied| applied.index);
         entries.dedup_by_key(|applied| applied.index);
     }
     let mut finding = shared::error(case.deed(), format!("{} is executed twice", name(request)), FIX);

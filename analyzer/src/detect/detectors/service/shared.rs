@@ -1,8 +1,8 @@
 //! The witnesses, links and gaps that the service's detectors share.
 
 use peerscope_format::value::{MapRef, ValueRef};
+use rustc_hash::FxHashMap;
 
-use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps;
@@ -36,7 +36,7 @@ pub(super) fn first_of_each_test<T>(
 ) -> Outcome {
     let trace = facts.trace();
     let (mut cases, mut findings): (Vec<_>, Vec<Finding>) = (cases.collect(), Vec::new());
-    cases.order_by_key(|(event, _)| *event);
+    cases.sort_by_key(|(event, _)| *event);
     let mut positions = FxHashMap::default();
     for (event, case) in cases {
         let position = *positions.entry(trace.event(event).test()).or_insert(findings.len());

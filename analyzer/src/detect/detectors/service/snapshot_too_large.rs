@@ -1,9 +1,9 @@
 //! A test rejects the size of a snapshot in which one field keeps growing.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
 
 use super::shared::{self, peer};
-use crate::collections::FxHashSet;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Outcome};
 use crate::facts::Facts;

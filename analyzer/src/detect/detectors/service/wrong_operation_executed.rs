@@ -2,9 +2,9 @@
 
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::shared::{self, capitalized, name};
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Outcome};
 use crate::facts::Facts;
@@ -91,7 +91,7 @@ fn misexecuted<'a, 't>(facts: &'a Facts<'t>) -> Vec<Case<'a, 't>> {
         .filter_map(|(request, applied)| Some((request, applied, request.execution(applied)?)))
         .filter(|(.., write)| write.how == "set" && write.key.is_some())
         .collect();
-    writes.order_by_key(|(.., write)| write.event);
+    writes.sort_by_key(|(.., write)| write.event);
     let (mut latest, mut extending, mut seen) = (FxHashMap::default(), FxHashSet::default(), FxHashSet::default());
     let mut cases = Vec::new();
     for (request, applied, write) in writes {

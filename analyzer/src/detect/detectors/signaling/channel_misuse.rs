@@ -6,8 +6,8 @@
 //! send and a close is one only where somebody closes by a deed: the last sender that is dropped has sent before.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{finish, shows_all_of};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -111,7 +111,7 @@ impl Closes {
         let words = Words(facts.trace());
         let name = |channel: ChannelId| facts.trace().tables().channels.name(channel);
         let mut twice: Vec<_> = self.by_deed.keys().map(|channel| (*channel, &self.by_channel[channel])).collect();
-        twice.order();
+        twice.sort();
         let found = twice.into_iter().filter_map(|(channel, closes)| {
             let [first, second, ..] = closes[..] else { return None };
             // Where that ends nobody, a channel may be closed as often as one likes.
@@ -204,7 +204,7 @@ fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
         }
     }
     let mut last: Vec<_> = last.into_iter().collect();
-    last.order();
+    last.sort();
     let mut found: Vec<Finding> = Vec::new();
     let mut told: Option<ChannelId> = None;
     for ((channel, task), send) in last {

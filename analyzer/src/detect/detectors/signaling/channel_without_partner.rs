@@ -1,8 +1,10 @@
 //! A task waits on a channel of which nobody else uses the other end.
 
-use peerscope_format::vocabulary::{Body, Kind};
+use std::collections::BTreeSet;
 
-use crate::collections::{BTreeSet, FxHashMap, FxHashSet};
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use crate::describe::Words;
 use crate::detect::chains::{self, class_if_hung, finish, kept_from_others, missed, shows_all};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

@@ -1,8 +1,8 @@
 //! A task waits for a notify that was made before it waited.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{self, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

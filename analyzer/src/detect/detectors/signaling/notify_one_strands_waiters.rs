@@ -1,8 +1,8 @@
 //! Several tasks wait for one change, and only one of them is told.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::{self, LONGEST_STORY, class_if_hung, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

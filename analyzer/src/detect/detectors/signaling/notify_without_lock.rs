@@ -3,9 +3,11 @@
 //! Whoever notifies need not hold the lock. But the change must be made under it, or the lock be taken between the change and the
 //! notify: else both can come after a task has looked, and before it waits.
 
-use peerscope_format::vocabulary::{Body, Kind};
+use std::collections::BTreeMap;
 
-use crate::collections::{BTreeMap, FxHashMap};
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

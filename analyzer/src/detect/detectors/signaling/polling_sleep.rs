@@ -1,9 +1,9 @@
 //! A task sleeps and looks, sleeps and looks, until something has changed.
 
 use peerscope_format::vocabulary::{Body, Kind, VarWrite};
+use rustc_hash::FxHashMap;
 
 use super::looks::{Watch, watches};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -72,7 +72,7 @@ fn goes_on(trace: &Trace, watch: &Watch) -> bool {
 /// By task and source line: the last read there, of all tasks that watch.
 fn last_looks<'t>(trace: &'t Trace, polls: &[Watch]) -> FxHashMap<(TaskId, &'t str), EventId> {
     let mut tasks: Vec<TaskId> = polls.iter().map(|watch| watch.task).collect();
-    tasks.order();
+    tasks.sort();
     tasks.dedup();
     let reads = tasks.into_iter().flat_map(|task| trace.task_events(task).iter().map(move |event| (task, event)));
     let reads = reads.filter(|(_, event)| trace.event(*event).kind() == Some(Kind::VarRead));

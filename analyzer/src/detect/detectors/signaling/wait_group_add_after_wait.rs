@@ -1,8 +1,8 @@
 //! A task adds itself to a wait group, while another may have waited for it already.
 
 use peerscope_format::vocabulary::{Kind, Waiting};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

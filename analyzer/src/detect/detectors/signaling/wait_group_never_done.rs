@@ -1,8 +1,8 @@
 //! A task waits for a group of which somebody will never be done.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{class_if_hung, finish, is_idle, kept_from_others, missed, shows_all};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

@@ -2,9 +2,11 @@
 //!
 //! Delays count only on threads that alone poll some tasks; hangs count on any runtime. A lock that is released soon is not reported.
 
-use peerscope_format::vocabulary::{Body, Kind};
+use std::collections::BTreeMap;
 
-use crate::collections::{BTreeMap, FxHashMap};
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::chains::{self, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

@@ -5,8 +5,8 @@
 //! something that nobody else uses any more is mentioned.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{but, class, finish, is_idle, tell};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -244,7 +244,7 @@ impl Used {
         // Of many who wait each is another who has not ended: the first tells.
         let mut gone: Vec<TaskId> =
             others().all(|other| trace.lifetime(*other).end.is_some()).then(|| others().copied().collect())?;
-        gone.order();
+        gone.sort();
         Some(gone)
     }
 }

@@ -1,8 +1,8 @@
 //! A task that can never go on, or that still waited when the program ended.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
-use crate::collections::{CompactSort, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{self, LONGEST_STORY, finish, hold, tell};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -72,7 +72,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
     }
     let process = |stuck: &&Stuck| facts.trace().tasks().scope(stuck.wait.task);
-    asleep.order_by_key(process);
+    asleep.sort_by_key(process);
     let of_processes = asleep.chunk_by(|one, other| process(one) == process(other));
     outcome.findings.extend(of_processes.map(|asleep| standstill(facts, asleep)));
     outcome.gaps.extend(cut_waits(facts, &cut_short));
@@ -224,7 +224,7 @@ fn cut_waits(facts: &Facts<'_>, stuck: &[&Stuck]) -> Option<Gap> {
     let first = stuck.first()?;
     let trace = facts.trace();
     let mut peers: Vec<_> = stuck.iter().filter_map(|stuck| trace.event(stuck.wait.begin).peer()).collect();
-    peers.order();
+    peers.sort();
     peers.dedup();
     let who = match stuck.len() - 1 {
         0 => "a task waits".to_owned(),

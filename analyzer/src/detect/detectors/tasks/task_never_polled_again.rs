@@ -3,9 +3,11 @@
 //! Every queue is long now and then. So it counts how often the thread that is to poll the task has polled one and the same other
 //! task since: who stands in a queue comes before whoever joins it later.
 
-use peerscope_format::vocabulary::{Body, Kind};
+use std::collections::BTreeMap;
 
-use crate::collections::{BTreeMap, CompactSort, FxHashMap};
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::chains::{LONGEST_STORY, finish};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -151,7 +153,7 @@ fn ready_at_end(trace: &Trace) -> Vec<Ready> {
     // A waker may be called when its task has long ended.
     let lives = |task: TaskId| trace.lifetime(task).end.is_none();
     ready.retain(|ready| ready.thread != ready.task && !trace.lifetime(ready.task).daemon && lives(ready.task));
-    ready.order_by_key(|ready| ready.since);
+    ready.sort_by_key(|ready| ready.since);
     ready
 }
 

@@ -4,8 +4,8 @@
 //! slept and woken since, and sleeps again, was due to look and did not.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -79,7 +79,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     }
     let mut outliving: Vec<_> =
         sleeps.into_iter().filter(|(_, (_, sleeps))| comes_round(trace, sleeps, least)).collect();
-    outliving.order_by_key(|(task, _)| *task);
+    outliving.sort_by_key(|(task, _)| *task);
     let findings = outliving.iter().map(|(task, (stop, sleeps))| judge(facts, *task, *stop, sleeps)).collect();
     Outcome::new(findings, missing_parts(facts))
 }

@@ -4,8 +4,8 @@
 //! is no more than mentioned. One of a peer that was killed before it is none of the program's.
 
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

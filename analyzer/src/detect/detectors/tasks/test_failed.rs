@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::vocabulary::Kind;
 use peerscope_import::go::GOROUTINE_TOPIC;
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILED, Witness};
@@ -98,7 +98,7 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
         }
         None => finding.witness(failure.event, "the test fails"),
     }
-    finding.witnesses.order_by_key(|witness| witness.event);
+    finding.witnesses.sort_by_key(|witness| witness.event);
     finding.suffers.push((Object::Panic(failure.event), failure.event));
     finding
 }

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::{Log, Logs, Row};
-use crate::collections::CompactSort;
 use crate::model::{Dense, EventId, PeerId};
 
 /// The lowest index with some property, from each event at which that changes.
@@ -37,7 +36,7 @@ impl Logs {
                 highest = terms().max();
             }
         }
-        candidates.order();
+        candidates.sort();
         candidates.dedup();
         self.lowest(peers, &candidates, |logs, index| {
             let term = |log: &Log<'_>, index| log.slot(index).entry()?.term;
@@ -65,7 +64,7 @@ impl Logs {
                 touch(event, pair[0].extent.certain, pair[1].extent.certain);
             }
         }
-        touched.order();
+        touched.sort();
         let (mut found, mut unchecked) = (Lowest::new(), BinaryHeap::new());
         for changes in touched.chunk_by(|one, other| one.0 == other.0) {
             let event = changes[0].0;

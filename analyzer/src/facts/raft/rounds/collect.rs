@@ -2,10 +2,10 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend};
+use rustc_hash::FxHashMap;
 
 use super::message::{Arguments, Results, mentions};
 use super::{Index, Link, Reply, Request, Round, Rounds, Sender};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::Facts;
 use crate::model::{EventId, MessageId, PeerId, Trace};
 
@@ -71,13 +71,13 @@ pub(super) fn collect(facts: &Facts<'_>) -> Rounds {
     for (senders, incomplete) in
         [(&mut rounds.leaders, &mut rounds.incomplete_appends), (&mut rounds.candidates, &mut rounds.incomplete_votes)]
     {
-        senders.order_by_key(|sender| (sender.term, sender.first));
+        senders.sort_by_key(|sender| (sender.term, sender.first));
         for sender in senders {
-            sender.links.order_by_key(|link| link.to);
-            sender.links.iter_mut().for_each(|link| link.rounds.order_by_key(|round| round.returned));
+            sender.links.sort_by_key(|link| link.to);
+            sender.links.iter_mut().for_each(|link| link.rounds.sort_by_key(|round| round.returned));
             incomplete.extend((!records_replies).then_some(sender.peer));
         }
-        incomplete.order();
+        incomplete.sort();
         incomplete.dedup();
     }
     rounds

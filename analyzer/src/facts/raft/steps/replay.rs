@@ -2,9 +2,9 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Commit, Kind, Progress, Role, Snapshot};
+use rustc_hash::FxHashMap;
 
 use super::step::{Handled, RaftRole, Sent, State, Step};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::raft::exchanges::reply_content;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::{Arguments, Results};
@@ -114,7 +114,7 @@ impl<'t, V: FnMut(&Step<'t>)> Replay<'t, V> {
 
     fn finish(mut self) {
         let mut open: Vec<_> = self.handlers.into_values().map(|(step, _)| step).filter(is_call).collect();
-        open.order_by_key(|step| step.begin);
+        open.sort_by_key(|step| step.begin);
         let last = self.peers.into_iter().flat_map(|peer| peer.replied.into_iter().chain(peer.own.map(|own| own.1)));
         last.chain(open).for_each(|step| (self.visit)(&Step { is_complete: false, ..step }));
     }

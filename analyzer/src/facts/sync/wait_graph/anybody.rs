@@ -1,9 +1,9 @@
 //! Waits that any task of the process could end, and whether a task is left that can run.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
 use super::{Moment, Root, WaitGraph, flag};
-use crate::collections::FxHashSet;
 use crate::model::{Dense, EventId, TaskId, Trace};
 
 /// By process: whether something can run in it besides the tasks of `graph` that wait. Exact only where a wait depends on it.

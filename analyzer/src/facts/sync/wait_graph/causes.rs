@@ -1,8 +1,9 @@
 //! What the wait-for graph has learned about the causes of its hangs, for the detectors that name them.
 
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use super::starved::pool_of;
 use super::{Blocker, Cancelled, Misdirected, Moment, Outlook, Root, WaitGraph, signals};
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::facts::{Wait, WaitOn};
 use crate::model::{EventId, SourceId, TaskId, Trace};
 
@@ -63,13 +64,13 @@ impl WaitGraph {
         let polls =
             self.stuck.iter().map(|stuck| stuck.wait).filter(|wait| wait.on == WaitOn::Poll && is_hung(wait.task));
         let mut jobs: Vec<_> = polls.filter_map(|wait| Some((queued_in(facts.trace(), &wait)?, wait))).collect();
-        jobs.order_by_key(|(pool, wait)| (*pool, wait.begin));
+        jobs.sort_by_key(|(pool, wait)| (*pool, wait.begin));
         let pools = jobs.chunk_by(|one, other| one.0 == other.0);
         causes.queued = pools.map(|jobs| jobs.iter().map(|(_, wait)| *wait).collect()).collect();
         let awaited = || hung.iter().filter(|wait| !matches!(wait.on, WaitOn::Join(_) | WaitOn::Group(_)));
         let is_only_hang = awaited().map(|wait| wait.on).collect::<FxHashSet<_>>().len() == 1;
         let blocked = awaited().map(|wait| wait.task).collect::<FxHashSet<_>>().len();
-        hung.order_by_key(|wait| (wait.on, wait.begin));
+        hung.sort_by_key(|wait| (wait.on, wait.begin));
         for queue in hung.chunk_by(|one, other| one.on == other.on) {
             let (first, victim) = (queue[0], queue[queue.len() - 1]);
             let holds = match first.on {

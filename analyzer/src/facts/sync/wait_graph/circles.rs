@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 
 use super::{Blocker, Cycle, End, Moment, Root, Step, WaitGraph};
-use crate::collections::CompactSort;
 
 impl WaitGraph {
     /// Finds the cycles among the helpless, and says of each of these what its chain ends in.
@@ -15,7 +14,7 @@ impl WaitGraph {
             let start = knot.iter().copied().min_by_key(|place| self.stuck[*place].wait.begin);
             found.extend(start.and_then(|start| self.shortest_cycle(start, knot, &next)).map(|cycle| (cycle, knot)));
         }
-        found.order_by_key(|(cycle, _)| cycle.steps[0].wait.begin);
+        found.sort_by_key(|(cycle, _)| cycle.steps[0].wait.begin);
         for (number, (cycle, knot)) in found.into_iter().enumerate() {
             knot.iter().for_each(|place| self.stuck[*place].root = Root::Cycle(number));
             self.lead_into(&cycle, knot, &next);
@@ -81,7 +80,7 @@ impl WaitGraph {
     /// The shortest way from `start` back to it within `knot`.
     fn shortest_cycle(&self, start: usize, knot: &[usize], next: &[Vec<(usize, Blocker)>]) -> Option<Cycle> {
         let mut members = knot.to_vec();
-        members.order();
+        members.sort();
         let mut came_by: Vec<Option<(usize, Blocker)>> = vec![None; members.len()];
         let mut to_visit = VecDeque::from([start]);
         while let Some(at) = to_visit.pop_front() {
@@ -114,7 +113,7 @@ impl WaitGraph {
     /// Leads the chains of all of `knot` into its `cycle`, and round it, so that none goes round elsewhere.
     fn lead_into(&mut self, cycle: &Cycle, knot: &[usize], next: &[Vec<(usize, Blocker)>]) {
         let mut members = knot.to_vec();
-        members.order();
+        members.sort();
         let mut behind: Vec<Vec<(usize, Blocker)>> = vec![Vec::new(); members.len()];
         for &place in knot {
             for (next, blocker) in &next[place] {

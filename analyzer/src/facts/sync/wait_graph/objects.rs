@@ -4,11 +4,11 @@
 use std::collections::VecDeque;
 
 use peerscope_format::vocabulary::{Body, ChanNew, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::doubts::may_have_passed_on;
 use super::partners::request;
 use super::{Moment, Wait, WaitOn, flag};
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::model::{Event, EventId, TaskId};
 
 const KINDS: [Kind; 13] = [
@@ -149,7 +149,7 @@ impl Objects {
     /// The last acquisition of each task that holds permits of a pool, in the trace's order.
     pub(super) fn permit_holds(&self, on: WaitOn) -> Vec<EventId> {
         let mut holds: Vec<_> = self.given[&object(on)].holders.values().map(|(_, acquire)| *acquire).collect();
-        holds.order();
+        holds.sort();
         holds
     }
 

@@ -4,12 +4,12 @@
 //! a cycle of waits through partners. Once all its waits have lasted long it is a hang, even while unrelated tasks run.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
 use super::circles::knots;
 use super::objects::object_of;
 use super::polls::back_from;
 use super::{Moment, Root, WaitGraph, flag};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Wait, WaitOn};
 use crate::model::EventId;
 
@@ -70,7 +70,7 @@ impl Partners {
         found.retain_mut(|knot| {
             let is_cycle = knot.len() > 1 && knot.iter().any(|node| *node >= count);
             knot.retain(|node| *node < count);
-            knot.order_by_key(|place| graph.stuck[*place].wait.begin);
+            knot.sort_by_key(|place| graph.stuck[*place].wait.begin);
             let wait = |place: &usize| &graph.stuck[*place].wait;
             // Workers that feed their own queue all wait on one object.
             let has_two_objects = || knot.iter().any(|place| wait(place).on != wait(&knot[0]).on);

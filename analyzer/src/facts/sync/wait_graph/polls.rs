@@ -6,9 +6,9 @@
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
 use super::{Blocker, Moment, Root, Stuck, starved};
-use crate::collections::{CompactSort, FxHashMap};
 use crate::facts::{Wait, WaitOn};
 use crate::model::{Event, EventId, SourceId, TaskId, Trace};
 
@@ -44,7 +44,7 @@ pub(super) fn alone(trace: &Trace, waits: &[Wait]) -> Vec<(SourceId, Wait)> {
     let alone = waits.iter().filter(is_alone).map(|wait| (trace.tasks().scope(wait.task), *wait));
     let mut alone: Vec<(SourceId, Wait)> = alone.collect();
     // A process has one such thread at most, whatever a trace says.
-    alone.order_by_key(|(process, _)| *process);
+    alone.sort_by_key(|(process, _)| *process);
     alone.dedup_by_key(|(process, _)| *process);
     alone
 }
@@ -95,7 +95,7 @@ pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
     let forsaken = last.filter(|(task, pend)| is_forsaken(moment, trace.event(*pend), *task));
     found.extend(forsaken.map(|(task, pend)| stuck(task, pend, Vec::new(), Root::Forsaken(task))));
     found.retain(|stuck: &Stuck| !moment.has_ended(stuck.wait.task));
-    found.order_by_key(|stuck| stuck.wait.task);
+    found.sort_by_key(|stuck| stuck.wait.task);
     found.dedup_by_key(|stuck| stuck.wait.task);
     found
 }

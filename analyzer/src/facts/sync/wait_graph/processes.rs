@@ -4,9 +4,9 @@ use peerscope_format::header::StopReason;
 use peerscope_format::value::{Id, Value};
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_format::wire::Census;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Moment;
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::facts::{Facts, Wait, WaitOn};
 use crate::model::{Dense, EventId, SourceId, TaskId};
 use crate::read::ProblemKind;

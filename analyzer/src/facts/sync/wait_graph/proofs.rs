@@ -4,9 +4,9 @@
 //! proves nothing, because any goroutine may own the other end of a channel or unlock a mutex.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
 use super::{Outlook, Root, Stuck, WaitGraph, doubts};
-use crate::collections::FxHashSet;
 use crate::facts::sync::sockets::is_over_connection;
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Facts, WaitOn};

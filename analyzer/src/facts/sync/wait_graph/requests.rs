@@ -1,11 +1,11 @@
 //! Requests that a task received and then dropped, because the future that handled them was cancelled.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
 use super::Moment;
 use super::objects::object_of;
 use super::polls::back_from;
-use crate::collections::FxHashMap;
 use crate::facts::{Wait, WaitOn};
 use crate::model::{Event, EventId};
 

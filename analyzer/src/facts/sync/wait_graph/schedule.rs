@@ -2,11 +2,11 @@
 //! they wait for: a task with more wakers than recorded waits also waits for something untracked, such as I/O.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::polls::{back_from, blocked_thread};
 use super::processes::LONG_NS;
 use super::{Moment, flag};
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::facts::{Wait, WaitOn};
 use crate::model::{Event, EventId, TaskId};
 
@@ -119,7 +119,7 @@ impl Schedule {
         }
         waits.retain(|wait| !ignored.contains(&wait.begin));
         waits.extend(schedule.stalled.iter().map(|(_, wait)| *wait).filter(|wait| wait.on == WaitOn::Poll));
-        waits.order_by_key(|wait| wait.task);
+        waits.sort_by_key(|wait| wait.task);
         schedule
     }
 

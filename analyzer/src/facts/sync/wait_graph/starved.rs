@@ -1,10 +1,13 @@
 //! Tasks that need nothing but a thread, while every thread that could run them is blocked: the workers of an async runtime, or the
 //! threads of a blocking pool. Any one of those threads would do.
 
+use std::collections::BTreeMap;
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use super::polls::{last_word, stuck};
 use super::processes::LONG_NS;
 use super::{Blocker, MAX_HOLDERS, Moment, Root, Stuck};
-use crate::collections::{BTreeMap, CompactSort, FxHashMap, FxHashSet};
 use crate::facts::Wait;
 use crate::model::{EventId, SourceId, TaskId, Trace};
 
@@ -92,8 +95,8 @@ fn unstarted(moment: &Moment<'_, '_>) -> impl Iterator<Item = (TaskId, EventId)>
 
 /// Makes each task of `queue` wait for any of `threads`. In a long queue the later ones wait for the first, which keeps the graph linear.
 fn queue_up(mut threads: Vec<(EventId, TaskId)>, mut queue: Vec<(EventId, TaskId)>) -> Vec<Stuck> {
-    threads.order();
-    queue.order();
+    threads.sort();
+    queue.sort();
     let waits = queue.iter().enumerate().map(|(place, (begin, task))| {
         let blockers = if place < MAX_HOLDERS || threads.len() <= MAX_HOLDERS { &threads[..] } else { &queue[..1] };
         let blockers: Vec<_> = blockers.iter().map(|&(wait, task)| Blocker::Poller { wait, task }).collect();

@@ -1,9 +1,9 @@
 //! Which waits end by themselves after a time.
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
 use super::Moment;
-use crate::collections::FxHashSet;
 use crate::facts::{Facts, Wait, WaitOn};
 
 /// Which sorts of waits have timed out at which lines: those that are open there will as well. Not every emitter says of a wait

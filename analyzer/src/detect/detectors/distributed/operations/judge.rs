@@ -5,7 +5,6 @@ use std::rc::Rc;
 use peerscope_format::value::ValueRef;
 
 use super::{Object, Operation, RealTime, Sort};
-use crate::collections::CompactSort;
 use crate::linearizability::models::{
     KeyValue, KeyValueOperation, Lock, LockOperation, Queue, QueueOperation, Register, RegisterOperation, Text,
 };
@@ -109,7 +108,7 @@ fn search<M: Model>(
 /// Counts anew the clocks by which anybody asked: a search that knows one clock is faster and says more.
 fn leave_out_silent_clocks<O>(history: &mut [Call<O>]) {
     let mut clocks: Vec<usize> = history.iter().map(|call| call.clock).collect();
-    clocks.order();
+    clocks.sort();
     clocks.dedup();
     for call in history {
         call.clock = clocks.partition_point(|clock| *clock < call.clock);

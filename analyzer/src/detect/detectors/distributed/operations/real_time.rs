@@ -1,11 +1,11 @@
 //! What came before what between the operations of clients: by the time of one clock; between clocks only as far as messages say.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
-use crate::collections::{BTreeSet, CompactSort, FxHashMap};
 use crate::model::{Dense, Event, EventId, Trace};
 
 /// When the calls and returns of clients were.
@@ -36,7 +36,7 @@ impl<'t> RealTime<'t> {
             events[time.clock(event)].push((time.shown(event), event.id()));
         }
         for (clock, mut events) in events.into_iter().enumerate() {
-            events.order();
+            events.sort();
             for same in events.chunk_by(|one, other| one.0 == other.0) {
                 // Of several files no line stands before another.
                 let source = |(_, event): &(u64, EventId)| trace.event(*event).source();

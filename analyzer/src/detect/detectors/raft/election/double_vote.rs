@@ -7,8 +7,8 @@
 use std::cell::OnceCell;
 
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::chains::section;

@@ -6,8 +6,8 @@ use std::cell::OnceCell;
 
 use peerscope_format::value::{Term, ValueRef};
 use peerscope_format::vocabulary::{Kind, RpcReturn};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::detect::finding::Gap;
 use crate::detect::gaps;
 use crate::facts::raft::exchanges::reply_content;

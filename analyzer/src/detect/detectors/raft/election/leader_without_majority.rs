@@ -5,7 +5,6 @@
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::collections::CompactSort;
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -104,7 +103,7 @@ fn voters(facts: &Facts<'_>, claim: &Claim) -> Vec<PeerId> {
     if facts.ballots().of(claim.peer, claim.term).is_empty() {
         voters.push(claim.peer);
     }
-    voters.order();
+    voters.sort();
     voters.dedup();
     voters
 }

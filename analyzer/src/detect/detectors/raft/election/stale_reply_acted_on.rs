@@ -7,9 +7,9 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, ReplyUsed, RpcReply, RpcReturn};
+use rustc_hash::FxHashSet;
 
 use super::inferred_uses::InferredUses;
-use crate::collections::{CompactSort, FxHashSet};
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::chains::section;
@@ -325,7 +325,7 @@ fn uses_unnamed(facts: &Facts<'_>) -> Option<Gap> {
     let uses = trace.events_of(&[Kind::ReplyUsed]).filter(unnamed);
     let peers: Vec<_> = uses.map(|event| event.peer()).collect();
     let mut named: Vec<_> = peers.iter().flatten().copied().collect();
-    named.order();
+    named.sort();
     named.dedup();
     let count = peers.len();
     let name = if count == 1 { "names" } else { "name" };

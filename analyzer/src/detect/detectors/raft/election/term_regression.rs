@@ -4,12 +4,13 @@
 //! only if the larger term was stated before in happens-before. What only two statements of term, role or vote in unordered
 //! tasks contradict is a gap.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, RangeInclusive};
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{BTreeMap, BTreeSet, CompactSort, FxHashMap, FxHashSet};
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -205,7 +206,7 @@ fn in_order(trace: &Trace) -> Vec<RangeInclusive<EventId>> {
         (*first, *last) = (seen.first.min(*first), seen.last.max(*last));
     }
     let mut spans: Vec<_> = spans.into_iter().collect();
-    spans.order();
+    spans.sort();
     let all = (EventId(u32::MAX), EventId(0));
     // Replace each term's span with the first event of any higher term and the last event of any lower term.
     for terms in spans.chunk_by_mut(|((one, _), _), ((other, _), _)| one == other) {

@@ -6,10 +6,11 @@
 //! Some systems tell leaders apart by term *and* peer, so that a term may have several. Their traces say so in the
 //! header: `"meta":{"leader-id":"term,peer"}`; then there is nothing to find here.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
 
-use crate::collections::{BTreeMap, CompactSort};
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -111,7 +112,7 @@ fn tell(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
         format!("{} {} claim to lead term {term}", words.peers(&peers), if peers.len() == 2 { "both" } else { "all" });
     let mut finding = Finding::new(Class::Happened, Nature::Violation, claims[1].event, title, fix(facts, &elections));
     let mut story = story(facts, past.changes, &elections);
-    story.order();
+    story.sort();
     story.dedup_by_key(|(_, event)| *event);
     let mut told: Vec<EventId> = Vec::new();
     for (part, event) in story {
@@ -130,7 +131,7 @@ fn tell(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
     finding.order_witnesses();
     finding.suffers = elections.iter().flat_map(|election| election.stands_on(facts)).collect();
     finding.acts = vec![Object::Election(trace.peers().scope(claims[0].peer), term)];
-    finding.suffers.order();
+    finding.suffers.sort();
     finding.suffers.dedup();
     finding.peers = peers;
     finding.term = Some(term);
@@ -278,7 +279,7 @@ fn members_unseen(facts: &Facts<'_>) -> Option<Gap> {
         };
         let members = ids.iter().flat_map(|ids| ids.iter()).filter_map(|id| trace.peer_of(event, id));
         peers.extend(members.filter(|peer| facts.coverage().peer(*peer).events == 0));
-        peers.order();
+        peers.sort();
         peers.dedup();
     }
     let gap = gaps::of_peers(facts, peers, |one| {
@@ -293,7 +294,7 @@ fn strange_roles(facts: &Facts<'_>) -> Option<Gap> {
     const MOST: usize = 4;
     let strange = facts.roles().unknown_words();
     let mut names: Vec<_> = strange.iter().map(|(_, word, _)| format!("{word:?}")).collect();
-    names.order();
+    names.sort();
     names.dedup();
     let roles = if names.len() == 1 { "role" } else { "roles" };
     if names.len() > MOST {

@@ -5,8 +5,8 @@
 
 use peerscope_format::value::{Id, LogIndex, Term};
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe;
 use crate::describe::Words;
 use crate::describe::raft::{name, writing};

@@ -2,9 +2,11 @@
 //!
 //! A state machine may be slow, so entries that are applied late are not reported.
 
-use peerscope_format::vocabulary::Kind;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::collections::{BTreeMap, BTreeSet, FxHashMap};
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};

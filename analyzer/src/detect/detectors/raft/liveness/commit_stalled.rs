@@ -2,8 +2,8 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
-use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::describe::raft::{tell, writing};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
@@ -107,7 +107,7 @@ fn commit_steps(facts: &Facts<'_>, leader: &Sender) -> Vec<Mark> {
     let appends =
         leader.rounds().filter(|round| round.request == Request::Append || round.leader_commit.get() > Some(0));
     steps.extend(appends.filter_map(|round| Some(Mark { index: round.leader_commit.get()?, event: round.sent })));
-    steps.order_by_key(|mark| mark.event);
+    steps.sort_by_key(|mark| mark.event);
     steps.dedup_by(|next, kept| next.index <= kept.index);
     steps.shrink_to_fit();
     steps

@@ -7,12 +7,13 @@
 //! requests of a term arrived must be in the trace. If a test fails without a leader, terms in which a majority could communicate
 //! count despite faults.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
 
-use crate::collections::{BTreeMap, BTreeSet, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};

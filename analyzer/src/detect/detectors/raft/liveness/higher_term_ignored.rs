@@ -1,6 +1,7 @@
 //! A leader keeps sending in its term although the replies carry a higher one.
 
-use crate::collections::FxHashMap;
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};

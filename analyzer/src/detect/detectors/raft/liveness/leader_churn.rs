@@ -3,9 +3,11 @@
 //! An overloaded machine also delays heartbeats. Unless the challengers had just received one, the churn is therefore
 //! reported only if it lasts until a test fails.
 
-use peerscope_format::vocabulary::Kind;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::collections::{BTreeMap, BTreeSet, CompactSort, FxHashMap};
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls;
@@ -81,7 +83,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     }
     let mut findings = Vec::new();
     for (cluster, (mut claims, candidates)) in clusters {
-        claims.order_by_key(|claim| claim.term);
+        claims.sort_by_key(|claim| claim.term);
         let leader = |claim: &Claim| leaders.get(&(claim.peer, claim.term)).copied();
         let length = |claim: &Claim| leader(claim).map_or(0, |leader| leader.rounds().count());
         let is_calm = |from, to| {

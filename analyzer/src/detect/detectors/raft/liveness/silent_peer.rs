@@ -1,8 +1,8 @@
 //! A test finds no leader or no agreement while a connected peer sends no heartbeats, or starts no election.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{limits, stalls};

@@ -2,7 +2,8 @@
 //!
 //! Figure 2 allows this, so it is an error only if a test fails before the search ends.
 
-use crate::collections::FxHashMap;
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};

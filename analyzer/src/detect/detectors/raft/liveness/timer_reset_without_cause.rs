@@ -4,10 +4,12 @@
 //! its term or role. Some begin anew with each new term, and that does no harm as long as somebody wins soon. But where a peer
 //! refuses one candidate after the other, and puts off its own election for each, it has no turn itself.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, TimerSet};
+use rustc_hash::FxHashMap;
 
-use crate::collections::{BTreeMap, FxHashMap};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::{protocol, stalls};

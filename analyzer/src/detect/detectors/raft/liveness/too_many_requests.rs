@@ -1,8 +1,10 @@
 //! A test's limit on RPCs or their size fails because one line sends too often, or repeats acknowledged entries.
 
-use peerscope_format::vocabulary::Kind;
+use std::collections::BTreeMap;
 
-use crate::collections::{BTreeMap, FxHashMap};
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::limits;

@@ -1,9 +1,10 @@
 //! No leader is elected because peers refuse votes that Figure 2 requires them to grant.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
 
-use crate::collections::{BTreeMap, CompactSort};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls;
@@ -59,7 +60,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         let voters = candidate.rounds().filter(|round| round.reply == Reply::Accepted).map(|round| round.to);
         votes.extend(voters.chain([candidate.peer]).map(|peer| ((peer, Some(candidate.term)), EventId(0))));
     }
-    votes.order();
+    votes.sort();
     // Only earlier votes count: a peer may become a candidate just before it increments its term.
     let has_voted = |round: &Round, term| {
         let first = votes.get(votes.partition_point(|(key, _)| *key < (round.to, term)));

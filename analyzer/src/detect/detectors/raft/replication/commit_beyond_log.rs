@@ -3,10 +3,11 @@
 //! Some tell a commit before the entries that came with it, so the log counts as it is at the end of the step. A leader is not
 //! judged: it may hold in memory what it has yet to write.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::vocabulary::Kind;
 
 use super::compared::{Uncompared, uncompared};
-use crate::collections::BTreeMap;
 use crate::describe::Words;
 use crate::describe::raft::{committing, name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

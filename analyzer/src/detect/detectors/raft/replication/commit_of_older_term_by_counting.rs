@@ -4,8 +4,8 @@
 //! leader's own term, the older ones were committed with it.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe;
 use crate::describe::Words;
 use crate::describe::raft::{committing, name, writing};

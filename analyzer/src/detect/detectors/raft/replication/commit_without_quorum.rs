@@ -7,9 +7,9 @@
 use std::cell::LazyCell;
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::disks::Disks;
-use crate::collections::{CompactSort, FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::describe::raft::{committing, name, writing};
 use crate::detect::chains::section;
@@ -101,7 +101,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let copies = copies(facts, &advance, &entry);
         let is_durable = |copy: &&Entry| disks.may_have(facts, &advance, copy);
         let mut having: Vec<_> = copies.iter().chain([&entry]).filter(is_durable).map(|copy| copy.peer).collect();
-        having.order();
+        having.sort();
         having.dedup();
         match quorums.judge(config, term, event, &having) {
             Quorum::Missing(minority) => {

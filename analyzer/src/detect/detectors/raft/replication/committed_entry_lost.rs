@@ -3,9 +3,11 @@
 //! A log may be cut short and written again within one step; what counts is what stands there when the peer does
 //! something else. That a restart brings back less than was committed proves nothing: the others may have kept it.
 
-use peerscope_format::vocabulary::Kind;
+use std::collections::BTreeMap;
 
-use crate::collections::{BTreeMap, FxHashMap};
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
 use crate::describe::Words;
 use crate::describe::raft::{committing, name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

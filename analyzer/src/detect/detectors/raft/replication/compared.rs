@@ -5,8 +5,8 @@
 
 use peerscope_format::value::{LogIndex, Term};
 use peerscope_format::vocabulary::{Body, Kind, RpcSend};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::facts::{Advance, Advanced, Entry, Facts, Mark};
 use crate::model::{Event, EventId, LineId, PeerId};
 

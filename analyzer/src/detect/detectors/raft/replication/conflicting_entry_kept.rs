@@ -2,8 +2,8 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

@@ -1,8 +1,8 @@
 //! Whether a copy of an entry was on its peer's disk when the entry was committed.
 
 use peerscope_format::vocabulary::{Kind, Persist};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::facts::{Advance, Entry, Facts, Mark};
 use crate::model::{EventId, PeerId};
 

@@ -4,10 +4,11 @@
 //! the contents and the terms of the entries right before; all else follows. Tails that differ in their terms are
 //! nothing unusual.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
 
-use crate::collections::BTreeMap;
 use crate::describe::Words;
 use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

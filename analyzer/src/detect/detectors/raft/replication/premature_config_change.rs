@@ -1,9 +1,11 @@
 //! A leader changes the membership while an earlier change may still be uncommitted.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
-use crate::collections::{BTreeMap, FxHashMap};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::stalls;

@@ -6,8 +6,8 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, MsgRecv, Progress, RpcReply, RpcReturn, RpcSend};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::message_replies::outlives_its_term;

@@ -4,10 +4,10 @@
 //! `persist` cannot be judged. Whether the disk or the answer was first, only an order between the two proves.
 
 use peerscope_format::vocabulary::{Kind, LogAppend, LogTruncate, MsgSend, Persist, RpcReply, Snapshot};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::promises::{Memory, Promise, What, written};
 use super::relayed;
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

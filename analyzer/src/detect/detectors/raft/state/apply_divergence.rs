@@ -1,9 +1,11 @@
 //! Two peers apply different entries at one index.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Apply, Kind};
+use rustc_hash::FxHashMap;
 
-use crate::collections::{BTreeMap, FxHashMap};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol;

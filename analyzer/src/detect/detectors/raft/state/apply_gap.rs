@@ -4,10 +4,12 @@
 //! membership. So an entry counts as left out only if another peer, or an earlier incarnation, has applied it. If others have
 //! passed over it as well, it is taken for none; if nobody else came as far, that is unknown.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Apply, Kind};
+use rustc_hash::FxHashMap;
 
-use crate::collections::{BTreeMap, CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol;
@@ -119,7 +121,7 @@ fn first_applied(facts: &Facts<'_>, clusters: &[u32]) -> FxHashMap<u32, Applied>
         applied.entry(clusters[advance.peer.index()]).or_default().push(advance.to);
     }
     for of_cluster in applied.values_mut() {
-        of_cluster.order();
+        of_cluster.sort();
         of_cluster.dedup_by_key(|mark| mark.index);
     }
     applied

@@ -3,8 +3,8 @@
 use std::cell::LazyCell;
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::indexes;

@@ -5,8 +5,8 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, OpCall};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

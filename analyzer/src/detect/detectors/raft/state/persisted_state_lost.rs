@@ -2,8 +2,8 @@
 
 use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::{Body, Kind, PeerStart};
+use rustc_hash::FxHashMap;
 
-use crate::collections::{CompactSort, FxHashMap};
 use crate::describe::Words;
 use crate::describe::raft::{persistent_state, persisting};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -114,7 +114,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     // A peer whose task has moved on has finished reading, even if its state never changes again.
     let mut pending: Vec<_> = walk.reads.iter().map(|(peer, read)| (*peer, *read)).collect();
-    pending.order_by_key(|(peer, _)| *peer);
+    pending.sort_by_key(|(peer, _)| *peer);
     for (peer, read) in pending.into_iter().filter(|(_, read)| !read.is_empty) {
         let moves_on = |event: &Event<'_>| {
             matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv | Kind::TaskSpawn | Kind::TestEnd))

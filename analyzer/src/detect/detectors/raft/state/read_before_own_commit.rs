@@ -1,8 +1,8 @@
 //! A new leader serves a read before it knows which of its entries are committed.
 
 use peerscope_format::vocabulary::{Kind, OpCall, OpReturn};
+use rustc_hash::FxHashMap;
 
-use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::stalls;

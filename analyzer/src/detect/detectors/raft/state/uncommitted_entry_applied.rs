@@ -6,8 +6,8 @@
 use std::cell::RefCell;
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::collections::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::describe::raft::committing;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};

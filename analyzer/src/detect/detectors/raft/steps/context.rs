@@ -4,9 +4,9 @@ use std::cell::OnceCell;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, Snapshot};
+use rustc_hash::FxHashMap;
 
 use super::votes::Contacts;
-use crate::collections::FxHashMap;
 use crate::describe::Words;
 use crate::facts::raft::steps::{Handled, Sent, State, Step};
 use crate::facts::trace::stops::test_ends;

@@ -1,9 +1,9 @@
 //! The rules for indexes that make a peer read outside its log. They start from the panic, because the read is not recorded.
 
 use peerscope_format::vocabulary::{Kind, Progress};
+use rustc_hash::FxHashMap;
 
 use super::context::Context;
-use crate::collections::FxHashMap;
 use crate::detect::finding::{Class, Finding, Nature, Object};
 use crate::model::{Event, PeerId};
 

@@ -1,9 +1,11 @@
 //! The rule for a lab's `GetState`: it returns the peer's term, and whether the peer leads that term.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Term;
+use rustc_hash::FxHashSet;
 
 use super::context::Context;
-use crate::collections::{BTreeMap, FxHashSet};
 use crate::course::{self, Symptom};
 use crate::describe::raft::tell;
 use crate::detect::finding::{Class, Finding, Nature, Object};

@@ -1,12 +1,13 @@
 //! A step of a peer breaks a rule of Figure 2 or Figure 13.
 
+use std::collections::BTreeMap;
+
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, LogAppend};
 
 use super::context::{Context, Verdict};
 use super::rules::{Deviation, Harm, RULES};
 use super::{crashes, get_state, witnesses};
-use crate::collections::BTreeMap;
 use crate::course;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::{protocol, stalls};

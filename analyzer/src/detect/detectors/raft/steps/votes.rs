@@ -2,10 +2,10 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, MsgRecv};
+use rustc_hash::FxHashMap;
 
 use super::context::Context;
 use super::rules::{Deviation, Harm};
-use crate::collections::FxHashMap;
 use crate::describe::raft::tell;
 use crate::detect::finding::Object;
 use crate::facts::Facts;
