@@ -6,7 +6,6 @@ mod convert;
 mod diff;
 mod explain;
 mod export;
-mod follow;
 mod generate;
 mod info;
 mod input;
@@ -17,7 +16,7 @@ mod os;
 mod output;
 mod progress;
 mod run;
-mod selection;
+mod search;
 mod soak;
 mod state;
 mod stats;
@@ -28,6 +27,7 @@ mod why;
 
 use std::ffi::OsString;
 use std::io;
+use std::path::Path;
 
 use clap::{Arg, ColorChoice, CommandFactory, FromArgMatches, ValueEnum};
 use peerscope_analyzer::report::escape::Escaped;
@@ -69,6 +69,13 @@ pub(crate) enum Failure {
     Input(String),
     /// Nobody reads our output any more.
     Pipe,
+}
+
+impl Failure {
+    /// Returns a function that turns an I/O error into a failure that names `path`.
+    pub(crate) fn at(path: &Path) -> impl Fn(io::Error) -> Failure + Copy {
+        move |error| Failure::Input(format!("{}: {error}", path.display()))
+    }
 }
 
 impl From<io::Error> for Failure {

@@ -105,6 +105,33 @@ fn top_level_modules_have_no_import_cycles() {
     }
 }
 
+/// A module and its own submodules may use each other.
+#[test]
+fn the_files_of_the_command_have_no_import_cycles() {
+    let module_of = |name: &str| Some(name.strip_prefix("analyzer/src/")?.strip_suffix(".rs")?.replace('/', "::"));
+    let files = sources().into_iter().filter_map(|(name, text)| Some((module_of(&name)?, text)));
+    let files = BTreeMap::from_iter(files.filter(|(module, _)| module.starts_with("cli::")));
+    let is_inside = |inner: &str, outer: &str| inner == outer || inner.starts_with(&format!("{outer}::"));
+    let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for (module, text) in &files {
+        for path in text.lines().filter_map(|line| line.strip_prefix("use ")) {
+            let parent = module.rsplit_once("::").unwrap().0;
+            let path = path.replacen("super", parent, 1).replacen("self::", &format!("{module}::"), 1);
+            let (prefix, names) = path.trim_start_matches("crate::").split_once('{').unwrap_or((&path, ""));
+            for name in names.split([',', '}']) {
+                let full = format!("{}{}", prefix.trim_start_matches("crate::").trim_end_matches(';'), name.trim());
+                let file = files.keys().rfind(|other| is_inside(&full, other));
+                imports.entry(module).or_default().extend(file.filter(|it| !is_inside(module, it)).map(String::as_str));
+            }
+        }
+    }
+    assert!(imports["cli::soak::runs"].contains("cli::launch::launcher"), "the imports were not understood");
+    while let Some((leaf, _)) = imports.iter().find(|(_, all)| all.iter().all(|it| !imports.contains_key(it))) {
+        imports.remove(*leaf);
+    }
+    assert!(imports.is_empty(), "there is a cycle among {imports:#?}");
+}
+
 #[test]
 fn no_source_folder_has_more_than_25_files() {
     let mut sizes: BTreeMap<String, usize> = BTreeMap::new();

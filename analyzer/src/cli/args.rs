@@ -1,5 +1,7 @@
 //! Option values that several commands share.
 
+pub(super) mod selection;
+
 use std::num::NonZeroUsize;
 
 use peerscope_analyzer::query::Query;

@@ -12,7 +12,7 @@ use peerscope_analyzer::report::{FORMATS, Invocation, Report, check_facts, custo
 use peerscope_analyzer::settings::Settings;
 use peerscope_analyzer::values::{PLACES, Question};
 
-use super::selection::{self, Selection};
+use super::args::selection::{self, Selection};
 use super::{Exit, Failure, input, output, progress, why};
 
 const HELP: &str = "\
@@ -135,7 +135,7 @@ fn check(
     let say = || format!("checking {events} events");
     settings.complete(&mut trace);
     let facts = Facts::new(&trace, &problems);
-    let mut report = progress::told(say, || check_facts(&facts, &settings.options));
+    let mut report = progress::shown(say, || check_facts(&facts, &settings.options));
     report.add_invariants(&trace, &invariants, &settings.options).map_err(invalid)?;
     if let Some(page) = page {
         page.add_run(&facts, &report, invocation);

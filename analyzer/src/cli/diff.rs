@@ -6,7 +6,7 @@ use peerscope_analyzer::{diff, read, report};
 
 use super::args::Format;
 use super::soak::kept_runs;
-use super::{Exit, Failure, output, progress, selection};
+use super::{Exit, Failure, input, output, progress};
 
 const HELP: &str = "\
 Compares the source lines reached, state transitions and RPC outcomes, test by test. \
@@ -47,7 +47,7 @@ pub(super) struct Args {
 type Runs = Vec<Vec<PathBuf>>;
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let settings = selection::read_settings(args.settings)?;
+    let settings = input::read_settings(args.settings)?;
     let name = args.good.display();
     let (good, good_failed) = list(&args.good, false)?;
     let (bad, bad_failed) = list(args.bad.as_ref().unwrap_or(&args.good), true)?;
@@ -60,7 +60,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let mut options = diff::Options::default();
     (options.all, options.ignore_lines, options.known_to_fail) = (args.all, args.ignore_lines, known_to_fail);
     let status = || format!("comparing {} runs", good.len() + bad.len());
-    let comparison = progress::told(status, || diff::compare(&good, &bad, &settings, options));
+    let comparison = progress::shown(status, || diff::compare(&good, &bad, &settings, options));
     let comparison = comparison.map_err(|error| Failure::Input(error.to_string()))?;
     output::print(if comparison.differ { Exit::Found } else { Exit::Clean }, |out| match args.format {
         Format::Text => comparison.write_text(out, Path::new("."), args.all),

@@ -13,7 +13,7 @@ use peerscope_analyzer::tables::{self, Input, Table};
 
 use self::rows::{Format, Writer};
 use super::args::{self, Names};
-use super::{Exit, Failure, input, output, selection};
+use super::{Exit, Failure, input, output};
 
 const HELP: &str = "\
 With several traces or a directory, the first column is `run`. If a run is unreadable, the others are exported and the exit \
@@ -78,7 +78,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let has_run = seen.contains("run") || (!args.merge && (args.traces.len() > 1 || args.traces[0].is_dir()));
     let projection = if seen.is_empty() { Ok(args.table.select_all()) } else { args.table.select(&names) };
     let projection = projection.map_err(|error| Failure::Input(error.to_string()))?;
-    let settings = selection::read_settings(args.settings.clone())?;
+    let settings = input::read_settings(args.settings.clone())?;
     let (mut out, mut exit) = (output::stdout(), Exit::Clean);
     let mut writer = Writer::new(&mut out, args.format, &projection);
     for run in runs(&args) {

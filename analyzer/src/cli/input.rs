@@ -11,11 +11,22 @@ use peerscope_analyzer::report::escape::Escaped;
 use peerscope_analyzer::report::unexpected_problems;
 use peerscope_analyzer::settings::Settings;
 
-use super::{Failure, progress, selection};
+use super::{Failure, progress};
+
+/// The settings in the file at `path`, or else those of the project in the working directory.
+pub(crate) fn read_settings(path: Option<PathBuf>) -> Result<Settings, Failure> {
+    let settings = match path {
+        Some(path) if path.as_os_str() == "none" => Ok(Settings::default()),
+        Some(path) => Settings::read(&path),
+        // If the working directory is gone, there is no project.
+        None => std::env::current_dir().map_or_else(|_| Ok(Settings::default()), |folder| Settings::nearest(&folder)),
+    };
+    settings.map_err(|error| Failure::Input(error.to_string()))
+}
 
 /// The project's settings, for commands that need only the rules and can continue without them.
 pub(crate) fn project_settings() -> Settings {
-    selection::read_settings(None).inspect_err(super::complain).unwrap_or_default()
+    read_settings(None).inspect_err(super::complain).unwrap_or_default()
 }
 
 /// Reads all `paths` as one run, with the project's rules.
@@ -44,7 +55,7 @@ pub(crate) fn followed(paths: &[PathBuf]) -> Result<&Path, Failure> {
 pub(crate) fn open_even_if_empty(paths: &[PathBuf], settings: &Settings) -> Result<Reading, Failure> {
     let watched = Progress::new();
     let how_far = || format!("{}: {:.0} %", watched.stage().name(), watched.share() * 100.0);
-    let reading = progress::told(how_far, || read::open_with(paths, settings.rules(), &watched, None));
+    let reading = progress::shown(how_far, || read::open_with(paths, settings.rules(), &watched, None));
     let reading = reading.map_err(|error| Failure::Input(error.to_string()))?;
     say(&reading.notes);
     Ok(reading)

@@ -1,5 +1,7 @@
 //! The stuck report of programs that still run.
 
+pub(super) mod follow;
+
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 

@@ -8,7 +8,8 @@ use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report::log::{self, Filtered, Options};
 
 use super::args::{self, Format, Names, Where};
-use super::{Exit, Failure, follow, input, output};
+use super::live::follow;
+use super::{Exit, Failure, input, output};
 
 const HELP: &str = "\
 Event numbers match those in reports on the same trace. JSON output has one object per line. A `~` marks a time from \

@@ -9,25 +9,25 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// How often the word is renewed.
 const PACE: Duration = Duration::from_millis(200);
 
-/// Does `work`. If that takes longer than a second, a line on the terminal tells what `say` says, until it is done.
-pub(crate) fn told<R>(say: impl Fn() -> String + Sync, work: impl FnOnce() -> R) -> R {
+/// Does `work`. If that takes longer than a second, a line on the terminal tells what `status` statuss, until it is done.
+pub(crate) fn shown<R>(status: impl Fn() -> String + Sync, work: impl FnOnce() -> R) -> R {
     let is_dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
     if !io::stderr().is_terminal() || is_dumb {
         return work();
     }
-    told_to(io::stderr(), PATIENCE, say, work)
+    shown_on(io::stderr(), PATIENCE, status, work)
 }
 
 /// Does `work`, and shows the name of that phase with its duration so far.
 pub(crate) fn timed<R>(phase: &str, work: impl FnOnce() -> R) -> R {
     let begin = Instant::now();
-    told(|| format!("{phase}, {} s", begin.elapsed().as_secs()), work)
+    shown(|| format!("{phase}, {} s", begin.elapsed().as_secs()), work)
 }
 
-fn told_to<R>(
+fn shown_on<R>(
     mut screen: impl Write + Send,
     patience: Duration,
-    say: impl Fn() -> String + Sync,
+    status: impl Fn() -> String + Sync,
     work: impl FnOnce() -> R,
 ) -> R {
     let (working, done) = channel::<()>();
@@ -36,16 +36,16 @@ fn told_to<R>(
         let _working = working;
         work()
     };
-    crate::parallel::both(|| show(&mut screen, patience, &say, done), work).1
+    crate::parallel::both(|| show(&mut screen, patience, &status, done), work).1
 }
 
-fn show(screen: &mut dyn Write, patience: Duration, say: &dyn Fn() -> String, done: Receiver<()>) {
+fn show(screen: &mut dyn Write, patience: Duration, status: &dyn Fn() -> String, done: Receiver<()>) {
     const ERASE: &str = "\r\x1b[K";
     let mut wait = patience;
     while done.recv_timeout(wait) == Err(RecvTimeoutError::Timeout) {
         wait = PACE;
         // The work goes on if the terminal is gone.
-        let _ = write!(screen, "{ERASE}peerscope: {}", say()).and_then(|()| screen.flush());
+        let _ = write!(screen, "{ERASE}peerscope: {}", status()).and_then(|()| screen.flush());
     }
     if wait != patience {
         let _ = write!(screen, "{ERASE}").and_then(|()| screen.flush());
@@ -78,7 +78,7 @@ mod tests {
         let (send, shown) = channel();
         let reads = || "reading: 43 %".to_owned();
         // The work is done once the word has been seen.
-        let seen = told_to(Screen(send), Duration::ZERO, reads, || {
+        let seen = shown_on(Screen(send), Duration::ZERO, reads, || {
             let mut seen = String::new();
             while !seen.ends_with('%') {
                 seen += &shown.recv().expect("a word");
@@ -93,7 +93,7 @@ mod tests {
     #[test]
     fn who_does_not_wait_is_told_nothing() {
         let (send, shown) = channel();
-        assert_eq!(told_to(Screen(send), Duration::MAX, String::new, || 7), 7);
+        assert_eq!(shown_on(Screen(send), Duration::MAX, String::new, || 7), 7);
         assert_eq!(shown.iter().count(), 0);
     }
 }

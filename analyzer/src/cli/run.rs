@@ -14,17 +14,18 @@ use std::time::{Duration, Instant};
 use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::read;
 use peerscope_analyzer::report::escape::quoted;
+use peerscope_analyzer::settings::Settings;
 use peerscope_format::header::StopReason;
 
 use self::children::{Ended, FETCHED, Family};
-use super::launch::cargo::suite::Suite;
-use super::launch::place::{self, Place};
+use super::launch::place::Place;
+use super::launch::program::Program;
 use super::launch::supervisor::Supervisor;
 use super::launch::{cache, cargo, go, simulation};
 use super::os::{self, Signals};
 use super::output::backup;
-use super::soak::schedules;
-use super::{Exit, Failure, args, input, live, selection};
+use super::search::schedules;
+use super::{Exit, Failure, args, input, live};
 
 const HELP: &str = "\
 Ctrl-\\ (SIGQUIT) prints the wait-for graph to stderr: what each task waits for, where and for how long, and which \
@@ -97,26 +98,25 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     if args.gdb && !is_rust {
         return Err(Failure::Input("--gdb needs --simulate or --schedule, and a Cargo command".into()));
     }
-    let suite = is_rust.then(|| Suite::build(&args.command, false)).transpose()?;
-    let root = suite.as_ref().map(|suite| suite.root.clone()).or(project.as_ref().map(go::Project::source_root));
-    let overlay = project.map(|it| it.instrument(&selection::read_settings(None)?, simulate)).transpose()?;
-    if simulate && overlay.is_none() && !is_rust {
-        return Err(simulation::unknown_command());
-    }
+    let settings = if project.is_some() { input::read_settings(None)? } else { Settings::default() };
+    let program = Program::prepare(&args.command, project, &settings, simulate, false)?;
+    let root = program.source_root();
     let scratch = schedule.as_ref().map(|_| cache::Temporary::new("plans")).transpose()?;
     let install = |((path, schedule), scratch): (&(&Path, Schedule), &cache::Temporary)| {
         schedules::install(scratch.path(), schedule.seed, &schedules::fit(path, schedule, root.as_deref())?)
     };
     let plan = schedule.as_ref().zip(scratch.as_ref()).map(install).transpose()?;
-    if let Some(suite) = suite {
-        return simulated::run(&suite, &args, plan);
-    }
+    let overlay = match program {
+        Program::Simulated(suite) => return simulated::run(&suite, &args, plan),
+        Program::Go(_, overlay) => Some(overlay),
+        Program::Plain => None,
+    };
     let place = Place::new(args.output.as_deref(), path).map_err(Failure::Input)?;
-    let pattern = place.pattern().map_err(Failure::Input)?;
+    let variables = place.variables().map_err(Failure::Input)?;
     move_old_trace(place.path())?;
     let signals = Signals::block(FETCHED);
     let mut program = Command::new(overlay.as_ref().map_or(path.as_os_str(), |it| it.program(&args.command)));
-    program.args(&args.command[1..]).env("PEERSCOPE_TRACE", pattern).env("PEERSCOPE_RUN", place::mark());
+    program.args(&args.command[1..]).envs(variables);
     if let Some(overlay) = &overlay {
         overlay.apply(&mut program, &place);
     }
@@ -145,7 +145,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let ended = watch(family, &signals, &place, &args);
     let recorded = place.traces().len();
     if overlay.is_some() {
-        for races in go::races::convert(&place, Some(&go::Project::of(&args.command).source_root()))? {
+        for races in go::races::convert(&place, root.as_deref())? {
             // Without us, Go would have printed the reports.
             let _ = File::open(races.with_extension("txt")).and_then(|mut log| io::copy(&mut log, &mut io::stderr()));
             say(&format!("data races recorded in {}", races.display()));

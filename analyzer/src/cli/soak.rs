@@ -1,11 +1,8 @@
 //! `peerscope soak`: one command many times, since some mistakes show once in a thousand runs; and what made it fail.
 
-mod causes;
 mod journal;
 mod layout;
-pub(super) mod provoke;
 mod runs;
-pub(super) mod schedules;
 mod summary;
 
 use std::ffi::OsString;
@@ -16,13 +13,13 @@ use peerscope_analyzer::explore::search::Means;
 use peerscope_analyzer::explore::steering::Strategy;
 
 use self::journal::Record;
-use self::provoke::Provoker;
 use self::runs::Plan;
 use self::summary::Summary;
+use super::args::selection::Selection;
 use super::args::{self, Format};
 use super::launch::go;
 use super::launch::launcher::{Launcher, Options};
-use super::selection::Selection;
+use super::search::{self, Provoker};
 use super::{Exit, Failure, os, output};
 
 const HELP: &str = "\
@@ -74,7 +71,7 @@ pub(super) struct Args {
     #[arg(long, conflicts_with = "verify")]
     provoke: bool,
     #[command(flatten)]
-    search: provoke::Args,
+    search: search::Args,
     /// Choose the delays uniformly at random, for the benchmark
     #[arg(long, hide = true, requires = "provoke")]
     uniform: bool,
@@ -155,7 +152,8 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     };
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(args::cores);
-    let options = Options { stall, time_limit: Some(time_limit), first: Some(first), simulate, repeated };
+    let options =
+        Options { stall, time_limit: Some(time_limit), first: Some(first), simulate, repeated, runs_doc_tests: false };
     let launcher = Launcher::new(args.command, &args.go, settings, options)?;
     runs::all(&Plan {
         runs,

@@ -7,7 +7,8 @@ use peerscope_analyzer::report::moment::Moment;
 use peerscope_analyzer::report::stuck::{self, StuckReport};
 
 use super::args::Format;
-use super::{Exit, Failure, follow, input, output};
+use super::live::follow;
+use super::{Exit, Failure, input, output};
 
 const HELP: &str = "\
 Examples:

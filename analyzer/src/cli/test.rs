@@ -1,7 +1,6 @@
 //! `peerscope test`: runs a test command with tracing enabled, and checks each test.
 
 mod provoked;
-mod results;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -15,15 +14,15 @@ use peerscope_analyzer::read;
 use peerscope_analyzer::report::escape::{Escaped, clip};
 
 use self::provoked::Applied;
-use self::results::Results;
+use super::args::selection::Selection;
 use super::launch::captured::{OUTPUT, Tail};
 use super::launch::launcher::{Launcher, Options, Run, detailed};
 use super::launch::outcome::{Outcome, Test};
 use super::launch::place::Place;
-use super::launch::simulation::replay::Replay;
+use super::launch::replay::Replay;
+use super::launch::results::Results;
 use super::launch::{cache, go, private, simulation};
-use super::selection::Selection;
-use super::soak::{provoke, schedules};
+use super::search::{self, schedules};
 use super::{Exit, Failure, args, output, progress};
 
 const HELP: &str = "\
@@ -88,7 +87,7 @@ pub(super) struct Args {
     #[arg(long, conflicts_with_all = ["verify", "schedule"])]
     provoke: bool,
     #[command(flatten)]
-    search: provoke::Args,
+    search: search::Args,
     /// Repeat the preemptions and delays in this file from --provoke; its seed and mode are the defaults
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
@@ -121,6 +120,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         first: None,
         simulate: args.simulation.simulate,
         repeated,
+        runs_doc_tests: true,
     };
     let mut launcher = Launcher::new(args.command, &args.go, settings, options)?;
     let seed = args.simulation.choose_seed();
@@ -158,7 +158,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let mut detailed = None;
     let (outcome, replays, checker) = if launcher.is_simulated() {
         let all = || launcher.execute_and_check(&place, &run).inspect_err(remove_if_empty);
-        let mut outcome = if args.verbose { all() } else { progress::told(status_line, all) }?;
+        let mut outcome = if args.verbose { all() } else { progress::shown(status_line, all) }?;
         let replays =
             progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), &added, args.verify))?;
         detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values);
@@ -167,7 +167,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         (outcome, replays, launcher.finish())
     } else {
         let execute = || launcher.execute(&place, &run).inspect_err(remove_if_empty);
-        let end = if args.verbose { execute() } else { progress::told(status_line, execute) }?;
+        let end = if args.verbose { execute() } else { progress::shown(status_line, execute) }?;
         // From here on, Ctrl-C ends a long check at once.
         launcher.release();
         let outcome = progress::timed("checking", || launcher.checker().check(&place, end))?;

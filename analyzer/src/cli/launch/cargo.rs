@@ -11,8 +11,6 @@ pub(crate) mod process;
 #[path = "../../../scheduler/protocol.rs"]
 #[rustfmt::skip]
 mod protocol;
-mod refusal;
 pub(crate) mod suite;
 mod symbols;
 mod toolchain;
-mod trace;

@@ -20,12 +20,13 @@ use peerscope_format::header::StopReason;
 
 use self::rust::Rust;
 use super::captured::{OUTPUT, Tail};
-use super::cargo::{self, suite::Suite};
+use super::cargo;
 use super::go::direct::Direct;
 use super::go::prebuilt::Prebuilt;
 use super::go::{self, Overlay, Project, narrow};
 use super::outcome::{Checker, Outcome};
-use super::place::{self, Place};
+use super::place::Place;
+use super::program::Program;
 use super::scratch::Scratch;
 use super::simulation::hangs::{self, Watcher};
 use super::simulation::left_out::{LeftOut, SELECTION, Selection};
@@ -46,6 +47,15 @@ pub(crate) struct Options {
     pub(crate) simulate: bool,
     /// The options that `peerscope test` needs to check a run in the same way.
     pub(crate) repeated: Vec<OsString>,
+    /// Whether a simulated Cargo command runs its doc tests, once and in real time.
+    pub(crate) runs_doc_tests: bool,
+}
+
+impl Options {
+    /// The message for tests of `command` that cannot be simulated.
+    fn refusal(&self, cause: &str, command: &[OsString]) -> String {
+        refusal::message(cause, if self.first.is_some() { "soak" } else { "test" }, &self.repeated, command)
+    }
 }
 
 /// One execution of the command.
@@ -129,24 +139,20 @@ impl Launcher {
         mut options: Options,
     ) -> Result<Launcher, Failure> {
         options.repeated.extend(go.words());
-        let project = go.project(&command);
-        let mut rust = None;
-        if let Some(project) = &project {
-            settings.options.source_root = Some(project.source_root());
-        } else if options.simulate && cargo::command::runs_binaries(&command) {
-            let suite = Suite::build(&command, options.first.is_none())?;
-            settings.options.source_root = Some(suite.root.clone());
-            rust = Some(Rust::new(suite));
-        } else if options.simulate {
-            return Err(simulation::unknown_command());
-        }
-        let overlay = project.as_ref().map(|project| project.instrument(&settings, options.simulate)).transpose();
-        let overlay = overlay.map_err(|failure| match failure {
+        let Options { simulate, runs_doc_tests, .. } = options;
+        let program = Program::prepare(&command, go.project(&command), &settings, simulate, runs_doc_tests);
+        let program = program.map_err(|failure| match failure {
             Failure::Input(why) if why.starts_with(refusal::PREFIX) => {
-                Failure::Input(refusal::message(&why[refusal::PREFIX.len()..], &options, &command))
+                Failure::Input(options.refusal(&why[refusal::PREFIX.len()..], &command))
             }
             other => other,
         })?;
+        settings.options.source_root = program.source_root().or(settings.options.source_root);
+        let (project, overlay, rust) = match program {
+            Program::Go(project, overlay) => (Some(project), Some(overlay), None),
+            Program::Simulated(suite) => (None, None, Some(Rust::new(suite))),
+            Program::Plain => (None, None, None),
+        };
         let checker = Checker {
             settings,
             packages: overlay.as_ref().map(|overlay| overlay.packages(&command)),
@@ -318,7 +324,8 @@ impl Launcher {
             _ => status,
         };
         copy_output();
-        let refusals = if build.is_simulated { refusal::find(place.path(), &self.checker) } else { Vec::new() };
+        let find = || refusal::find(place.path(), self.checker.packages.as_ref(), self.source_root());
+        let refusals = if build.is_simulated { find() } else { Vec::new() };
         let end = stopped.unwrap_or(End::Status(status));
         if go::record_timeout(place, end) || stopped.is_some() || has_killed || !refusals.is_empty() {
             scratch.clear();
@@ -401,7 +408,7 @@ impl Launcher {
             command
         };
         let mut command = build.direct(run).map_or_else(with_go, |direct| direct.command(run.test));
-        command.env("PEERSCOPE_TRACE", place.pattern().map_err(Failure::Input)?).env("PEERSCOPE_RUN", place::mark());
+        command.envs(place.variables().map_err(Failure::Input)?);
         if let Some(overlay) = &build.overlay {
             overlay.apply(&mut command, place);
         }

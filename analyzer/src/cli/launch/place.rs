@@ -62,20 +62,22 @@ impl Place {
         Ok(Place::Folder { path, is_new, before })
     }
 
-    /// What `PEERSCOPE_TRACE` must be: absolute, since the program may change its folder before it records.
+    /// The environment variables that make a program record here. The path is absolute, because the program may change
+    /// its directory before it records.
     ///
     /// # Errors
     /// If the working directory is gone, or its name is not UTF-8.
-    pub(crate) fn pattern(&self) -> Result<String, String> {
+    pub(crate) fn variables(&self) -> Result<[(&'static str, String); 2], String> {
         let path = std::path::absolute(self.path()).map_err(|error| format!("{}: {error}", self.path().display()))?;
         let path = path
             .to_str()
             .ok_or("the working directory's path is not UTF-8; pass an absolute path to -o")?
             .replace('%', "%%");
-        Ok(match self {
+        let pattern = match self {
             Place::Folder { .. } => format!("{path}/%n.%p.{EXTENSION}"),
             Place::File { .. } => path,
-        })
+        };
+        Ok([("PEERSCOPE_TRACE", pattern), ("PEERSCOPE_RUN", mark())])
     }
 
     /// The path to be named to people.

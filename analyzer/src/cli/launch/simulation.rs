@@ -4,13 +4,12 @@ pub(super) mod compare;
 pub(crate) mod hangs;
 pub(crate) mod left_out;
 pub(crate) mod refusal;
-pub(crate) mod replay;
 
 use std::hash::{BuildHasher, RandomState};
 
 use peerscope_analyzer::explore::schedule::Schedule;
 
-use crate::cli::{Failure, input};
+use crate::cli::input;
 
 /// The environment variable from which a simulated process reads its seed.
 pub(crate) const SEED: &str = "PEERSCOPE_SEED";
@@ -52,13 +51,4 @@ impl Args {
 /// The variables that give a command its seed.
 pub(crate) fn variables(seed: Option<u64>) -> impl Iterator<Item = (&'static str, String)> {
     seed.into_iter().flat_map(|seed| [SEED, SOAK_RUN].map(|name| (name, seed.to_string())))
-}
-
-/// The error for `--simulate` with a command that we cannot build for it.
-pub(crate) fn unknown_command() -> Failure {
-    Failure::Input(
-        "--simulate works only on code that it builds: `go test`, `go run`, `make` in a Go project, `cargo test`, \
-         `cargo nextest run` or `cargo run`; add `--go always` if the command builds Go code in another way"
-            .into(),
-    )
 }

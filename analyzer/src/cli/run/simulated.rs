@@ -12,7 +12,7 @@ use crate::cli::launch::cache;
 use crate::cli::launch::captured::Tail;
 use crate::cli::launch::cargo::process::{Ending, Process};
 use crate::cli::launch::cargo::suite::Suite;
-use crate::cli::launch::place::{self, Place};
+use crate::cli::launch::place::Place;
 use crate::cli::launch::simulation::{self, refusal};
 use crate::cli::launch::supervisor::End;
 use crate::cli::os::Signals;
@@ -46,7 +46,7 @@ pub(super) fn run(suite: &Suite, args: &Args, plan: Option<(&str, String)>) -> R
         let scratch = cache::Temporary::new("runs")?;
         let own = Place::new(Some(scratch.path()), Path::new("")).map_err(Failure::Input)?;
         let mut command = suite.command(unit, if args.gdb { GDB } else { &[] }, None);
-        command.env("PEERSCOPE_TRACE", own.pattern().map_err(Failure::Input)?).env("PEERSCOPE_RUN", place::mark());
+        command.envs(own.variables().map_err(Failure::Input)?);
         command.envs(simulation::variables(seed)).envs(plan.clone());
         let program = command.get_program().display().to_string();
         let unusable = |error: io::Error| Failure::Input(format!("{program}: {error}"));

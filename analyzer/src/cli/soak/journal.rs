@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::causes::Cause;
-use super::provoke::Provocation;
 use crate::cli::launch::private;
 use crate::cli::launch::recording::Unrecorded;
-use crate::cli::launch::simulation::replay::Replay;
+use crate::cli::launch::replay::Replay;
+use crate::cli::search::Provocation;
+use crate::cli::search::causes::Cause;
 use crate::cli::{Failure, os};
 
 /// Not `.jsonl`, which would be read as a trace.
@@ -86,7 +86,7 @@ impl Journal {
         let path = folder.join(JOURNAL);
         let refuse = |why: &str| Err(Failure::Input(format!("{} {why}, or choose another -o", folder.display())));
         // Windows cannot truncate a file that is opened for appending.
-        let mut file = private::file_options().truncate(false).open(&path).map_err(unusable(&path))?;
+        let mut file = private::file_options().truncate(false).open(&path).map_err(Failure::at(&path))?;
         if let Err(TryLockError::WouldBlock) = os::try_lock(&file) {
             return refuse("is in use by another soak; wait for it");
         }
@@ -101,8 +101,8 @@ impl Journal {
             let (kind, remedy) = if simulate { ("real-time", "drop") } else { ("simulated", "add") };
             return refuse(&format!("holds a {kind} soak; {remedy} --simulate"));
         }
-        file.set_len(if records.is_empty() { 0 } else { length }).map_err(unusable(&path))?;
-        file.seek(SeekFrom::End(0)).map_err(unusable(&path))?;
+        file.set_len(if records.is_empty() { 0 } else { length }).map_err(Failure::at(&path))?;
+        file.seek(SeekFrom::End(0)).map_err(Failure::at(&path))?;
         let journal = Journal { file, path };
         if records.is_empty() {
             journal.append(&Header { command: command.to_vec() })?;
@@ -112,7 +112,7 @@ impl Journal {
 
     pub(super) fn append(&self, value: &impl Serialize) -> Result<(), Failure> {
         let line = serde_json::to_string(value).map_err(io::Error::from);
-        line.and_then(|line| (&self.file).write_all((line + "\n").as_bytes())).map_err(unusable(&self.path))
+        line.and_then(|line| (&self.file).write_all((line + "\n").as_bytes())).map_err(Failure::at(&self.path))
     }
 }
 
@@ -129,7 +129,7 @@ fn parse(path: &Path) -> Result<(Vec<String>, Records, u64), Failure> {
             path.display()
         )));
     }
-    let bytes = fs::read(path).map_err(unusable(path))?;
+    let bytes = fs::read(path).map_err(Failure::at(path))?;
     let (mut command, mut records, mut length) = (Vec::new(), Records::new(), 0);
     for (index, line) in bytes.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n")).enumerate() {
         let remedy = if index == 0 { "start a new soak" } else { "delete the line to repeat its run" };
@@ -143,8 +143,4 @@ fn parse(path: &Path) -> Result<(Vec<String>, Records, u64), Failure> {
         length += line.len() as u64;
     }
     Ok((command, records, length))
-}
-
-pub(super) fn unusable(path: &Path) -> impl Fn(io::Error) -> Failure + Copy {
-    move |error| Failure::Input(format!("{}: {error}", path.display()))
 }

@@ -10,18 +10,19 @@ use std::{fs, io};
 use peerscope_analyzer::report::Report;
 use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
 
-use super::causes::Cause;
-use super::journal::{self, Journal, Record};
-use super::provoke::{Provoker, Verdict};
+use super::journal::{Journal, Record};
+use super::layout;
 use super::summary::Summary;
-use super::{causes, layout};
 use crate::cli::launch::launcher::{Launcher, Run};
 use crate::cli::launch::outcome::Outcome;
 use crate::cli::launch::place::Place;
 use crate::cli::launch::private;
+use crate::cli::launch::replay::Replay;
 use crate::cli::launch::simulation::SOAK_RUN;
-use crate::cli::launch::simulation::replay::Replay;
 use crate::cli::launch::supervisor::End;
+use crate::cli::search::causes;
+use crate::cli::search::causes::Cause;
+use crate::cli::search::{Provoker, Verdict};
 use crate::cli::{Failure, input, progress};
 
 /// How many passing runs are kept for `diff` by default.
@@ -92,7 +93,7 @@ pub(super) fn all(plan: &Plan) -> Result<Summary, Failure> {
         let time = plan.budget.map(|all| format!(" in {} of {} s", soak.begin.elapsed().as_secs(), all.as_secs()));
         format!("{}{of} runs{}, {}", summary.records.len(), time.unwrap_or_default(), summary.verdict())
     };
-    let result = progress::told(say, || soak.run());
+    let result = progress::shown(say, || soak.run());
     input::say(&Vec::from_iter(&*lock(&soak.gaps)));
     let elapsed_ms = soak.elapsed_ms();
     let is_interrupted = plan.launcher.is_interrupted();
@@ -142,7 +143,7 @@ impl Soak<'_> {
     fn one(&self, number: usize) -> Result<(), Failure> {
         let plan = self.plan;
         let folder = layout::of_run(&plan.folder, number);
-        let unusable = journal::unusable(&folder);
+        let unusable = Failure::at(&folder);
         if plan.resume {
             layout::set_aside(&plan.folder, number).map_err(unusable)?;
         }

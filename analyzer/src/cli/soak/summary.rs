@@ -8,15 +8,15 @@ use peerscope_analyzer::report;
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use serde::Serialize;
 
-use super::causes::Cause;
 use super::journal::{Record, Records};
 use super::layout;
-use super::provoke::Provocation;
-use super::schedules::SCHEDULE;
 use crate::cli::launch::captured::OUTPUT;
 use crate::cli::launch::recording::Unrecorded;
-use crate::cli::launch::simulation::replay::Replay;
+use crate::cli::launch::replay::Replay;
 use crate::cli::launch::supervisor::End;
+use crate::cli::search::Provocation;
+use crate::cli::search::causes::Cause;
+use crate::cli::search::schedules::SCHEDULE;
 
 pub(super) struct Summary {
     pub(super) folder: PathBuf,

@@ -14,13 +14,13 @@ use peerscope_analyzer::explore::steering::Strategy;
 use peerscope_analyzer::report::Report;
 use peerscope_analyzer::report::escape::{Escaped, quoted};
 
-use super::results::Results;
 use crate::cli::launch::captured::Tail;
 use crate::cli::launch::launcher::{Launcher, Run, detailed};
 use crate::cli::launch::outcome::Outcome;
 use crate::cli::launch::place::Place;
-use crate::cli::soak::provoke::{self, Provoker, Verdict};
-use crate::cli::soak::schedules;
+use crate::cli::launch::results::Results;
+use crate::cli::search::schedules;
+use crate::cli::search::{self, Provoker, Verdict};
 use crate::cli::{Exit, Failure, args, os, output, progress};
 
 /// The search ends after this many runs, or this long after its first, which is plain and includes the build. Simulated
@@ -85,7 +85,7 @@ impl Others {
 /// Searches until a run fails, and prints that run, or else the first. Each run has a subdirectory of `directory`.
 pub(super) fn search(
     launcher: &Launcher,
-    args: provoke::Args,
+    args: search::Args,
     directory: &Path,
     seed: Option<u64>,
     (keep, verbose, values): (bool, bool, detailed::When),
@@ -115,7 +115,7 @@ pub(super) fn search(
         Ok::<_, Failure>(first)
     };
     let status = || format!("provoking, run {} of at most {most}", runs.load(Relaxed));
-    let done = if verbose { all() } else { progress::told(status, all) }?;
+    let done = if verbose { all() } else { progress::shown(status, all) }?;
     let detailed = done.replay_in_detail(launcher, values);
     let Done { mut outcome, verdict, folder, .. } = done;
     launcher.add_doc_tests(&folder, &mut outcome);

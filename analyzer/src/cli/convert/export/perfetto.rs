@@ -8,12 +8,12 @@ use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report::{self, perfetto};
 
 use super::{Exporter, Failure};
-use crate::cli::{input, selection};
+use crate::cli::input;
 
 pub(super) const EXPORTER: Exporter = Exporter { extension: "pftrace", write };
 
 fn write(from: &[PathBuf], out: &mut dyn Write) -> Result<(), Failure> {
-    let settings = selection::read_settings(None)?;
+    let settings = input::read_settings(None)?;
     let Reading { mut trace, problems, .. } = input::open_with(from, &settings)?;
     input::mention(&trace, &problems);
     settings.complete(&mut trace);

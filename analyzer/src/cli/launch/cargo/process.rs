@@ -1,5 +1,8 @@
 //! One process of a suite: its connection to the scheduler inside it, and what it leaves behind.
 
+mod refusal;
+mod trace;
+
 use std::fs::{self, File};
 use std::io::{self, BufReader, PipeReader, PipeWriter, Read, Write};
 use std::path::{Path, PathBuf};
@@ -10,7 +13,6 @@ use std::time::{Duration, Instant};
 use super::output::Output;
 use super::protocol::{self, HEADER_WORDS, Hang, Header, Kind, LOG_BYTES, MAX_RECORDS, Record};
 use super::suite::{Suite, Unit};
-use super::{refusal, trace};
 use crate::cli::launch::private;
 use crate::cli::launch::supervisor::{End, ns};
 use crate::cli::os::{self, ProcessId};

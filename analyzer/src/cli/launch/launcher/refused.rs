@@ -14,7 +14,7 @@ use crate::cli::launch::outcome::Outcome;
 use crate::cli::launch::place::Place;
 use crate::cli::launch::recording::Unrecorded;
 use crate::cli::launch::simulation::left_out::LeftOut;
-use crate::cli::launch::simulation::refusal::{self, PREFIX};
+use crate::cli::launch::simulation::refusal::PREFIX;
 use crate::cli::launch::supervisor::End;
 use crate::cli::{Failure, input, progress};
 
@@ -60,7 +60,7 @@ impl Launcher {
             self.left_out().add(refusal);
         }
         match attempt.refusals.first().filter(|_| !is_progress) {
-            Some(it) => Err(Failure::Input(refusal::message(&it.cause, &self.options, &self.words(run)))),
+            Some(it) => Err(Failure::Input(self.options.refusal(&it.cause, &self.words(run)))),
             None => Ok(()),
         }
     }
@@ -68,7 +68,7 @@ impl Launcher {
     pub(super) fn list_left_out(&self, outcome: &mut Outcome) {
         outcome.left_out = self.left_out().by_cause(self.checker.packages.as_ref());
         for tests in &mut outcome.left_out {
-            tests.cause = refusal::message(&tests.cause, &self.options, &self.command);
+            tests.cause = self.options.refusal(&tests.cause, &self.command);
         }
         if !outcome.left_out.is_empty() && outcome.reports.is_empty() && outcome.end == End::Status(0) {
             // This explains why nothing was recorded.

@@ -18,7 +18,7 @@ use crate::cli::launch::captured::{OUTPUT, Tail};
 use crate::cli::launch::cargo::process::{Ending, Process};
 use crate::cli::launch::cargo::suite::Suite;
 use crate::cli::launch::outcome::{NO_MATCH, Outcome};
-use crate::cli::launch::place::{self, Place};
+use crate::cli::launch::place::Place;
 use crate::cli::launch::private;
 use crate::cli::launch::recording::{Unrecorded, listed};
 use crate::cli::launch::scratch::Scratch;
@@ -95,7 +95,7 @@ impl Launcher {
             None => possible,
         };
         let mut outcome = self.run_units(rust, &possible, place, run)?;
-        outcome.left_out = rust.by_cause(&selected, |cause| refusal::message(cause, &self.options, &self.command));
+        outcome.left_out = rust.by_cause(&selected, |cause| self.options.refusal(cause, &self.command));
         if selected.is_empty() && rust.suite.doc_tests.passed + rust.suite.doc_tests.failed.len() == 0 {
             if self.options.first.is_some() {
                 return Err(Failure::Input(NO_MATCH.into()));
@@ -173,7 +173,7 @@ impl Launcher {
 
     fn run_unit(&self, rust: &Rust, index: usize, place: &Place, run: &Run<'_>) -> io::Result<Ending> {
         let mut command = rust.suite.command(&rust.suite.units[index], &[], run.number);
-        command.env("PEERSCOPE_TRACE", place.pattern().map_err(io::Error::other)?).env("PEERSCOPE_RUN", place::mark());
+        command.envs(place.variables().map_err(io::Error::other)?);
         command.envs(simulation::variables(run.seed)).envs(run.variables.iter().map(|(name, value)| (name, value)));
         if run.is_provoked() {
             // A backtrace takes longer than most tests, and shrinking repeats a failure hundreds of times.

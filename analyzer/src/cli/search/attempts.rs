@@ -10,15 +10,14 @@ use peerscope_analyzer::explore::fairness::Baseline;
 use peerscope_analyzer::explore::plan::Injection;
 use peerscope_analyzer::explore::shrink;
 
+use super::schedules;
 use super::trial::Trial;
 use crate::cli::Failure;
 use crate::cli::launch::launcher::{Launcher, Run};
 use crate::cli::launch::place::Place;
 use crate::cli::launch::private;
-use crate::cli::launch::simulation::replay::MADSIM_SEED;
+use crate::cli::launch::replay::MADSIM_SEED;
 use crate::cli::launch::supervisor::End;
-use crate::cli::soak::journal::unusable;
-use crate::cli::soak::schedules;
 
 /// The budget for shrinking one failure. One that may not count gets less time, which the search needs more.
 const SHRINK_RUNS: usize = 400;
@@ -65,7 +64,7 @@ impl Attempts<'_> {
         plan: &[Injection],
         is_wanted: impl FnOnce(&Trial, &Trial) -> bool,
     ) -> Result<bool, Failure> {
-        let (aside, unusable) = (self.folder.join("previous"), unusable(self.folder));
+        let (aside, unusable) = (self.folder.join("previous"), Failure::at(self.folder));
         let entries = |folder: &Path| -> io::Result<Vec<_>> {
             fs::read_dir(folder)?.filter(|entry| !entry.as_ref().is_ok_and(|it| it.path() == aside)).collect()
         };

@@ -8,12 +8,12 @@ use peerscope_analyzer::report::custom::Invariant;
 use peerscope_analyzer::report::{Options, WARNING};
 use peerscope_analyzer::settings::Settings;
 
-use super::args::{self, Names};
-use super::{Failure, input};
+use crate::cli::args::{self, Names};
+use crate::cli::{Failure, input};
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "Detectors")]
-pub(super) struct Selection {
+pub(crate) struct Selection {
     /// Run only these detectors or families, such as `raft,data-race` or `raft/election` (list: `peerscope explain`)
     #[arg(long, value_name = "NAMES", value_parser = args::names)]
     only: Vec<Names>,
@@ -37,7 +37,7 @@ pub(super) struct Selection {
 
 impl Selection {
     /// These options as words of a command line.
-    pub(super) fn words(&self) -> Vec<OsString> {
+    pub(crate) fn words(&self) -> Vec<OsString> {
         let lists = [("--only", &self.only), ("--skip", &self.skip), ("--deny", &self.deny)];
         let lists = lists.into_iter().filter(|(_, names)| !names.is_empty());
         let lists = lists.map(|(option, names)| [option.into(), names.concat().join(",").into()]);
@@ -50,39 +50,28 @@ impl Selection {
     ///
     /// # Errors
     /// If a name is unknown, the settings cannot be read, or no detector is left to run.
-    pub(super) fn settings(self) -> Result<Settings, Failure> {
+    pub(crate) fn settings(self) -> Result<Settings, Failure> {
         let settings = self.unvalidated()?;
         validate(&settings.options, &[])?;
         Ok(settings)
     }
 
     /// Like [`Self::settings`], for a caller that calls [`validate`] once it has loaded the custom invariants.
-    pub(super) fn unvalidated(self) -> Result<Settings, Failure> {
+    pub(crate) fn unvalidated(self) -> Result<Settings, Failure> {
         let (only, skip, deny) = (self.only.concat(), self.skip.concat(), self.deny.concat());
         let source_root = Some(PathBuf::from("."));
         let mut options = Options { only, skip, deny, predict: self.predict, source_root, ..Options::default() };
         for (threshold, value) in self.threshold {
             options.thresholds.set(threshold, value);
         }
-        let settings = read_settings(self.settings)?.under(options);
+        let settings = input::read_settings(self.settings)?.under(options);
         input::say(&settings.notes());
         Ok(settings)
     }
 }
 
-/// Those at `path`, or else the project's.
-pub(super) fn read_settings(path: Option<PathBuf>) -> Result<Settings, Failure> {
-    let settings = match path {
-        Some(path) if path.as_os_str() == "none" => Ok(Settings::default()),
-        Some(path) => Settings::read(&path),
-        // Whose working directory is gone has no project.
-        None => std::env::current_dir().map_or_else(|_| Ok(Settings::default()), |folder| Settings::nearest(&folder)),
-    };
-    settings.map_err(|error| Failure::Input(error.to_string()))
-}
-
 /// Checks that every name is a detector, a family or one of `invariants`, and that something is left to run.
-pub(super) fn validate(options: &Options, invariants: &[Invariant]) -> Result<(), Failure> {
+pub(crate) fn validate(options: &Options, invariants: &[Invariant]) -> Result<(), Failure> {
     let is_known = |name: &str| registry::is_known(name) || invariants.iter().any(|it| it.name == name);
     if let Some(name) = options.only.iter().chain(&options.skip).find(|name| !is_known(name)) {
         return Err(Failure::Usage(registry::unknown(name)));
@@ -96,7 +85,7 @@ pub(super) fn validate(options: &Options, invariants: &[Invariant]) -> Result<()
     Ok(())
 }
 
-pub(super) fn selects(options: &Options, Invariant { name, .. }: &Invariant) -> bool {
+pub(crate) fn selects(options: &Options, Invariant { name, .. }: &Invariant) -> bool {
     (options.only.is_empty() || options.only.contains(name)) && !options.skip.contains(name)
 }
 

@@ -12,11 +12,11 @@ use peerscope_format::header::{MONOTONIC_START, StopReason, Stopped, TraceHeader
 use peerscope_format::value::Value;
 use peerscope_format::wire::{Context, EventHead, ImageBuilder};
 
-use super::events::{self, Event, Translator};
-use super::output::{Output, Panic};
-use super::process::{Log, Process};
-use super::protocol::{self, Hang};
-use super::suite::crate_name;
+use super::{Log, Process};
+use crate::cli::launch::cargo::events::{self, Event, Translator};
+use crate::cli::launch::cargo::output::{Output, Panic};
+use crate::cli::launch::cargo::protocol::{self, Hang};
+use crate::cli::launch::cargo::suite::crate_name;
 use crate::cli::launch::processes::process_of;
 use crate::cli::launch::supervisor::{End, ns};
 use crate::cli::launch::{place, private};

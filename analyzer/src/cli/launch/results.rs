@@ -11,11 +11,11 @@ use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
 use peerscope_analyzer::report::verdicts::Verdict;
 use peerscope_analyzer::report::{Options, Report, duration};
 
-use crate::cli::launch::captured::{OUTPUT, Tail};
-use crate::cli::launch::launcher::detailed::Detailed;
-use crate::cli::launch::outcome::{Outcome, Test};
-use crate::cli::launch::simulation::replay::Replay;
-use crate::cli::launch::supervisor::End;
+use super::captured::{OUTPUT, Tail};
+use super::launcher::detailed::Detailed;
+use super::outcome::{Outcome, Test};
+use super::replay::Replay;
+use super::supervisor::End;
 use crate::cli::{Exit, Failure, os, output};
 
 /// The repetitions of a test that have the same result.
@@ -27,7 +27,7 @@ struct Line {
     durations_ns: Vec<u64>,
 }
 
-pub(super) struct Results {
+pub(crate) struct Results {
     outcome: Outcome,
     tail: Tail,
     lines: Vec<Line>,
@@ -37,7 +37,7 @@ pub(super) struct Results {
 }
 
 impl Results {
-    pub(super) fn new(
+    pub(crate) fn new(
         mut outcome: Outcome,
         tail: Tail,
         (replays, detailed): (Vec<Replay>, Option<Detailed>),
@@ -83,7 +83,7 @@ impl Results {
         self.replays.iter().any(|replay| replay.difference.is_some())
     }
 
-    pub(super) fn exit(&self) -> Exit {
+    pub(crate) fn exit(&self) -> Exit {
         match self.outcome.end {
             _ if self.obstacle().is_some() => Exit::Unusable,
             _ if self.has_failure => Exit::Found,
@@ -94,12 +94,12 @@ impl Results {
     }
 
     /// Whether all tests that ran were checked and passed.
-    pub(super) fn found_nothing(&self) -> bool {
+    pub(crate) fn found_nothing(&self) -> bool {
         let is_checked = self.outcome.unrecorded.is_empty() && self.outcome.end == End::Status(0);
         is_checked && !self.has_failure && !self.is_irreproducible()
     }
 
-    pub(super) fn need_attention(&self) -> bool {
+    pub(crate) fn need_attention(&self) -> bool {
         self.exit() != Exit::Clean
             || self.detailed.is_some()
             || !self.outcome.notes.is_empty()
@@ -107,7 +107,7 @@ impl Results {
     }
 
     /// Writes the results; `kept` is the run's directory, unless it was removed.
-    pub(super) fn write(&self, out: &mut dyn Write, kept: Option<&Path>, verbose: bool) -> io::Result<()> {
+    pub(crate) fn write(&self, out: &mut dyn Write, kept: Option<&Path>, verbose: bool) -> io::Result<()> {
         let is_explained = self.outcome.reports.iter().any(|report| report.worst() == Some(Severity::Error));
         if let Some(messages) = self.outcome.build_failure.as_ref().filter(|_| !verbose) {
             messages.write(out)?;

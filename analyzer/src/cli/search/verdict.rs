@@ -5,8 +5,8 @@ use std::io::{self, Write};
 use peerscope_analyzer::report::escape::{Escaped, clip};
 use serde::{Deserialize, Serialize};
 
-use crate::cli::launch::simulation::replay::Replay;
-use crate::cli::soak::causes::Cause;
+use super::causes::Cause;
+use crate::cli::launch::replay::Replay;
 
 /// What the preemptions and delays of a run did.
 #[derive(Default, Deserialize, Serialize)]
@@ -21,7 +21,7 @@ pub(crate) struct Provocation {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) doubt: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(in crate::cli::soak) excused_cause: Option<Cause>,
+    pub(crate) excused_cause: Option<Cause>,
     /// Of either kind of failure: the number of entries in its schedule, and the first of them in words.
     pub(crate) needed: usize,
     pub(crate) delays: Vec<String>,
@@ -70,7 +70,7 @@ impl Provocation {
 #[derive(Default)]
 pub(crate) struct Verdict {
     /// Why it failed, if that counts.
-    pub(in crate::cli::soak) failure: Option<(Cause, String)>,
+    pub(crate) failure: Option<(Cause, String)>,
     /// How to repeat a failure, whether it counts or not.
     pub(crate) replay: Option<Replay>,
     pub(crate) provocation: Provocation,

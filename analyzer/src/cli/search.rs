@@ -1,6 +1,8 @@
 //! One provoked run: executes a plan, decides whether a failure is the program's, shrinks it, and saves its schedule.
 
 mod attempts;
+pub(super) mod causes;
+pub(super) mod schedules;
 mod trial;
 mod verdict;
 
@@ -20,12 +22,12 @@ use self::trial::{Failed, Trial};
 pub(crate) use self::verdict::{Provocation, Verdict};
 use std::collections::BTreeSet;
 
-use super::causes::Cause;
-use super::schedules::{self, SCHEDULE};
+use self::causes::Cause;
+use self::schedules::SCHEDULE;
 use crate::cli::Failure;
 use crate::cli::launch::launcher::{Launcher, Run};
 use crate::cli::launch::outcome::Outcome;
-use crate::cli::launch::simulation::replay::Replay;
+use crate::cli::launch::replay::Replay;
 use crate::cli::launch::supervisor::End;
 
 /// A schedule with more arrivals than this has one entry for each line instead.

@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use super::output::Output;
-use super::process::Log;
-use super::protocol::{self, Kind, Record, Refusal};
-use super::symbols::Symbols;
+use super::Log;
+use crate::cli::launch::cargo::output::Output;
+use crate::cli::launch::cargo::protocol::{self, Kind, Record, Refusal};
+use crate::cli::launch::cargo::symbols::Symbols;
 use crate::cli::launch::supervisor::End;
 
 /// The status of a process that `SIGSYS` has ended. The scheduler needs that signal.

@@ -9,12 +9,13 @@ use std::{env, fs};
 use peerscope_analyzer::report::escape::{Escaped, quoted};
 use serde::{Deserialize, Serialize};
 
-use super::{compare, hangs};
+use super::launcher::{Launcher, Run};
+use super::outcome::{Outcome, Test};
+use super::place::Place;
+use super::shell;
+use super::simulation::{compare, hangs};
+use super::supervisor::End;
 use crate::cli::Failure;
-use crate::cli::launch::launcher::{Launcher, Run};
-use crate::cli::launch::outcome::{Outcome, Test};
-use crate::cli::launch::place::Place;
-use crate::cli::launch::supervisor::End;
 
 /// The default of `peerscope test --stall`.
 const DEFAULT_STALL: Duration = Duration::from_secs(2);
@@ -63,7 +64,7 @@ impl Replay {
         own.extend(launcher.options().repeated.iter().cloned());
         let directory = env::current_dir().unwrap_or_default().to_string_lossy().into_owned();
         let seed = madsim_seed(launcher, outcome).map(|seed| format!("{MADSIM_SEED}={seed} MADSIM_TEST_NUM=1 "));
-        let command = seed.unwrap_or_default() + &command("test", &own, &launcher.words(run));
+        let command = seed.unwrap_or_default() + &shell::command("test", &own, &launcher.words(run));
         Replay { command, directory, ..Replay::default() }
     }
 
@@ -162,35 +163,5 @@ struct Temporary(PathBuf);
 impl Drop for Temporary {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
-    }
-}
-
-/// A command line of `peerscope`, quoted for a shell.
-pub(super) fn command(subcommand: &str, options: &[OsString], command: &[OsString]) -> String {
-    let words = [&["peerscope".into(), subcommand.into()], options, &["--".into()], command].concat();
-    Vec::from_iter(words.iter().map(|word| shell_word(&word.to_string_lossy()))).join(" ")
-}
-
-/// Quotes a word for a POSIX shell. The result has no control characters, so it can be printed as it is.
-fn shell_word(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-+=:,./@%".contains(c);
-    if !word.is_empty() && !word.starts_with('=') && word.chars().all(is_plain) {
-        word.to_owned()
-    } else if Escaped(word).to_string() == word {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    } else {
-        let byte = |byte: u8| if is_plain(byte.into()) { char::from(byte).into() } else { format!("\\{byte:03o}") };
-        format!("$'{}'", word.bytes().map(byte).collect::<String>())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn words_are_quoted_for_a_shell() {
-        let words = ["-count=2", "", "^TestA$", "it's", "a b;c", "a\n\u{1b}'"].map(shell_word);
-        assert_eq!(words, ["-count=2", "''", "'^TestA$'", r"'it'\''s'", "'a b;c'", r"$'a\012\033\047'"]);
     }
 }

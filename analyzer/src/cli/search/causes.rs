@@ -11,7 +11,7 @@ use crate::cli::launch::supervisor::End;
 /// Why a run failed; equal for all runs that fail in the same way.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Cause {
+pub(crate) enum Cause {
     /// The root cause of the findings.
     Found { detector: String, src: Option<String> },
     /// Nothing was found, and this is how it ended.
@@ -21,7 +21,7 @@ pub(super) enum Cause {
 }
 
 /// The cause and its description, if the run failed. `report` is `None` if it wrote no trace.
-pub(super) fn of(end: End, report: Option<Result<Report, String>>, options: &Options) -> Option<(Cause, String)> {
+pub(crate) fn of(end: End, report: Option<Result<Report, String>>, options: &Options) -> Option<(Cause, String)> {
     match report.unwrap_or_else(|| Ok(Report::default())) {
         Err(why) => Some((Cause::Unreadable, why)),
         Ok(report) if end == End::Status(0) && !report.fails(options) => None,

@@ -10,7 +10,6 @@ use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::read;
 use peerscope_analyzer::report::Report;
 
-use super::journal::unusable;
 use crate::cli::Failure;
 use crate::cli::launch::launcher::Launcher;
 use crate::cli::launch::private;
@@ -30,7 +29,7 @@ fn read_text(path: &Path) -> Result<String, String> {
 
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
     let file = private::file_options().truncate(true).open(path);
-    file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(unusable(path))
+    file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(Failure::at(path))
 }
 
 pub(super) fn sources(root: Option<&Path>) -> impl Fn(&str) -> Option<String> + use<> {
@@ -57,7 +56,7 @@ pub(super) fn save(folder: &Path, seed: u64, rules: &[Injection], launcher: &Lau
 
 /// Writes a plan to the directory of a run, and returns the environment variable that names it.
 pub(crate) fn install(folder: &Path, seed: u64, rules: &[Injection]) -> Result<(&'static str, String), Failure> {
-    let path = std::path::absolute(folder.join(PLAN)).map_err(unusable(folder))?;
+    let path = std::path::absolute(folder.join(PLAN)).map_err(Failure::at(folder))?;
     write(&path, &plan::encode_all(seed, rules))?;
     Ok((plan::VARIABLE, path.to_string_lossy().into_owned()))
 }

@@ -10,9 +10,9 @@ use peerscope_analyzer::read::{Follow, Writers};
 use peerscope_analyzer::report::log::{self, Filtered, Page};
 use peerscope_analyzer::report::stuck::{self, StuckReport};
 
-use super::args::Format;
-use super::os::{self, Signals};
-use super::{Exit, Failure, input, live, output};
+use crate::cli::args::Format;
+use crate::cli::os::{self, Signals};
+use crate::cli::{Exit, Failure, input, live, output};
 
 /// How often to look for new events: a person sees no difference.
 const LOOK: Duration = Duration::from_millis(50);
@@ -24,7 +24,7 @@ const WORTH_A_REPORT_NS: u64 = 1_000_000_000;
 const LINGER: Duration = Duration::from_secs(1);
 
 /// Writes the events of the run at `path` as they come, until all its processes have ended, or Ctrl-C.
-pub(super) fn log(path: &Path, options: &log::Options, query: &Query, format: Format) -> Result<Exit, Failure> {
+pub(crate) fn log(path: &Path, options: &log::Options, query: &Query, format: Format) -> Result<Exit, Failure> {
     let signals = Signals::block(&[os::SIGINT]);
     let (mut run, mut page, mut end) = (Follow::new(path), Page::default(), End::of(path));
     let mut has_missed = false;
@@ -52,7 +52,7 @@ pub(super) fn log(path: &Path, options: &log::Options, query: &Query, format: Fo
 
 /// Says who waits for whom in the run at `path`, again whenever that has changed, until all its processes have ended, or
 /// Ctrl-C. On a terminal each report takes the place of the one before.
-pub(super) fn stuck(path: &Path, format: Format) -> Result<Exit, Failure> {
+pub(crate) fn stuck(path: &Path, format: Format) -> Result<Exit, Failure> {
     let signals = Signals::block(&[os::SIGINT]);
     let (mut end, mut screen) = (End::of(path), Screen::new(format));
     loop {

@@ -6,12 +6,12 @@ use peerscope_analyzer::explore::plan::{self, Fired, Injection};
 use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::report::{FindingNote, Report};
 
+use super::causes::{self, Cause};
+use super::schedules;
 use crate::cli::launch::launcher::Launcher;
 use crate::cli::launch::outcome::Outcome;
 use crate::cli::launch::place::Place;
 use crate::cli::launch::supervisor::End;
-use crate::cli::soak::causes::{self, Cause};
-use crate::cli::soak::schedules;
 
 /// How a trial failed.
 pub(super) struct Failed {
