@@ -1,11 +1,19 @@
-//! Chooses the runs of `--provoke`. Plain data in and out: it reads no file and starts no process.
+//! Chooses which run to try next in a search for failures. It reads no file and starts no process.
 //!
-//! [`search`] makes the [`plan`] of each run: first with preemptions, which change only the [`order`] of tasks, and then
-//! with delays, which [`steering`] places, and faults of the [`network`]. A recorder executes the plan. [`fairness`] decides whether a failure that
-//! needs a delay is the program's, [`shrink`] reduces the plan, and [`schedule`] stores it.
+//! [`search`] makes the [`plan`] of each run, which a recorder then executes. The first plans have only preemptions, which
+//! change the [`order`] of tasks. Later plans have delays, which [`steering`] places, and faults of the [`network`].
+//!
+//! When a run fails, [`fairness`] decides whether our own delays may be to blame. [`shrink`] then reduces the plan, and
+//! [`schedule`] stores it.
+//!
+//! To confirm a fix, [`aim`] directs the search at a stored failure in source that has a [`change`]. [`evidence`] compares
+//! how often the two versions fail.
 
+pub mod aim;
+pub mod change;
 mod clocks;
 mod directed;
+pub mod evidence;
 pub mod fairness;
 pub mod network;
 pub mod order;
@@ -13,6 +21,7 @@ pub mod plan;
 pub mod schedule;
 pub mod search;
 pub mod shrink;
+mod source;
 pub mod steering;
 
 /// A trace of test `T`, from the fields of each event as JSON. Events are 10 ns apart.

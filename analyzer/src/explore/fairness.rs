@@ -13,7 +13,7 @@ use peerscope_format::vocabulary::Kind;
 
 use super::clocks::{self, Clocks, Decisions};
 use super::plan::{delay_events, test_name};
-use super::schedule::Sources;
+use super::source::{Sources, start_of_tests};
 use crate::course;
 use crate::detect::finding::TEST_FAILED;
 use crate::detect::registry;
@@ -195,17 +195,6 @@ fn sleep_before(failure: Event<'_>, delays: &[Event<'_>], clocks: &Clocks, sourc
         is_last_wait || !is_stale_check && may_be_of_test
     })?;
     Some(Doubt::Slept(sleep.src().unwrap_or("an unknown line").into()))
-}
-
-/// The line from which a file is the code of tests, if any of it is.
-fn start_of_tests(file: &str, sources: Sources<'_>) -> Option<usize> {
-    if file.ends_with(".rs") && !file.split('/').any(|part| matches!(part, "tests" | "tests.rs" | "test.rs")) {
-        let is_marker =
-            |line: &str| line.trim_start().starts_with("#[") && (line.contains("test]") || line.contains("test("));
-        return sources(file)?.lines().position(is_marker);
-    }
-    let imports_testing = || file.ends_with(".go") && sources(file).is_some_and(|text| text.contains("\"testing\""));
-    (file.ends_with(".rs") || file.ends_with("_test.go") || imports_testing()).then_some(0)
 }
 
 /// The Rust recorder does not see a program read the clock, so this looks at the source of the function that failed.

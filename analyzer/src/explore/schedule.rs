@@ -1,31 +1,54 @@
-//! The schedule file: a seed, preemptions, delays and network faults, in TOML. `docs/reference/schedule.md` describes it.
+//! The schedule file, which stores a seed with the preemptions, delays and network faults that make a run fail.
+//!
+//! A *saved failure* is a schedule that also says how the run failed. `docs/reference/schedule.md` describes the format.
+
+mod parse;
 
 use std::ops::RangeInclusive;
 
-use toml::Spanned;
-use toml::de::{DeTable, DeValue};
-
-use super::network::Fault;
-use super::plan::{Effect, Injection, Point, Rule};
+use super::plan::{Effect, Injection, Rule};
+use super::source::split;
+pub use super::source::{Anchor, Sources};
 use crate::report::escape::clip;
-use crate::text::duration;
 
-/// Version 2 added preemptions, network faults, and delays of a test's own goroutine.
-const VERSION: u64 = 2;
+/// Version 2 added preemptions, network faults, and delays of a test's own goroutine. Version 3 added `[failure]`.
+const VERSION: u64 = 3;
+/// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
+const MAX_TITLE: usize = 300;
 const MAX_DELAY_NS: u64 = 3_600_000_000_000;
 const TABLES: [&str; 3] = ["preemption", "delay", "fault"];
 const MAX_RANK: u64 = 1_000_000;
+const SCHEDULE_COMMENT: &str = "A schedule for `peerscope test --schedule`.";
 const RANDOM: &str = "random";
 const POSITIVE: RangeInclusive<u64> = 1..=i64::MAX as u64;
 
-/// Identifies a line in a way that survives edits elsewhere.
+/// How a run failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Anchor {
-    function: String,
-    text: String,
-    /// It is this one, from 1, of `occurrences` lines with that text in that function.
-    occurrence: u64,
-    occurrences: u64,
+pub struct Failure {
+    /// The name of the test.
+    pub test: Option<String>,
+    /// The detector of the root cause, if there was a finding.
+    pub detector: Option<String>,
+    /// The "file:line" of the root cause.
+    pub at: Option<String>,
+    pub(super) anchor: Option<Anchor>,
+    /// What happened, in words.
+    pub title: String,
+}
+
+impl Failure {
+    /// A failure whose line is anchored in the current source.
+    pub fn new(
+        test: Option<String>,
+        detector: Option<String>,
+        at: Option<String>,
+        title: String,
+        sources: Sources<'_>,
+    ) -> Failure {
+        let at = at.filter(|at| split(at).is_some());
+        let anchor = at.as_deref().and_then(|at| Anchor::of(at, sources));
+        Failure { test, detector, at, anchor, title: clip(&title, MAX_TITLE).into_owned() }
+    }
 }
 
 /// What repeats a provoked run.
@@ -35,11 +58,9 @@ pub struct Schedule {
     pub seed: u64,
     /// Whether it was found in a simulation.
     pub is_simulated: bool,
-    entries: Vec<(Injection, Option<Anchor>)>,
+    pub(super) entries: Vec<(Injection, Option<Anchor>)>,
+    pub(super) failure: Option<Failure>,
 }
-
-/// The text of a source file, by its name in a trace.
-pub type Sources<'s> = &'s dyn Fn(&str) -> Option<String>;
 
 /// Why a file is not a schedule.
 #[derive(Debug, PartialEq, Eq)]
@@ -58,17 +79,29 @@ impl Schedule {
 
     /// A schedule whose injections are anchored in the current source.
     pub fn of(seed: u64, is_simulated: bool, injections: &[Injection], sources: Sources<'_>) -> Schedule {
-        let anchor = |rule: &Rule| {
-            let (file, line) = split(rule.at.as_deref()?)?;
-            let source = sources(file)?;
-            let (_, function, text) = lines(&source).nth(line - 1)?;
-            let same = matching(&source, &function, text);
-            let occurrence = same.iter().position(|other| *other == line)? as u64 + 1;
-            Some(Anchor { function, text: text.to_owned(), occurrence, occurrences: same.len() as u64 })
-        };
+        let anchor = |rule: &Rule| Anchor::of(rule.at.as_deref()?, sources);
         let mut entries = Vec::from_iter(injections.iter().map(|it| (it.clone(), anchor(&it.rule))));
         entries.sort_by_key(|(it, _)| TABLES.iter().position(|name| *name == table(it)));
-        Schedule { seed, is_simulated, entries }
+        Schedule { seed, is_simulated, entries, failure: None }
+    }
+
+    /// Makes this a saved failure.
+    pub fn with_failure(self, failure: Failure) -> Schedule {
+        Schedule { failure: Some(failure), ..self }
+    }
+
+    /// How the run failed, if this is a saved failure.
+    pub fn failure(&self) -> Option<&Failure> {
+        self.failure.as_ref()
+    }
+
+    /// Renames the source files, for a run in another directory.
+    pub fn rename_files(&mut self, rename: impl Fn(&str) -> String) {
+        let entries = self.entries.iter_mut().filter(|(_, anchor)| anchor.is_some()).map(|(it, _)| &mut it.rule.at);
+        let failure = self.failure.iter_mut().filter(|it| it.anchor.is_some()).map(|it| &mut it.at);
+        for at in entries.chain(failure) {
+            *at = at.as_deref().and_then(split).map(|(file, line)| format!("{}:{line}", rename(file)));
+        }
     }
 
     /// The rules of those [`Schedule::injections`] that are plain delays.
@@ -92,18 +125,17 @@ impl Schedule {
                 None if anchor.is_none() => return Ok(rule.clone()),
                 None => return Err(format!("cannot read {file}; is this the directory of the first run?")),
             };
-            let Some(Anchor { function, text, occurrence, occurrences }) = anchor else {
+            let Some(anchor @ Anchor { function, text, occurrences, .. }) = anchor else {
                 let exists = line <= source.lines().count();
                 return if exists { Ok(rule.clone()) } else { Err(format!("{file} has no line {line}")) };
             };
-            let same = matching(&source, function, text);
-            match same.get(*occurrence as usize - 1).filter(|_| same.len() as u64 == *occurrences) {
+            match anchor.exact(&source) {
                 Some(line) => Ok(Rule { at: Some(format!("{file}:{line}")), ..rule.clone() }),
                 None => Err(format!(
                     "expected {occurrences} of the line `{}` in `{}` of {file}, found {}; search again with --provoke",
                     clip(text, 100),
                     clip(function, 100),
-                    same.len()
+                    anchor.matching(&source).len()
                 )),
             }
         };
@@ -117,16 +149,19 @@ impl Schedule {
 
     /// The contents of the file, in the oldest version that can express it.
     pub fn to_text(&self) -> String {
-        let Schedule { seed, is_simulated, entries } = self;
-        let version = if entries.iter().all(|(it, _)| it.effect == Effect::Delay) { 1 } else { VERSION };
-        let mut out = format!(
-            "# A schedule for `peerscope test --schedule`.\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n"
-        );
+        let Schedule { seed, is_simulated, entries, failure } = self;
+        let (comment, version) = match failure {
+            Some(_) => ("A failure that `peerscope test --simulate` tries first. Commit this file.", VERSION),
+            None if entries.iter().all(|(it, _)| it.effect == Effect::Delay) => (SCHEDULE_COMMENT, 1),
+            None => (SCHEDULE_COMMENT, 2),
+        };
+        let mut out = format!("# {comment}\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n");
+        if let Some(Failure { test, detector, at, anchor, title }) = failure {
+            out += "\n[failure]\n";
+            let keys = [("test", text(test.as_ref())), ("detector", text(detector.as_ref())), ("at", text(at.as_ref()))];
+            write_keys(&mut out, keys.into_iter().chain(anchor_keys(anchor.as_ref())).chain([("title", text(Some(title)))]));
+        }
         for (injection @ Injection { rule, effect }, anchor) in entries {
-            let anchor = anchor.as_ref();
-            let repeated = anchor.filter(|anchor| anchor.occurrences > 1);
-            let (text, number) =
-                (|it: Option<&String>| it.map(|it| quote(it)), |it: Option<u64>| Some(it?.to_string()));
             let ns = rule.duration_ns;
             let duration = if ns % 1_000_000 == 0 { format!("{}ms", ns / 1_000_000) } else { format!("{ns}ns") };
             let last = match effect {
@@ -137,13 +172,9 @@ impl Schedule {
             let is_fault = matches!(effect, Effect::Network(_));
             out += &format!("\n[[{}]]\n", table(injection));
             // The last key is required, so a table that is truncated is invalid.
-            for (key, value) in [
-                ("at", text(rule.at.as_ref())),
-                ("point", (!is_fault).then(|| quote(rule.point.name()))),
-                ("function", text(anchor.map(|it| &it.function))),
-                ("text", text(anchor.map(|it| &it.text))),
-                ("occurrence", number(repeated.map(|it| it.occurrence))),
-                ("occurrences", number(repeated.map(|it| it.occurrences))),
+            write_keys(&mut out, [("at", text(rule.at.as_ref())), ("point", (!is_fault).then(|| quote(rule.point.name())))]);
+            write_keys(&mut out, anchor_keys(anchor.as_ref()));
+            let conditions = [
                 ("test", text(rule.test.as_ref())),
                 ("cluster", text(rule.cluster.as_ref())),
                 ("peer", text(rule.peer.as_ref())),
@@ -154,9 +185,8 @@ impl Schedule {
                 ("task", (*effect == Effect::DelayTest).then(|| quote("test"))),
                 ("duration", (is_fault && ns > 0).then(|| quote(&duration))),
                 last,
-            ] {
-                out.extend(value.map(|value| format!("{key} = {value}\n")));
-            }
+            ];
+            write_keys(&mut out, conditions);
         }
         out
     }
@@ -166,7 +196,7 @@ impl Schedule {
     /// # Errors
     /// If it is damaged, or of a newer version.
     pub fn parse(text: &str) -> Result<Schedule, Invalid> {
-        parse(text).map_err(|(offset, why)| Invalid {
+        parse::parse(text).map_err(|(offset, why)| Invalid {
             line: 1 + text.bytes().take(offset).filter(|byte| *byte == b'\n').count(),
             why,
         })
@@ -187,177 +217,34 @@ pub fn name(injections: &[Injection], index: usize) -> String {
     format!("{own} {}", injections[..=index].iter().filter(|other| table(other) == own).count())
 }
 
-/// An offset in the file, and what is wrong there.
-type Problem = (usize, String);
+/// A key with its value in TOML. A key without a value is not written.
+type Key = (&'static str, Option<String>);
 
-/// A table from which keys are taken.
-struct Keys<'t> {
-    table: DeTable<'t>,
-    offset: usize,
+fn write_keys(out: &mut String, keys: impl IntoIterator<Item = Key>) {
+    out.extend(keys.into_iter().filter_map(|(key, value)| Some(format!("{key} = {}\n", value?))));
 }
 
-impl<'t> Keys<'t> {
-    fn take<T>(
-        &mut self,
-        key: &str,
-        expected: &str,
-        convert: impl FnOnce(&DeValue<'t>) -> Option<T>,
-    ) -> Result<Option<T>, Problem> {
-        let invalid = |value: &Spanned<_>| (value.span().start, format!("invalid `{key}`: expected {expected}"));
-        self.table.remove(key).map(|value| convert(value.get_ref()).ok_or_else(|| invalid(&value))).transpose()
-    }
-
-    fn text(&mut self, key: &str) -> Result<Option<String>, Problem> {
-        self.take(key, "a string", |value| value.as_str().map(str::to_owned))
-    }
-
-    fn number(&mut self, key: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, Problem> {
-        let limit = if *range.end() < *POSITIVE.end() { format!(" to {}", range.end()) } else { String::new() };
-        self.take(key, &format!("an integer from {}{limit}", range.start()), |value| integer(value, &range))
-    }
-
-    fn require<T>(&self, key: &str, value: Option<T>) -> Result<T, Problem> {
-        value.ok_or_else(|| (self.offset, format!("missing `{key}`; is this a complete schedule from --provoke?")))
-    }
-
-    fn finish(&self) -> Result<(), Problem> {
-        let unknown = self.table.keys().next();
-        unknown.map_or(Ok(()), |key| Err((key.span().start, format!("unknown key `{}`", clip(key.get_ref(), 100)))))
-    }
+fn anchor_keys(anchor: Option<&Anchor>) -> [Key; 4] {
+    let repeated = anchor.filter(|anchor| anchor.occurrences > 1);
+    [
+        ("function", text(anchor.map(|it| &it.function))),
+        ("text", text(anchor.map(|it| &it.text))),
+        ("occurrence", number(repeated.map(|it| it.occurrence))),
+        ("occurrences", number(repeated.map(|it| it.occurrences))),
+    ]
 }
 
-fn parse(text: &str) -> Result<Schedule, Problem> {
-    let syntax = |error: toml::de::Error| {
-        (error.span().map_or(0, |span| span.start), format!("invalid TOML: {}", error.message()))
-    };
-    let mut keys = Keys { table: DeTable::parse(text).map_err(syntax)?.into_inner(), offset: 0 };
-    let version = keys.number("version", POSITIVE)?;
-    let version = keys.require("version", version)?;
-    if version > VERSION {
-        return Err((0, format!("schedule version {version} is newer than {VERSION}; upgrade Peerscope")));
-    }
-    let seed = keys.number("seed", 0..=u64::MAX)?;
-    let is_simulated = keys.take("simulated", "true or false", DeValue::as_bool)?;
-    let mut entries = Vec::new();
-    for key in TABLES {
-        let tables = keys.take(key, &format!("[[{key}]] tables"), |value| {
-            let table = |it: &Spanned<_>| {
-                Some(Keys { table: DeValue::as_table(it.get_ref())?.clone(), offset: it.span().start })
-            };
-            value.as_array()?.iter().map(table).collect::<Option<Vec<_>>>().filter(|tables| !tables.is_empty())
-        })?;
-        for table in tables.into_iter().flatten() {
-            if key != "delay" && is_simulated == Some(false) {
-                return Err((table.offset, format!("a {key} needs `simulated = true`")));
-            }
-            entries.push(parse_entry(table, key)?);
-        }
-    }
-    keys.finish()?;
-    Ok(Schedule {
-        seed: keys.require("seed", seed)?,
-        is_simulated: keys.require("simulated", is_simulated)?,
-        entries: keys.require("[[delay]]", Some(entries).filter(|entries| !entries.is_empty()))?,
-    })
+fn text(value: Option<&String>) -> Option<String> {
+    value.map(|value| quote(value))
 }
 
-/// The point, the effect and the duration of an entry of this table, or the name of the key that is missing.
-fn parse_effect(keys: &mut Keys<'_>, table: &str) -> Result<Result<(Point, Effect, u64), &'static str>, Problem> {
-    let duration = |keys: &mut Keys<'_>| {
-        let ns = keys.take("duration", "a duration of up to an hour, such as \"700ms\"", |value| {
-            duration::parse(value.as_str()?).filter(|ns| (1..=MAX_DELAY_NS).contains(ns))
-        });
-        ns.map(|ns| ns.ok_or("duration"))
-    };
-    if table == "fault" {
-        let kinds = Fault::ALL.map(|(_, name, _)| name).join(", ");
-        let fault = keys.take("kind", &format!("one of {kinds}"), |value| Fault::from_name(value.as_str()?))?;
-        let ns = if fault.is_none_or(Fault::has_duration) { duration(keys)? } else { Ok(0) };
-        return Ok(fault.ok_or("kind").and_then(|fault| Ok((Point::Request, Effect::Network(fault), ns?))));
-    }
-    let points = Point::ALL.map(|(_, name, _)| name).join(", ");
-    let point = keys.take("point", &format!("one of {points}"), |value| Point::from_name(value.as_str()?))?;
-    let rest = if table == "preemption" {
-        let rank = keys.take("rank", &format!("an integer from 1 to {MAX_RANK}, or \"{RANDOM}\""), |value| {
-            if value.as_str() == Some(RANDOM) { Some(None) } else { integer(value, &(1..=MAX_RANK)).map(Some) }
-        })?;
-        rank.map(|rank| (Effect::Preempt { rank }, 0)).ok_or("rank")
-    } else {
-        let effect = keys.take("task", "\"test\"", |value| (value.as_str()? == "test").then_some(Effect::DelayTest))?;
-        duration(keys)?.map(|ns| (effect.unwrap_or(Effect::Delay), ns))
-    };
-    Ok(point.ok_or("point").and_then(|point| rest.map(|(effect, ns)| (point, effect, ns))))
-}
-
-fn parse_entry(mut keys: Keys<'_>, table: &str) -> Result<(Injection, Option<Anchor>), Problem> {
-    let effect = parse_effect(&mut keys, table)?;
-    let at =
-        keys.take("at", "\"FILE:LINE\"", |value| value.as_str().filter(|at| split(at).is_some()).map(str::to_owned))?;
-    let (function, text) = (keys.text("function")?, keys.text("text")?);
-    let occurrences = keys.number("occurrences", 1..=1_000_000)?.unwrap_or(1);
-    let occurrence = keys.number("occurrence", 1..=occurrences)?.unwrap_or(1);
-    let rule = Rule {
-        at,
-        test: keys.text("test")?,
-        cluster: keys.text("cluster")?,
-        peer: keys.text("peer")?,
-        incarnation: keys.number("incarnation", 0..=*POSITIVE.end())?,
-        nth: keys.number("nth", POSITIVE)?,
-        per_million: keys.number("per_million", 1..=1_000_000)?,
-        limit: keys.number("limit", POSITIVE)?,
-        ..Rule::default()
-    };
-    keys.finish()?;
-    let (point, effect, duration_ns) = effect.or_else(|key| keys.require(key, None))?;
-    let rule = Rule { point, duration_ns, ..rule };
-    let anchor =
-        text.map(|text| Ok(Anchor { function: keys.require("function", function)?, text, occurrence, occurrences }));
-    Ok((Injection { rule, effect }, anchor.transpose()?))
-}
-
-fn integer(value: &DeValue<'_>, range: &RangeInclusive<u64>) -> Option<u64> {
-    let integer = value.as_integer()?;
-    u64::from_str_radix(integer.as_str(), integer.radix()).ok().filter(|number| range.contains(number))
+fn number(value: Option<u64>) -> Option<String> {
+    value.map(|value| value.to_string())
 }
 
 fn quote(text: &str) -> String {
     // TOML's basic strings are those of JSON, except for this character.
     serde_json::Value::from(text).to_string().replace('\x7f', "\\u007f")
-}
-
-fn split(at: &str) -> Option<(&str, usize)> {
-    let (file, line) = at.rsplit_once(':')?;
-    Some((file, line.parse().ok().filter(|line| *line > 0)?))
-}
-
-/// Each line with its number, its function, and its text without indentation and comment.
-fn lines(source: &str) -> impl Iterator<Item = (usize, String, &str)> {
-    let mut function = String::new();
-    source.lines().zip(1..).map(move |(line, number)| {
-        let text = line.split_once("//").map_or(line, |(code, _)| code).trim();
-        if let Some(name) = declared_function(line) {
-            function = name;
-        }
-        (number, function.clone(), text)
-    })
-}
-
-fn matching(source: &str, function: &str, text: &str) -> Vec<usize> {
-    lines(source).filter(|line| line.1 == function && line.2 == text).map(|line| line.0).collect()
-}
-
-/// The function that begins on `line`, as `Name`, or `Type.Name` for a Go method.
-fn declared_function(line: &str) -> Option<String> {
-    let name = |text: &str| text.trim().split(['(', '[']).next().unwrap_or_default().to_owned();
-    let is_qualifier = |word: &str| word.starts_with("pub") || ["async", "const", "unsafe"].contains(&word);
-    if let Some((_, rest)) = line.split_once("fn ").filter(|(before, _)| before.split_whitespace().all(is_qualifier)) {
-        return rest.split(['(', '<']).next().map(str::to_owned);
-    }
-    let rest = line.strip_prefix("func ")?;
-    Some(match rest.strip_prefix('(').and_then(|rest| rest.split_once(')')) {
-        Some((receiver, rest)) => format!("{}.{}", name(name(receiver).rsplit([' ', '*']).next()?), name(rest)),
-        None => name(rest),
-    })
 }
 
 #[cfg(test)]
@@ -366,9 +253,12 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::explore::network::Fault;
+    use crate::explore::plan::Point;
 
     /// Written by the first release with schedules. It must stay readable.
     const VERSION_1: &str = include_str!("schedule-1.toml");
+    const VERSION_3: &str = include_str!("schedule-3.toml");
     const SOURCE: &str =
         "func other() {\n\trf.mu.Lock()\n}\nfunc (rf *Raft) vote() {\n\trf.mu.Lock()\n\trf.mu.Lock()\n}\n";
 
@@ -428,7 +318,7 @@ mod tests {
     #[test]
     fn errors_name_the_line_and_the_cause() {
         for (from, to, line, why) in [
-            ("version = 1", "version = 3\nnovel = 1", 1, "upgrade Peerscope"),
+            ("version = 1", "version = 4\nnovel = 1", 1, "upgrade Peerscope"),
             ("nth = 3", "nth = 0", 17, "invalid `nth`"),
             ("nth = 3", "ntth = 3", 17, "unknown key `ntth`"),
             ("\"700ms\"", "\"700", 18, "invalid TOML"),
@@ -459,6 +349,19 @@ mod tests {
              point=request\tfor=20000000\teffect=late\tnth=3\n\
              point=request\tfor=0\teffect=split\n"
         );
+    }
+
+    #[test]
+    fn version_3_opens_whole() {
+        let mut saved = Schedule::parse(VERSION_3).unwrap();
+        let sources = |_: &str| Some(SOURCE.to_owned());
+        let [test, detector, at] = ["TestVote", "double-vote", "raft.go:6"].map(|text| Some(text.to_owned()));
+        assert_eq!(saved.failure(), Some(&Failure::new(test, detector, at, "peer 2 votes twice".into(), &sources)));
+        assert_eq!(saved.to_text(), VERSION_3);
+        saved.rename_files(|file| format!("../raft/{file}"));
+        assert_eq!(saved.injections(&sources).unwrap()[0].rule.at.as_deref(), Some("../raft/raft.go:2"));
+        let only_seed = Schedule::parse(VERSION_3.split("[[").next().unwrap()).unwrap();
+        assert_eq!((only_seed.seed, only_seed.entries.len()), (7, 0));
     }
 
     prop_compose! {
@@ -494,8 +397,17 @@ mod tests {
         }
 
         #[test]
-        fn damage_never_panics(at in 0..VERSION_1.len(), removed in 0..30usize, inserted in "(?s).{0,4}|[0-9]{1,25}") {
-            let text = [&VERSION_1[..at], &inserted, VERSION_1.get(at + removed..).unwrap_or("")].concat();
+        fn a_saved_failure_is_read_back(test in of(any::<String>()), at in of("\\PC*:[0-9]"), title in "(?s).*") {
+            let failure = Failure::new(test.clone(), test, at, title, &|_| Some(SOURCE.to_owned()));
+            let saved = Schedule::of(1, true, &[], &|_| None).with_failure(failure);
+            prop_assert_eq!(Schedule::parse(&saved.to_text()), Ok(saved));
+        }
+
+        #[test]
+        fn damage_never_panics(is_saved: bool, at: prop::sample::Index, removed in 0..30usize, inserted in "(?s).{0,4}|[0-9]{1,25}") {
+            let whole = if is_saved { VERSION_3 } else { VERSION_1 };
+            let at = at.index(whole.len());
+            let text = [&whole[..at], &inserted, whole.get(at + removed..).unwrap_or("")].concat();
             match Schedule::parse(&text) {
                 Ok(schedule) => _ = schedule.rules(&|_| Some(SOURCE.into())),
                 Err(error) => prop_assert!(error.line <= text.lines().count() + 1),

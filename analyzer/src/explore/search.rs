@@ -3,6 +3,7 @@
 //! Preemptions come first because every failure that they show is real, while one that needs a delay may not be. They
 //! need a simulation, so a search in real time begins with delays.
 
+use super::aim::{Aim, Seen};
 use super::network::{Fault, Network};
 use super::order;
 use super::plan::{self, Injection};
@@ -32,6 +33,7 @@ pub struct Search {
     means: Means,
     steering: Steering,
     network: Network,
+    seen: Seen,
     /// The size of the first trace.
     events: Option<u64>,
     /// How many runs there will be at most.
@@ -41,7 +43,8 @@ pub struct Search {
 impl Search {
     /// Before any run.
     pub fn new(means: Means, strategy: Strategy) -> Search {
-        Search { means, steering: Steering::new(strategy), network: Network::default(), events: None, runs: u64::MAX }
+        let (steering, network, seen) = (Steering::new(strategy), Network::default(), Seen::default());
+        Search { means, steering, network, seen, events: None, runs: u64::MAX }
     }
 
     /// Also tries these faults, which a healthy test may assume never happen.
@@ -59,6 +62,7 @@ impl Search {
     pub fn learn(&mut self, trace: &Trace, report: &Report) {
         self.events.get_or_insert(trace.len() as u64);
         self.network.learn(trace);
+        self.seen.add(trace);
         self.steering.learn(trace, report, &plan::delays(trace));
     }
 
@@ -76,6 +80,28 @@ impl Search {
             Means::Both if random.below(2) == 0 => [order::sample(), self.second_stage(&mut random, seed)].concat(),
             Means::Both => self.second_stage(&mut random, seed),
         }
+    }
+
+    /// The plan of a run that is directed at a known failure.
+    pub fn plan_around(&mut self, aim: &Aim, recipe: u64, seed: u64) -> Vec<Injection> {
+        let mut random = Random(recipe);
+        let usual_ns = self.steering.duration(&mut Random(!recipe));
+        // A change can move the bug far from the known lines, so a quarter of the runs use the general search.
+        match random.below(8) {
+            0 => order::sample(),
+            1 => self.second_stage(&mut random, seed),
+            _ => aim.plan(&mut random, usual_ns, &self.seen),
+        }
+    }
+
+    /// Whether a delay of this length does no more than undo a sleep that was added to the code around `aim`.
+    pub fn undoes_sleep(&self, aim: &Aim, delay_ns: u64) -> bool {
+        aim.undoes_sleep(delay_ns, &self.seen)
+    }
+
+    /// What the runs so far have executed.
+    pub fn seen(&self) -> &Seen {
+        &self.seen
     }
 
     fn second_stage(&mut self, random: &mut Random, seed: u64) -> Vec<Injection> {

@@ -291,6 +291,11 @@ impl Random {
         (x ^ x >> 31) % bound
     }
 
+    /// One of `items`. It takes a number from the sequence even if there are none.
+    pub(super) fn pick<'i, T>(&mut self, items: &'i [T]) -> Option<&'i T> {
+        items.get(self.below(items.len().max(1) as u64) as usize)
+    }
+
     fn weighted(&mut self, weights: &[f64]) -> Option<usize> {
         let mut rest = weights.iter().sum::<f64>() * self.below(1 << 32) as f64 / (1u64 << 32) as f64;
         weights.iter().position(|weight| {

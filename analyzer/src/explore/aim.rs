@@ -1,0 +1,279 @@
+//! Directs a search at one known failure, in a version of the source that may differ from the one where it was found.
+//!
+//! An edit changes how often a task arrives at a line, so the exact schedule of the failure usually misses afterwards. A
+//! *directed run* therefore keeps only the lines of that schedule. It has a new seed, and preempts or delays random
+//! arrivals at those lines and near them. A number, the *recipe*, decides how. The same recipe makes a similar plan in
+//! every version, so the recipes that made the old version fail can be tried on the new one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::discriminant;
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use super::change::Change;
+use super::order;
+use super::plan::{Effect, Injection, Point, Rule};
+use super::schedule::{Failure, Schedule};
+use super::source::{self, Anchor, Sources};
+use super::steering::Random;
+use crate::model::Trace;
+
+/// A delay of up to this many times an added sleep only undoes that sleep.
+const DELAY_PER_SLEEP: u64 = 3;
+
+/// What the runs of one version have executed.
+#[derive(Debug, Default)]
+pub struct Seen {
+    /// By "file:line", the most events in one trace.
+    lines: BTreeMap<String, u64>,
+    /// By "file:line", the longest sleep in ns.
+    sleeps: BTreeMap<String, u64>,
+}
+
+impl Seen {
+    pub(super) fn add(&mut self, trace: &Trace) {
+        let mut counts = FxHashMap::<&str, u64>::default();
+        trace.events().filter_map(|event| event.src()).for_each(|src| *counts.entry(src).or_default() += 1);
+        for (src, count) in counts {
+            self.lines.entry(src.to_owned()).and_modify(|most| *most = count.max(*most)).or_insert(count);
+        }
+        let mut sleeps = FxHashMap::<&str, u64>::default();
+        sleeps.extend(trace.events_of(&[Kind::Sleep]).filter_map(|sleep| Some((sleep.src()?, sleep.field("for")?))));
+        for (src, ns) in sleeps {
+            self.sleeps.entry(src.to_owned()).and_modify(|longest| *longest = ns.max(*longest)).or_insert(ns);
+        }
+    }
+
+    /// Those of `lines` that have had an event.
+    fn among<'l>(&self, lines: impl IntoIterator<Item = &'l String>) -> Vec<&'l String> {
+        lines.into_iter().filter(|line| self.lines.contains_key(*line)).collect()
+    }
+}
+
+/// One entry of the schedule, in the current source.
+#[derive(Clone, Debug)]
+struct Entry {
+    injection: Injection,
+    /// The lines that may have taken the place of its own. They are empty if its code is gone.
+    lines: Vec<String>,
+    /// Whether these lines have the same text, and so the same kind of operation.
+    has_same_text: bool,
+}
+
+/// A known failure, located in the current source.
+#[derive(Clone, Debug)]
+pub struct Aim {
+    /// The seed with which it was found.
+    pub seed: u64,
+    /// How it showed. It is `None` for a schedule that does not say.
+    pub failure: Option<Failure>,
+    /// The lines at which it may be reported now.
+    failing_lines: Vec<String>,
+    entries: Vec<Entry>,
+    /// The lines of each function of the program, not of a test, that the schedule names and that still exists.
+    functions: BTreeMap<String, Vec<String>>,
+    /// The lines of the functions that the change has edited.
+    touched: BTreeSet<String>,
+    added_sleeps: Vec<String>,
+    has_same_program: bool,
+}
+
+impl Aim {
+    /// Locates `schedule` in `sources`, which are the result of `change`.
+    pub fn new(schedule: &Schedule, sources: Sources<'_>, change: &Change) -> Aim {
+        let mut functions = BTreeMap::new();
+        let mut locate = |(injection, anchor): &(Injection, Option<Anchor>)| {
+            let (at, anchor) = (injection.rule.at.as_deref(), anchor.as_ref());
+            let lines = at.map(|at| nearest(at, anchor, sources)).unwrap_or_default();
+            let now = lines.first().and_then(|line| Some((line, Anchor::of(line, sources)?)));
+            if let Some((line, now)) = now.as_ref().filter(|(line, _)| !source::is_test_code(line, sources)) {
+                functions.entry(now.function.clone()).or_insert_with(|| function_of(line, now, sources));
+            }
+            let has_same_text = anchor.zip(now).is_none_or(|(anchor, (_, now))| anchor.text == now.text);
+            Entry { injection: injection.clone(), lines, has_same_text }
+        };
+        let entries = schedule.entries.iter().map(&mut locate).collect();
+        let failing = schedule.failure.as_ref().and_then(|it| Some((it.at.as_deref()?, it.anchor.as_ref())));
+        Aim {
+            seed: schedule.seed,
+            failure: schedule.failure.clone(),
+            failing_lines: failing.map(|(at, anchor)| nearest(at, anchor, sources)).unwrap_or_default(),
+            entries,
+            functions,
+            touched: change.touched_lines(),
+            added_sleeps: change.added_sleeps(),
+            has_same_program: change.is_only_tests(),
+        }
+    }
+
+    /// The test that failed.
+    pub fn test(&self) -> Option<&str> {
+        self.failure.as_ref()?.test.as_deref()
+    }
+
+    /// Whether a failure with this root cause is the known one. `detector` is `None` if there was no finding.
+    pub fn is_same(&self, detector: Option<&str>, src: Option<&str>) -> bool {
+        let is_there = |at: &Option<String>| match src {
+            Some(src) => self.failing_lines.iter().any(|line| line == src),
+            None => at.is_none(),
+        };
+        self.failure.as_ref().is_some_and(|failure| failure.detector.as_deref() == detector && is_there(&failure.at))
+    }
+
+    /// Whether the schedule names lines, and the code of all of them is gone.
+    pub fn is_gone(&self) -> bool {
+        let mut named = self.entries.iter().filter(|entry| entry.injection.rule.at.is_some()).peekable();
+        named.peek().is_some() && named.all(|entry| entry.lines.is_empty())
+    }
+
+    /// A function that took part in the failure, if the runs show that the test no longer exercises that code.
+    ///
+    /// A fix may move all synchronization to another function. So if the program has changed, it is enough that one of
+    /// the functions in question, or one of the changed ones, has run.
+    pub fn not_reached(&self, seen: &Seen) -> Option<&str> {
+        let has_run = |lines: &Vec<String>| !seen.among(lines).is_empty();
+        let is_any_reached = self.functions.values().any(has_run) || !seen.among(&self.touched).is_empty();
+        let missed = self.functions.iter().find(|(_, lines)| !has_run(lines));
+        missed.filter(|_| self.has_same_program || !is_any_reached).map(|(name, _)| &**name)
+    }
+
+    /// Whether a delay of this length does no more than undo a sleep that the change has added.
+    pub(super) fn undoes_sleep(&self, delay_ns: u64, seen: &Seen) -> bool {
+        // The trace does not show the line of an async sleep, so its length is unknown.
+        let is_undone = |line| seen.sleeps.get(line).is_none_or(|ns| delay_ns <= ns.saturating_mul(DELAY_PER_SLEEP));
+        self.added_sleeps.iter().any(is_undone)
+    }
+
+    /// The schedule itself, as far as its lines can be found. With its seed, it repeats the failure in unchanged code.
+    pub fn exact(&self) -> Vec<Injection> {
+        let moved = |Entry { injection, lines, .. }: &Entry| {
+            let at = if injection.rule.at.is_some() { Some(lines.first()?.clone()) } else { None };
+            Some(Injection { rule: Rule { at, ..injection.rule.clone() }, effect: injection.effect })
+        };
+        self.entries.iter().filter_map(moved).collect()
+    }
+
+    /// The plan of a directed run. `usual_ns` is a length of delay that suits the program's timers.
+    pub(super) fn plan(&self, random: &mut Random, usual_ns: u64, seen: &Seen) -> Vec<Injection> {
+        // A sleep narrows a window between two tasks. A delay that is as long as the sleep, or longer, opens it again.
+        let sleeps = Vec::from_iter(self.added_sleeps.iter().filter_map(|line| seen.sleeps.get(line)));
+        let halves = 2 + random.below(2 * DELAY_PER_SLEEP - 1);
+        let undoing = random.pick(&sleeps).map(|ns| ns.saturating_mul(halves) / 2).filter(|ns| *ns > 0);
+        let delay_ns = [undoing, undoing, None][random.below(3) as usize].unwrap_or(usual_ns);
+        let delay = if random.below(4) == 0 { Effect::DelayTest } else { Effect::Delay };
+        let [uses_delays, adds_line, samples_order] = [3, 3, 2].map(|one_in| random.below(one_in) == 0);
+
+        let mut plan = Vec::new();
+        let mut known = Vec::new();
+        for Entry { injection: Injection { rule, effect }, lines, has_same_text } in &self.entries {
+            let key = (&rule.at, rule.point, discriminant(effect), rule.duration_ns);
+            if known.contains(&key) || rule.at.is_some() && lines.is_empty() {
+                continue;
+            }
+            known.push(key);
+            let (executed, all) = (seen.among(lines), Vec::from_iter(lines));
+            let at = random.pick(if executed.is_empty() { &all } else { &executed }).map(|line| (*line).clone());
+            let mut rule = widened(Rule { at, ..rule.clone() }, random, seen);
+            let mut effect = *effect;
+            if uses_delays && !matches!(effect, Effect::Network(_)) {
+                (rule.duration_ns, effect) = (delay_ns, delay);
+            }
+            let is_one_point = *has_same_text || matches!(effect, Effect::Network(_));
+            plan.extend(if is_one_point { vec![Injection { rule, effect }] } else { at_every_point(&rule, effect) });
+        }
+        let nearby = seen.among(self.functions.values().flatten().chain(&self.touched));
+        if let Some(line) = random.pick(&nearby).filter(|_| adds_line) {
+            let rule = Rule { at: Some((*line).clone()), duration_ns: delay_ns, ..Rule::default() };
+            plan.extend(at_every_point(&widened(rule, random, seen), delay));
+        }
+        plan.extend(samples_order.then(order::sample).into_iter().flatten());
+        plan
+    }
+}
+
+/// Makes a rule select random arrivals of any peer, instead of one arrival.
+fn widened(rule: Rule, random: &mut Random, seen: &Seen) -> Rule {
+    // The same choices as in a general search, which does not know whether a failure needs few injections or many.
+    let expected = [2, 6, 20, 60][random.below(4) as usize];
+    let events = rule.at.as_ref().and_then(|at| seen.lines.get(at)).map_or(1, |events| *events);
+    // Holding up every arrival would shift all tasks alike, and reorder nothing.
+    let per_million = Some((1_000_000 * expected / events.max(1)).clamp(1, 500_000));
+    let keeps_arrival = random.below(4) == 0 && rule.nth.is_some();
+    let rule = Rule { cluster: None, peer: None, incarnation: None, ..rule };
+    if keeps_arrival { rule } else { Rule { nth: None, per_million, limit: Some(2 * expected), ..rule } }
+}
+
+/// Copies of `rule` for a line whose kind of operation is unknown.
+fn at_every_point(rule: &Rule, effect: Effect) -> Vec<Injection> {
+    Vec::from(Point::ALL.map(|(point, ..)| Injection { rule: Rule { point, ..rule.clone() }, effect }))
+}
+
+/// Where "file:line" may be now. A line without an anchor is in a dependency, and has not moved.
+fn nearest(at: &str, anchor: Option<&Anchor>, sources: Sources<'_>) -> Vec<String> {
+    let Some(((file, _), anchor)) = source::split(at).zip(anchor) else { return vec![at.to_owned()] };
+    anchor.nearest(&sources(file).unwrap_or_default()).iter().map(|line| format!("{file}:{line}")).collect()
+}
+
+/// All lines of the function around "file:line".
+fn function_of(at: &str, anchor: &Anchor, sources: Sources<'_>) -> Vec<String> {
+    let file = source::split(at).map_or(at, |(file, _)| file);
+    let numbers = source::numbers(&sources(file).unwrap_or_default(), |line| line.function == anchor.function);
+    numbers.iter().map(|line| format!("{file}:{line}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explore::trace_of;
+
+    const OLD: &str = "func Buy() {\n\tcheck()\n\tmu.Lock()\n\tpanic(1)\n}\nfunc Other() {\n\tmu.Lock()\n}\n";
+
+    fn aim_at(new: &str) -> Aim {
+        let rule = Rule { at: Some("a.go:3".into()), peer: Some("2".into()), nth: Some(7), ..Rule::default() };
+        let preemption = Injection { rule, effect: Effect::Preempt { rank: Some(1) } };
+        let old = |_: &str| Some(OLD.to_owned());
+        let failure = Failure::new(None, Some("task-panicked".into()), Some("a.go:4".into()), String::new(), &old);
+        let mut change = Change::default();
+        change.add("a.go".into(), OLD.into(), new.into());
+        Aim::new(&Schedule::of(1, true, &[preemption], &old).with_failure(failure), &|_| Some(new.into()), &change)
+    }
+
+    fn seen(events: &[&str]) -> Seen {
+        let mut seen = Seen::default();
+        seen.add(&trace_of(events));
+        seen
+    }
+
+    #[test]
+    fn a_failure_and_its_schedule_follow_their_lines() {
+        let aim = aim_at(&format!("// Buys.\n{OLD}"));
+        assert_eq!(aim.exact()[0].rule.at.as_deref(), Some("a.go:4"));
+        assert!(aim.is_same(Some("task-panicked"), Some("a.go:5")));
+        assert!(!aim.is_same(Some("task-panicked"), Some("a.go:4")) && !aim.is_same(None, None));
+        assert!(!aim.is_gone() && aim_at("func Sell() {}").is_gone());
+    }
+
+    #[test]
+    fn directed_runs_undo_an_added_sleep() {
+        let aim = aim_at(&OLD.replace("\tcheck()", "\ttime.Sleep(d)\n\tcheck()"));
+        let seen = seen(&[r#""kind":"sleep","task":1,"for":5000,"src":"a.go:2""#]);
+        let plans = Vec::from_iter((0..100).flat_map(|recipe| aim.plan(&mut Random(recipe), 77, &seen)));
+        let at_lock = || plans.iter().filter(|it| it.rule.at.as_deref() == Some("a.go:4"));
+        assert!(at_lock().all(|it| it.rule.peer.is_none()) && at_lock().any(|it| it.rule.nth.is_none()));
+        assert!(at_lock().any(Injection::is_preemption));
+        for ns in [5000, 15_000, 77] {
+            assert!(at_lock().any(|it| it.effect == Effect::Delay && it.rule.duration_ns == ns), "{ns}");
+        }
+        assert!(aim.undoes_sleep(15_000, &seen) && !aim.undoes_sleep(15_001, &seen));
+        assert!(!aim_at(OLD).undoes_sleep(1, &seen));
+    }
+
+    #[test]
+    fn code_is_reached_if_its_function_or_a_changed_one_runs() {
+        let in_other = seen(&[r#""kind":"lock.acquire","task":1,"lock":1,"src":"a.go:7""#]);
+        assert_eq!(aim_at(OLD).not_reached(&in_other), Some("Buy"));
+        assert_eq!(aim_at(&OLD.replace("Other() {", "Other() { check()")).not_reached(&in_other), None);
+        assert_eq!(aim_at(OLD).not_reached(&seen(&[r#""kind":"log","task":1,"src":"a.go:2""#])), None);
+    }
+}

@@ -1,0 +1,187 @@
+//! Describes how the source differs between two versions of a program, as far as `confirm` needs to know.
+//!
+//! The search pays extra attention to the functions that changed. The verdict depends on three more questions: whether
+//! only tests changed, whether only sleeps changed, and whether the assertion that failed was edited.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::source::{self, Line};
+
+/// Calls that make a task wait for time, in lower case. They order no task after another.
+const SLEEPS: [&str; 2] = ["sleep(", "<-time.after("];
+/// Calls that only offer the processor to other tasks.
+const YIELDS: [&str; 2] = ["gosched()", "yield_now()"];
+
+/// The files that differ between two versions.
+#[derive(Clone, Debug, Default)]
+pub struct Change {
+    /// By name in a trace, the text before and after. A file that does not exist is empty.
+    files: BTreeMap<String, [String; 2]>,
+}
+
+impl Change {
+    /// Adds a Go or Rust file.
+    pub fn add(&mut self, name: String, before: String, after: String) {
+        self.files.insert(name, [before, after]);
+    }
+
+    /// The change that undoes this one.
+    pub fn reversed(&self) -> Change {
+        let swap = |(name, [before, after]): (&String, &[String; 2])| (name.clone(), [after.clone(), before.clone()]);
+        Change { files: self.files.iter().map(swap).collect() }
+    }
+
+    /// All lines of the functions that differ, as "file:line" after the change.
+    pub(super) fn touched_lines(&self) -> BTreeSet<String> {
+        let mut touched = BTreeSet::new();
+        for (name, [before, after]) in &self.files {
+            let (old, new) = (bodies(before), bodies(after));
+            let lines = code(after).filter(|line| old.get(&line.function) != new.get(&line.function));
+            touched.extend(lines.map(|line| format!("{name}:{}", line.number)));
+        }
+        touched
+    }
+
+    /// The sleeps that the change adds or edits, as "file:line" after the change.
+    pub(super) fn added_sleeps(&self) -> Vec<String> {
+        let added = self.files.iter().flat_map(|(name, [before, after])| {
+            let old = bodies(before);
+            let is_new = move |line: &Line<'_>| old.get(&line.function).is_none_or(|body| !body.contains(&line.text));
+            code(after).filter(is_new).filter(|line| calls(line.text, &SLEEPS)).map(move |line| (name, line.number))
+        });
+        added.map(|(name, number)| format!("{name}:{number}")).collect()
+    }
+
+    /// Whether code differs, but only in its sleeps and yields.
+    pub fn is_only_waiting(&self) -> bool {
+        // The lines above the first function are left out, because a new sleep often needs a new import.
+        let is_waiting = |line: &Line<'_>| calls(line.text, &SLEEPS) || calls(line.text, &YIELDS);
+        let is_import = |line: &Line<'_>| line.function.is_empty() && is_import(line.text);
+        self.differs(|_, line| is_waiting(line)) && !self.differs(|_, line| !is_waiting(line) && !is_import(line))
+    }
+
+    /// Whether code differs, but only that of tests.
+    pub fn is_only_tests(&self) -> bool {
+        let is_test = |start: Option<usize>, line: &Line<'_>| start.is_some_and(|start| line.number > start);
+        self.differs(|start, line| is_test(start, line)) && !self.differs(|start, line| !is_test(start, line))
+    }
+
+    /// Whether the lines that `is_compared` selects differ. It gets the start of the file's tests, and a line.
+    fn differs(&self, is_compared: impl Fn(Option<usize>, &Line<'_>) -> bool) -> bool {
+        self.files.iter().any(|(name, texts)| {
+            let [before, after] = texts.each_ref().map(|text| {
+                let start = start_of_test_module(name, text);
+                Vec::from_iter(code(text).filter(|line| is_compared(start, line)).map(|line| line.text))
+            });
+            before != after
+        })
+    }
+
+    /// Whether the change edits or removes a test's assertion, which is at "file:line" before the change.
+    pub fn edits_assertion(&self, at: &str) -> bool {
+        let Some((name, number)) = source::split(at) else { return false };
+        let Some([before, after]) = self.files.get(name) else { return false };
+        let (old, new) = (Vec::from_iter(code(before)), bodies(after));
+        let position = old.iter().position(|line| line.number == number);
+        let Some(position) = position.filter(|_| source::is_test_code(at, &|_| Some(before.clone()))) else {
+            return false;
+        };
+        // In Go, the condition is on the line above. In Rust, the macro's arguments can continue on the lines below.
+        let has_condition = name.ends_with(".go") && position > 0 && old[position - 1].text.contains("if ");
+        let length = old[position..].iter().position(|line| name.ends_with(".go") || line.text.ends_with([';', '}']));
+        let assertion = &old[position - usize::from(has_condition)..=position + length.unwrap_or(0)];
+        let texts = Vec::from_iter(assertion.iter().map(|line| line.text));
+        !new.get(&old[position].function).is_some_and(|body| body.windows(texts.len()).any(|lines| lines == texts))
+    }
+}
+
+/// Returns the program of the file `before` together with the tests of the file `after`.
+pub fn with_new_tests(name: &str, before: &str, after: &str) -> String {
+    let Some(start) = start_of_test_module(name, after) else { return before.to_owned() };
+    let program = before.split_inclusive('\n').take(start_of_test_module(name, before).unwrap_or(usize::MAX));
+    program.filter(|_| start > 0).chain(after.split_inclusive('\n').skip(start)).collect()
+}
+
+/// As [`source::start_of_tests`], but the imports and helpers of a Rust test module count as tests too.
+fn start_of_test_module(name: &str, text: &str) -> Option<usize> {
+    let start = source::start_of_tests(name, &|_| Some(text.to_owned()))?;
+    let above = Vec::from_iter(text.lines().take(start));
+    let is_module = |pair: &[&str]| pair[0].starts_with("#[cfg(") && pair[0].contains("test") && pair[1].ends_with('{');
+    Some(above.windows(2).rposition(is_module).unwrap_or(start))
+}
+
+/// The lines that are neither blank nor comments.
+fn code(text: &str) -> impl Iterator<Item = Line<'_>> {
+    source::lines(text).filter(|line| !line.text.is_empty())
+}
+
+/// The code of each function, by its name.
+fn bodies(text: &str) -> BTreeMap<String, Vec<&str>> {
+    let mut bodies = BTreeMap::<_, Vec<_>>::new();
+    code(text).for_each(|line| bodies.entry(line.function).or_default().push(line.text));
+    bodies
+}
+
+fn calls(text: &str, functions: &[&str]) -> bool {
+    let text = text.to_lowercase();
+    // `case <-time.After(d):` is a timeout, and `for !ready() { sleep(d) }` waits for a condition.
+    !text.ends_with([':', '{', '}']) && functions.iter().any(|function| text.contains(function))
+}
+
+/// Whether a line is an import, or a part of a list of imports.
+fn is_import(text: &str) -> bool {
+    text == ")" || ["import ", "use ", "\""].iter().any(|start| text.starts_with(start))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PROGRAM: &str = "package a\n\nimport \"sync\"\n\nfunc Buy() {\n\tcheck()\n\tmu.Lock()\n}\n\nfunc Sell() {\n}\n";
+    const TEST: &str = "package a\n\nfunc TestA(t *T) {\n\tBuy()\n\tif free < 0 {\n\t\tt.Fatal(free)\n\t}\n}\n";
+    const RUST: &str = "fn pay() {}\n\n#[cfg(test)]\nmod tests {\n    use super::*;\n    #[test]\n    fn pays() {\n        \
+                        assert!(\n            left >= 0,\n        );\n    }\n}\n";
+
+    fn edit(name: &str, text: &str, replacements: &[(&str, &str)]) -> Change {
+        let mut change = Change::default();
+        let edited = replacements.iter().fold(text.to_owned(), |text, (from, to)| text.replace(from, to));
+        change.add(name.into(), text.into(), edited);
+        change
+    }
+
+    #[test]
+    fn a_function_is_touched_if_its_lines_change_places() {
+        let change = edit("a.go", PROGRAM, &[("\tcheck()\n\tmu.Lock()", "\tmu.Lock()\n\tcheck()")]);
+        assert_eq!(Vec::from_iter(change.touched_lines()), ["a.go:5", "a.go:6", "a.go:7", "a.go:8"]);
+        assert!(edit("a.go", PROGRAM, &[("func Sell", "// Sells.\nfunc Sell")]).touched_lines().is_empty());
+    }
+
+    #[test]
+    fn a_sleep_with_its_import_is_only_waiting() {
+        let sleep = [("\"sync\"", "(\n\"sync\"\n\"time\"\n)"), ("\tcheck()", "\ttime.Sleep(d)\n\tcheck()")];
+        let change = edit("a.go", PROGRAM, &sleep);
+        assert!(change.is_only_waiting() && change.added_sleeps() == ["a.go:9"]);
+        assert!(change.reversed().added_sleeps().is_empty());
+        for other in ["\tfor !ready() {\n\t\ttime.Sleep(d)\n\t}", "\tcheck() // A comment.", "\t<-ready"] {
+            assert!(!edit("a.go", PROGRAM, &[("\tcheck()", other)]).is_only_waiting(), "{other}");
+        }
+    }
+
+    #[test]
+    fn an_assertion_includes_its_condition() {
+        assert!(edit("a_test.go", TEST, &[("< 0", "< -1")]).edits_assertion("a_test.go:6"));
+        assert!(!edit("a_test.go", TEST, &[("\tBuy()", "\tBuy()\n\tWait()")]).edits_assertion("a_test.go:6"));
+        assert!(edit("lib.rs", RUST, &[(">= 0", ">= -9")]).edits_assertion("lib.rs:8"));
+        assert!(!edit("a.go", PROGRAM, &[("check()", "")]).edits_assertion("a.go:6"), "a panic is no assertion");
+    }
+
+    #[test]
+    fn tests_are_told_from_the_program() {
+        assert!(edit("lib.rs", RUST, &[("use super::*", "use super::pay")]).is_only_tests());
+        assert!(!edit("lib.rs", RUST, &[("pay() {}", "pay() { lock() }"), (">= 0", "> 0")]).is_only_tests());
+        let fixed = RUST.replace("pay() {}", "pay() { lock() }");
+        assert_eq!(with_new_tests("lib.rs", "fn pay() {}\n\n", &fixed), RUST);
+        assert_eq!(with_new_tests("a_test.go", "", TEST), TEST);
+        assert_eq!(with_new_tests("a.go", PROGRAM, ""), PROGRAM);
+    }
+}

@@ -1,0 +1,165 @@
+//! Reads the TOML of a schedule file. Every error has the position of the key or table that caused it.
+
+use std::ops::RangeInclusive;
+
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use super::{Failure, MAX_DELAY_NS, MAX_RANK, POSITIVE, RANDOM, Schedule, TABLES, VERSION};
+use crate::explore::network::Fault;
+use crate::explore::plan::{Effect, Injection, Point, Rule};
+use crate::explore::source::{Anchor, split};
+use crate::report::escape::clip;
+use crate::text::duration;
+
+/// An offset in the file, and what is wrong there.
+type Problem = (usize, String);
+
+/// A table from which keys are taken.
+struct Keys<'t> {
+    table: DeTable<'t>,
+    offset: usize,
+}
+
+impl<'t> Keys<'t> {
+    fn take<T>(
+        &mut self,
+        key: &str,
+        expected: &str,
+        convert: impl FnOnce(&DeValue<'t>) -> Option<T>,
+    ) -> Result<Option<T>, Problem> {
+        let invalid = |value: &Spanned<_>| (value.span().start, format!("invalid `{key}`: expected {expected}"));
+        self.table.remove(key).map(|value| convert(value.get_ref()).ok_or_else(|| invalid(&value))).transpose()
+    }
+
+    fn text(&mut self, key: &str) -> Result<Option<String>, Problem> {
+        self.take(key, "a string", |value| value.as_str().map(str::to_owned))
+    }
+
+    fn number(&mut self, key: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, Problem> {
+        let limit = if *range.end() < *POSITIVE.end() { format!(" to {}", range.end()) } else { String::new() };
+        self.take(key, &format!("an integer from {}{limit}", range.start()), |value| integer(value, &range))
+    }
+
+    fn require<T>(&self, key: &str, value: Option<T>) -> Result<T, Problem> {
+        value.ok_or_else(|| (self.offset, format!("missing `{key}`; is this a complete schedule from --provoke?")))
+    }
+
+    fn finish(&self) -> Result<(), Problem> {
+        let unknown = self.table.keys().next();
+        unknown.map_or(Ok(()), |key| Err((key.span().start, format!("unknown key `{}`", clip(key.get_ref(), 100)))))
+    }
+}
+
+pub(super) fn parse(text: &str) -> Result<Schedule, Problem> {
+    let syntax = |error: toml::de::Error| {
+        (error.span().map_or(0, |span| span.start), format!("invalid TOML: {}", error.message()))
+    };
+    let mut keys = Keys { table: DeTable::parse(text).map_err(syntax)?.into_inner(), offset: 0 };
+    let version = keys.number("version", POSITIVE)?;
+    let version = keys.require("version", version)?;
+    if version > VERSION {
+        return Err((0, format!("schedule version {version} is newer than {VERSION}; upgrade Peerscope")));
+    }
+    let seed = keys.number("seed", 0..=u64::MAX)?;
+    let is_simulated = keys.take("simulated", "true or false", DeValue::as_bool)?;
+    let offset = keys.table.get("failure").map_or(0, |it| it.span().start);
+    let failure = keys.take("failure", "a [failure] table", |it| Some(Keys { table: it.as_table()?.clone(), offset }))?;
+    let failure = failure.map(parse_failure).transpose()?;
+    let mut entries = Vec::new();
+    for key in TABLES {
+        let tables = keys.take(key, &format!("[[{key}]] tables"), |value| {
+            let table = |it: &Spanned<_>| {
+                Some(Keys { table: DeValue::as_table(it.get_ref())?.clone(), offset: it.span().start })
+            };
+            value.as_array()?.iter().map(table).collect::<Option<Vec<_>>>().filter(|tables| !tables.is_empty())
+        })?;
+        for table in tables.into_iter().flatten() {
+            if key != "delay" && is_simulated == Some(false) {
+                return Err((table.offset, format!("a {key} needs `simulated = true`")));
+            }
+            entries.push(parse_entry(table, key)?);
+        }
+    }
+    keys.finish()?;
+    Ok(Schedule {
+        seed: keys.require("seed", seed)?,
+        is_simulated: keys.require("simulated", is_simulated)?,
+        // A saved failure may need nothing but its seed.
+        entries: keys.require("[[delay]]", Some(entries).filter(|all| !all.is_empty() || failure.is_some()))?,
+        failure,
+    })
+}
+
+fn parse_failure(mut keys: Keys<'_>) -> Result<Failure, Problem> {
+    let (at, anchor) = parse_line(&mut keys)?;
+    let (test, detector, title) = (keys.text("test")?, keys.text("detector")?, keys.text("title")?);
+    keys.finish()?;
+    Ok(Failure { test, detector, at, anchor, title: keys.require("title", title)? })
+}
+
+/// The keys that name a source line.
+fn parse_line(keys: &mut Keys<'_>) -> Result<(Option<String>, Option<Anchor>), Problem> {
+    let at =
+        keys.take("at", "\"FILE:LINE\"", |value| value.as_str().filter(|at| split(at).is_some()).map(str::to_owned))?;
+    let (function, text) = (keys.text("function")?, keys.text("text")?);
+    let occurrences = keys.number("occurrences", 1..=1_000_000)?.unwrap_or(1);
+    let occurrence = keys.number("occurrence", 1..=occurrences)?.unwrap_or(1);
+    let anchor =
+        text.map(|text| Ok(Anchor { function: keys.require("function", function)?, text, occurrence, occurrences }));
+    Ok((at, anchor.transpose()?))
+}
+
+/// The point, the effect and the duration of an entry of this table, or the name of the key that is missing.
+fn parse_effect(keys: &mut Keys<'_>, table: &str) -> Result<Result<(Point, Effect, u64), &'static str>, Problem> {
+    let duration = |keys: &mut Keys<'_>| {
+        let ns = keys.take("duration", "a duration of up to an hour, such as \"700ms\"", |value| {
+            duration::parse(value.as_str()?).filter(|ns| (1..=MAX_DELAY_NS).contains(ns))
+        });
+        ns.map(|ns| ns.ok_or("duration"))
+    };
+    if table == "fault" {
+        let kinds = Fault::ALL.map(|(_, name, _)| name).join(", ");
+        let fault = keys.take("kind", &format!("one of {kinds}"), |value| Fault::from_name(value.as_str()?))?;
+        let ns = if fault.is_none_or(Fault::has_duration) { duration(keys)? } else { Ok(0) };
+        return Ok(fault.ok_or("kind").and_then(|fault| Ok((Point::Request, Effect::Network(fault), ns?))));
+    }
+    let points = Point::ALL.map(|(_, name, _)| name).join(", ");
+    let point = keys.take("point", &format!("one of {points}"), |value| Point::from_name(value.as_str()?))?;
+    let rest = if table == "preemption" {
+        let rank = keys.take("rank", &format!("an integer from 1 to {MAX_RANK}, or \"{RANDOM}\""), |value| {
+            if value.as_str() == Some(RANDOM) { Some(None) } else { integer(value, &(1..=MAX_RANK)).map(Some) }
+        })?;
+        rank.map(|rank| (Effect::Preempt { rank }, 0)).ok_or("rank")
+    } else {
+        let effect = keys.take("task", "\"test\"", |value| (value.as_str()? == "test").then_some(Effect::DelayTest))?;
+        duration(keys)?.map(|ns| (effect.unwrap_or(Effect::Delay), ns))
+    };
+    Ok(point.ok_or("point").and_then(|point| rest.map(|(effect, ns)| (point, effect, ns))))
+}
+
+fn parse_entry(mut keys: Keys<'_>, table: &str) -> Result<(Injection, Option<Anchor>), Problem> {
+    let effect = parse_effect(&mut keys, table)?;
+    let (at, anchor) = parse_line(&mut keys)?;
+    let rule = Rule {
+        at,
+        test: keys.text("test")?,
+        cluster: keys.text("cluster")?,
+        peer: keys.text("peer")?,
+        incarnation: keys.number("incarnation", 0..=*POSITIVE.end())?,
+        nth: keys.number("nth", POSITIVE)?,
+        per_million: keys.number("per_million", 1..=1_000_000)?,
+        limit: keys.number("limit", POSITIVE)?,
+        ..Rule::default()
+    };
+    keys.finish()?;
+    let (point, effect, duration_ns) = effect.or_else(|key| keys.require(key, None))?;
+    let rule = Rule { point, duration_ns, ..rule };
+    Ok((Injection { rule, effect }, anchor))
+}
+
+fn integer(value: &DeValue<'_>, range: &RangeInclusive<u64>) -> Option<u64> {
+    let integer = value.as_integer()?;
+    u64::from_str_radix(integer.as_str(), integer.radix()).ok().filter(|number| range.contains(number))
+}
+
