@@ -1,4 +1,5 @@
-//! The functions that LLVM's ThreadSanitizer pass calls instead of atomic instructions. Each is a point of the schedule.
+//! The functions that the program calls in place of atomic instructions, after LLVM's ThreadSanitizer pass has
+//! rewritten it. Each gives the scheduler a chance to switch threads, and then performs the operation.
 //!
 //! All are sequentially consistent, whatever ordering the program asks for.
 

@@ -1,4 +1,5 @@
-//! Lets one thread run at a time, and gives it exclusive access to the [`Simulation`].
+//! Lets only one of the program's threads run at a time. As in a relay race, the running thread holds a *baton*, which
+//! it passes on at a switch. The baton is also the only way to access the [`Simulation`], so that needs no lock.
 
 use alloc::boxed::Box;
 use core::arch::asm;

@@ -1,4 +1,5 @@
-//! Which system calls are simulated, and by what. Both [`crate::exports`] and [`crate::traps`] lead here.
+//! Dispatches each intercepted system call to the module that simulates it. Calls arrive from the replaced C functions
+//! in [`crate::exports`], and from the seccomp filter in [`crate::traps`].
 
 use core::ffi::CStr;
 

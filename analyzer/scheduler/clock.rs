@@ -1,4 +1,4 @@
-//! The clocks that a program sees, sleeping, and `timerfd`.
+//! Answers the program's clock readings, sleeps and `timerfd` calls from the virtual clock.
 
 use alloc::collections::BTreeMap;
 

@@ -1,7 +1,8 @@
-//! Reading, writing and polling. The kernel does the work, but never blocks: a thread that would block waits here.
+//! Simulates reading, writing and polling file descriptors. The kernel moves the data, but is never allowed to block. A
+//! thread that would block waits in the scheduler instead, so that another can run.
 //!
-//! Only this process uses its pipes and sockets, and they deliver at once. So the threads that wait are checked after each
-//! call that can change a descriptor's state, and no event can arrive at any other time.
+//! Only this process uses its pipes and sockets, and they deliver at once. A descriptor can therefore become ready only
+//! through one of the program's own calls, and the waiting threads are checked after each such call.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

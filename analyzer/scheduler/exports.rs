@@ -1,7 +1,8 @@
-//! Functions that take the place of the C library's, because the program is linked with this library first.
+//! Replacements for functions of the C library. They take effect because the program is linked with this library first.
 //!
-//! [`crate::traps`] would catch most of their system calls too. These are the frequent ones, for which a signal is too
-//! slow; those that block, where the C library's frames would hide the caller; and those that never enter the kernel.
+//! [`crate::traps`] would catch most of their system calls too, so a function is replaced here for one of three
+//! reasons. It is called often, and a trap would be too slow. It blocks, and the C library's stack frames would hide
+//! the caller. Or it never enters the kernel, so there is nothing to trap.
 
 use core::ffi::{CStr, c_char, c_int, c_long, c_void};
 use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};

@@ -1,4 +1,5 @@
-//! Files are real. This hides those that describe the machine, and puts modification times on the virtual clock.
+//! Keeps files from making a run depend on the machine. The program uses real files, but those that describe the
+//! machine are hidden, and modification times come from the virtual clock.
 
 use alloc::collections::BTreeMap;
 use core::ffi::CStr;

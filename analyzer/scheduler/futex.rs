@@ -1,4 +1,5 @@
-//! `futex`, on which the locks, channels and condition variables of Rust and of the C library block.
+//! Simulates the `futex` system call. The locks, channels and condition variables of Rust and of the C library all
+//! block through it, so they need no simulation of their own.
 
 use alloc::vec::Vec;
 use core::sync::atomic::{AtomicU32, Ordering::SeqCst};

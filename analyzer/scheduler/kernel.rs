@@ -1,4 +1,5 @@
-//! System calls that bypass the C library and our own [filter](crate::traps), and Linux's constants for x86-64.
+//! Makes the scheduler's own system calls, which must reach the real kernel. They bypass the C library and the
+//! [filter](crate::traps) that intercepts the program's calls. Also defines Linux's constants for x86-64.
 
 use core::arch::global_asm;
 

@@ -1,4 +1,5 @@
-//! Writes the log. It is a shared mapping, so it survives any end of the process.
+//! Writes the scheduler's log, which the `peerscope` command later turns into a trace. The log is a memory-mapped file,
+//! so it survives however the process ends.
 
 use core::sync::atomic::{AtomicU64, Ordering::Relaxed};
 

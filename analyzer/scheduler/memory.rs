@@ -1,4 +1,5 @@
-//! The scheduler's allocator. It has one mapping of a fixed size, so that no address in the program depends on it.
+//! The scheduler's memory allocator. It uses one mapping of a fixed size, so the scheduler's allocations never change
+//! the addresses that the program gets. Programs hash addresses, so a change could alter the run.
 
 use core::alloc::{GlobalAlloc, Layout};
 use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};

@@ -1,4 +1,6 @@
-//! Reads the plan of a provoked run, and finds the rule for an arrival. `docs/reference/schedule.md` describes the plan.
+//! Reads the plan: the list of delays and preemptions that the `peerscope` command wants injected into this run. When a
+//! thread reaches a line of the user's code, this module finds the rule that applies, if any.
+//! `docs/reference/schedule.md` describes the format.
 
 #![forbid(unsafe_code)]
 

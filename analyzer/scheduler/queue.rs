@@ -1,11 +1,12 @@
-//! The virtual clock, and which thread runs next.
+//! Keeps the virtual clock, and decides which thread runs next.
 //!
-//! A thread runs for a slice of steps, each of which takes a little time. A thread that wakes up is due a little later.
-//! When none is due, the clock jumps. Each thread draws these amounts from a random stream of its own, so a change to one
-//! thread, such as a preemption, disturbs the others as little as possible.
+//! A thread runs for a random number of steps (atomic operations or system calls), each of which takes a little virtual
+//! time. A thread that wakes up becomes due a little later. When no thread is due, the clock jumps ahead. Each thread
+//! draws these amounts from its own random stream, so a change to one thread disturbs the others as little as possible.
 //!
-//! While any thread is preempted, the clock all but stops, and the others run whether they are due or not. When none can,
-//! the preempted thread with the lowest rank continues. No timeout can therefore expire because of a preemption.
+//! A search can *preempt* a thread, so that others run first. While any thread is preempted, the clock almost stops,
+//! and the others run whether they are due or not. When none can run, the preempted thread with the lowest rank
+//! continues. No timeout can therefore expire because of a preemption.
 
 #![forbid(unsafe_code)]
 

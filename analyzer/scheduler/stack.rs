@@ -1,7 +1,7 @@
-//! Finds the user's innermost frame on the stack, by following frame pointers.
+//! Finds the line of the user's code that led to the current operation, by following frame pointers up the stack.
 //!
-//! The `peerscope` command reads the debug information, and says what each return address is. Its answers are kept, here
-//! for the run and there for the program.
+//! The scheduler cannot read debug information, so it asks the `peerscope` command what each return address is. The
+//! scheduler caches the answers for this run, and the command caches them for later runs of the same program.
 
 use alloc::collections::BTreeMap;
 use alloc::vec;

@@ -1,4 +1,5 @@
-//! What a thread does in the scheduler: it takes a step, blocks, starts another thread or ends. All of these can switch.
+//! The operations at which the scheduler can switch threads: a thread takes a step (such as an atomic operation),
+//! blocks, starts another thread or ends.
 
 #![forbid(unsafe_code)]
 

@@ -1,5 +1,8 @@
 //go:build go1.23
 
+// Resolves type aliases when the rewriter is built with Go 1.23 or later, where package types represents them as types
+// of their own. noalias.go is the counterpart for older versions.
+
 package main
 
 import (

@@ -1,5 +1,7 @@
-// Finds the places that hand a callback to uninstrumented code. That code may run it from a timer, which no
-// goroutine shows, so a process in which every goroutine is blocked may still continue.
+// Finds the places where the user's code passes a callback to code that is not instrumented.
+//
+// That code may run the callback later from a timer that the trace does not show. A process in which every goroutine is
+// blocked may then still continue, so it must not be stopped as hung.
 
 package main
 

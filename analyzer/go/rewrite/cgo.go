@@ -1,4 +1,5 @@
-// Type checking of packages that import "C".
+// Lets the rewriter type-check packages that import "C", by resolving C names among the declarations that cgo
+// generates.
 
 package main
 

@@ -1,4 +1,5 @@
-// Instrumentation of channel operations.
+// Rewrites sends, receives, range loops and select statements so that the runtime records them. The rewritten form must
+// evaluate its operands in the same order as the original.
 
 package main
 

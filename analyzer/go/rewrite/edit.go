@@ -1,4 +1,5 @@
-// Source edits that keep every line number.
+// Collects text edits to a source file and applies them. No edit changes a line number, so compiler errors, stack
+// traces and findings point at the right line of the user's original file.
 
 package main
 

@@ -1,4 +1,5 @@
-// Lets the runtime see the failures that uninstrumented code reports, such as the assertions of testify.
+// Adds a hook to package testing, so that the trace gets the message of every t.Error and t.Fatal. Without it, failures
+// that uninstrumented libraries such as testify report would have no message.
 
 package main
 

@@ -1,5 +1,5 @@
-// Finds the mutexes that one goroutine may lock and another unlock. A wait for such a mutex is no certain
-// hang, even if its holder is blocked or has ended.
+// Finds the mutexes that one goroutine may lock and another may unlock, which Go allows. A wait for such a mutex can
+// still end after its holder has blocked or exited, so it must not count as a certain hang.
 
 package main
 

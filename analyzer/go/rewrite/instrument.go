@@ -1,4 +1,5 @@
-// Instrumentation of functions, go statements and calls.
+// The main pass over a file's syntax tree. It inserts calls of the tracing runtime (package rt) into functions and go
+// statements, and around uses of packages such as sync, time and log.
 
 package main
 

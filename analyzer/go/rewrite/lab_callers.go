@@ -1,4 +1,7 @@
-// Finds the lines that make a solution's decisions: the callers of its setters and wrappers, and its handlers' branches.
+// Finds the source lines that a finding about a Raft solution should point at.
+//
+// A state change inside a helper such as setTerm is more useful at the line that called the helper. An RPC reply is
+// more useful at the condition that decided it. This file identifies those helpers and conditions for the runtime.
 
 package main
 

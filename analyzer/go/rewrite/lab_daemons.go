@@ -1,4 +1,5 @@
-// Lets a simulation run the daemons of the 2026 lab inside the test's process.
+// Lets a simulation run the peers of the 2026 edition of the 6.5840 labs inside the test's process. That edition starts
+// each peer as a child process, called a daemon, and a simulation cannot control other processes.
 //
 // Each test binary gets a copy of the daemons' main functions. The packages that a daemon links are "hosted": their
 // calls for processes and Unix sockets go to the runtime, and each daemon has its own package-level variables.

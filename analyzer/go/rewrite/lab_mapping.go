@@ -1,4 +1,4 @@
-// Infers which fields of a solution's Raft struct hold the state of Figure 2.
+// Infers which fields of a lab solution's Raft struct hold the term, vote, log and other state of the Raft paper.
 
 package main
 

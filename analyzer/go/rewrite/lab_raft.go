@@ -1,4 +1,5 @@
-// Instruments a Raft solution: its API, the assignments to its mapped state, and the code that reads that state.
+// Instruments a solution of the Raft lab: its public methods, and each assignment to a field that holds Raft state. It
+// also generates the code with which the runtime reads those fields. lab_mapping.go decides which fields they are.
 
 package main
 

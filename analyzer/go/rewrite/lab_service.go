@@ -1,4 +1,5 @@
-// Instruments a service above Raft: its calls of Start, the entries that it takes, its writes and its snapshots.
+// Instruments a service that is built on Raft, such as a key/value server. The trace then shows the commands that it
+// submits with Start, the committed entries that it receives, the state that it changes for each, and its snapshots.
 
 package main
 

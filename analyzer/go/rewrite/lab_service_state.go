@@ -1,4 +1,5 @@
-// Finds the fields that can hold a service's replicated state.
+// Finds the fields of a service built on Raft, such as a key/value server, that can hold its replicated state. Writes
+// to those fields are recorded, so that the analyzer can compare the replicas.
 
 package main
 

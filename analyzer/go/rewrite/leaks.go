@@ -1,4 +1,6 @@
-// What a build adds to find leaks: access to the collector's proof, and the marks of intentional waits.
+// Adds two things to a build for finding leaked goroutines. A hook in runtime/pprof lets the tracing runtime ask the
+// garbage collector (Go 1.26 and later) which goroutines can never wake. The functions that the user lists under
+// intentional_waits are marked, so that their waits are not reported.
 
 package main
 

@@ -1,4 +1,5 @@
-// Listing, parsing and type checking of packages.
+// Lists the user's packages with `go list`, parses them and type-checks them. Rewritten packages are type-checked here
+// too, so that a bad rewrite is noticed before the compiler sees it.
 
 package main
 

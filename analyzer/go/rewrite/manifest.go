@@ -1,4 +1,5 @@
-// The list of packages and their tests, with which the launcher finds the tests that ran but were not recorded.
+// Writes the manifest: a list of the project's packages and their tests. The peerscope command compares it with the
+// traces, to find tests that ran but were not recorded.
 
 package main
 

@@ -1,4 +1,5 @@
-// The user's source tree, and how the runtime is added to its build.
+// Locates the user's module, workspace or GOPATH tree, and writes the overlay that adds the rewritten files and the
+// tracing runtime to its build. The user's own files, go.mod included, are never changed.
 
 package main
 

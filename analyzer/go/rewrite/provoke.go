@@ -1,4 +1,7 @@
-// What --provoke needs beyond the recorded operations: points at unrecorded synchronization, and the program's deadlines.
+// Instrumentation that only a search for failures (--provoke) uses.
+//
+// It adds preemption points before operations that are not recorded, such as atomic ones. It also wraps comparisons of
+// times, so that the analyzer can tell whether an injected delay made a deadline pass.
 
 package main
 

@@ -1,4 +1,5 @@
-// Instruments a Raft outside the labs: its constructors, its methods, and the tests that interfere with it.
+// Instruments a Raft implementation that is not a solution of the 6.824 / 6.5840 labs: its constructors and its
+// methods. It also marks the places where a test tampers with a peer, because Raft's rules need not hold after that.
 
 package main
 

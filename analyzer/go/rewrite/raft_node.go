@@ -1,4 +1,5 @@
-// Recognizes a Raft outside the labs: its type, and the fields that identify a peer and its cluster.
+// Recognizes a Raft implementation that is not a solution of the 6.824 / 6.5840 labs. It finds the struct that
+// represents a peer, and the fields that hold the peer's id and the members of its cluster.
 
 package main
 

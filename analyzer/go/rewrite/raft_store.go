@@ -1,4 +1,5 @@
-// Instruments the calls that write the votes and the log of a Raft that keeps them in a store.
+// Instruments a Raft that keeps its vote and its log behind a storage interface instead of in fields, as hashicorp/raft
+// does. The user's settings name the calls that write to that store, and their arguments are recorded.
 
 package main
 

@@ -1,4 +1,5 @@
-// Rewriting of all packages, with a fallback for each one whose rewritten form does not compile.
+// Rewrites all packages of the project, dependencies first. If a rewritten package does not type-check, it is tried
+// again with less instrumentation, and finally with none. The report then names what is missing as a coverage gap.
 
 package main
 

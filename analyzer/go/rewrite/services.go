@@ -1,4 +1,5 @@
-// Marks the objects that handle net/rpc or HTTP requests, and the goroutines that belong to them.
+// Marks the methods that handle net/rpc or HTTP requests, and the go statements of the same objects. The runtime uses
+// the marks to show a server's background goroutines as part of that server.
 
 package main
 

@@ -1,4 +1,5 @@
-// What a simulated build adds: the edited standard library, and steps in the user's code.
+// Adds what a simulated build needs. The overlay gets the edited standard library from package simulate. The user's
+// loops get calls that advance virtual time, so that a loop which never blocks cannot stop the clock.
 
 package main
 

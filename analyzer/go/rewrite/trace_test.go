@@ -1,4 +1,4 @@
-// A reader for the subset of the trace format that the runtime writes.
+// A reader for the part of the binary trace format that the runtime writes, so that tests can inspect recorded events.
 
 package main
 

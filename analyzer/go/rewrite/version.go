@@ -1,4 +1,4 @@
-// The language version of a rewritten file.
+// Raises the language version of a rewritten file to Go 1.21 if it is lower, because the inserted code uses generics.
 
 package main
 

@@ -1,6 +1,7 @@
 //go:build simulation
 
-// Gives the simulator the names with which a refusal blames a test.
+// Gives the simulator the names of the package and of each test. When a test does something that cannot be simulated,
+// the simulator can then name it, and the peerscope command runs the other tests without it.
 
 package rt
 

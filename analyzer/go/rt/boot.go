@@ -1,5 +1,7 @@
 //go:build !darwin
 
+// Reads the id of the machine's current boot on Linux.
+
 package rt
 
 import "os"

@@ -1,3 +1,5 @@
+// Reads the id of the machine's current boot on macOS. See boot.go.
+
 package rt
 
 import "syscall"

@@ -1,7 +1,9 @@
 //go:build simulation
 
-// Pairs the two ends of net/rpc and HTTP calls. No byte is added to a request: a client writes its requests one at a
-// time, and the server at the other end of the socket reads them in that order, whatever the codec.
+// Matches each net/rpc or HTTP request that a client sends with the server's handling of it, in a simulation.
+//
+// No id is added to a request. A client writes its requests one at a time, and the server at the other end of the
+// socket reads them in that order, so the order is enough to match them, whatever the codec.
 //
 // Only one goroutine runs at a time in a simulation, so this state needs no lock.
 

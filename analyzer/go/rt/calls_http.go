@@ -1,6 +1,7 @@
 //go:build simulation
 
-// The events of HTTP calls. A call ends with the header of its response; the body is read like any other socket.
+// Records HTTP calls in a simulation, at the client and at the server. A call ends when the header of its response
+// arrives. Reading the body afterwards is treated like any other read from a socket.
 
 package rt
 

@@ -1,6 +1,6 @@
 //go:build simulation
 
-// The events of net/rpc calls.
+// Records net/rpc calls in a simulation, at the client and at the server. calls.go matches the two ends.
 
 package rt
 

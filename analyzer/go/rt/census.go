@@ -1,4 +1,8 @@
-// The periodic census and the task slots, from which a supervisor detects hangs without reading all events.
+// Publishes the current state of all goroutines, so that the peerscope command can detect a hang in a running program
+// without reading the whole trace.
+//
+// A background goroutine periodically updates two things in the trace file. Each goroutine has a slot with its open
+// waits and held locks. The census counts the untracked goroutines and callbacks that could still end a wait.
 
 package rt
 

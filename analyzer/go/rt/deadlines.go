@@ -1,5 +1,5 @@
-// Records comparisons of times and the deadlines of contexts, in provoked runs only. The analyzer compares them with a
-// run without delays, to see whether a delay made a deadline pass.
+// Records comparisons of times and the deadlines of contexts, but only during a search for failures (--provoke). The
+// analyzer compares these events with a run without injected delays, to see whether a delay made a deadline pass.
 
 package rt
 

@@ -1,4 +1,4 @@
-// The encoding of values.
+// Encodes the values of an event's fields in the binary trace format.
 
 package rt
 

@@ -1,4 +1,4 @@
-// Peers, their incarnations and the tester's faults in the 6.824 / 6.5840 labs.
+// Records the peers of the 6.824 / 6.5840 labs, their restarts, and the network faults that the lab's tester injects.
 
 package rt
 

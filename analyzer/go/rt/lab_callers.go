@@ -1,4 +1,5 @@
-// Attributes the events of setters and wrappers to the line that made the decision.
+// Chooses the source line of an event that happens inside a helper, such as setTerm or a wrapper around an RPC. The
+// event gets the line that called the helper, because a bug is more likely to be there.
 
 package rt
 

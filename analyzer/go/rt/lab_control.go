@@ -1,7 +1,8 @@
-// Control calls, which a tester and its daemons make to each other outside the simulated network.
+// Records the control calls between the 2026 lab's tester and its peer processes (daemons). These calls bypass the
+// lab's simulated network.
 //
-// Each is recorded as two messages without a peer. They order events, but unlike an RPC they are
-// not Raft traffic, and holding a lock across one is harmless.
+// Each is recorded as two messages that belong to no peer. They order events, but unlike an RPC they are not Raft
+// traffic, and holding a lock across one is harmless.
 
 package rt
 

@@ -1,4 +1,5 @@
-// Daemons that a simulation runs inside the test's process.
+// The 2026 lab's tester starts each peer as a child process, called a daemon. A simulation runs the daemons inside the
+// test's process instead. This file tracks which goroutines, variables and resources belong to each daemon.
 
 package rt
 

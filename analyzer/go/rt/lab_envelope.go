@@ -1,7 +1,8 @@
 //go:build simulation
 
-// A cheap encoding of the envelopes in which the 2026 tester relays a call. With gob, they take most of a simulation's
-// time. The network counts only the bytes inside them.
+// A fast replacement for gob, used only for the wrapper messages in which the 2026 lab's tester relays a call. With
+// gob, these wrappers take most of a simulation's CPU time. The lab's network counts only the bytes inside them, so the
+// tests see no difference.
 
 package rt
 

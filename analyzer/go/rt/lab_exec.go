@@ -1,6 +1,7 @@
 //go:build simulation
 
-// Stand-ins for the calls with which a tester starts and kills its daemons, and with which they inspect their process.
+// Replaces the calls with which the 2026 lab's tester starts and kills its peer processes (daemons), and with which a
+// daemon inspects its own process. In a simulation, daemons are goroutines of the test; see lab_daemon.go.
 
 package rt
 

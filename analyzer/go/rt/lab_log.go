@@ -1,4 +1,5 @@
-// Records a solution's log, snapshots and applied entries under the paper's indexes.
+// Records the log, snapshots and applied entries of a Raft solution. Solutions index their logs in different ways, for
+// example with a dummy entry or relative to a snapshot, so indexes are converted to those of the Raft paper.
 
 package rt
 

@@ -1,4 +1,7 @@
-// Limits on the rate of work in a simulation. Clients that work flat out wait here, instead of slowing the clock.
+// Limits the rate of a lab's requests and client operations in a simulation.
+//
+// Computing takes no virtual time. A client in a tight loop would therefore do an enormous amount of work in each
+// virtual second, and the test would take very long in real time. Such a client sleeps here instead.
 
 package rt
 

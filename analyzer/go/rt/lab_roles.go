@@ -1,4 +1,5 @@
-// Infers a peer's role from what it does, for a solution whose role is not a field with known constants.
+// Infers whether a Raft peer is a follower, candidate or leader from its votes and requests. This is used for a
+// solution that does not keep its role in a field with known constants.
 
 package rt
 

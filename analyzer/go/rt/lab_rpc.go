@@ -1,4 +1,4 @@
-// The labs' RPCs and key/value operations.
+// Records the RPCs that go through the labs' labrpc network, and the key/value operations of the labs' clients.
 
 package rt
 

@@ -1,4 +1,5 @@
-// The steps of a service above Raft. Each is a `log` event whose field `service` names the step.
+// Records what a service built on Raft, such as a key/value server, does with each command: submitting it, receiving it
+// committed, changing state and taking snapshots. Each step is a `log` event whose field `service` names it.
 
 package rt
 

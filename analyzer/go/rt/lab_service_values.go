@@ -1,4 +1,5 @@
-// Bounded descriptions of a service's commands and state.
+// Summarizes the commands and the state of a service built on Raft, so that the analyzer can compare replicas. A large
+// value becomes a digest or a length and a tail, which bounds the cost of recording it.
 
 package rt
 

@@ -1,8 +1,10 @@
 //go:build simulation
 
-// Unix sockets in memory, between a tester and the daemons that run in its process.
+// In-memory replacements for the Unix sockets between the 2026 lab's tester and its peers (daemons), which a simulation
+// runs in one process.
 //
-// The type parameters stand for net.Conn, net.Listener and net.Addr. Importing net would link C code into every program.
+// The type parameters stand for net.Conn, net.Listener and net.Addr. Importing net would link C code into every
+// program.
 
 package rt
 

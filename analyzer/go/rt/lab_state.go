@@ -1,7 +1,8 @@
-// Turns assignments to a solution's Raft state into events.
+// Turns assignments to a Raft solution's state, such as its term or vote, into events.
 //
-// An assignment only marks its part of the state. The same goroutine reads that part before others can see it: at an
-// unlock, a send, a `go` or a write to disk. Intermediate states are not recorded, and reads need no further lock.
+// An assignment only marks the field as changed. The same goroutine reads and records the field just before others can
+// see it: at an unlock, a send, a `go` statement or a write to disk. Intermediate values are therefore not recorded,
+// and the reads need no further lock.
 
 package rt
 

@@ -1,4 +1,6 @@
-// Checks the state mapping against what a solution returns, sends and applies.
+// Checks at run time that the rewriter chose the right fields for a Raft solution's term, role, log and other state.
+// The fields are compared with what the solution returns, sends and applies, so that a wrong guess is not reported as a
+// bug in the solution.
 
 package rt
 

@@ -1,4 +1,6 @@
-// Proves that goroutines are blocked forever, and lets the others settle before the process exits.
+// Finds goroutines that are blocked forever, with the help of the garbage collector in Go 1.26 and later. Before the
+// process exits, it also gives the remaining goroutines time to end or block, so that a slow one is not taken for a
+// leak.
 
 package rt
 

@@ -1,4 +1,4 @@
-// Mutex and RWMutex.
+// Records the waits, acquisitions and releases of sync.Mutex and sync.RWMutex.
 
 package rt
 

@@ -1,4 +1,5 @@
-// Finds the mutex behind a sync.Locker.
+// Finds the mutex that a sync.Locker interface refers to, so that locking through the interface is recorded on that
+// mutex.
 
 package rt
 

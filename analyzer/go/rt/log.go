@@ -1,4 +1,4 @@
-// Lines of package log and of debug functions such as DPrintf.
+// Records the program's calls of package log, and of debug functions such as DPrintf, as events in the trace.
 
 package rt
 

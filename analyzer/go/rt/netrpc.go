@@ -1,5 +1,5 @@
-// Calls of net/rpc in real time. They are log lines, because a request has no room for an id that would pair its two
-// ends. A simulation pairs them by their sockets; see calls.go.
+// Records calls of net/rpc in a run that is not simulated. They are only log lines, because a request has no field for
+// an id that would match the client's end with the server's. A simulation can match them; see calls.go.
 
 package rt
 

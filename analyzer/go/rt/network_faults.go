@@ -1,6 +1,7 @@
 //go:build simulation
 
-// Injects the network faults of a plan into simulated sockets. A fault's line is that at which the server listens.
+// Injects network faults, such as late, split or lost writes, into simulated sockets. The plan of a provoked run (see
+// plan.go) says which writes to disturb. It identifies a connection by the source line at which its server listens.
 
 package rt
 

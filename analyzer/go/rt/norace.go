@@ -1,5 +1,7 @@
 //go:build !race
 
+// Empty versions of the functions in race.go, for a build without -race.
+
 package rt
 
 import "unsafe"

@@ -1,5 +1,7 @@
 //go:build !go1.25
 
+// The counterpart of weak.go before Go 1.25. It keeps each traced lock and channel allocated until the process ends.
+
 package rt
 
 import "unsafe"

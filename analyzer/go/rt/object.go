@@ -1,4 +1,5 @@
-// The state of synchronization objects. It is kept by address, so the user's types are unchanged.
+// Holds the runtime's data about each lock, channel and other synchronization object, such as its id in the trace. The
+// data is in a table keyed by the object's address, so the user's types need no extra field.
 
 package rt
 

@@ -1,8 +1,8 @@
-// Pairing of sends with receives.
+// Decides which send on a channel each receive belongs to.
 //
-// Go does not reveal which send a receive took, and goroutines record their operations some time
-// after they happen. Operations are therefore queued before they start, and the side that finishes
-// first reserves a sequence number for the oldest operation of the other side, as Go's own queues do.
+// Go does not reveal which send a receive took, and goroutines record their operations some time after they happen.
+// Operations are therefore queued before they start. The side that finishes first reserves a sequence number for the
+// oldest operation of the other side, which is the one that Go's own queues would choose.
 
 package rt
 

@@ -1,4 +1,6 @@
-// Reads the plan of a provoked run, and finds the rule for an arrival. docs/reference/schedule.md describes the plan.
+// Reads the plan: the file in which the peerscope command lists the delays and preemptions to inject into this run.
+// When a goroutine reaches an instrumented operation, this file finds the rule that applies to it, if any.
+// docs/reference/schedule.md describes the format.
 
 package rt
 

@@ -1,4 +1,5 @@
-// The points at which a simulation lets time pass and other goroutines run.
+// The points in the user's code, such as synchronization and loops, at which a simulation advances virtual time and may
+// switch to another goroutine.
 
 package rt
 

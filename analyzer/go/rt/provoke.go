@@ -1,4 +1,5 @@
-// Delays and preempts goroutines as the plan says.
+// Injects the delays and preemptions with which --provoke searches for a failure, and records each as an event. plan.go
+// decides where they apply.
 
 package rt
 

@@ -1,5 +1,8 @@
 //go:build race
 
+// Access to the race detector in a build with -race. The runtime uses it to hide its own synchronization; see
+// hidden.go.
+
 package rt
 
 import (

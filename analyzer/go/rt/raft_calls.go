@@ -1,6 +1,7 @@
 //go:build simulation
 
-// Gives the net/rpc calls of a Raft outside the labs to its peers.
+// Assigns simulated net/rpc calls to the Raft peers that send and handle them. This is for Raft implementations outside
+// the 6.824 / 6.5840 labs, whose network does not identify the peers.
 
 package rt
 

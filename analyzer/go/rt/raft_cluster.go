@@ -1,4 +1,5 @@
-// Groups the Rafts outside the labs into clusters, and tells a restart from a new cluster that uses the same ids.
+// Groups Raft peers into clusters, for implementations outside the 6.824 / 6.5840 labs. When a new peer has a known id,
+// this file decides whether the old peer has restarted or a new cluster is using the same ids.
 
 package rt
 

@@ -1,4 +1,5 @@
-// The life of a Raft outside the labs, where no tester starts, names or stops the peers.
+// Detects when a Raft peer is created, starts and stops, for implementations outside the 6.824 / 6.5840 labs. In the
+// labs, the tester provides that information.
 
 package rt
 

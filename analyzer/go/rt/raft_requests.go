@@ -1,4 +1,5 @@
-// Checks the state mapping of a Raft outside the labs against the requests that it handles, whatever carried them.
+// Checks that the right fields were chosen for the state of a Raft outside the 6.824 / 6.5840 labs. It compares them
+// with the requests that the Raft's methods receive, which works with any transport.
 
 package rt
 

@@ -1,5 +1,7 @@
 //go:build !simulation
 
+// Empty versions of the simulator's hooks, for a build that runs in real time. simulation.go has the real ones.
+
 package rt
 
 const isSimulated = false

@@ -1,4 +1,7 @@
-// Events, and the shapes and contexts that they refer to.
+// Writes events to the trace.
+//
+// To keep events small, what they have in common is written once and referred to by number. A shape holds an event's
+// kind, source line and field names. A context holds the test and the peer that it belongs to.
 
 package rt
 

@@ -1,4 +1,5 @@
-// Runs only the tests that the launcher has selected, so that those which cannot be simulated can run apart.
+// Skips the tests that the peerscope command has not selected for this process. The command uses this to run the tests
+// that cannot be simulated separately from the others.
 
 package rt
 

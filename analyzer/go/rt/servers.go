@@ -1,6 +1,7 @@
 //go:build simulation
 
-// A listener with its connections is a peer. The labs and other Rafts have peers of their own.
+// Treats each address that a simulated test listens on as a peer, and assigns it the goroutines that serve its
+// connections. This does not apply to the labs or to a recognized Raft, which identify their own peers.
 
 package rt
 

@@ -1,7 +1,8 @@
 //go:build simulation
 
-// Gives a listener's peer to the goroutines of the object that handles its requests, such as one that sends heartbeats.
-// They are usually started before the listener, so they get the peer with the first request.
+// Assigns a server's background goroutines, such as one that sends heartbeats, to that server's peer (see servers.go).
+// They belong to the object that handles the server's requests. They are usually started before the server listens, so
+// they are assigned when the first request arrives.
 
 package rt
 

@@ -1,5 +1,8 @@
 //go:build simulation
 
+// Connects the tracing runtime to the scheduler that package simulate adds to Go's runtime. realtime.go replaces this
+// file in a build that is not simulated.
+
 package rt
 
 import "runtime"

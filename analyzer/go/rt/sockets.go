@@ -1,7 +1,7 @@
 //go:build simulation
 
-// Waits for simulated sockets. Each direction of a connection is recorded as a channel, and only when a goroutine
-// blocks on it.
+// Records the waits of goroutines for simulated sockets. Each direction of a connection appears in the trace as a
+// channel, so that the hang detectors apply to it. It is recorded only when a goroutine blocks on it.
 
 package rt
 

@@ -1,4 +1,4 @@
-// Cond, WaitGroup and Once.
+// Records the operations of sync.Cond, sync.WaitGroup and sync.Once.
 
 package rt
 

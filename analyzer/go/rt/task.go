@@ -1,4 +1,5 @@
-// Goroutines: their identity, start, end and panics.
+// Identifies the running goroutine, and records when goroutines start, end and panic. The trace calls a goroutine a
+// task.
 
 package rt
 

@@ -1,4 +1,4 @@
-// Tests, subtests and their failure messages.
+// Records when tests and subtests begin and end, with their verdicts and failure messages.
 
 package rt
 

@@ -1,4 +1,5 @@
-// Sleeps and timers. The methods of Site replace the functions of package time with the same names.
+// Records sleeps and timers. The rewriter replaces a call such as time.Sleep with the method of the same name on Site,
+// the type that represents a line of the user's source.
 
 package rt
 

@@ -1,5 +1,8 @@
 //go:build go1.25
 
+// Weak references to traced locks and channels. The runtime identifies these by address, so it must notice when one has
+// been collected and its address may be reused.
+
 package rt
 
 import (

@@ -1,4 +1,5 @@
-// The places where net/rpc and net/http report their calls. The hooks are in _added/net, and rt/calls.go records them.
+// Edits that make net/rpc and net/http report each call. The hooks are in _added/net, and rt/calls.go records the
+// calls.
 
 package simulate
 

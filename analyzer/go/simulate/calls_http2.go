@@ -1,5 +1,5 @@
-// The places where HTTP/2 reports its calls. Its code is part of net/http up to Go 1.26, with a prefix on each name, and
-// a package of its own after that. The hooks are therefore appended to one of its files.
+// Edits that make HTTP/2 report each call. Up to Go 1.26 its code is part of net/http, with a prefix on each name, and
+// later it is a package of its own. The hooks are therefore appended to one of its files instead of being in _added.
 
 package simulate
 

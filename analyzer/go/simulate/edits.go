@@ -1,4 +1,6 @@
-// The places where the added code enters the standard library.
+// The edits that connect Go's runtime to the simulator's clock, scheduler and random numbers, which are in _added.
+// Others make the standard library refuse what cannot be simulated. Each edit finds its place by a piece of Go's source
+// text, called its anchor.
 
 package simulate
 

@@ -1,4 +1,4 @@
-// The places where package os gives files the time of the virtual clock.
+// Edits that make package os take the modification times of files from the virtual clock.
 
 package simulate
 

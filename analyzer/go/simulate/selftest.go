@@ -1,4 +1,5 @@
-// Checks that the edits work on a Go that they have not been tested with.
+// Checks the simulator on a version of Go that is newer than those it was tested with. A small program is built with
+// the edited standard library; one seed must always give the same run, and another seed a different one.
 
 package simulate
 

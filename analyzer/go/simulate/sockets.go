@@ -1,4 +1,4 @@
-// The places where simulated sockets enter the standard library. They replace the kernel's, beneath package syscall.
+// Edits that divert the socket calls of package syscall, and Go's network poller, to the in-memory sockets in _added.
 
 package simulate
 

@@ -1,4 +1,5 @@
-//! Builds one report from the detectors' findings and the user's violations, run by run.
+//! Builds the report that Python's `Trace.check` returns. For each run, it combines the findings of the built-in
+//! detectors with the violations of the user's own invariants.
 
 use std::path::PathBuf;
 

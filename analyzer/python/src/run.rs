@@ -1,4 +1,5 @@
-//! One run: its files, and its trace while that is in memory.
+//! One recorded run, as the Python package sees it: the paths of its trace files, and the decoded trace while it is
+//! loaded.
 
 use std::env;
 use std::io::{self, Write};

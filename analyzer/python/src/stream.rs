@@ -1,4 +1,5 @@
-//! Tables as Arrow C streams. A thread scans one run at a time, and stays at most two batches ahead of the consumer.
+//! Passes the analyzer's tables to Python as Arrow C streams. A background thread scans one run at a time. It stays at
+//! most two batches ahead of the consumer, which bounds the memory used.
 
 use std::sync::Arc;
 use std::sync::mpsc::{self, SyncSender};

@@ -1,4 +1,4 @@
-//! IP addresses, and the names of the Unix sockets that stand for them.
+//! Converts between IP addresses and the names of the Unix sockets that simulate them.
 
 use core::net::{Ipv4Addr, Ipv6Addr};
 

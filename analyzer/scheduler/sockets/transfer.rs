@@ -1,4 +1,5 @@
-//! One attempt to send, receive or accept on a socket.
+//! Makes one nonblocking attempt to send, receive or accept on a simulated socket. The caller waits and retries if
+//! needed.
 
 use super::address::{Address, Name};
 use super::{STREAM, Socket};

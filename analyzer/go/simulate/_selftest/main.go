@@ -1,4 +1,6 @@
-// The program of the self-test. It fails if the clock is wrong, and prints a digest of all that a seed must determine.
+// The program that checks the simulator on an untested version of Go. It fails if the virtual clock is wrong. It also
+// prints a digest of everything that the seed must determine, which SelfTest compares between runs.
+
 package main
 
 import (

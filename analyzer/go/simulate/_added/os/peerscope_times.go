@@ -1,5 +1,7 @@
-// Replaces each modification time that the kernel sets with the time of the virtual clock. The time is stored in the
-// file itself, so renames, hard links and Chtimes need no bookkeeping. Nothing here takes a step or draws a number.
+// Gives the files that a simulated program writes a modification time from the virtual clock, in place of the kernel's.
+//
+// The time is stored in the file itself, so renames, hard links and Chtimes need no bookkeeping. Nothing here advances
+// the clock or draws a random number, so it does not change the schedule.
 
 package os
 

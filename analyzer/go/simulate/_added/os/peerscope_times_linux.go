@@ -1,3 +1,5 @@
+// Sets the times of an open file on Linux, for peerscope_times.go.
+
 package os
 
 import (

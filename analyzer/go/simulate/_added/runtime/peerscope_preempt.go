@@ -1,7 +1,9 @@
-// Preemptions: a goroutine lets others go first, at no cost in time.
+// Implements the preemptions of --provoke: a goroutine is held back so that others run first, without virtual time
+// passing.
 //
-// While any goroutine is preempted, the clock all but stops, and only the goroutines of its test run. When none of them
-// can, the preempted goroutine with the lowest rank continues. No timeout can therefore expire because of a preemption.
+// While any goroutine is preempted, the clock advances by only 1 ns a step, and only the goroutines of its test run.
+// When none of them can run, a preempted goroutine continues. Each has a number, its rank, and the lowest goes first.
+// No timeout can therefore expire because of a preemption.
 
 package runtime
 

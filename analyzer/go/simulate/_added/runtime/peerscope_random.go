@@ -1,7 +1,7 @@
-// Seeds, random streams and the wall clock.
+// Derives a simulated program's randomness and its wall clock from the seed. Each goroutine has its own random streams.
 //
-// Maps take their seeds and their iteration order from the state of the stream of steps, without advancing it. Code
-// that takes no step, such as a print statement or a library's first use, therefore changes no later choice.
+// A map's hash seed and iteration order come from the stream that also times the goroutine's steps, but do not advance
+// it. Using a map in a print statement, or in a library's first call, therefore changes no later choice.
 
 package runtime
 

@@ -1,4 +1,5 @@
-// Ends a run that cannot be simulated, before it can invent a failure.
+// Ends a run that does something which cannot be simulated, such as starting a process, and names the test that did it.
+// If the run continued, virtual time could race ahead of the real world and cause a false failure.
 
 package runtime
 

@@ -1,9 +1,12 @@
-// A discrete-event scheduler for user goroutines.
+// The simulator's scheduler. It runs the user's goroutines one at a time, in an order that depends only on the seed.
 //
-// One goroutine has the turn, until it blocks, ends or takes a step. A goroutine that can run is due after a random
-// delay, and the earliest one or the earliest timer moves the clock. Each goroutine draws from streams of its own, so
-// goroutines that do not interact do not change each other's times, and the order of Go's own queues does not matter.
-// The runtime's own goroutines run in between, and take no time.
+// A goroutine has the turn until it blocks, ends or takes a step, which is a call that the rewriter has inserted at a
+// synchronization or in a loop. A goroutine that can run becomes due after a random delay. The virtual clock moves to
+// the earliest goroutine or timer that is due.
+//
+// Each goroutine draws its delays from its own random stream. Goroutines that do not interact therefore do not change
+// each other's times, and the order of Go's own run queues does not matter. The runtime's own goroutines, such as the
+// garbage collector's, run in between and take no time.
 
 package runtime
 

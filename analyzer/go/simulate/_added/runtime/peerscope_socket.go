@@ -1,8 +1,9 @@
-// Sockets in memory, which behave like those of Linux on loopback: their addresses, connections and end.
+// In-memory sockets that behave like Linux's on loopback. This file handles addresses, connecting and closing.
 //
 // Package syscall sends its socket calls here, so package net and everything above it run unchanged. The state is in
-// the runtime because the race detector does not look here: it neither reports it nor derives an order from it. For the
-// same reason there is no map and no append. Only the goroutine that has the turn uses it, so there is no lock.
+// the runtime because the race detector ignores this package: it neither reports races here nor derives an order from
+// it. Maps and append would still be visible to it, so neither is used. Only one goroutine runs at a time, so there is
+// no lock.
 
 package runtime
 

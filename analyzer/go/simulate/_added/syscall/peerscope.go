@@ -1,3 +1,5 @@
+// Lets package syscall end a simulation when the program does something that cannot be simulated.
+
 package syscall
 
 import "runtime"

@@ -1,4 +1,5 @@
-// The addresses of simulated sockets: their encoding, socket files, and those that belong to the real world.
+// Converts the addresses of simulated sockets to and from the kernel's format, and handles the files of Unix sockets.
+// It also recognizes addresses outside the process, which a simulation must refuse.
 
 package syscall
 

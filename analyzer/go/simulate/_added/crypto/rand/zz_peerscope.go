@@ -1,3 +1,5 @@
+// Makes crypto/rand draw from the simulation's seed, so that a run can be replayed.
+
 package rand
 
 import "runtime"

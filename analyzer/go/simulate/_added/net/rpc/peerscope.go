@@ -1,3 +1,6 @@
+// Hooks through which a simulated net/rpc reports its calls to Peerscope's tracing runtime. simulate/calls.go inserts
+// the calls of these hooks.
+
 package rpc
 
 import (
