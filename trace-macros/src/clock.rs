@@ -1,4 +1,7 @@
-//! Simulated time. Under a simulator, every event can carry the simulation's time as well as the real time.
+//! Adds a simulator's virtual time to recorded events.
+//!
+//! A program that runs under a simulator, such as turmoil, registers the simulator's clock with [`simulated`]. Every
+//! later event then carries the simulated time as well as the real time.
 
 use std::cell::Cell;
 use std::io::Write as _;
@@ -10,7 +13,7 @@ use std::time::Duration;
 type Clock = dyn Fn() -> Option<Duration> + Send + Sync;
 
 static CLOCK: RwLock<Option<Arc<Clock>>> = RwLock::new(None);
-/// Whether there is one: all that is looked at where nothing is simulated.
+/// Whether a simulated clock is registered. A program without one only ever reads this flag.
 static SIMULATED: AtomicBool = AtomicBool::new(false);
 
 /// Adds the simulated time to all later events. `clock` returns the time since the simulation began, or `None` outside the
@@ -69,7 +72,7 @@ thread_local! {
 #[cold]
 #[inline(never)]
 fn ask() -> u64 {
-    // The clock itself emits an event, or a signal handler while the clock is asked.
+    // Re-entered: the clock itself emitted an event, or a signal handler did while the clock was being read.
     if ASKING.replace(true) {
         return BEFORE.get();
     }

@@ -1,4 +1,7 @@
-//! Trait implementations that the drop-in types share. Generic parameters come last, after `for`.
+//! Helper macros that implement `Debug`, `Default` and `From` for this crate's drop-in replacements of locks, channels
+//! and other types, so that a replacement behaves like the type that it wraps.
+//!
+//! In each macro call, generic parameters come last, after `for`.
 
 /// Implements `Debug` by forwarding to a field, so that a wrapper prints like the original:
 /// `debug!(Sender<T> => inner, for T: Debug)`.

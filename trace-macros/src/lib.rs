@@ -69,7 +69,7 @@
 //! - **A full disk or truncated file** causes one warning on stderr, and the program continues. The recorder handles
 //!   `SIGBUS` in its own mappings and forwards any other. Threads that block this signal are not protected.
 
-// Without a recorder nobody asks for shapes, numbers and names; the compiler leaves them out of the program.
+// Without the `record` feature, the code for shapes, ids and names is unused, and the compiler removes it.
 #![cfg_attr(not(feature = "record"), allow(dead_code))]
 
 #[cfg_attr(not(feature = "record"), path = "clock_off.rs")]

@@ -1,6 +1,8 @@
-//! The macros. Each is thin: it names a kind and its fields, and expands to [`__event!`] or [`__dprintf!`], which hand
-//! over to one function of [`crate::recording::emit`]. Nothing is evaluated while nothing is recorded (or the filter has left the call
-//! site out) and no subscriber listens.
+//! The macros with which a program records events: log lines, Raft state changes, RPCs, test phases and invariants.
+//!
+//! Each macro names an event kind and its fields, and expands to [`__event!`] or [`__dprintf!`]. Those declare a static
+//! description of the call site and call a function in [`crate::recording::emit`]. The arguments are evaluated only if
+//! the event will be recorded (recording is on and the filter selects the call site) or a `tracing` subscriber listens.
 
 /// Records a DPrintf line: `dprintf!([peer,] [topic,] "template", values...)`.
 ///
@@ -22,7 +24,7 @@ macro_rules! dprintf {
     ($($call:tt)*) => { $crate::__private::dprintf!($crate; $($call)*) };
 }
 
-/// What [`dprintf!`] becomes once its template is taken apart.
+/// The expansion of [`dprintf!`], after the procedural macro has parsed the template.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __dprintf {
@@ -83,8 +85,8 @@ macro_rules! event {
     };
 }
 
-/// What all macros of typed events become. The values are first bound to variables, each evaluated once; every step of
-/// the recursion makes a `value` of its own.
+/// The common expansion of all typed event macros. It first binds each value to a variable, so that it is evaluated
+/// once. Macro hygiene gives each step of the recursion a distinct `value` variable.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __event {
@@ -167,7 +169,7 @@ macro_rules! log_append {
     };
 }
 
-/// What entries of a log become.
+/// Records a sequence of log entries, split over as many events as needed.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __log_append {
@@ -215,7 +217,7 @@ macro_rules! restored {
     };
 }
 
-/// The term and the vote that were read back.
+/// Records the term and the vote that a restarted peer read from disk.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __restored {
@@ -391,7 +393,7 @@ macro_rules! allow {
     };
 }
 
-/// What [`invariant!`] becomes: one event, louder if it does not hold.
+/// The expansion of [`invariant!`]: one event, at level `warn` if the invariant is violated and `debug` otherwise.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __invariant {

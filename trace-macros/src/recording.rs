@@ -1,8 +1,10 @@
-//! The recording core: from a call site (`site`, `arg`, `emit`) to the trace file (`recorder`), on behalf of the current task and
-//! peer (`context`).
+//! The core of the crate: everything on the path from an event macro to the trace file.
 //!
-//! These modules depend on each other: a task's slot lives in the trace file, and each record is stamped with the current task.
-//! They import nothing else from this crate but `clock`.
+//! `site` describes a call site, `arg` encodes its arguments, and `emit` is the entry point that the macros call.
+//! `context` tracks the current test, peer and task, and `recorder` writes the file.
+//!
+//! These modules depend on each other, because a task's live state (its *slot*) is stored in the trace file, and each
+//! record is stamped with the current task. From the rest of this crate, they import only `clock`.
 
 pub(crate) mod apart;
 #[doc(hidden)]

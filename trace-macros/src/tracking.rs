@@ -1,5 +1,8 @@
-//! Records operations on locks, channels and other primitives, for all drop-in modules. Each `_off.rs` file replaces its namesake
-//! in builds without the `record` feature.
+//! The recording logic for locks, channels, async tasks and other concurrency primitives.
+//!
+//! The drop-in modules (`sync`, `tokio`, `parking_lot` and so on) wrap the original types and call into this module, so
+//! each sort of primitive produces the same events whichever library provides it. In builds without the `record`
+//! feature, each `_off.rs` stub replaces the file of the same name.
 
 #[cfg_attr(not(feature = "record"), path = "tracking/channel_off.rs")]
 pub(crate) mod channel;

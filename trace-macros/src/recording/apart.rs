@@ -1,8 +1,9 @@
-//! What is apart from its neighbours in the processor's cache.
+//! Cache-line padding, which prevents false sharing between a frequently written value and its neighbors in memory.
 
 use std::ops::Deref;
 
-/// What each thread changes that begins or ends. What all threads read at each event must not share a line of the cache with it.
+/// Gives a value cache lines of its own. It wraps state that threads write when they start or end, which must not share
+/// a line with state that all threads read on every event.
 #[derive(Debug, Default)]
 #[repr(align(128))]
 pub(crate) struct Apart<T>(pub(crate) T);

@@ -1,7 +1,8 @@
-//! The arguments of an event: each type says how it is encoded, how long it can get, and writes itself.
+//! Encodes event arguments into trace records. Each type that implements [`Arg`] declares its encoding and an upper
+//! bound on its encoded size, and writes itself.
 //!
-//! Numbers, truth values and texts are written as they are. Whatever can only be formatted is formatted once, into a
-//! buffer of the thread ([`Formatted`]), *before* the record is begun: a `Debug` that itself logs finds the writer idle.
+//! Numbers, booleans and strings are written directly. Other values are formatted into a thread-local buffer
+//! ([`Formatted`]) *before* the record begins, so a `Debug` implementation that logs does not re-enter the writer.
 
 mod named;
 mod prepared;
@@ -15,7 +16,7 @@ pub use self::named::{FormattedArg, Named, Typed, TypedArg};
 pub use self::prepared::{EntryList, Formatted, Shown, Values, in_pieces};
 pub use self::text_id::TextId;
 
-/// A text longer than this is cut, and says so at its end, in bytes.
+/// The maximum length of a string, in bytes. A longer one is truncated and gets a marker at its end.
 pub const MAX_TEXT: usize = 4 << 10;
 
 /// How an argument is written: an [`Encoding`] that can stand in a constant.
@@ -31,7 +32,7 @@ pub enum Layout {
     F64,
     /// [`Encoding::Text`].
     Text,
-    /// [`Encoding::Text`], formatted by the program: what the template asked for has been done already.
+    /// [`Encoding::Text`] that the program has already formatted as the template specifies.
     Formatted,
     /// [`Encoding::Any`].
     Any,
@@ -78,7 +79,7 @@ pub trait Arg: sealed::Sealed {
             Layout::F64 => sink.put(5),
             Layout::Text | Layout::Formatted => sink.put(6),
             Layout::TextRef => sink.put(7),
-            // A truth value is its own type.
+            // In the self-describing form, a boolean's type tag is also its value.
             Layout::Bool | Layout::Any => {}
         }
         self.put(sink);
@@ -192,7 +193,7 @@ impl Arg for str {
     }
     #[inline]
     fn put(&self, sink: &mut impl Sink) {
-        // Nothing that is not inlined gets to see the sink: so its place stays in a register.
+        // The sink is passed only to inlined functions, so that its write position stays in a register.
         let (kept, end) = if self.len() <= MAX_TEXT { (self, "") } else { cut(self) };
         put_u64(sink, (kept.len() + end.len()) as u64);
         if !kept.is_empty() {
@@ -216,7 +217,7 @@ impl Arg for String {
     }
 }
 
-/// What stands at the end of a text that was cut.
+/// The marker at the end of a truncated string.
 const CUT: &str = "[... cut]";
 const CUT_LEN: usize = CUT.len();
 
@@ -245,7 +246,7 @@ impl<T: Arg> Arg for [T] {
         let mut sum = 1 + varint::MAX_LEN;
         for value in self {
             sum = sum.saturating_add(value.max_len()).saturating_add(1);
-            // More than any chunk has room for: such an event is lost, whatever else it lists.
+            // No chunk is this large, so the event is lost whatever the remaining items are.
             if sum > 1 << 20 {
                 break;
             }
@@ -435,7 +436,7 @@ pub(crate) fn fields(names: &[&str], layouts: &[Layout]) -> Box<[Field]> {
     names.iter().zip(layouts).map(field).collect()
 }
 
-/// Where something is said, as `file:line`. Of a crate from a registry, without the way to the place where this machine keeps it.
+/// Formats a source location as `file:line`. For a registry crate, it omits the local path to the crate's directory.
 pub(crate) fn source_line(file: &str, line: u32) -> String {
     format!("{}:{line}", in_registry(file).unwrap_or(file))
 }
@@ -446,7 +447,7 @@ pub(crate) fn in_registry(file: &str) -> Option<&str> {
     Some(rest.split_once(['/', '\\'])?.1)
 }
 
-/// A constant of a call site, as it stands in the shape.
+/// A field whose value is constant at its call site, and is therefore stored once, in the shape.
 pub(crate) fn constant(name: &str, value: &str) -> Field {
     Field { name: name.into(), encoding: Encoding::constant(&Value::from(value)) }
 }

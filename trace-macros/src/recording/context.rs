@@ -1,4 +1,6 @@
-//! The test, peer and task that an event belongs to.
+//! Tracks the current test, peer (a node of the distributed program) and task (a thread or async task) of each thread.
+//!
+//! The recorder attributes each event to this context, so that callers such as tracked locks do not have to pass it.
 
 pub(crate) mod belongings;
 pub(crate) mod harness;

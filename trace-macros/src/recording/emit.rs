@@ -1,4 +1,4 @@
-//! What the macros call: one way from a call site to the recorder.
+//! The functions that the event macros expand to. They pass a call site, its peer and its arguments to the recorder.
 
 use peerscope_format::filter::Wanted;
 use peerscope_format::vocabulary::Kind;
@@ -10,7 +10,7 @@ use crate::recording::context::scope::Scope;
 use crate::recording::recorder::{Recorder, recorder};
 use crate::recording::site::Site;
 
-/// Records an event of `site` in the name of `peer`.
+/// Records an event of `site` and attributes it to `peer`.
 #[inline]
 pub fn emit<A: Args>(site: &'static Site, peer: &impl InScope, args: A) {
     emit_by(site, peer, &args, Site::record);
@@ -37,7 +37,8 @@ fn emit_by<A: Args>(
     }
 }
 
-/// Whether any event of this kind is recorded, for a macro that must work before it comes to its site.
+/// Whether the filter lets any event of this kind through. A macro checks this if it has work to do before it reaches
+/// its call site.
 #[inline]
 pub fn records(kind: Kind) -> bool {
     recorder().is_some_and(|recorder| recorder.filter().wanted_kind(kind) != Wanted::Never)
@@ -46,13 +47,13 @@ pub fn records(kind: Kind) -> bool {
 /// Sets the peer's current term.
 #[inline]
 pub fn set_term(peer: &impl InScope, term: impl TermArg) {
-    // Only records ask for it.
+    // Only recorded events use the term.
     if cfg!(feature = "record") {
         peer.with_scope(|scope| scope.scope().set_term(term.number()));
     }
 }
 
-/// The thread has just got the reply of this RPC, which is handed back.
+/// Remembers `rpc` as the RPC that returned last on this thread, and returns it.
 #[inline]
 pub fn remember_reply(rpc: impl Into<RpcId>) -> RpcId {
     let rpc = rpc.into();

@@ -1,4 +1,7 @@
-//! Process-wide state of the higher layers that the recorder must reach when it starts or when the process forks.
+//! Global variables of the RPC, thread and `tracing` modules that the recorder also needs.
+//!
+//! The recorder reads one when it starts, and locks or resets the others when the process forks. They are declared here
+//! so that the recorder does not have to import those modules.
 
 use std::any::Any;
 use std::collections::BTreeMap;

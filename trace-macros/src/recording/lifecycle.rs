@@ -6,7 +6,7 @@ use crate::recording::context::scope;
 use crate::recording::recorder::recorder;
 use crate::recording::site::Site;
 
-/// The first word of a thread that was not spawned here: `main`, or a library's.
+/// Records the start of a thread that was not spawned through this crate, such as `main` or a library's thread.
 pub(crate) fn begin_untracked(name: Option<&str>, is_worker: bool) {
     static WORKER: Site = Site::extended(Kind::TaskBegin, &["name", "worker"]);
     static BEGIN: Site = Site::primitive(Kind::TaskBegin, &["name"]);
@@ -17,7 +17,7 @@ pub(crate) fn begin_untracked(name: Option<&str>, is_worker: bool) {
     });
 }
 
-/// The last word of such a thread; how it ended it cannot know.
+/// Records the end of such a thread. The event has no outcome, because that is unknown here.
 #[cfg(feature = "record")]
 pub(crate) fn end_untracked() {
     static END: Site = Site::primitive(Kind::TaskEnd, &[]);

@@ -1,5 +1,8 @@
-//! The recorder: one file a process, written by all threads without a lock, whole up to the last committed record however
-//! the process ends. The file's grammar, and why it survives, stand in [`peerscope_format::wire`].
+//! The recorder, which writes a process's events to its trace file. This module starts it and holds its global state.
+//!
+//! Each process has one memory-mapped file. Threads append to separate chunks of it without a lock, and the file is
+//! valid up to the last committed record however the process ends. [`peerscope_format::wire`] describes the format and
+//! why it survives a crash.
 
 pub(crate) mod census;
 mod claim;
@@ -69,10 +72,11 @@ pub(crate) struct Recorder {
     pool: Apart<Mutex<Pool>>,
     filter: Filter,
     slots: Apart<Slots>,
-    /// Of a ring.
+    /// The names of live objects. Only a ring-buffer trace needs them.
     objects: Option<Objects>,
     place: Place,
-    /// Where the process was when it began: children that have gone elsewhere record beside it all the same.
+    /// The working directory when recording began. A forked child resolves relative trace paths against it, even after
+    /// changing directory.
     folder: PathBuf,
 }
 
@@ -80,16 +84,16 @@ static RECORDER: OnceLock<Recorder> = OnceLock::new();
 
 /// Whether events are recorded; one byte, so that a disabled call site costs a load and a branch.
 ///
-/// It has a page for itself, which the system empties in forked children.
+/// It fills a memory page of its own, which the kernel zeroes in forked children.
 #[repr(C, align(4096))]
 struct State {
     now: AtomicU8,
-    /// The recorder is this process's own, and not its parent's.
+    /// Whether the recorder belongs to this process, rather than being inherited from its parent.
     has_begun: AtomicBool,
 }
 
 static STATE: State = State { now: AtomicU8::new(UNDECIDED), has_begun: AtomicBool::new(false) };
-// What an empty page says.
+// This must be 0, the value that a forked child finds in the zeroed page.
 const UNDECIDED: u8 = 0;
 const OFF: u8 = 1;
 const ON: u8 = 2;
@@ -105,14 +109,14 @@ pub fn is_recording() -> bool {
     }
 }
 
-/// Whether events may be recorded, which [`recorder`] then says: all that stands in the program's own code, where that must stay
-/// small.
+/// Whether events may be recorded; [`recorder`] gives the definite answer. This is the only check that is inlined in
+/// places where the program's code must stay small.
 #[inline(always)]
 pub(crate) fn may_record() -> bool {
     STATE.now.load(Ordering::Relaxed) != OFF
 }
 
-/// The recorder, if events are recorded by now; decides nothing.
+/// Returns the recorder if recording has already started. Unlike [`recorder`], it never starts recording.
 pub(crate) fn started() -> Option<&'static Recorder> {
     if STATE.now.load(Ordering::Acquire) == ON { RECORDER.get() } else { None }
 }
@@ -123,28 +127,28 @@ pub(crate) fn recorder() -> Option<&'static Recorder> {
     if is_recording() { RECORDER.get() } else { None }
 }
 
-/// Whether what the recorder leads to is this process's own; its parent's is not to be touched.
+/// Whether the recorder's file and mappings belong to this process. A forked child must not write to its parent's.
 fn is_own() -> bool {
     STATE.has_begun.load(Ordering::Relaxed)
 }
 
 thread_local! {
-    /// This thread decides whether something is recorded, or begins to record.
+    /// Whether this thread is deciding whether to record, or is starting the recorder.
     static BEGINS: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Others wait while somebody decides or begins.
+/// Acquires the lock that serializes the start of recording.
 fn beginning() -> MutexGuard<'static, ()> {
     static BEGINNING: Mutex<()> = Mutex::new(());
     BEGINNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Runs `begin` alone; `None` if this thread is there already, which takes an allocator that logs.
+/// Runs `begin` under the startup lock. Returns `None` on re-entry, which only an allocator that logs can cause.
 fn alone<R>(begin: impl FnOnce() -> R) -> Option<R> {
     if BEGINS.replace(true) {
         return None;
     }
-    // Before anything is held that a child could miss.
+    // Install the fork handlers before acquiring a lock that a child could inherit.
     fork::watch();
     let result = {
         let _alone = beginning();
@@ -156,7 +160,7 @@ fn alone<R>(begin: impl FnOnce() -> R) -> Option<R> {
 
 #[cold]
 fn decide() -> bool {
-    // Forked without a word to us: any lock may be held by a thread that is not here.
+    // The process was forked without our handlers, so any lock may be held by a thread that no longer exists.
     if RECORDER.get().is_some() && !is_own() && !fork::is_new_child() {
         STATE.now.store(OFF, Ordering::Relaxed);
         return false;
@@ -169,11 +173,11 @@ fn decide() -> bool {
     STATE.now.load(Ordering::Relaxed) == ON
 }
 
-/// What came of an attempt to begin.
+/// The result of an attempt to start recording.
 enum Begun {
-    /// The program's first recorder.
+    /// The program's first recorder has started.
     Anew,
-    /// There was nothing to begin, or a child goes on.
+    /// There was nothing to start, or a forked child continues with its parent's recorder.
     Already,
 }
 
@@ -194,7 +198,8 @@ fn decide_now() -> io::Result<Begun> {
     begun
 }
 
-/// What the rest of the program learns of a recorder that has begun. Without a lock: whoever waits for it may hold what these want.
+/// Notifies `tracing` that recording has started, and installs the panic hook. It must run without the startup lock,
+/// because a thread that waits for that lock may hold one that these calls need.
 fn has_begun() {
     // Only if a layer exists: without a subscriber, a rebuild enables every level and events would be mirrored for nothing.
     #[cfg(feature = "tracing")]
@@ -292,7 +297,7 @@ impl Builder {
         Ok(())
     }
 
-    /// In a forked child: goes on with a file of its own, below `folder` if that is not said otherwise.
+    /// In a forked child, continues recording in a new file. A relative path is resolved against `folder`.
     fn go_on(self, recorder: &Recorder, folder: &Path) -> io::Result<Begun> {
         let path = self.place.file(folder);
         if !fork::is_new_child() {
@@ -300,7 +305,7 @@ impl Builder {
         }
         STATE.has_begun.store(true, Ordering::Relaxed);
         if let Err(error) = fork::go_on(recorder, &path) {
-            // What the recorder leads to may still be the parent's.
+            // The recorder's mappings may still be those of the parent.
             STATE.has_begun.store(false, Ordering::Relaxed);
             STATE.now.store(OFF, Ordering::Relaxed);
             return Err(named(&path, &error));
@@ -373,7 +378,7 @@ impl Builder {
         }
         let recorder = RECORDER.get_or_init(|| recorder);
         settings::let_debuggers_look();
-        // Before anybody can have said something.
+        // Register the exit hook before any thread can record an event.
         os::at_exit(ending::at_exit);
         #[cfg(windows)]
         detach::watch();
@@ -383,13 +388,13 @@ impl Builder {
     }
 }
 
-/// The error with the file that it is about.
+/// Adds the file's path to an error.
 fn named(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 
 impl Recorder {
-    /// What is recorded at all.
+    /// The filter that selects the events to record.
     pub(crate) fn filter(&self) -> &Filter {
         &self.filter
     }
@@ -407,10 +412,10 @@ impl Recorder {
         self.pool.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The object with this id is gone, which an event of this `kind` had introduced.
+    /// Notes that an object was dropped. `kind` is the kind of the event that declared it.
     pub(crate) fn forget(&self, kind: Kind, id: u64) {
         if let Some(objects) = &self.objects {
-            // From within the recorder itself (an allocator that drops a lock) it would never come back; then its name stays.
+            // A call from inside the recorder (an allocator that drops a lock) would deadlock. The name is then kept.
             busy(|| objects.forget(self, kind, id));
         }
     }
@@ -425,7 +430,8 @@ impl Recorder {
         self.file.lose(0);
     }
 
-    /// Puts a text into the trace's table, where each stands once: for those of which there are few, since they stay there.
+    /// Interns a string in the trace's string table. Entries are never removed, so use it only for strings with few
+    /// distinct values.
     pub(crate) fn text(&self, text: &str) -> Option<TextId> {
         let id = |text: &str| busy(|| self.definitions.text(&self.target(), text)).flatten().map(TextId);
         if text.len() <= MAX_TEXT {
@@ -440,7 +446,8 @@ impl Recorder {
         self.objects.is_some()
     }
 
-    /// The shape of `site` with arguments of these layouts, and the line of a caller behind them or not.
+    /// Returns the shape id of `site` for these argument layouts. With `called`, the caller's line follows the
+    /// arguments.
     pub(crate) fn shape(&self, site: &'static Site, layouts: &[Layout], signature: u64, called: bool) -> Option<u32> {
         let key = std::ptr::from_ref(site) as usize;
         self.definitions.shape(&self.target(), key, signature, || site.shape(layouts, called))
@@ -467,7 +474,7 @@ impl Recorder {
         }
     }
 
-    /// Notes two moments that are far enough apart to tell the length of a tick; later ones make it exact.
+    /// Records two clock readings far enough apart to estimate the length of a tick. Later readings refine it.
     fn measure_tick(&self, (_, first_ns): (u64, u64)) {
         self.definitions.clock_pair(&self.target());
         let begin = Instant::now();

@@ -1,5 +1,8 @@
-//! The recorder of a build without the feature `record`: there never is one, and the compiler knows it, so that all that
-//! would record is left out of the program.
+//! The stub of the recorder for builds without the `record` feature. It has the same public API, but never writes a
+//! trace.
+//!
+//! `Recorder` is an uninhabited type here, so the compiler can prove that all recording code is unreachable and remove
+//! it.
 
 use std::io;
 use std::panic::Location;
@@ -16,22 +19,23 @@ use crate::recording::site::{Pinning, Site};
 /// How large a trace may grow unless [`Builder::size_limit`] says otherwise, in bytes.
 pub const DEFAULT_SIZE_LIMIT: u64 = 1 << 30;
 
-/// The environment variable that names the trace file; without the feature `record` nobody reads it.
+/// The environment variable that names the trace file. It is ignored without the `record` feature.
 pub const TRACE_VARIABLE: &str = "PEERSCOPE_TRACE";
 
-/// The environment variable that says which events are recorded; without the feature `record` nobody reads it.
+/// The environment variable that selects the events to record. It is ignored without the `record` feature.
 pub const FILTER_VARIABLE: &str = "PEERSCOPE";
 
-/// The environment variable that says how many bytes of the latest events are kept; without the feature `record` nobody reads it.
+/// The environment variable that sets how many bytes of recent events are kept. It is ignored without the `record`
+/// feature.
 pub const RING_VARIABLE: &str = "PEERSCOPE_RING";
 
-/// The environment variable that says how large the trace may grow; without the feature `record` nobody reads it.
+/// The environment variable that limits the size of the trace. It is ignored without the `record` feature.
 pub const LIMIT_VARIABLE: &str = "PEERSCOPE_LIMIT";
 
-/// The environment variable that marks the processes of one run; without the feature `record` nobody reads it.
+/// The environment variable that identifies the processes of one run. It is ignored without the `record` feature.
 pub const RUN_VARIABLE: &str = "PEERSCOPE_RUN";
 
-/// Nobody can have one.
+/// Uninhabited, because this build has no recorder.
 pub(crate) enum Recorder {}
 
 /// Whether events are recorded: not in this build.
@@ -45,23 +49,23 @@ pub(crate) fn recorder() -> Option<&'static Recorder> {
     None
 }
 
-/// Nobody asks who records nothing.
+/// Never called, because only recording code needs it.
 pub(crate) const fn has_threads_at_most(_: usize) -> bool {
     false
 }
 
-/// It has nothing of a file.
+/// Does nothing, because the thread has no chunk to return.
 #[inline]
 pub(crate) fn thread_ends() {}
 
-/// What would be recorded.
+/// Describes a record to append.
 #[derive(Clone, Copy)]
 pub(crate) struct Form {
     pub(crate) shape: u32,
     pub(crate) pinning: Pinning,
 }
 
-/// Nothing is kept of any task.
+/// A stub: tasks have no slots in this build.
 #[derive(Debug)]
 pub(crate) struct TaskSlot;
 
@@ -77,7 +81,7 @@ impl TaskSlot {
     pub(crate) fn retire(&self) {}
 }
 
-/// Nor of any hold.
+/// A stub: holds have no pins in this build.
 pub(crate) struct Pin;
 
 impl Pin {
@@ -90,7 +94,7 @@ pub(crate) fn append(recorder: &Recorder, _: &Scope, _: Form, _: usize, _: impl 
 
 pub(crate) use self::append as append_here;
 
-/// Nothing goes there.
+/// A stub of the write cursor, which discards its input.
 #[cfg(feature = "tracing")]
 pub(crate) struct Reserved;
 
@@ -184,42 +188,42 @@ impl Recorder {
     }
 }
 
-/// Where and how to record; without the feature `record` it cannot.
+/// Configures recording. Without the `record` feature, the options have no effect and [`Builder::start`] fails.
 #[derive(Clone, Debug)]
 pub struct Builder(());
 
 impl Builder {
-    /// Would record into the file at `path`.
+    /// Ignores the path of the trace file.
     pub fn new(_path: impl Into<PathBuf>) -> Self {
         Builder(())
     }
 
-    /// The file would not grow beyond `bytes`.
+    /// Ignores the size limit.
     pub fn size_limit(self, _bytes: u64) -> Self {
         self
     }
 
-    /// The latest events only would be kept.
+    /// Ignores the size of the ring buffer.
     pub fn ring(self, _bytes: u64) -> Self {
         self
     }
 
-    /// Everybody could read the file.
+    /// Ignores the file permissions.
     pub fn readable_by_all(self, _shared: bool) -> Self {
         self
     }
 
-    /// Would record only what the filter lets pass.
+    /// Ignores the filter.
     pub fn filter(self, _filter: &str) -> Self {
         self
     }
 
-    /// Would add a free key/value.
+    /// Ignores the metadata.
     pub fn meta(self, _key: &str, _value: impl Into<Value>) -> Self {
         self
     }
 
-    /// Says that this build cannot record.
+    /// Returns an error, because this build cannot record.
     ///
     /// # Errors
     /// Always.
@@ -228,10 +232,10 @@ impl Builder {
     }
 }
 
-/// Adds a free key/value of the run to its trace; there is none.
+/// Does nothing, because this build has no trace to add metadata to.
 pub fn meta(_key: &str, _value: impl Into<Value>) {}
 
-/// The path of the trace that this process writes: none.
+/// Returns `None`, because this build writes no trace.
 pub fn trace_path() -> Option<PathBuf> {
     None
 }

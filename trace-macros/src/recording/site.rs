@@ -1,4 +1,8 @@
-//! Call sites: what all events of one place in the program have in common.
+//! Call sites: the static description of each place in the code that emits events.
+//!
+//! A [`Site`] holds what all of its events have in common, such as the event kind, the field names and the source line.
+//! On first use, this is written to the trace as a *shape*, so that each record needs only the shape's id and its
+//! values. The site caches that id and the filter's decision.
 
 use std::panic::Location;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,40 +21,40 @@ use crate::recording::recorder::{
     Form, Pin, Recorder, append, append_at, append_here, append_hold, busy, introduce, is_recording,
 };
 
-/// In the place of a shape: the filter leaves the site out.
+/// The value of the shape id for a site that the filter excludes.
 const EXCLUDED: u32 = 1;
-/// Set in the id of a shape: the filter leaves the site out for some peers. So a site of which it lets everything pass is
-/// known by one comparison, as if there were no filter.
+/// A flag in the shape id: the filter excludes the site for some peers. Because it is part of the id, one comparison
+/// recognizes a site that is not filtered at all.
 const BY_PEER: u32 = 1 << 31;
 
-/// What the events of a site mean for what is kept of their task beside its events.
+/// The effect of a site's events on the task's slot, which shows what the task currently holds and waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pinning {
-    /// The task waits from here on.
+    /// The task starts to wait.
     Wait,
-    /// As a case of a select: together with others.
+    /// The task starts to wait for one case of a select, together with the other cases.
     Case,
-    /// For a call's answer: it may talk meanwhile.
+    /// The task starts to wait for an RPC reply. `Talks` events do not end this wait.
     Call,
-    /// For a condition: the release of its lock is implied.
+    /// The task starts to wait on a condition variable. The lock release that follows does not end this wait.
     Condition,
-    /// It handles a request from here on.
+    /// The task starts to handle a request.
     Handles,
-    /// It has answered the request.
+    /// The task has replied to the request.
     Answers,
-    /// The first word of the task.
+    /// The task's first event.
     Begins,
-    /// Its last.
+    /// The task's last event.
     EndsTask,
-    /// Of an object that later events only name.
+    /// The declaration of an object that later events refer to by id.
     Introduces,
-    /// A release.
+    /// A lock release.
     Releases,
-    /// What may be said during a call.
+    /// An event that may occur while an RPC is outstanding, such as a log line.
     Talks,
-    /// No deed of the task.
+    /// An event that the task did not perform itself, and that leaves its slot unchanged.
     Keeps,
-    /// It ends what the task waited for.
+    /// Any other event. It ends the task's waits.
     Ends,
 }
 
@@ -74,7 +78,7 @@ impl Pinning {
         }
     }
 
-    /// Whether it matters even to a task that waits for nothing.
+    /// Whether the event changes the slot even if the task is not waiting.
     #[inline]
     pub(crate) fn always(self) -> bool {
         (self as u8) <= (Pinning::EndsTask as u8)
@@ -88,7 +92,8 @@ pub struct Site {
     shape: AtomicU64,
     kind: Kind,
     pinning: Pinning,
-    /// Its source line; none for tracked primitives, whose events name their caller's, and for what happens by itself.
+    /// The source line. It is `None` for tracked primitives, which record their caller's line, and for automatic
+    /// events.
     line: Option<&'static str>,
     level: &'static str,
     /// The topic, where it is not the kind's own.
@@ -96,9 +101,10 @@ pub struct Site {
     /// A DPrintf template.
     template: Option<&'static str>,
     names: &'static [&'static str],
-    /// Fields whose values are the same in all its events: they stand in the shape and cost no byte.
+    /// Fields with the same value in all events of the site. They are stored in the shape and take no space in a
+    /// record.
     fixed: &'static [(&'static str, &'static str)],
-    /// Its events tell what was read back from disk.
+    /// Whether its events describe state that was read from disk after a restart.
     restored: bool,
 }
 
@@ -152,7 +158,7 @@ impl Site {
         self
     }
 
-    /// The site of a tracked primitive's operation, whatever line calls it, or of something that happens by itself.
+    /// Creates the site of a tracked primitive's operation, which all callers share, or of an automatic event.
     ///
     /// # Panics
     /// As [`Site::event`].
@@ -166,7 +172,7 @@ impl Site {
         Self::extended_by(1, kind, names)
     }
 
-    /// As [`Site::extended`], with so many `extra` fields at the end.
+    /// As [`Site::extended`], with `extra` such fields at the end.
     pub(crate) const fn extended_by(extra: usize, kind: Kind, names: &'static [&'static str]) -> Self {
         check_names(kind, names.split_at(names.len().saturating_sub(extra)).0);
         Site {
@@ -197,7 +203,7 @@ impl Site {
         self
     }
 
-    /// Whether an event of this site may be recorded: something is recorded, and the filter has not left the site out.
+    /// Whether an event of this site may be recorded: recording is on, and the filter has not excluded the site.
     #[inline]
     pub fn is_recorded(&'static self) -> bool {
         is_recording() && self.shape.load(Ordering::Relaxed) as u32 != EXCLUDED
@@ -213,7 +219,7 @@ impl Site {
         append(recorder, scope, Form { shape, pinning: self.pinning }, args.max_len(), |out| args.put(out));
     }
 
-    /// As [`Site::record`], for a line that may stand in the midst of a loop.
+    /// As [`Site::record`], inlined, for a log line that may be in a tight loop.
     #[inline]
     pub(crate) fn record_line<A: Args>(&'static self, recorder: &Recorder, scope: &Scope, args: &A) {
         let Some(shape) = self.shape_id::<A, false>(recorder, Some(scope)) else { return };
@@ -245,12 +251,12 @@ impl Site {
         args: &A,
         caller: Option<&'static Location<'static>>,
     ) {
-        // Only tracked primitives say when they are gone.
+        // Only tracked primitives report when they are dropped.
         let tracked = self.line.is_none().then_some(self.kind);
         introduce(recorder, scope, (tracked, shape), caller, args.max_len(), |out| args.put(out));
     }
 
-    /// Records an event of this site that happened at `line`, a text `file:line` that is known no sooner than that.
+    /// Records an event of this site at `line`, a `file:line` string that is known only at run time.
     #[cfg(feature = "record")]
     pub(crate) fn record_in<A: Args>(&'static self, recorder: &Recorder, scope: &Scope, args: &A, line: &str) {
         let Some(shape) = self.shape_id::<A, true>(recorder, Some(scope)) else { return };
@@ -262,7 +268,8 @@ impl Site {
         });
     }
 
-    /// As [`Site::record_at`], for the end of something whose begin was recorded: so it is too, in whosever name it comes.
+    /// As [`Site::record_at`], for the end of something whose start was recorded. It ignores the filter's rules for
+    /// peers.
     #[inline(always)]
     pub(crate) fn record_end_at<A: Args>(
         &'static self,
@@ -275,8 +282,7 @@ impl Site {
         append_at(recorder, scope, Form { shape, pinning: self.pinning }, caller, args.max_len(), |out| args.put(out));
     }
 
-    /// Records an event of this site that `caller` caused, and by which the task begins to hold something; `None` if it is left
-    /// out.
+    /// As [`Site::record_at`], for an event by which the task acquires something. Returns `None` if it is not recorded.
     #[inline(always)]
     pub(crate) fn hold<A: Args>(
         &'static self,
@@ -289,7 +295,7 @@ impl Site {
         Some(append_hold(recorder, scope, shape, caller, args.max_len(), |out| args.put(out)))
     }
 
-    /// As [`Site::hold`], of what is held already: it is recorded in whosever name it comes.
+    /// As [`Site::hold`], for something that is already held. It ignores the filter's rules for peers.
     pub(crate) fn hold_on<A: Args>(
         &'static self,
         recorder: &Recorder,
@@ -301,9 +307,9 @@ impl Site {
         append_hold(recorder, scope, shape, caller, args.max_len(), |out| args.put(out))
     }
 
-    /// The id of the shape that this site has with arguments of these types, and the line of a caller behind them or not: in a
-    /// generic function, one site may be used with several. `None`: the event is left out by the filter, or counted as lost. Without
-    /// a `scope`, the filter lets pass what it lets pass of any peer.
+    /// Returns the site's shape id for these argument types; in a generic function, one site can have several. With
+    /// `CALLED`, the caller's line follows the arguments. `None` means that the event is filtered out or counted as
+    /// lost. Without a `scope`, the filter accepts the event if it would for any peer.
     #[inline]
     fn shape_id<A: Args, const CALLED: bool>(&'static self, recorder: &Recorder, scope: Option<&Scope>) -> Option<u32> {
         match self.unfiltered_shape::<A, CALLED>() {
@@ -316,7 +322,7 @@ impl Site {
     /// As [`Site::shape_id`], if the shape is already defined and the filter accepts it for all peers.
     #[inline(always)]
     pub(crate) fn unfiltered_shape<A: Args, const CALLED: bool>(&self) -> Option<u32> {
-        // Acquire: whoever writes a record has seen its shape committed.
+        // Acquire: a thread that writes a record must have seen its shape committed.
         let known = self.shape.load(Ordering::Acquire);
         // One comparison: the signature is the same, and the id is that of a shape for all peers.
         let first = const { signature::<A>(CALLED) >> 32 << 32 | FIRST_SHAPE as u64 };
@@ -346,7 +352,7 @@ impl Site {
         Some(id & !BY_PEER)
     }
 
-    /// Whether the filter lets pass what this site, which has recorded before, says in `scope`.
+    /// Whether the filter accepts this site's events in `scope`. The site must have recorded before.
     #[cfg(feature = "tokio")]
     pub(crate) fn is_wanted_of(&'static self, recorder: &Recorder, scope: &Scope) -> bool {
         let shape = self.shape.load(Ordering::Relaxed) as u32;
@@ -354,7 +360,7 @@ impl Site {
         shape != EXCLUDED && (shape & BY_PEER == 0 || by_peer())
     }
 
-    /// Asks the filter, and gets a shape if it wants any event of the site.
+    /// Consults the filter, and defines a shape if the filter accepts any event of the site.
     fn register(&'static self, recorder: &Recorder, layouts: &[Layout], signature: u64, called: bool) -> Option<u32> {
         let wanted = match is_always_recorded(self.kind) || self.topic == Some(PANIC_TOPIC) {
             true => Wanted::Always,
@@ -376,12 +382,12 @@ impl Site {
         Some(id | by_peer)
     }
 
-    /// By what the filter knows it.
+    /// The topic that the filter matches.
     fn topic(&self) -> &'static str {
         self.topic.unwrap_or(self.kind.topic())
     }
 
-    /// The level by which the filter judges it: what its kind has, where each event has not its own.
+    /// The level that the filter matches. It is that of the event kind, except for log lines and invariants.
     fn level(&self) -> Level {
         match self.kind {
             Kind::Log | Kind::Invariant => Level::from_name(self.level).unwrap_or(Level::Debug),
@@ -403,7 +409,7 @@ impl Site {
             None => all.extend(fields(self.names, layouts)),
         }
         all.extend(self.fixed.iter().map(|(name, value)| constant(name, value)));
-        // The caller's line stands right behind the arguments, since all other fields are constants.
+        // The caller's line directly follows the arguments in a record, because all other fields are constants.
         if called {
             all.push(Field { name: "src".into(), encoding: Encoding::TextRef });
         } else if let Some(line) = self.line {
@@ -435,7 +441,7 @@ const fn has(names: &[&str], name: &str) -> bool {
     false
 }
 
-/// Two texts of one length, at compile time.
+/// Compares two byte strings of equal length, at compile time.
 const fn is_same(one: &[u8], other: &[u8]) -> bool {
     let mut place = 0;
     while place < one.len() {

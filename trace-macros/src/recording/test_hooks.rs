@@ -1,11 +1,12 @@
-//! What the guard of tests in `peerscope_analyzer::testing` asks of the recorder of its own process. Nobody else needs it.
+//! Hidden entry points for the guard in `peerscope_analyzer::testing`, which checks a test's trace from inside the
+//! test's own process. They expose recorder state that no other user needs, such as the current time and task id.
 
 use std::sync::OnceLock;
 
 use crate::recording::context::task;
 use crate::recording::recorder::started;
 
-/// This moment, in ticks of the trace that this process writes: what bears a later time came later.
+/// Returns the current time, in the ticks of this process's trace. Events with a later timestamp happened later.
 pub fn now() -> Option<u64> {
     started().map(|recorder| recorder.now())
 }
@@ -15,7 +16,8 @@ pub fn current_task() -> u64 {
     task::current_id()
 }
 
-/// This thread merely looks on: whoever waits as the only thread of the program is alone in spite of it.
+/// Marks this thread as a helper, which is not counted when deciding whether a waiting thread is the program's only
+/// one.
 pub fn look_on() {
     task::look_on();
 }
@@ -32,10 +34,12 @@ pub fn end_test(mut test: crate::Test, verdict: Result<(), &str>) {
 
 static AT_END: OnceLock<fn(Option<i32>)> = OnceLock::new();
 
-/// Has `hook` called when the process has written its last word, with its exit status where that is known. The first hook stays.
-/// A process that is killed or aborts calls none; a forked child that has recorded something calls it as well.
+/// Registers `hook` to be called after the process has recorded its final event, with the exit status if it is known.
+///
+/// Only the first hook is kept. A process that is killed or aborts does not call it. A forked child calls it too, if
+/// the child has recorded something.
 pub fn at_end(hook: fn(Option<i32>)) {
-    // Whoever asks again asks for the same.
+    // Later callers pass the same hook.
     let _ = AT_END.set(hook);
 }
 

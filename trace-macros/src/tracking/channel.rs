@@ -1,11 +1,14 @@
-//! What all tracked channels have in common, whoever made the original: who they are, which value is which, when they
-//! close, and their events. The modules of tracked channels put an end of these beside each end of the original, and send
-//! [`Item`]s through it.
+//! Records channel events (creation, sends, receives and closing) for all tracked channels, whichever library
+//! implements them.
 //!
-//! A value carries the id that its sender gave it, and both ends say it: where several send, nobody but the receiver
-//! knows the channel's own order. `seq`, the place in that order, is what the receiver counts.
+//! A wrapper keeps a [`SendingEnd`] or [`ReceivingEnd`] next to each end of the original channel, and sends its values
+//! wrapped in [`Item`]s.
 //!
-//! [`SendingEnd::waits`] and [`ReceivingEnd::waits`] come before the task blocks and only if it must.
+//! Each value carries an id from its sender, and both ends record it, so that the analyzer can match a receive to its
+//! send. With several senders, only the receiver knows the order of values in the channel. It records each value's
+//! position as `seq`.
+//!
+//! Call [`SendingEnd::waits`] and [`ReceivingEnd::waits`] before the task blocks, and only if it has to block.
 
 #[cfg(feature = "tokio")]
 mod awaited;
@@ -31,7 +34,7 @@ use crate::recording::site::Site;
 use crate::tracking::identity::{Identity, Name, Sort};
 use crate::tracking::seen::Seen;
 
-/// A value on its way.
+/// A value in the channel, with the id that its sender gave it.
 #[derive(Clone)]
 pub(crate) struct Item<T> {
     value: T,
@@ -39,7 +42,7 @@ pub(crate) struct Item<T> {
     id: u64,
 }
 
-/// Looks like the program's own value.
+/// Prints like the wrapped value.
 impl<T: fmt::Debug> fmt::Debug for Item<T> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.value.fmt(out)
@@ -47,7 +50,7 @@ impl<T: fmt::Debug> fmt::Debug for Item<T> {
 }
 
 impl<T> Item<T> {
-    /// What was not delivered, or is not to be recorded.
+    /// Unwraps the value without an event, because it was not delivered or is not to be recorded.
     #[inline]
     pub(crate) fn into_value(self) -> T {
         self.value
@@ -64,7 +67,8 @@ struct Channel {
     items: AtomicU64,
     /// Values received so far; counted even while nothing is recorded, for a recorder that starts later.
     received: AtomicU64,
-    /// Where several could receive: the only task that ever tried to, + 1; 0 = nobody yet.
+    /// For a channel that allows several receivers: the id + 1 of the only task that has tried to receive, or 0 if none
+    /// has.
     #[cfg(feature = "crossbeam")]
     receiver: AtomicU64,
     senders: AtomicUsize,
@@ -76,7 +80,8 @@ struct Channel {
     last_receiver: LastReceiver,
 }
 
-/// The ends of a channel that the caller makes; `flavor` = `queue oneshot watch broadcast`, no `capacity` = unbounded.
+/// Creates both ends, with the caller's line as the channel's origin. `flavor` is `queue`, `oneshot`, `watch` or
+/// `broadcast`. A `capacity` of `None` means unbounded.
 #[track_caller]
 pub(crate) fn ends(name: Name, flavor: &'static str, capacity: Option<usize>) -> (SendingEnd, ReceivingEnd) {
     let channel = Arc::new(Channel::new(name, flavor, capacity));
@@ -122,14 +127,16 @@ impl Channel {
         }
     }
 
-    /// One side is gone. Said once, at the line that made the channel: nobody knows the line at which a value is dropped.
+    /// Records, once, that one side of the channel is gone. The event has the line that created the channel, because a
+    /// destructor cannot know its caller's line.
     #[cold]
     fn close(&self) {
         static CLOSE: Site = Site::primitive(Kind::ChanClose, &["chan"]);
         if self.closed.swap(true, Ordering::Relaxed) {
             return;
         }
-        // To let go of an end can be all that is ever told by a channel. Only one that is over before it was used says nothing.
+        // Dropping an end can be the only signal that a channel ever carries. So skip the event only if the channel was
+        // never used and both sides are gone.
         let is_over = self.senders.load(Ordering::Relaxed) + self.receivers.load(Ordering::Relaxed) == 0;
         if is_over && self.identity.known() == 0 {
             return;
@@ -140,8 +147,8 @@ impl Channel {
     }
 }
 
-/// One of the senders. In a wrapper it must stand before the original's: fields are dropped in the order of their
-/// declaration, and the close is recorded before receivers can see it.
+/// The recording part of a sender. A wrapper must declare it before the original sender. Fields are dropped in
+/// declaration order, and the close must be recorded before receivers can observe it.
 #[derive(Debug)]
 pub(crate) struct SendingEnd(Arc<Channel>);
 
@@ -156,8 +163,8 @@ impl SendingEnd {
         self.0.close();
     }
 
-    /// The only sender has sent all that it ever will, and with that the channel has served: that nobody holds on to it any
-    /// longer need not be said.
+    /// Drops the only sender after it has sent its last value. No close event is recorded, because it would add
+    /// nothing.
     #[cfg(any(feature = "futures", feature = "tokio"))]
     pub(crate) fn has_served(self) {
         self.0.closed.store(true, Ordering::Relaxed);
@@ -170,7 +177,7 @@ impl SendingEnd {
         Item { value, id }
     }
 
-    /// The task is about to block until there is room for `item`, or somebody takes it.
+    /// Records that the task is about to block until the channel has capacity for `item`, or a receiver takes it.
     #[cold]
     pub(crate) fn waits<T>(&self, seen: Seen, item: &Item<T>) {
         static SEND: Site = Site::primitive(Kind::ChanSend, &["chan", "item", "thread", "alone", "for"]);
@@ -183,21 +190,21 @@ impl SendingEnd {
         }
     }
 
-    /// The item of this id was sent.
+    /// Records that the item with this id was sent.
     #[inline]
     pub(crate) fn sent(&self, seen: Seen, item: u64) {
         static SENT: Site = Site::primitive(Kind::ChanSent, &["chan", "item"]);
         seen.record(&SENT, &(self.0.id(seen), item));
     }
 
-    /// The sending ended without success: `closed full timeout`.
+    /// Records a failed send. `outcome` is `closed`, `full` or `timeout`.
     #[cold]
     pub(crate) fn refused(&self, seen: Seen, outcome: &str) {
         static SENT: Site = Site::primitive(Kind::ChanSent, &["chan", "outcome"]);
         seen.record(&SENT, &(self.0.id(seen), outcome));
     }
 
-    /// The id of `item`, to be asked before it is gone.
+    /// Returns the id of `item`. Call it before the item is moved into the channel.
     #[inline]
     pub(crate) fn id_of<T>(item: &Item<T>) -> u64 {
         item.id
@@ -219,7 +226,7 @@ impl Drop for SendingEnd {
     }
 }
 
-/// One of the receivers; its place in a wrapper as that of [`SendingEnd`].
+/// The recording part of a receiver. As with [`SendingEnd`], a wrapper must declare it before the original.
 #[derive(Debug)]
 pub(crate) struct ReceivingEnd(Arc<Channel>);
 
@@ -238,19 +245,19 @@ impl ReceivingEnd {
         self.0.mark_external();
     }
 
-    /// The task is about to block until there is a value.
+    /// Records that the task is about to block until a value arrives.
     #[cold]
     pub(crate) fn waits(&self, seen: Seen) {
         static RECV: Site = Site::primitive(Kind::ChanRecv, &["chan", "thread", "alone", "for"]);
         seen.record(&RECV, &(self.0.id(seen), task::blocks(), task::is_alone(), task::limit()));
     }
 
-    /// The only receiver has received `item`, whose value is handed back.
+    /// Records that the channel's only receiver has received `item`, and returns its value.
     #[inline]
     pub(crate) fn received<T>(&self, seen: Option<Seen>, item: Item<T>) -> T {
         static RECEIVED: Site = Site::primitive(Kind::ChanReceived, &["chan", "seq", "item"]);
         static SENT_UNSEEN: Site = Site::primitive(Kind::ChanReceived, &["chan", "seq"]);
-        // There is one receiver, and whoever gets it from another thread is ordered after it.
+        // There is only one receiver, and moving it to another thread synchronizes, so no atomic increment is needed.
         let seq = self.0.received.load(Ordering::Relaxed) + 1;
         self.0.received.store(seq, Ordering::Relaxed);
         if let Some(seen) = seen {
@@ -262,7 +269,7 @@ impl ReceivingEnd {
         item.value
     }
 
-    /// The receive ended without a value: `closed empty timeout`.
+    /// Records a receive that got no value. `outcome` is `closed`, `empty` or `timeout`.
     #[cold]
     pub(crate) fn refused(&self, seen: Seen, outcome: &str) {
         static RECEIVED: Site = Site::primitive(Kind::ChanReceived, &["chan", "outcome"]);

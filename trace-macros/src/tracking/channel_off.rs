@@ -1,4 +1,6 @@
-//! Channels in a build without the feature `record`: nothing but the original is left of them.
+//! Stubs of the code that records channel operations, for builds without the `record` feature.
+//!
+//! They do nothing and add no size, so a tracked channel compiles down to the original channel.
 
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
@@ -20,7 +22,7 @@ pub(crate) fn ends(_: Name, _: &'static str, _: Option<usize>) -> (SendingEnd, R
     (SendingEnd, ReceivingEnd)
 }
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Clone, Debug)]
 pub(crate) struct SendingEnd;
 
@@ -59,7 +61,7 @@ impl SendingEnd {
     }
 }
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Clone, Debug)]
 pub(crate) struct ReceivingEnd;
 
@@ -89,7 +91,7 @@ impl ReceivingEnd {
 #[cfg(feature = "tokio")]
 pub(crate) use self::awaited::{Latch, LentEnd, Told, WeakSendingEnd, ends_of_subscribers};
 
-/// What only channels that are awaited can do.
+/// Stubs of the operations that only tokio's channels have.
 #[cfg(feature = "tokio")]
 mod awaited {
     use std::marker::PhantomData;
@@ -154,7 +156,7 @@ mod awaited {
         pub(crate) fn closes(&self, _: Option<Seen>) {}
     }
 
-    /// Nobody waits for it.
+    /// Uninhabited, because no wait is recorded.
     pub(crate) enum Latch {}
 
     impl Latch {
@@ -167,7 +169,7 @@ mod awaited {
         }
     }
 
-    /// Takes no room.
+    /// A zero-sized stub.
     #[derive(Clone, Copy, Debug)]
     pub(crate) struct LentEnd<'a>(PhantomData<&'a SendingEnd>);
 
@@ -179,7 +181,7 @@ mod awaited {
         }
     }
 
-    /// Takes no room.
+    /// A zero-sized stub.
     #[derive(Clone, Debug)]
     pub(crate) struct Told;
 
@@ -189,7 +191,7 @@ mod awaited {
         }
     }
 
-    /// Takes no room.
+    /// A zero-sized stub.
     #[derive(Clone, Debug)]
     pub(crate) struct WeakSendingEnd;
 

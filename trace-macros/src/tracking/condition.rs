@@ -1,8 +1,9 @@
-//! What all tracked condition variables have in common, whoever made the original: who they are, how many wait, which
-//! notify woke whom, and their events.
+//! Records waits, notifications and wakeups for all tracked condition variables, whichever library implements them.
 //!
-//! The order of events is the vocabulary's: the wait while the task still holds the lock, whose hold then ends; that it woke
-//! when it holds the lock again, before that is said.
+//! It counts the waiters and numbers the notifications, so that a wakeup can name the notification that caused it.
+//!
+//! The trace format requires this order of events: the wait (while the task still holds the lock), the lock's release,
+//! the wakeup (once the task holds the lock again), and the lock's acquisition.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -15,23 +16,23 @@ use crate::tracking::lock::{Lock, Mode};
 use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
-/// What one more notify that is being made adds to [`Condition::notifies`].
+/// The unit of the count of started notifications in [`Condition::notifies`].
 const BEGUN: u64 = 1 << NOTIFYING_BITS;
-/// So many notifies can be in the making at once.
+/// The number of low bits, which count the notifications in progress.
 const NOTIFYING_BITS: u32 = 20;
 
 /// A condition variable in the trace.
 #[derive(Debug)]
 pub(crate) struct Condition {
     identity: Identity,
-    /// Tasks that have begun to wait and not gone on.
+    /// The number of tasks that are waiting.
     waiting: AtomicU64,
-    /// How many notifies have begun, above [`NOTIFYING_BITS`] bits that say how many of them are still being made.
+    /// The number of notifications started, above [`NOTIFYING_BITS`] bits that count those still in progress.
     notifies: AtomicU64,
 }
 
 impl Condition {
-    /// A condition variable that the caller makes.
+    /// Creates a condition variable, with the caller's line as its origin.
     #[track_caller]
     pub(crate) const fn new(name: Name) -> Self {
         let identity = Identity::new(Sort::Condition, name);
@@ -46,8 +47,8 @@ impl Condition {
         }
     }
 
-    /// Waits by `wait`, which gives up `lock`, that the task has exclusively, and takes it again. Of what it gives, `ended` says
-    /// whether it timed out, and whether the lock is poisoned.
+    /// Calls `wait` and records it. `wait` releases `lock`, which the task holds exclusively, and acquires it again.
+    /// From its result, `ended` extracts whether the wait timed out and whether the lock is poisoned.
     pub(crate) fn wait<R>(
         &self,
         seen: Option<Seen>,
@@ -62,13 +63,13 @@ impl Condition {
         let (timed_out, is_poisoned) = ended(&result);
         waiting.wakes(seen, timed_out);
         if let Some(seen) = seen {
-            // It waits for its lock as long as it takes, whatever limit the wait had.
+            // Reacquiring the lock has no timeout, even if the wait had one.
             lock.taken(seen, Mode::Exclusive, is_poisoned, None);
         }
         result
     }
 
-    /// The task is about to give `lock` up and to block.
+    /// Records that the task is about to release `lock` and block.
     fn waits<'a>(&'a self, seen: Option<Seen>, lock: &'a Lock) -> Waiting<'a> {
         static WAIT: Site = Site::primitive(Kind::CondWait, &["cond", "lock", "thread", "alone", "for"]);
         // Counted even while nothing is recorded, for a recorder that starts later.
@@ -78,12 +79,12 @@ impl Condition {
             seen.record(&WAIT, &(id, lock, task::blocks(), task::is_alone(), task::limit()));
         }
         let notifies = self.notifies.load(Ordering::Relaxed);
-        // One that is being made now may wake this wait, or may have been too early for it.
+        // A notification that is in progress may or may not wake this wait.
         let quiet = notifies.is_multiple_of(BEGUN);
         Waiting { condition: self, lock, notified_before: quiet.then_some(notifies / BEGUN) }
     }
 
-    /// One waiter, or all, are about to be woken; what this gives is dropped when that was done.
+    /// Records that one waiter, or all, are about to be notified. Drop the result once that is done.
     pub(crate) fn notifies(&self, seen: Option<Seen>, all: bool) -> Notifying<'_> {
         static NOTIFY: Site = Site::primitive(Kind::CondNotify, &["cond", "all", "waiters", "seq"]);
         provoke::delay(seen, Point::Sync);
@@ -103,18 +104,18 @@ impl Condition {
     }
 }
 
-/// A task that waits. Dropped, it waits no longer.
+/// A guard that counts a task as waiting until it is dropped.
 #[derive(Debug)]
 struct Waiting<'a> {
     condition: &'a Condition,
     lock: &'a Lock,
-    /// How many notifies there had been, if none was being made.
+    /// The number of notifications before the wait, unless one was in progress.
     notified_before: Option<u64>,
 }
 
 impl Waiting<'_> {
-    /// The task holds the lock again. The notify that woke it is named if it is the only one since the wait began:
-    /// then it cannot have been another.
+    /// Records the wakeup, once the task holds the lock again. The event names the notification that caused it only if
+    /// exactly one has happened since the wait began.
     fn wakes(self, seen: Option<Seen>, timed_out: bool) {
         static WAKE: Site = Site::primitive(Kind::CondWake, &["cond", "lock"]);
         static WOKEN_BY: Site = Site::primitive(Kind::CondWake, &["cond", "lock", "seq"]);
@@ -136,7 +137,7 @@ impl Drop for Waiting<'_> {
     }
 }
 
-/// A notify that is being made.
+/// A guard that counts a notification as in progress.
 #[derive(Debug)]
 pub(crate) struct Notifying<'a> {
     condition: &'a Condition,

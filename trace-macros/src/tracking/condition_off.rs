@@ -1,10 +1,12 @@
-//! Condition variables in a build without the feature `record`: nothing but the original is left of them.
+//! Stubs of the code that records condition variable operations, for builds without the `record` feature.
+//!
+//! They do nothing and take no space, so a tracked condition variable compiles down to the original.
 
 use crate::tracking::identity::Name;
 use crate::tracking::lock::Lock;
 use crate::tracking::seen::Seen;
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Debug)]
 pub(crate) struct Condition;
 

@@ -1,6 +1,8 @@
-//! What all tracked wait groups, barriers and latches have in common: who they are, and their events.
+//! Records the events of wait groups, barriers and latches. The trace models all three as a *group*: a counter that
+//! tasks change, and wait on until it reaches zero.
 //!
-//! Their changes are numbered (`seq`), and who passes names the last that it saw: so it is known whom it follows.
+//! Each change of the counter has a sequence number (`seq`). A task that finishes its wait records the last number that
+//! it saw, so the analyzer knows which changes happened before it continued.
 
 #[cfg(feature = "tokio")]
 use std::panic::Location;
@@ -22,19 +24,19 @@ pub(crate) struct Group {
 }
 
 impl Group {
-    /// A group that the caller makes, with this count.
+    /// Creates a group with this count, with the caller's line as its origin.
     #[track_caller]
     pub(crate) const fn new(name: Name, n: i64) -> Self {
         Group { identity: Identity::new(Sort::Group, name), n }
     }
 
-    /// A latch, which one change opens, that was made at this line.
+    /// Creates a latch, a group with a count of 1, with `made_at` as its origin.
     #[cfg(feature = "tokio")]
     pub(crate) fn latch(name: Name, made_at: &'static Location<'static>) -> Self {
         Group { identity: Identity::made_at_line(Sort::Group, name, made_at), n: 1 }
     }
 
-    /// Announces it, if nobody has yet: what follows then allocates nothing.
+    /// Returns the group's id, and records its declaration on first use. Later events then allocate nothing.
     pub(crate) fn id(&self, seen: Seen) -> u64 {
         self.identity.id(seen, |made, id, name| {
             static NEW: Site = Site::primitive(Kind::GroupNew, &["group", "name", "n"]);
@@ -42,13 +44,13 @@ impl Group {
         })
     }
 
-    /// The count rises by `n` to `now`, which is its change number `seq`.
+    /// Records that the count increases by `n` to `now`. `seq` is the number of this change.
     pub(crate) fn adds(&self, seen: Seen, n: i64, now: i64, seq: u64) {
         static ADD: Site = Site::primitive(Kind::GroupAdd, &["group", "n", "now", "seq"]);
         seen.record(&ADD, &(self.id(seen), n, now, seq));
     }
 
-    /// The count falls by `n` to `now`, which is its change number `seq`.
+    /// Records that the count decreases by `n` to `now`. `seq` is the number of this change.
     pub(crate) fn done(&self, seen: Seen, n: i64, now: i64, seq: u64) {
         static ONE: Site = Site::primitive(Kind::GroupDone, &["group", "now", "seq"]);
         static SEVERAL: Site = Site::primitive(Kind::GroupDone, &["group", "n", "now", "seq"]);
@@ -58,19 +60,19 @@ impl Group {
         }
     }
 
-    /// The task is about to block, the count being `now`.
+    /// Records that the task is about to block while the count is `now`.
     pub(crate) fn waits(&self, seen: Seen, now: i64) {
         static WAIT: Site = Site::primitive(Kind::GroupWait, &["group", "now", "thread", "alone"]);
         seen.record(&WAIT, &(self.id(seen), now, task::blocks(), task::is_alone()));
     }
 
-    /// The task goes on, after the change number `seq` and all before it.
+    /// Records that the task continues, after change number `seq` and all earlier ones.
     pub(crate) fn passes(&self, seen: Seen, seq: u64) {
         static PASS: Site = Site::primitive(Kind::GroupPass, &["group", "seq"]);
         seen.record(&PASS, &(self.id(seen), seq));
     }
 
-    /// The task goes on before the others have done their part: it is no longer interested.
+    /// Records that the task cancels its wait before the count has reached zero.
     #[cfg(feature = "tokio")]
     pub(crate) fn gives_up(&self, seen: Seen) {
         static GIVEN_UP: Site = Site::primitive(Kind::GroupPass, &["group", "outcome"]);
@@ -78,7 +80,7 @@ impl Group {
     }
 }
 
-/// The parties of a barrier, which come together again and again.
+/// The recording state of a barrier, which its `n` participants can use repeatedly.
 #[derive(Debug)]
 pub(crate) struct Parties {
     group: Group,
@@ -87,29 +89,30 @@ pub(crate) struct Parties {
     arrived: AtomicU64,
 }
 
-/// A round of a barrier in which a task has come: the number of the change that completes it.
+/// The round of a barrier that a task has joined, as the sequence number of the change that completes it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Round(u64);
 
 impl Parties {
-    /// A barrier of `n` parties that the caller makes.
+    /// Creates a barrier for `n` participants, with the caller's line as its origin.
     #[track_caller]
     pub(crate) const fn new(name: Name, n: usize) -> Self {
-        // As `std` has it, a barrier of none is one of one.
+        // As in `std`, a barrier for 0 behaves like a barrier for 1.
         let n = if n == 0 { 1 } else { n as i64 };
         Parties { group: Group::new(name, n), n, arrived: AtomicU64::new(0) }
     }
 
-    /// The task has come, and is about to block unless it is the last of its round, with which the barrier counts from
-    /// the start again. To be said before the original is told: so nobody is of the next round before all of this one have come.
+    /// Records that the task arrives. It is about to block, unless it is the last of its round, which resets the count.
+    ///
+    /// Call this before the original barrier, so that no task is counted in the next round before this one is complete.
     pub(crate) fn arrives(&self, seen: Option<Seen>) -> Round {
         if let Some(seen) = seen {
-            // Takes its time, once; so it comes before the count.
+            // The first call is slow, so make it before counting the arrival.
             self.group.id(seen);
         }
         let (arrived, n) = (self.arrived.fetch_add(1, Ordering::Relaxed), self.n as u64);
         let (rounds, before) = (arrived / n, arrived % n);
-        // Each round changes the count once for each party, and once more when it begins anew.
+        // Each round changes the count once for each participant, and once more for the reset.
         let begin = rounds * (n + 1);
         let round = Round(begin + n);
         let Some(seen) = seen else { return round };
@@ -128,7 +131,7 @@ impl Parties {
         self.group.gives_up(seen);
     }
 
-    /// The task goes on, since its round is complete.
+    /// Records that the task continues, because its round is complete.
     pub(crate) fn passes(&self, seen: Option<Seen>, round: Round) {
         if let Some(seen) = seen {
             self.group.passes(seen, round.0);

@@ -1,9 +1,11 @@
-//! Wait groups and barriers in a build without the feature `record`: nothing but the original is left of them.
+//! Stubs of the code that records wait groups and barriers, for builds without the `record` feature.
+//!
+//! They do nothing and take no space, so only the underlying primitive remains in the program.
 
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Debug)]
 pub(crate) struct Group;
 
@@ -38,11 +40,11 @@ impl Group {
     }
 }
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Debug)]
 pub(crate) struct Parties;
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Round;
 

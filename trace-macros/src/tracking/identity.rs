@@ -1,6 +1,8 @@
-//! Who a tracked object is in the trace: its id, its name, and where it was made.
+//! Gives each tracked object, such as a lock or a channel, its identity in the trace: an id, a name, and the source
+//! line that created it.
 //!
-//! A `const fn` cannot record, so an object is announced when it is first used while something is recorded.
+//! Constructors such as `Mutex::new` are `const fn` and cannot record an event. So an object gets its id, and its
+//! declaration is recorded, when it is first used while recording is on.
 
 use std::borrow::Cow;
 use std::panic::Location;
@@ -12,12 +14,12 @@ use crate::recording::arg::TextId;
 use crate::recording::recorder;
 use crate::tracking::seen::Seen;
 
-/// The sorts of objects, each of which counts its ids on its own.
+/// The sorts of tracked objects. Each sort has its own sequence of ids.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Sort {
     /// Mutexes and read-write locks.
     Lock,
-    /// Semaphores, and whatever keeps a notify.
+    /// Semaphores, and anything else that stores a notification.
     #[cfg(feature = "tokio")]
     Semaphore,
     /// Condition variables.
@@ -34,7 +36,8 @@ pub(crate) enum Sort {
 static GIVEN: [AtomicU64; Sort::Variable as usize + 1] = [const { AtomicU64::new(0) }; Sort::Variable as usize + 1];
 
 impl Sort {
-    /// The kind of the event that introduces one; variables name themselves.
+    /// The kind of event that declares an object of this sort. Variables have none, because their accesses carry the
+    /// name.
     fn introduced_by(self) -> Option<Kind> {
         match self {
             Sort::Lock => Some(Kind::LockNew),
@@ -56,20 +59,20 @@ impl Sort {
 /// What an object is called.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Name {
-    /// As its owner said.
+    /// A name that the program gave it.
     Given(&'static str),
-    /// After its type, as `Mutex<State>`: what this makes.
+    /// The name of its type, such as `Mutex<State>`, which this function returns.
     Type(fn() -> String),
-    /// As those who receive from the channel of this name.
+    /// `receivers of NAME`, for a channel with a given name.
     #[cfg(feature = "tokio")]
     ReceiversOf(&'static str),
-    /// As those who receive from the channel that is called after its type.
+    /// `receivers of TYPE`, for a channel that is named after its type.
     #[cfg(feature = "tokio")]
     ReceiversOfType(fn() -> String),
 }
 
 impl Name {
-    /// What those are called who receive from the channel of this name.
+    /// Returns the name for the receivers of the channel with this name.
     #[cfg(feature = "tokio")]
     pub(crate) fn of_receivers(self) -> Name {
         match self {
@@ -96,7 +99,7 @@ impl Name {
 pub(crate) struct Identity {
     /// 0 until the object is announced.
     id: AtomicU64,
-    /// Where its name stands in the trace's table, + 1; 0 until it is announced.
+    /// The index of its name in the trace's string table, plus 1. It is 0 until the object is announced.
     text: AtomicU32,
     sort: Sort,
     name: Name,
@@ -104,7 +107,7 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// The identity of an object that the caller makes.
+    /// Creates an identity, with the caller's line as the object's origin.
     #[track_caller]
     pub(crate) const fn new(sort: Sort, name: Name) -> Self {
         Identity::made_at_line(sort, name, Location::caller())
@@ -132,8 +135,8 @@ impl Identity {
         self.id.load(Ordering::Relaxed)
     }
 
-    /// The id. Whoever asks first has the object announced: `announce` gets the object's name and an occasion whose line is
-    /// the one that made it.
+    /// Returns the id. On first use, calls `announce` to record the declaration, with the line that created the object,
+    /// the id and the name.
     #[inline]
     pub(crate) fn id(&self, seen: Seen, announce: impl FnOnce(Seen, u64, TextId)) -> u64 {
         match self.known() {
@@ -142,8 +145,8 @@ impl Identity {
         }
     }
 
-    /// The id of what no event introduces, and its name where an event must say it: the first that speaks of it, and in a ring
-    /// all, since the first one goes.
+    /// Returns the id of an object that has no declaration event, and its name if this event must carry it. The first
+    /// event must. In a ring all of them must, because the first is eventually overwritten.
     pub(crate) fn id_and_name(&self, seen: Seen) -> (u64, Option<TextId>) {
         let mut first = None;
         let id = self.id(seen, |_, _, name| first = Some(name));
@@ -159,7 +162,7 @@ impl Identity {
         }
     }
 
-    /// Two threads may come here at once; the first one's id holds.
+    /// Assigns the id. If two threads race, the first one's id wins.
     #[cold]
     #[inline(never)]
     fn first_use(&self, seen: Seen, announce: impl FnOnce(Seen, u64, TextId)) -> u64 {
@@ -178,7 +181,7 @@ impl Identity {
     }
 }
 
-/// A trace that keeps its latest events only needs the name no longer than those speak of it.
+/// Lets a ring-buffer trace discard the name once no remaining event mentions the object.
 impl Drop for Identity {
     #[inline]
     fn drop(&mut self) {

@@ -1,4 +1,5 @@
-//! Identities in a build without the feature `record`: nobody asks for them, and they take no room.
+//! Stubs of the ids and names by which locks, channels and other tracked objects appear in a trace, for builds without
+//! the `record` feature. An identity is never used in such a build, and takes no space.
 
 use crate::recording::arg::TextId;
 use crate::tracking::seen::Seen;
@@ -49,7 +50,7 @@ impl Identity {
     }
 }
 
-/// Asked by nobody.
+/// Never called in this build.
 pub(crate) fn short_type_name<T: ?Sized>() -> String {
     std::any::type_name::<T>().to_owned()
 }

@@ -1,7 +1,10 @@
-//! The iterators over what a receiver receives: those of `std` and `crossbeam` are alike. Their receives carry the line that made
-//! them.
+//! A macro that defines `Iter`, `TryIter` and `IntoIter` for a tracked channel receiver. The wrappers of `std` and
+//! `crossbeam` share it, because their iterators are alike.
+//!
+//! Each receive through an iterator is recorded with the source line that created the iterator.
 
-/// `Iter`, `TryIter` and `IntoIter` of the `Receiver` at hand, and its `IntoIterator`; the original's stand in `$original`.
+/// Defines the iterators and `IntoIterator` for the `Receiver` in scope. `$original` is the module of the original
+/// types.
 macro_rules! iterators {
     ($original:ident) => {
         iterators!(@each $original

@@ -1,12 +1,13 @@
-//! What all tracked locks have in common, whoever made the original: who they are, how often they were taken, and their
-//! events. The modules of tracked locks wrap the originals around it.
+//! Records waits, acquisitions and releases for all tracked locks, whichever library implements them. Each wrapper
+//! keeps a [`Lock`] next to the original lock.
 //!
-//! The order of events is the vocabulary's: a wait ([`Lock::waits`]) before the task blocks and only if it must, an acquire while
-//! it holds the lock, the release before the lock is free.
+//! The trace format requires this order of events. A wait ([`Lock::waits`]) is recorded before the task blocks, and
+//! only if it has to block. The acquisition and the release are both recorded while the task holds the lock.
 //!
-//! A hold is remembered until it ends, so that its release can say which it was. A guard that may go to another task carries it
-//! along ([`held`]). For all others it lies in the lock, or in the thread where several share the lock ([`kept`]): so their
-//! guards stay small, and a program that is not recorded pays a load and a branch for the lock, and as much for the release.
+//! Each acquisition (a *hold*) is remembered until it ends, so that the release can refer to it. A guard that can move
+//! to another task carries the hold itself ([`held`]). Otherwise the hold is stored in the lock or, for a shared hold,
+//! in the thread ([`kept`]). Those guards stay small, and with recording off an acquisition or a release costs only one
+//! load and one branch.
 
 mod held;
 mod kept;
@@ -31,7 +32,7 @@ pub(crate) enum Mode {
     Exclusive,
     /// Together with others that share it.
     Shared,
-    /// Together with others that share it, alone in being allowed to make it exclusive.
+    /// Shared with readers, by the only task that may upgrade it to exclusive.
     #[cfg(feature = "parking_lot")]
     Upgradable,
 }
@@ -40,16 +41,17 @@ pub(crate) enum Mode {
 struct Sites {
     wait: Site,
     acquire: Site,
-    /// By somebody who would not have waited for ever.
+    /// An acquisition with a timeout, or by `try_lock`.
     acquire_limited: Site,
     acquire_outcome: Site,
-    /// A hold of another mode goes on in this one.
+    /// An upgrade or downgrade to this mode.
     change: Site,
     release: Site,
 }
 
 impl Sites {
-    /// `mode` says the mode, which need not be said of the events of a mutex.
+    /// `mode` is the constant `mode` field. Unless the flag is set, only mode changes carry it, since exclusive is the
+    /// default.
     const fn of(change: Kind, mode: &'static [(&'static str, &'static str)], is_said: bool) -> Self {
         let change = Site::primitive(change, &["lock", "seq"]).with(mode);
         let mode = if is_said { mode } else { &[] };
@@ -105,32 +107,35 @@ impl Mode {
     }
 }
 
-/// A lock in the trace.
+/// The recording state of a lock.
+///
+/// The fields are ordered so that `kept`, which every release reads, is next to the original lock, which follows this
+/// struct in the wrapper.
 // In this order, so that what every release looks at lies beside the original, which stands behind this.
 #[derive(Debug)]
 #[repr(C)]
 pub(crate) struct Lock {
-    /// Whom a read-write lock lets in first; `None` for a mutex.
+    /// Whether a read-write lock prefers readers or writers. It is `None` for a mutex.
     policy: Option<&'static str>,
-    /// Whether async tasks that wait for it give their thread back. `None` = they block it.
+    /// `Some(true)` for an async lock, whose waiters yield their thread. `None` if they block it.
     awaited: Option<bool>,
-    /// Whether it protects a value whose reads and writes no event tells. `None` = no.
+    /// `Some(true)` if it protects a value, whose reads and writes are not recorded. Otherwise `None`.
     data: Option<bool>,
     identity: Identity,
-    /// Acquisitions so far that were recorded: what counts is their order.
+    /// The number of recorded acquisitions, which gives them their order.
     seq: AtomicU64,
     /// The hold of the task that has the lock exclusively or upgradably, unless its guard carries it.
     kept: HoldCell,
 }
 
 impl Lock {
-    /// A mutex that the caller makes.
+    /// Creates the state of a mutex, with the caller's line as its origin.
     #[track_caller]
     pub(crate) const fn mutex(name: Name) -> Self {
         Self::of(name, None)
     }
 
-    /// A read-write lock that the caller makes; `policy` = `writer-first reader-first fair unknown`.
+    /// Creates the state of a read-write lock. `policy` is `writer-first`, `reader-first`, `fair` or `unknown`.
     #[track_caller]
     pub(crate) const fn read_write(name: Name, policy: &'static str) -> Self {
         Self::of(name, Some(policy))
@@ -142,32 +147,32 @@ impl Lock {
         Lock { policy, awaited: None, data: None, identity, seq: AtomicU64::new(0), kept: HoldCell::new() }
     }
 
-    /// The same lock as one that is awaited.
+    /// Marks the lock as an async lock.
     #[cfg(feature = "tokio")]
     pub(crate) const fn awaited(mut self) -> Self {
         self.awaited = Some(true);
         self
     }
 
-    /// The same lock with a `T` inside.
+    /// Marks the lock as protecting data, unless `T` is zero-sized.
     pub(crate) const fn protecting<T>(self) -> Self {
         if size_of::<T>() > 0 { self.with_data() } else { self }
     }
 
-    /// The same lock with a value inside.
+    /// Marks the lock as protecting data.
     pub(crate) const fn with_data(mut self) -> Self {
         self.data = Some(true);
         self
     }
 
-    /// The task is about to block.
+    /// Records that the task is about to block.
     #[cold]
     pub(crate) fn waits(&self, seen: Seen, mode: Mode) {
         let id = self.id(seen);
         seen.record(&mode.sites().wait, &(id, task::blocks(), task::is_alone(), task::limit()));
     }
 
-    /// The attempt ended without the lock: `busy timeout cancelled`.
+    /// Records a failed attempt to acquire the lock. `outcome` is `busy`, `timeout` or `cancelled`.
     #[cold]
     pub(crate) fn refused(&self, seen: Seen, mode: Mode, outcome: &str) {
         let id = self.id(seen);
@@ -188,8 +193,8 @@ impl Lock {
         })
     }
 
-    /// A hold begins; `outcome` as in the vocabulary, `None` = ok; `limit` = how long the task would have waited, in ns. What a filter
-    /// leaves out has no end, either: then there is none.
+    /// Records an acquisition. An `outcome` of `None` means success, and `limit` is the timeout in ns. Returns `None`
+    /// if the filter excludes the event, so that the release is not recorded either.
     #[inline(always)]
     fn begin(&self, seen: Seen, mode: Mode, outcome: Option<&str>, limit: Option<u64>) -> Option<Hold> {
         let (id, seq, sites) = (self.id(seen), self.count(mode), mode.sites());
@@ -202,9 +207,10 @@ impl Lock {
         Some(Hold { caller: seen.caller, seq, pin, packed: None })
     }
 
-    /// The hold goes on in another mode, and by another number: to be said while the task has the lock in the stronger of both.
+    /// Records an upgrade or downgrade, with a new sequence number. Call it while the lock is held in the stronger
+    /// mode.
     fn change(&self, old: Hold, seen: Seen, (from, to): (Mode, Mode)) -> Hold {
-        // While nobody shares the lock, none can be counted beside it.
+        // While the lock is held exclusively, no other task can count an acquisition concurrently.
         let is_alone = from == Mode::Exclusive || to == Mode::Exclusive;
         let seq = self.count(if is_alone { Mode::Exclusive } else { from });
         let pin = seen.hold_on(&to.sites().change, &(self.id(seen), seq));
@@ -212,7 +218,7 @@ impl Lock {
         Hold { caller: seen.caller, seq, pin, packed: None }
     }
 
-    /// A hold ends.
+    /// Records a release.
     #[inline(always)]
     fn end(&self, hold: Hold, mode: Mode) {
         if let Some(seen) = Seen::at(hold.caller) {
@@ -224,11 +230,11 @@ impl Lock {
         }
     }
 
-    /// The number of the acquisition that has just been made.
+    /// Returns the sequence number for the acquisition that has just been made.
     #[inline]
     fn count(&self, mode: Mode) -> u64 {
         match mode {
-            // The holder is alone, and the lock itself orders it after the one before.
+            // The lock itself orders exclusive holders, so no atomic increment is needed.
             Mode::Exclusive => {
                 let seq = self.seq.load(Ordering::Relaxed) + 1;
                 self.seq.store(seq, Ordering::Relaxed);

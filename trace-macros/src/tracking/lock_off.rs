@@ -1,4 +1,6 @@
-//! Locks in a build without the feature `record`: nothing but the original is left of them.
+//! Stubs of the code that records lock operations, for builds without the `record` feature.
+//!
+//! They only call the original operation and take no space, so a tracked lock compiles down to the original lock.
 
 use std::marker::PhantomData;
 use std::panic::Location;
@@ -15,7 +17,7 @@ pub(crate) enum Mode {
     Upgradable,
 }
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Debug)]
 pub(crate) struct Lock;
 

@@ -1,4 +1,7 @@
-//! Marks that declare a wait to be idle rather than hung.
+//! Lets a program declare that a long wait is intended, so that the analyzer does not report it as a hang.
+//!
+//! [`mark_daemon`] marks a task that may wait for work forever. The `mark_external` methods mark a channel or other
+//! object that untracked code can signal.
 
 use peerscope_format::vocabulary::Kind;
 

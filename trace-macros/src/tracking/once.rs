@@ -1,7 +1,9 @@
-//! What all one-time initialisations have in common: who does it, who waits for it, who found it done, and their events.
+//! Records one-time initialization (`Once`, `OnceLock` and similar types): which task runs the initializer, which tasks
+//! wait for it, and which find it already done.
 //!
-//! The right to initialise is a lock, held while the initialiser runs: so whoever waits for it is seen to wait for
-//! whom, and waits in a circle are found as those of other locks are. `once` is that lock's id, and its name the name.
+//! The right to initialize is modeled as a lock that is held while the initializer runs. The analyzer thus sees which
+//! task a waiter is blocked on, and finds deadlock cycles as it does for other locks. The `once` field of the events is
+//! that lock's id, and the lock has the object's name.
 
 use std::cell::Cell;
 use std::panic::Location;
@@ -19,28 +21,29 @@ use crate::tracking::seen::Seen;
 #[derive(Debug)]
 pub(crate) struct Initialisation {
     lock: Lock,
-    /// Somebody does it, or is just about to.
+    /// Whether a task is running the initializer, or is about to.
     claimed: AtomicBool,
 }
 
 impl Initialisation {
-    /// One that the caller makes.
+    /// Creates the state, with the caller's line as its origin.
     #[track_caller]
     pub(crate) const fn new(name: Name) -> Self {
         Initialisation { lock: Lock::mutex(name), claimed: AtomicBool::new(false) }
     }
 
-    /// One that the caller makes, and for which tasks wait by awaiting it.
+    /// As `new`, for an async initialization, which tasks await.
     #[cfg(feature = "tokio")]
     #[track_caller]
     pub(crate) const fn awaited(name: Name) -> Self {
         Initialisation { lock: Lock::mutex(name).awaited(), claimed: AtomicBool::new(false) }
     }
 
-    /// The task has found it not done and is about to do it, or to block until another has.
+    /// Called when the task has found the value uninitialized. It will either run the initializer or block until
+    /// another task has.
     ///
-    /// Which of the two, the original alone knows. The first to come here is taken for the one who does it; should the
-    /// second overtake it on the few instructions to the original, the first waits unseen.
+    /// Only the original type knows which. The first task to get here is assumed to initialize. If a second task
+    /// overtakes it in the few instructions before the original call, the first task's wait is not recorded.
     pub(crate) fn attempts(&self, seen: Option<Seen>) -> Attempt<'_> {
         let first = !self.claimed.swap(true, Ordering::Relaxed);
         if let Some(seen) = seen.filter(|_| !first) {
@@ -49,7 +52,8 @@ impl Initialisation {
         Attempt { claimed: first.then_some(&self.claimed) }
     }
 
-    /// Makes the call by `original`, unless it was found done; `original` sets what it is given if it runs it itself.
+    /// Calls `original`, unless `is_done`. `original` sets its argument if this task is the one that runs the
+    /// initializer.
     pub(crate) fn make(&self, seen: Option<Seen>, is_done: bool, original: impl FnOnce(&mut bool)) {
         let mut is_mine = false;
         if !is_done {
@@ -61,14 +65,14 @@ impl Initialisation {
         }
     }
 
-    /// The task is about to block until somebody has done it.
+    /// Records that the task is about to block until another has initialized the value.
     pub(crate) fn awaits(&self, seen: Option<Seen>) {
         if let Some(seen) = seen {
             self.lock.waits(seen, Mode::Exclusive);
         }
     }
 
-    /// Runs the initialiser `run`, within the original's call. A panic is recorded as this outcome.
+    /// Runs the initializer `run`, from inside the original's call. A panic is recorded with the outcome `panicked`.
     pub(crate) fn run<R>(&self, seen: Option<Seen>, panicked: &'static str, run: impl FnOnce() -> R) -> R {
         let running = self.begins(seen, panicked);
         let result = run();
@@ -76,7 +80,8 @@ impl Initialisation {
         result
     }
 
-    /// The initialiser begins. Dropped before it is said to be done, it has failed, which is recorded as this outcome.
+    /// Records the start of the initializer. If the result is dropped before it succeeds, the outcome `failed` is
+    /// recorded.
     pub(crate) fn begins(&self, seen: Option<Seen>, failed: &'static str) -> Running<'_> {
         static BEGIN: Site = Site::primitive(Kind::OnceBegin, &["once"]);
         let held = self.lock.acquired(seen, Mode::Exclusive, None);
@@ -87,13 +92,14 @@ impl Initialisation {
         Running { end: End { id, outcome: Some(failed), caller: seen.map(|seen| seen.caller) }, _held: held }
     }
 
-    /// The task stops waiting for whoever does it.
+    /// Records that the task has cancelled its wait for the initializer.
     #[cfg(feature = "tokio")]
     pub(crate) fn is_given_up(&self, seen: Seen) {
         self.lock.refused(seen, Mode::Exclusive, "cancelled");
     }
 
-    /// The task has found it done. Said once a task, or nearly: later finds would add nothing.
+    /// Records that the task found the value initialized. This is normally recorded once per task, since repeats add
+    /// nothing.
     #[inline]
     pub(crate) fn passed(&self, seen: Option<Seen>) {
         static PASS: Site = Site::primitive(Kind::OncePass, &["once"]);
@@ -107,15 +113,15 @@ impl Initialisation {
     }
 }
 
-/// So many passes does a thread remember; two that fall into one place are said again and again.
+/// The size of the thread's cache of recorded `once.pass` events. Two that collide are recorded repeatedly.
 const REMEMBERED: usize = 16;
 
 thread_local! {
-    // No destructor, so that it can be used until the thread's very last moment. Which once, found done by which task.
+    // Pairs of once id and task id. It has no destructor, so it can be used until the thread is gone.
     static PASSED: [Cell<(u64, u64)>; REMEMBERED] = const { [const { Cell::new((0, 0)) }; REMEMBERED] };
 }
 
-/// A task between having found it not done and having done or seen it.
+/// A guard for the time from finding the value uninitialized until the task has initialized it or seen it initialized.
 #[derive(Debug)]
 pub(crate) struct Attempt<'a> {
     claimed: Option<&'a AtomicBool>,
@@ -123,14 +129,14 @@ pub(crate) struct Attempt<'a> {
 
 impl Drop for Attempt<'_> {
     fn drop(&mut self) {
-        // Whoever failed leaves it to the next.
+        // After a failed initialization, the next task may try.
         if let Some(claimed) = self.claimed {
             claimed.store(false, Ordering::Relaxed);
         }
     }
 }
 
-/// An initialiser at work.
+/// A guard for a running initializer.
 pub(crate) struct Running<'a> {
     end: End,
     // Held until the end is recorded, and released before others can find it done.
@@ -138,7 +144,7 @@ pub(crate) struct Running<'a> {
 }
 
 impl Running<'_> {
-    /// It has succeeded.
+    /// Records that the initializer has succeeded.
     pub(crate) fn succeeds(mut self) {
         self.end.outcome = None;
     }

@@ -1,9 +1,10 @@
-//! One-time initialisations in a build without the feature `record`: nothing but the original is left of them.
+//! Stubs of the code that records one-time initialization (`Once`, `OnceLock` and similar types), for builds without
+//! the `record` feature. They only run the original operation, and take no space.
 
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Debug)]
 pub(crate) struct Initialisation;
 

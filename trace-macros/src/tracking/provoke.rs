@@ -1,5 +1,8 @@
-//! Executes the plan of delays that `PEERSCOPE_PLAN` names. The analyzer chooses them; `docs/reference/schedule.md` describes
-//! the plan. Without one, a recorded operation pays a load and a branch, and an unrecorded one nothing.
+//! Injects delays at lock, channel and other operations, to provoke rare interleavings under `peerscope --provoke`.
+//!
+//! The analyzer chooses the delays and writes them to a *plan* file, which the environment variable `PEERSCOPE_PLAN`
+//! names. `docs/reference/schedule.md` describes its format. Without a plan, a recorded operation costs one extra load
+//! and branch, and an unrecorded one costs nothing.
 
 mod pause;
 mod plan;

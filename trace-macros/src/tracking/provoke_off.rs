@@ -1,4 +1,5 @@
-//! Without the `record` feature, nothing is delayed.
+//! Stubs of the delay injection behind `peerscope --provoke`, for builds without the `record` feature. They never delay
+//! an operation.
 
 use std::task::{Context, Poll};
 

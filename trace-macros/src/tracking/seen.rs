@@ -1,4 +1,7 @@
-//! An operation of a tracked primitive that is being recorded.
+//! The [`Seen`] handle, through which tracked locks, channels and other primitives record their events.
+//!
+//! It pairs the recorder with the source line of the user's call. A wrapper gets an `Option<Seen>` at the start of each
+//! operation, which is `None` if recording is off.
 
 use std::panic::Location;
 
@@ -7,7 +10,7 @@ use crate::recording::context::scope::here;
 use crate::recording::recorder::{Pin, Recorder, recorder};
 use crate::recording::site::Site;
 
-/// By whom an operation is recorded, and the line of the program that its events name.
+/// An operation that is being recorded: the recorder, and the user's source line for its events.
 #[derive(Clone, Copy)]
 pub(crate) struct Seen {
     pub(crate) recorder: &'static Recorder,
@@ -17,8 +20,8 @@ pub(crate) struct Seen {
 crate::forward::debug!(Seen => caller);
 
 impl Seen {
-    /// The operation that the caller has just begun; `None` if nothing is recorded. Not within a closure, whose caller would
-    /// be this crate.
+    /// Starts an operation at the caller's line. Returns `None` if recording is off. Do not call it in a closure, where
+    /// the caller's line would be in this crate.
     #[inline]
     #[track_caller]
     pub(crate) fn here() -> Option<Seen> {
@@ -31,45 +34,46 @@ impl Seen {
         recorder().map(|recorder| Seen { recorder, caller })
     }
 
-    /// Records an event of `site` in the name of the current task and scope.
+    /// Records an event of `site` for the current task and scope. It is not inlined, so that the code is not duplicated
+    /// wherever a program uses a primitive.
     // A call by itself, so that it does not stand wherever a program uses a primitive.
     #[inline(never)]
     pub(crate) fn record<A: Args>(self, site: &'static Site, args: &A) {
         site.record_at(self.recorder, &here(), args, self.caller);
     }
 
-    /// As [`Seen::record`], for the end of something whose begin was recorded: no filter parts the two. To be called from a function
-    /// that does little else, as all that follow.
+    /// As [`Seen::record`], for the end of something whose start was recorded, so the filter must not separate the two.
+    /// Call this and the following methods only from functions that do little else.
     #[inline(always)]
     pub(crate) fn record_end<A: Args>(self, site: &'static Site, args: &A) {
         site.record_end_at(self.recorder, &here(), args, self.caller);
     }
 
-    /// Whether an event of `site` that was just recorded was not left out.
+    /// Whether the filter accepted the event of `site` that was just recorded.
     #[cfg(feature = "tokio")]
     pub(crate) fn has_told(self, site: &'static Site) -> bool {
         site.is_wanted_of(self.recorder, &here())
     }
 
-    /// As [`Seen::record`], for an event by which the task begins to hold something: the pin is to be taken away when the hold
-    /// ends. `None` if it is left out.
+    /// As [`Seen::record`], for an event by which the task acquires something. The caller must remove the pin on
+    /// release. Returns `None` if the event is not recorded.
     #[inline(always)]
     pub(crate) fn hold<A: Args>(self, site: &'static Site, args: &A) -> Option<Pin> {
         site.hold(self.recorder, &here(), args, self.caller)
     }
 
-    /// As [`Seen::hold`], for a hold that was recorded and goes on in another way: so it is recorded too.
+    /// As [`Seen::hold`], for a change to a hold that was recorded. The change is then recorded too.
     pub(crate) fn hold_on<A: Args>(self, site: &'static Site, args: &A) -> Pin {
         site.hold_on(self.recorder, &here(), args, self.caller)
     }
 }
 
-/// A line of the program that later operations will name.
+/// A source line that is saved for the events of later operations.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Line(&'static Location<'static>);
 
 impl Line {
-    /// The caller's.
+    /// Returns the caller's line.
     #[track_caller]
     pub(crate) fn here() -> Self {
         Line(Location::caller())

@@ -1,18 +1,21 @@
-//! Operations in a build without the feature `record`: none is recorded, and the compiler knows it. What would remember one takes no
-//! room.
+//! The stub of `Seen`, the handle through which tracked primitives record an operation, for builds without the `record`
+//! feature.
+//!
+//! The type is uninhabited, so `Option<Seen>` is always `None` and takes no space, and the compiler removes the
+//! recording code.
 
 use std::ops::Deref;
 use std::panic::Location;
 
 use crate::recording::recorder::Recorder;
 
-/// Nothing is ever seen.
+/// Uninhabited, because no operation is recorded.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Seen {
     pub(crate) recorder: Nobody,
 }
 
-/// Whoever would have recorded it.
+/// An uninhabited stand-in for the recorder.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Nobody {}
 
@@ -40,7 +43,7 @@ impl Seen {
     }
 }
 
-/// A line that nobody will name.
+/// A zero-sized stub of a saved source line.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Line;
 

@@ -1,4 +1,7 @@
 //! Records the spawn, polls and end of an async task, on any executor.
+//!
+//! [`Tracked`] wraps the task's future. Around each poll, it makes the task current on the polling thread and
+//! substitutes a waker that records who wakes the task.
 
 pub(crate) mod reply;
 #[cfg(feature = "futures")]
@@ -25,10 +28,10 @@ use crate::recording::site::Site;
 use crate::tracking::provoke::{Pause, Point};
 use crate::tracking::seen::Seen;
 
-/// A task that was announced.
+/// The recording state of a spawned task, from its spawn event to its end.
 #[derive(Debug)]
 pub(crate) struct Life {
-    /// Its id is 0 if nothing was recorded when it was announced; then it has only its scopes, for a recorder that starts
+    /// Its id is 0 if recording was off at the spawn. Such a task only keeps its scopes, in case recording starts
     /// later.
     task: Task,
     scopes: Scopes,
@@ -36,14 +39,14 @@ pub(crate) struct Life {
     name: Option<Box<str>>,
     begun: bool,
     ended: bool,
-    /// With what it panicked.
+    /// The panic message, if the task has panicked.
     panic: Option<String>,
     #[cfg(all(feature = "record", feature = "tokio"))]
     _counted: Option<Counted>,
 }
 
 impl Life {
-    /// Announces a task that the current one starts, at the line of `caller`.
+    /// Records that the current task spawns a new one at `caller`.
     pub(crate) fn announce(
         name: Option<&str>,
         only_thread: impl FnOnce() -> Option<u64>,
@@ -53,7 +56,7 @@ impl Life {
         Life::new(name, caller, |seen, id| seen.record(&SPAWN, &(id, name, only_thread())))
     }
 
-    /// Announces a closure that occupies a thread of the `pool` from its begin to its end.
+    /// Records the spawn of a closure that occupies a thread of `pool` for its whole run.
     #[cfg(feature = "tokio")]
     pub(crate) fn announce_job(pool: impl FnOnce() -> Option<u64>, caller: &'static Location<'static>) -> Life {
         static SPAWN: Site = Site::extended(Kind::TaskSpawn, &["child", "thread", "pool"]);
@@ -96,7 +99,8 @@ impl Life {
         self.task.id()
     }
 
-    /// Before its first word: if `future`, which it is, works in a peer's name, so does all of it.
+    /// Before the task's first event, checks whether `future` is instrumented with a peer. If so, the whole task
+    /// belongs to that peer.
     fn is_born<F: Future>(&mut self, future: Pin<&mut F>) -> Poll<F::Output> {
         if self.begun || self.task.id() == 0 {
             return Poll::Pending;
@@ -108,8 +112,8 @@ impl Life {
         polled
     }
 
-    /// Runs a part of the task's work, its first word before it; `run` gets the event's maker, if it is recorded. With what a
-    /// part panics is remembered, and passed on.
+    /// Runs one step of the task, and records the task's start before the first step. `run` gets a `Seen` if the task
+    /// is recorded. If the step panics, the message is saved and the panic continues.
     pub(crate) fn part<R>(&mut self, run: impl FnOnce(Option<Seen>) -> R) -> R {
         static BEGIN: Site = Site::primitive(Kind::TaskBegin, &["name"]);
         let Life { task, scopes, caller, name, begun, panic, .. } = self;
@@ -129,7 +133,8 @@ impl Life {
         })
     }
 
-    /// The task's last part, in which `drop` drops what is left of it. `is_ready`: it was done before.
+    /// Runs `drop` inside the task to drop its future, and records the task's end. `is_ready` is whether the future
+    /// completed.
     pub(crate) fn end(&mut self, is_ready: bool, drop: impl FnOnce()) {
         static END: Site = Site::primitive(Kind::TaskEnd, &["how"]);
         if std::mem::replace(&mut self.ended, true) {
@@ -249,7 +254,7 @@ impl<F: Future> Future for Main<F> {
     }
 }
 
-/// The polls of a future, each an event of the current task, and who wakes it between them.
+/// Records the polls of a future as events of the current task, and the wakeups between them.
 #[derive(Debug, Default)]
 struct Turns {
     polls: u64,
@@ -265,7 +270,7 @@ struct Turns {
 }
 
 impl Turns {
-    /// One more; `seen` if it is recorded.
+    /// Polls `inner`, and records the poll if `seen` is set.
     fn poll<F: Future>(
         &mut self,
         seen: Option<Seen>,
@@ -280,11 +285,11 @@ impl Turns {
         let Some(recorder) = seen.and_then(|_| recorder()) else { return inner.poll(context) };
         task::start_census();
         self.polls += 1;
-        // No line: what polls it is the runtime, and where it began is known.
+        // The event has no source line: the caller is the runtime, and the task's spawn line is already known.
         scope::with_current(|scope| POLL.record(recorder, scope, &(task::thread_id(), self.polls)));
         if !self.sleeper.as_ref().is_some_and(|(sleeper, _)| sleeper.wakes_as(context.waker())) {
             let new = Arc::new(Sleeper::new(task::current_id(), scope::current(), context.waker().clone()));
-            // Somebody may keep a waker of the one before, which wakes the task as well.
+            // A clone of the previous waker may still exist, and would wake the task too.
             self.had_another = self.sleeper.replace((new.clone(), new.into())).is_some();
         }
         let Some((sleeper, waker)) = &self.sleeper else { return inner.poll(context) };
@@ -293,7 +298,7 @@ impl Turns {
         #[cfg(feature = "futures")]
         let poll = || self.waits.during(poll);
         let (polled, notes) = wake::noting(sleeper, waker, poll);
-        // Asked anew: it may have forked, and be the child by now.
+        // Get the recorder again, because the poll may have forked and this may be the child.
         if let Some(recorder) = crate::recording::recorder::recorder().filter(|_| polled.is_pending()) {
             let wakers = (sleeper.wakers() + notes.shared + usize::from(self.had_another)) as u64;
             let direct = (self.was_nested && !notes.is_nested).then_some(notes.direct as u64);
@@ -311,7 +316,7 @@ impl Turns {
         polled
     }
 
-    /// Wakers that are left somewhere wake nobody.
+    /// Called when the future has ended. Its remaining wakers record no more wakeups.
     fn have_ended(&mut self) {
         #[cfg(feature = "futures")]
         self.waits.cancel_all();
@@ -321,8 +326,8 @@ impl Turns {
     }
 }
 
-/// An operation at the line of the `await` that polls a future from `caller`; or `made`, where the future was made, if it is a
-/// combinator of a library that polls it (`&mut future`, `join_all`): its line says nothing.
+/// Starts an operation at `caller`, the `.await` that polls a future. If a library's combinator polls it
+/// (`&mut future`, `join_all`), that line is useless, so this uses `made`, the line that created the future.
 #[cfg(any(feature = "futures", feature = "tokio"))]
 pub(crate) fn awaited_at(caller: &'static Location<'static>, made: super::seen::Line) -> Option<Seen> {
     let file = caller.file();

@@ -1,12 +1,15 @@
-//! How a macro finds out whether a value can be recorded as it is, or must be formatted.
+//! Lets a macro choose, at compile time, between recording a value directly and formatting it as text.
+//!
+//! Macros cannot see types, so this uses autoref specialization. Method resolution prefers [`TypedArg`], which exists
+//! for numbers, booleans and strings, and falls back to [`FormattedArg`] for all other types.
 
 use std::fmt;
 
 use super::{Arg, Formatted};
 
-/// A named value of an event. The macros call the methods on `&Named`: for types that are [`Typed`] the method of
-/// [`TypedArg`] fits as it is and yields the value itself; all others need one more reference and get to
-/// [`FormattedArg`], which formats them.
+/// Wraps a named value of an event. The macros call the methods on `&Named`. For [`Typed`] types, the method of
+/// [`TypedArg`] matches directly and returns the value itself. Other types match only after the compiler adds a
+/// reference, which selects [`FormattedArg`].
 #[derive(Debug)]
 pub struct Named<'a, T: ?Sized>(pub &'a T);
 
@@ -24,11 +27,11 @@ macro_rules! typed {
 typed!(u8 i8 u16 i16 u32 i32 u64 i64 usize isize bool f64 str String);
 impl<T: Typed + ?Sized> Typed for &T {}
 
-/// The way of [`Typed`] values.
+/// The methods that are selected for [`Typed`] values.
 pub trait TypedArg<'a, T: ?Sized> {
-    /// The value itself; its formatted `text` is not asked for.
+    /// Returns the value itself, without formatting `text`.
     fn peerscope_arg(&self, text: fmt::Arguments<'_>) -> &'a T;
-    /// The same for the mirror.
+    /// The same, for the copy of the event that goes to `tracing`.
     fn peerscope_mirror(&self, text: fmt::Arguments<'_>) -> &'a T;
 }
 
@@ -43,11 +46,11 @@ impl<'a, T: Typed + ?Sized> TypedArg<'a, T> for Named<'a, T> {
     }
 }
 
-/// The way of all other values.
+/// The fallback methods for all other values.
 pub trait FormattedArg {
     /// Formats the value as its place in the template asks.
     fn peerscope_arg(&self, text: fmt::Arguments<'_>) -> Formatted;
-    /// The same for the mirror.
+    /// The same, for the copy of the event that goes to `tracing`.
     #[cfg(feature = "tracing")]
     fn peerscope_mirror<'t>(&self, text: fmt::Arguments<'t>) -> tracing::field::DisplayValue<fmt::Arguments<'t>>;
 }

@@ -1,5 +1,8 @@
-//! Values that are written by the user's code (a `Display`, a `Debug`, an iterator): into a buffer of the thread, before the
-//! record is begun, so that code which itself logs finds the writer idle.
+//! Event arguments that can only be encoded by running user code, such as a `Display` or `Debug` implementation or an
+//! iterator.
+//!
+//! They are encoded into a thread-local buffer before the record begins, and copied into the record afterwards. User
+//! code that itself logs therefore never re-enters the trace writer in the middle of a record.
 
 use std::fmt::{self, Write as _};
 
@@ -10,12 +13,13 @@ use super::{Arg, CUT_LEN, Layout, LogEntry, MAX_TEXT};
 use crate::recording::context::belongings::{self, Belongings};
 use crate::recording::context::peer::TermArg;
 
-/// How much of it there is at first, in bytes.
+/// The initial capacity of the thread's buffer, in bytes.
 const FIRST: usize = 256;
 
-/// A stretch at the end of the thread's buffer, given back when dropped.
+/// A range at the end of the thread's buffer, which is freed on drop.
 ///
-/// What is prepared while something else is being prepared lies behind it and is gone before it goes on.
+/// The buffer is used as a stack. A value that is prepared during the preparation of another is placed after it, and is
+/// freed before the outer preparation continues.
 #[derive(Debug)]
 struct Prepared {
     start: usize,
@@ -24,7 +28,7 @@ struct Prepared {
 }
 
 impl Prepared {
-    /// An empty stretch; what is appended to the buffer from now on will be its own.
+    /// Starts an empty range, which owns the bytes that are appended to the buffer from now on.
     fn begin() -> Self {
         let start = Self::len();
         Prepared { start, end: start, count: 0 }
@@ -35,7 +39,7 @@ impl Prepared {
         belongings::with(|own| own.prepared.try_borrow().map_or(0, |buffer| buffer.len())).unwrap_or(0)
     }
 
-    /// Appends, borrowing the buffer for no longer than `write`; says whether there still is a buffer.
+    /// Appends to the buffer, borrowing it only for the duration of `write`. Returns whether the buffer was available.
     fn extend(write: impl FnOnce(&mut Vec<u8>)) -> bool {
         // It is in use if an allocator logs while the buffer grows.
         let run = |own: &Belongings| {
@@ -50,7 +54,7 @@ impl Prepared {
         belongings::with(run).unwrap_or(false)
     }
 
-    /// Reads the stretch; it is empty once the thread is being torn down.
+    /// Calls `run` with the bytes of the range, which is empty once the thread is being torn down.
     fn with<R>(&self, run: impl FnOnce(&[u8]) -> R) -> R {
         // Taken out so that `run` may prepare something itself.
         let buffer = belongings::with(|own| own.prepared.try_borrow_mut().map(|mut place| std::mem::take(&mut *place)));
@@ -81,14 +85,14 @@ impl Formatted {
     /// Formats `arguments`.
     pub fn new(arguments: fmt::Arguments<'_>) -> Self {
         let mut text = Prepared::begin();
-        // An error of a user's Display leaves the text as far as it came; a panic gives the stretch back.
+        // If the user's `Display` fails, the partial text is kept. If it panics, dropping `text` frees the range.
         let _ = Append { start: text.start }.write_fmt(arguments);
         text.end = Prepared::len();
         Formatted(text)
     }
 
     fn with<R>(&self, run: impl FnOnce(&str) -> R) -> R {
-        // Whole pieces of text went in, so text comes out.
+        // Only whole `str` pieces were appended, so the bytes are valid UTF-8.
         self.0.with(|bytes| run(std::str::from_utf8(bytes).unwrap_or_default()))
     }
 }
@@ -103,7 +107,8 @@ impl Arg for Formatted {
     }
 }
 
-/// A value that could only be formatted, as what it looks like: a number, a truth value, else a text.
+/// A value that is formatted with `Debug`, then recorded as a number or boolean if the text parses as one, and as a
+/// string otherwise.
 #[derive(Debug)]
 pub struct Shown(Formatted);
 
@@ -128,7 +133,7 @@ impl Arg for Shown {
     }
 }
 
-/// Values and what they are called.
+/// A list of named values.
 pub struct Values<const N: usize>(pub [(&'static str, Shown); N]);
 
 impl<const N: usize> fmt::Debug for Values<N> {
@@ -157,14 +162,15 @@ impl<const N: usize> Arg for Values<N> {
     }
 }
 
-/// Appends to the thread's buffer, borrowing it only piece by piece; no more than will be kept.
+/// Appends formatted text to the thread's buffer, up to the length limit. It borrows the buffer for one piece at a
+/// time.
 struct Append {
     start: usize,
 }
 
 impl fmt::Write for Append {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        // One byte too much, so that the text is cut and says so.
+        // Allow one byte over the limit, so that the text is later truncated and marked.
         let room = (self.start + MAX_TEXT + 1).saturating_sub(Prepared::len());
         let kept = &text[..text.floor_char_boundary(room)];
         Prepared::extend(|buffer| buffer.extend_from_slice(kept.as_bytes()));
@@ -173,9 +179,10 @@ impl fmt::Write for Append {
     }
 }
 
-/// Log entries, written one by one before the record is begun: walking them is the user's code.
+/// A list of log entries. They are encoded before the record begins, because iterating over them runs user code.
 pub struct EntryList {
-    /// The first, unless it is a long one: most events have no other, and a thread that lives for one of them needs no buffer.
+    /// The first entry, stored inline unless it is long. Most events have only one entry, so a thread that records one
+    /// such event needs no buffer.
     first: Short,
     /// All others.
     rest: Option<Prepared>,
@@ -194,7 +201,7 @@ struct Short {
 }
 
 impl Short {
-    /// What an entry with a number for its digest takes at most, in bytes.
+    /// The maximum encoded size of an entry with a numeric digest, in bytes.
     const ROOM: usize = 48;
 }
 
@@ -206,7 +213,7 @@ impl Sink for Short {
 
     #[inline]
     fn put_slice(&mut self, bytes: &[u8]) {
-        // There is room: whoever writes has announced how much it will be at most.
+        // The bytes fit, because the caller has checked `max_len`.
         if let Some(place) = self.bytes.get_mut(self.len..self.len + bytes.len()) {
             place.copy_from_slice(bytes);
             self.len += bytes.len();
@@ -245,7 +252,7 @@ impl EntryList {
                 entry.put(&mut list.first);
                 continue;
             }
-            // The stretch is there first: should `entries` panic, it is given back.
+            // Create the range first, so that it is freed if `entries` panics.
             let rest = list.rest.get_or_insert_with(Prepared::begin);
             rest.count += 1;
             Prepared::extend(|buffer| entry.put(buffer));

@@ -1,10 +1,13 @@
-//! Texts that stand in the trace's table: an event says which it is, in a byte or two.
+//! An event argument that refers to an interned string.
+//!
+//! The string is stored once, in the trace's string table. An event stores only its index, which usually takes one or
+//! two bytes.
 
 use peerscope_format::varint::{Sink, put_u64};
 
 use super::{Arg, Layout, Sealed};
 
-/// A text of the trace's table.
+/// The index of a string in the trace's string table.
 #[derive(Clone, Copy, Debug)]
 pub struct TextId(pub(crate) u32);
 

@@ -1,5 +1,7 @@
-//! What a thread has that is to be freed when it ends. All of it is one value, since each destructor more costs every thread
-//! that starts an allocation and a lock of the C library; and a program may start one for each request.
+//! The thread-local state of the recorder that must be dropped when a thread exits.
+//!
+//! All of it is kept in one value. Each additional thread-local destructor costs every new thread an allocation and a
+//! lock in the C library, and a program may start a thread for each request.
 
 use std::cell::RefCell;
 
@@ -7,11 +9,11 @@ use super::scope::Stack;
 use crate::recording::arg::RpcId;
 use crate::recording::recorder;
 
-/// What a thread has.
+/// The thread-local state that has a destructor.
 pub(crate) struct Belongings {
     /// The scopes that it has entered and not left.
     pub(crate) entered: Stack,
-    /// Values that are written by the program's code, until their record is.
+    /// The buffer for arguments that user code has encoded. They stay here until their record is written.
     pub(crate) prepared: RefCell<Vec<u8>>,
     /// The RPC whose reply it got last.
     pub(crate) last_reply: RefCell<Option<RpcId>>,
@@ -23,7 +25,7 @@ thread_local! {
     };
 }
 
-/// Runs `run` with what this thread has; `None` once the thread is being torn down.
+/// Runs `run` with this thread's state. Returns `None` once the thread is being torn down.
 #[inline]
 pub(crate) fn with<R>(run: impl FnOnce(&Belongings) -> R) -> Option<R> {
     OWN.try_with(run).ok()
@@ -31,7 +33,7 @@ pub(crate) fn with<R>(run: impl FnOnce(&Belongings) -> R) -> Option<R> {
 
 impl Drop for Belongings {
     fn drop(&mut self) {
-        // First, so that it ends in its test.
+        // Record the thread's end before leaving its scopes, so that the event belongs to the thread's test.
         recorder::thread_ends();
         self.entered.leave_all();
     }

@@ -1,4 +1,7 @@
-//! Recognizes the programs and threads of `cargo test`, so that tests have separate scopes without a [`Test`](crate::Test).
+//! Detects whether the program is a `cargo test` binary, and whether the current thread runs one of its tests.
+//!
+//! This lets the recorder attribute events to the right test when several run in parallel, even if the tests do not
+//! create a [`Test`](crate::Test) guard.
 
 use std::backtrace::Backtrace;
 use std::sync::atomic::{AtomicU8, Ordering};

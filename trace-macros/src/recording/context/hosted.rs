@@ -1,4 +1,7 @@
-//! Peers that a simulator runs in turn on one thread: what each does is a task of its own.
+//! Supports simulators that run several peers (the nodes of a distributed program) in turn on one thread.
+//!
+//! Each peer is recorded as a separate task, as if it had its own machine. Otherwise, the shared thread would order the
+//! events of different peers, which only messages should do.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -14,8 +17,8 @@ use crate::recording::recorder::recorder;
 use crate::recording::site::Site;
 
 thread_local! {
-    /// By scope: the tasks of the peers that this thread runs. There is one for each life of a peer, and it is never freed: so nobody has
-    /// to prove that the thread has left it.
+    /// The tasks of the peers that this thread runs, by scope number. Each incarnation of a peer has one. They are
+    /// leaked, so that no code has to prove that the thread has stopped using one.
     static TASKS: RefCell<BTreeMap<u64, &'static Task>> = const { RefCell::new(BTreeMap::new()) };
 }
 
@@ -51,14 +54,14 @@ pub(crate) fn enter(scope: Arc<Scope>, caller: Option<&'static Location<'static>
     let entered = scope::enter(scope);
     let turn = task.and_then(task::Turn::of);
     if let (None, Some(_), Some(recorder)) = (known, &turn, recorder()) {
-        // Nobody waits for its end.
+        // It is a daemon, because no task waits for it to end.
         static BEGIN: Site = Site::primitive(Kind::TaskBegin, &["daemon"]);
         scope::with_current(|scope| BEGIN.record(recorder, scope, &(true,)));
     }
     Hosted { turn, _in: entered }
 }
 
-/// The thread's own task starts that of the peer; `None` if nothing is recorded.
+/// Records that the current task spawns the peer's task. Returns `None` if recording is off.
 fn announce(scope: &Scope, caller: Option<&'static Location<'static>>) -> Option<&'static Task> {
     static SPAWN: Site = Site::primitive(Kind::TaskSpawn, &["child", "name"]);
     let recorder = recorder()?;
@@ -66,7 +69,7 @@ fn announce(scope: &Scope, caller: Option<&'static Location<'static>>) -> Option
     let id = task::allocate();
     scope::with_current(|current| match caller {
         Some(caller) => SPAWN.record_at(recorder, current, &(id, None::<String>), caller),
-        // Without a line that tells it from others it has its peer's name.
+        // There is no source line to identify the task, so it is named after its peer.
         None => SPAWN.record(recorder, current, &(id, PeerId::of(scope).map(|peer| peer.to_string()))),
     });
     let task: &'static Task = Box::leak(Box::new(Task::new(id)));

@@ -1,4 +1,8 @@
-//! Futures that work in a peer's name, whatever thread polls them.
+//! Implements [`Peer::instrument`], which attributes the events of a future to a peer (a node of the distributed
+//! program).
+//!
+//! The current peer is thread-local state, but a future can move between threads. The wrapper therefore enters the peer
+//! around every poll and around the drop.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -32,7 +36,7 @@ pin_project! {
     #[derive(Debug)]
     #[must_use = "futures do nothing unless you `.await` or poll them"]
     pub struct InPeer<F> {
-        // `None` once it was dropped, which must happen in the peer's name as well.
+        // `None` once it has been dropped. The drop must be attributed to the peer too.
         #[pin]
         inner: Option<F>,
         scopes: Scopes,
@@ -59,8 +63,11 @@ impl<F: Future> Future for InPeer<F> {
     }
 }
 
-/// A task that is one of these futures belongs to the peer from its first word to its last, and not only while the future is polled.
-/// But a spawn knows no more of a future than that it can be polled; so it asks it by a poll in which it only answers.
+/// Lets `spawn` find out the peer of an instrumented future.
+///
+/// A task that consists of such a future belongs to the peer from its first event to its last, not only during polls.
+/// But `spawn` is generic and can only poll the future. So it sets a thread-local flag and polls once, and the wrapper
+/// reports its scope instead of running the inner future.
 mod asked {
     use std::cell::{Cell, RefCell};
     use std::sync::Arc;
@@ -74,8 +81,9 @@ mod asked {
         static ANSWER: RefCell<Option<Arc<Scope>>> = const { RefCell::new(None) };
     }
 
-    /// In whose name `future` works, if it is an [`InPeer`](crate::InPeer): only those are asked. What a poll gave all the same, as of
-    /// another version of this crate, stands beside it.
+    /// Returns the scope of `future` if it is an [`InPeer`](crate::InPeer). No other future is polled. The result of
+    /// the poll is returned too, because an `InPeer` from another version of this crate ignores the query and really
+    /// runs.
     pub(crate) fn ask<F: Future>(future: Pin<&mut F>) -> (Option<Arc<Scope>>, Poll<F::Output>) {
         let prefix = std::any::type_name::<super::InPeer<()>>().trim_end_matches("()>");
         if !std::any::type_name::<F>().starts_with(prefix) {
@@ -87,13 +95,13 @@ mod asked {
         (ANSWER.try_with(RefCell::take).ok().flatten(), polled)
     }
 
-    /// Whether it was but a question, which is answered now.
+    /// If this poll is only a query from `ask`, stores the answer and returns `true`.
     #[inline]
     pub(crate) fn answer(scopes: &Scopes) -> bool {
         if !ASKS.replace(false) {
             return false;
         }
-        // A thread that is being torn down has no answer any more.
+        // The thread-local is unavailable while the thread is being torn down.
         let _ = ANSWER.try_with(|answer| answer.replace(scopes.last()));
         true
     }

@@ -1,4 +1,7 @@
-//! A peer whose state is seen from outside only.
+//! Records the Raft state of a peer whose code cannot be instrumented, such as a node that a third-party library runs.
+//!
+//! The caller repeatedly reports the term, role, vote and commit index that it observes. [`Observed`] remembers the
+//! last values and records an event only for a change.
 
 use std::panic::Location;
 
@@ -23,11 +26,11 @@ use crate::{commit, role, term, vote};
 pub struct Observed {
     peer: Peer,
     term: Option<u64>,
-    /// The role that was said in the current term.
+    /// The role that was recorded in the current term.
     role: Option<String>,
-    /// The vote that was said in the current term.
+    /// The vote that was recorded in the current term.
     vote: Option<PeerId>,
-    /// The last commit index that was said.
+    /// The last commit index that was recorded.
     commit: u64,
 }
 

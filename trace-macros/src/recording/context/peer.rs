@@ -1,4 +1,8 @@
-//! The peer handle: whom an event is about.
+//! The [`Peer`] handle, which identifies the node of a distributed program that an event belongs to.
+//!
+//! A handle represents one incarnation of the node, from a start to the next stop, and holds its current Raft term.
+//! This module also has the peer's id and builder, and the [`InScope`] trait for the first argument of the event
+//! macros.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -30,8 +34,8 @@ pub struct Peer {
     scope: Arc<Scope>,
 }
 
-/// The latest incarnation of each peer, by test, cluster and peer; weak, so that a test that is over leaves nothing behind
-/// but its numbers.
+/// The latest incarnation of each peer, by test, cluster and peer id. The references are weak, so only the incarnation
+/// numbers remain after a test has ended.
 pub(crate) type Latest = BTreeMap<String, (u64, Weak<Scope>)>;
 
 pub(crate) fn latest() -> MutexGuard<'static, Latest> {
@@ -88,7 +92,7 @@ impl Peer {
         scope::enter(self.scope.clone())
     }
 
-    /// In whose name it works, to be handed on.
+    /// Returns the peer's scope, to pass to another thread or task.
     pub(crate) fn scope(&self) -> Arc<Scope> {
         self.scope.clone()
     }
@@ -124,18 +128,18 @@ impl Peer {
 pub struct PeerId(Value);
 
 impl PeerId {
-    /// Of the peer in whose name this scope is.
+    /// Returns the id of the scope's peer, if it has one.
     pub(crate) fn of(scope: &Scope) -> Option<Self> {
         scope.peer.clone().map(PeerId)
     }
 
-    /// As it stands in an event.
+    /// Returns the id in the form in which events store it.
     pub(crate) fn as_id(&self) -> Id<'_> {
         as_id(&self.0)
     }
 }
 
-/// What `PeerId::from` makes the same id of.
+/// `PeerId::from` parses the output back to the same id.
 impl fmt::Display for PeerId {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.as_id().fmt(out)
@@ -261,7 +265,7 @@ pub trait InScope {
     #[doc(hidden)]
     fn with_scope<R>(&self, run: impl FnOnce(ScopeRef<'_>) -> R) -> R;
 
-    /// The line that the event shall name in the place of the macro's.
+    /// The source location to record instead of that of the macro call.
     #[doc(hidden)]
     #[inline]
     fn caller(&self) -> Option<&'static Location<'static>> {
@@ -344,7 +348,7 @@ impl InScope for Current {
     }
 }
 
-/// A term as the program has it.
+/// An integer type that a program can use for Raft terms.
 pub trait TermArg: Arg + Copy {
     /// The number; a negative one counts as 0.
     fn number(self) -> u64;

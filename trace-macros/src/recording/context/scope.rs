@@ -1,6 +1,9 @@
-//! In whose name events are recorded: the test that runs, the cluster, the peer and its incarnation.
+//! Tracks each thread's current *scope*: the test, cluster, peer and peer incarnation that its events are attributed
+//! to.
 //!
-//! A thread has a current scope, and threads that it spawns inherit it; so a lock needs no peer argument.
+//! A thread keeps a stack of the scopes that it has entered, and the threads that it spawns inherit the current one.
+//! That is why a tracked lock needs no peer argument. An async task has its own stack, which is swapped in for each
+//! poll.
 
 use std::cell::{Cell, RefCell};
 use std::marker::PhantomData;
@@ -13,7 +16,11 @@ use peerscope_format::wire::Context;
 
 use super::{belongings, task};
 
-/// Whose events these are. Shared by all handles to one incarnation of a peer, together with its current term.
+/// The owner of a group of events. All handles to one incarnation of a peer share one `Scope`, which also holds the
+/// peer's current term.
+///
+/// The alignment keeps it off the cache line of its `Arc`'s reference count, which every thread writes when it enters
+/// the scope.
 // So aligned, it shares no line of the processor's cache with the number of its handles, which each thread changes that enters it.
 #[derive(Debug)]
 #[repr(align(64))]
@@ -70,10 +77,11 @@ impl Scope {
         }
     }
 
-    /// The id of its context in the trace. Who asks first has `define` define that, and may not be alone in it.
+    /// Returns the id of the scope's context in the trace. The first caller writes the definition through `define`.
+    /// Several threads may do so concurrently.
     #[inline]
     pub(crate) fn context_id(&self, define: impl FnOnce(Context) -> Option<u32>) -> Option<u32> {
-        // Acquire: whoever writes a record has seen its context committed.
+        // Acquire: a thread that writes a record must have seen its context's definition committed.
         match self.context.load(Ordering::Acquire) {
             UNKNOWN => {
                 let id = define(self.context())?;
@@ -84,7 +92,7 @@ impl Scope {
         }
     }
 
-    /// What the trace says about events in this scope; each task names itself.
+    /// The context that the trace stores for this scope. It names no task, because tasks are recorded separately.
     fn context(&self) -> Context {
         Context {
             test: self.test.as_deref().map(|test| Value::from(Id::parse(test))),
@@ -97,7 +105,7 @@ impl Scope {
 }
 
 thread_local! {
-    // No destructor, so that it can be read at any time; what it points to, the thread's stack of scopes keeps alive.
+    // It has no destructor, so it can be read at any time. The thread's stack of scopes keeps its target alive.
     static CURRENT: Cell<*const Scope> = const { Cell::new(std::ptr::null()) };
 }
 
@@ -109,21 +117,21 @@ impl Stack {
         Stack(RefCell::new(Vec::new()))
     }
 
-    /// The thread ends.
+    /// Leaves all scopes, when the thread exits.
     pub(crate) fn leave_all(&self) {
         self.change(Vec::clear);
     }
 
     fn change(&self, change: impl FnOnce(&mut Vec<Arc<Scope>>)) {
         let mut scopes = self.0.borrow_mut();
-        // Nobody follows the pointer while the stack changes.
+        // Clear the pointer, so that it is not dereferenced while the stack changes.
         CURRENT.set(std::ptr::null());
         change(&mut scopes);
         CURRENT.set(scopes.last().map_or(std::ptr::null(), Arc::as_ptr));
     }
 }
 
-/// Whether the recorder will be told when this thread ends: not if it is being torn down already.
+/// Whether the recorder will be notified when this thread exits. It is not if the thread is already being torn down.
 #[cfg(feature = "record")]
 pub(crate) fn hears_of_its_end() -> bool {
     belongings::with(|_| ()).is_some()
@@ -135,8 +143,10 @@ pub(crate) fn with_current<R>(run: impl FnOnce(&Scope) -> R) -> R {
     run(&here())
 }
 
-/// The thread's current scope, for one record: whoever has this does nothing but record, and so cannot leave the scope (an
-/// [`Entered`] is dropped by the program, not from within a record).
+/// Returns the thread's current scope, for use during one record.
+///
+/// While it holds the result, the caller must do nothing but record, so that the thread cannot leave the scope. (The
+/// program drops an [`Entered`]; that never happens inside a record.)
 #[inline(always)]
 pub(crate) fn here() -> Here {
     let current = CURRENT.get();
@@ -150,13 +160,13 @@ impl Deref for Here {
     type Target = Scope;
     #[inline(always)]
     fn deref(&self) -> &Scope {
-        // SAFETY: the thread's own stack of scopes keeps the scope alive and takes the pointer away before it lets go, which it
-        // does not while this is there. Or it is `NOWHERE`, which is always there.
+        // SAFETY: the thread's stack of scopes keeps the scope alive, and clears the current pointer before it drops a
+        // scope. The stack does not change while a `Here` exists. Otherwise the pointer is to the static `NOWHERE`.
         unsafe { &*self.0 }
     }
 }
 
-/// The scope of a thread that has entered none: a thread that says its first word learns by that in which test it runs.
+/// Returns the scope of a thread that has entered none. Registering a new thread may put it in the scope of its test.
 #[cold]
 #[inline(never)]
 fn first_or_nowhere() -> *const Scope {
@@ -165,41 +175,42 @@ fn first_or_nowhere() -> *const Scope {
     if current.is_null() { &raw const NOWHERE } else { current }
 }
 
-/// From here on, and wherever it enters nothing else, this thread works for `test`.
+/// Makes `test` this thread's outermost scope, which applies whenever the thread has entered no other.
 pub(crate) fn stay_in_test(test: &str) {
     crate::recording::recorder::meta("test", test);
     let scope = Arc::new(Scope::new(Some(test.into()), None, None, 0));
     belongings::with(|own| own.entered.change(|scopes| scopes.insert(0, scope)));
 }
 
-/// The thread's current scope, to be handed on.
+/// Returns the thread's current scope, to pass to another thread or task.
 pub(crate) fn current() -> Option<Arc<Scope>> {
-    // A thread that says its first word learns by that in which test it runs.
+    // A new thread finds out which test it runs in when it is registered.
     task::introduce();
     belongings::with(|own| own.entered.0.borrow().last().cloned()).flatten()
 }
 
-/// The scopes that an async task has entered and not left: they are its own, whatever thread runs it.
+/// The scopes that an async task has entered and not left. They belong to the task, whichever thread polls it.
 #[derive(Debug)]
 pub(crate) struct Scopes(Vec<Arc<Scope>>);
 
 impl Scopes {
-    /// Those of a task that the current one spawns.
+    /// The initial scopes of a task that the current task spawns.
     pub(crate) fn inherited() -> Self {
         Scopes(current().into_iter().collect())
     }
 
-    /// The one that is current in them.
+    /// Returns the innermost scope.
     pub(crate) fn last(&self) -> Option<Arc<Scope>> {
         self.0.last().cloned()
     }
 
-    /// Those of what runs in `scope`.
+    /// A stack that contains only `scope`.
     pub(crate) fn of(scope: Arc<Scope>) -> Self {
         Scopes(vec![scope])
     }
 
-    /// Runs `run` in these scopes and in none of the thread's; what it enters and does not leave stays entered.
+    /// Runs `run` with these scopes in place of the thread's. A scope that `run` enters and does not leave stays in
+    /// `self`.
     #[inline]
     pub(crate) fn within<R>(&mut self, run: impl FnOnce() -> R) -> R {
         struct SwapBack<'a>(&'a mut Vec<Arc<Scope>>);
@@ -213,7 +224,7 @@ impl Scopes {
                 self.swap();
             }
         }
-        // The thread's test lies below all that the thread enters, and not below what is another task's.
+        // Register the thread first, so that its test scope goes on its own stack and not on the task's.
         task::introduce();
         let mut swapped = SwapBack(&mut self.0);
         swapped.swap();
@@ -236,7 +247,7 @@ pub struct Entered {
 }
 
 pub(crate) fn enter(scope: Arc<Scope>) -> Entered {
-    // First of all the thread must know its test, which lies below all that it enters.
+    // Register the thread first, because its test scope must be at the bottom of the stack.
     task::introduce();
     let mut depth = 0;
     belongings::with(|own| {

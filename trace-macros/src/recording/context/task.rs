@@ -1,4 +1,8 @@
-//! The current task, with an id of its own in the trace: every thread is one, and so is each async task that a thread runs.
+//! Tracks which task is running on each thread. A *task* is a thread or an async task, and has its own id in the trace.
+//!
+//! A thread that was not spawned through this crate is registered when it first records an event. While a thread polls
+//! a tracked future, that future's task replaces the thread's own. This module also holds what a wait event needs to
+//! know about its thread: the timeout, whether the wait blocks an executor, and whether any other thread exists.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -10,28 +14,28 @@ use crate::recording::recorder::{Slot, census};
 use crate::recording::recorder::{TaskSlot, has_threads_at_most, is_recording};
 
 static NEXT: Apart<AtomicU64> = Apart(AtomicU64::new(1));
-/// Threads that have said their first word, and not their last.
+/// The number of threads that are registered and have not ended.
 static THREADS: AtomicUsize = AtomicUsize::new(0);
-/// Threads that take no part in the program.
+/// The number of helper threads that are not part of the traced program.
 static ONLOOKERS: AtomicUsize = AtomicUsize::new(0);
 /// A thread of a test of `cargo test` has been seen.
 static RUNS_TESTS: AtomicBool = AtomicBool::new(false);
 
-/// A task as long as it lives: a thread, or what a thread runs at the moment in its place.
+/// The state of a live task: a thread, or an async task or hosted peer that a thread is running.
 #[derive(Debug)]
 pub(crate) struct Task {
     id: Cell<u64>,
-    /// What the file keeps of what it holds and waits for.
+    /// The place in the trace file that stores what the task holds and waits for.
     slot: TaskSlot,
 }
 
 impl Task {
-    /// The task that was announced as `id`.
+    /// Creates the task whose spawn was recorded with this `id`.
     pub(crate) const fn new(id: u64) -> Self {
         Task { id: Cell::new(id), slot: TaskSlot::new() }
     }
 
-    /// What stands for task `id` on a thread that does not run it.
+    /// Creates a proxy that records events for task `id` from a thread that is not running it. It has no slot.
     pub(crate) const fn stand_in(id: u64) -> Self {
         Task { id: Cell::new(id), slot: TaskSlot::none() }
     }
@@ -46,36 +50,37 @@ impl Task {
         &self.slot
     }
 
-    /// It has ended: whatever was kept for it goes.
+    /// Releases the task's slot, when the task has ended.
     pub(crate) fn retire(&self) {
         self.slot.retire();
     }
 }
 
 thread_local! {
-    // No destructor, so that they can be read until the thread's very last moment.
+    // These have no destructors, so they can be read until the thread is gone.
+    // `OWN` is the thread's own task. Its id is 0 until the thread is registered.
     /// The thread itself; its id is 0 until it says its first word.
     static OWN: Task = const { Task::new(0) };
     static CURRENT: Cell<*const Task> = const { Cell::new(std::ptr::null()) };
     static ENDS_UNSEEN: Cell<bool> = const { Cell::new(false) };
     static LIMIT: Cell<Option<Limit>> = const { Cell::new(None) };
-    /// The thread belongs to a test of `cargo test`, for which another one waits that takes no part.
+    /// The thread runs a test of `cargo test`, so the harness has another thread that only waits for it.
     static IS_TEST: Cell<bool> = const { Cell::new(false) };
     /// The thread belongs to an async runtime.
     static IS_WORKER: Cell<bool> = const { Cell::new(false) };
-    /// The task of a peer that the thread runs in its turn, see [`Turn`].
+    /// The task of the hosted peer that the thread is running; see [`Turn`].
     static HOSTED: Cell<Option<&'static Task>> = const { Cell::new(None) };
     static BLOCKS: Cell<Blocks> = const { Cell::new(Blocks::Own) };
 }
 
-/// What a wait blocks that begins on a thread.
+/// What a wait blocks if it begins on this thread now.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Blocks {
-    /// That of the thread itself.
+    /// Only the thread's own task.
     Own,
-    /// An async task is being polled.
+    /// The whole thread, in the middle of polling an async task.
     Polled,
-    /// The same, and the wait is awaited: it blocks nothing.
+    /// No thread: an async task is being polled, and it awaits instead of blocking.
     Awaited,
 }
 
@@ -84,11 +89,12 @@ pub(crate) fn allocate() -> u64 {
     NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
-/// The thread's current task, if it has said its first word: for one record, as [`super::scope::here`] is.
+/// Returns the current task, if the thread is registered. As with [`super::scope::here`], the result is valid for one
+/// record only.
 #[cfg(feature = "record")]
 #[inline(always)]
 pub(crate) fn known<'t>() -> Option<&'t Task> {
-    // SAFETY: as in `with_current`; nobody runs another task amid a record.
+    // SAFETY: as in `with_current`. The thread does not switch tasks in the middle of a record.
     unsafe { CURRENT.get().as_ref() }
 }
 
@@ -106,12 +112,12 @@ pub(crate) fn with_current<R>(run: impl FnOnce(&Task) -> R) -> R {
         first();
         current = CURRENT.get();
     }
-    // SAFETY: it leads to the thread's own task, which lives as long as the thread, to one that lives for ever, or to one that `run_as`
-    // borrows and takes away again before it returns.
+    // SAFETY: the pointer is to the thread's own task, which lives as long as the thread, or to a leaked task, or to a
+    // task that `run_as` borrows and removes again before it returns.
     run(unsafe { &*current })
 }
 
-/// The thread has nothing more to say that would have to be kept beside its events.
+/// Releases the slot of the thread's own task. The thread's later events are no longer copied to a slot.
 #[cfg(feature = "record")]
 pub(crate) fn retire() {
     OWN.with(Task::retire);
@@ -125,7 +131,7 @@ pub(crate) fn leave() -> Option<Slot> {
     OWN.with(|own| own.slot.leave())
 }
 
-/// Has the thread say its first word, if it has said none yet: by that it learns in which test it runs.
+/// Registers this thread unless it is registered already. That also determines which test it runs in.
 #[inline]
 pub(crate) fn introduce() {
     if CURRENT.get().is_null() {
@@ -133,7 +139,7 @@ pub(crate) fn introduce() {
     }
 }
 
-/// Runs `run` as a deed of `task`, in the place of whatever this thread runs at the moment.
+/// Runs `run` with `task` as the current task, in place of whatever this thread is running.
 #[inline]
 pub(crate) fn run_as<R>(task: &Task, run: impl FnOnce() -> R) -> R {
     struct Restore(*const Task);
@@ -142,14 +148,15 @@ pub(crate) fn run_as<R>(task: &Task, run: impl FnOnce() -> R) -> R {
             CURRENT.set(self.0);
         }
     }
-    // The thread must have said its first word, or it would say it when the task is gone, and call itself the task's parent.
+    // Register the thread first. Otherwise it would be registered after the task is gone, and would appear as the
+    // task's parent.
     introduce();
     let _restore = Restore(CURRENT.replace(task));
     run()
 }
 
-/// Until it is dropped, the thread runs another task in the place of its own, or of another such one. Not in the place of an async task: that
-/// may be gone before this is.
+/// A guard that makes a hosted peer's task current, in place of the thread's own task or another hosted one. It cannot
+/// replace an async task, which might be freed before the guard is dropped.
 #[derive(Debug)]
 pub(crate) struct Turn {
     task: &'static Task,
@@ -172,7 +179,7 @@ impl Turn {
 
 impl Drop for Turn {
     fn drop(&mut self) {
-        // Else turns were given back in another order than they were taken in, or amid an async task.
+        // Otherwise the guards were dropped out of order, or inside an async task.
         if std::ptr::eq(CURRENT.get(), self.task) {
             HOSTED.set(self.before);
             CURRENT.set(own_or(self.before));
@@ -196,7 +203,7 @@ pub(crate) fn polls<R>(run: impl FnOnce() -> R) -> R {
     within(Blocks::Polled, run)
 }
 
-/// Runs `run`, which tells of a wait that blocks no thread, though it begins in the midst of a poll.
+/// Runs `run`, which records an async wait. Such a wait begins inside a poll, but does not block the thread.
 #[cfg(any(feature = "futures", feature = "tokio"))]
 pub(crate) fn awaits<R>(run: impl FnOnce() -> R) -> R {
     within(Blocks::Awaited, run)
@@ -214,14 +221,15 @@ fn within<R>(blocks: Blocks, run: impl FnOnce() -> R) -> R {
     run()
 }
 
-/// When a wait ends by itself.
+/// The timeout or deadline of a wait.
 #[derive(Clone, Copy, Debug)]
 enum Limit {
     For(Duration),
     Until(Instant),
 }
 
-/// A wait that begins while this lives ends by itself. It is no closure, within which callers would not be known.
+/// A guard that sets the timeout for any wait that begins while it lives. It is not a function that takes a closure,
+/// because `#[track_caller]` does not reach into closures.
 #[derive(Debug)]
 #[must_use = "the wait begins while it lives"]
 pub(crate) struct AtMost(());
@@ -253,7 +261,8 @@ impl Drop for AtMost {
     }
 }
 
-/// How long the wait that begins now lasts at most, in ns; `None` = for ever. Only who must wait asks a clock.
+/// Returns the timeout of the wait that begins now, in ns, or `None` if it has none. The clock is read only here, so
+/// only by callers that have to wait.
 #[inline]
 pub(crate) fn limit() -> Option<u64> {
     LIMIT.get().map(ns)
@@ -268,14 +277,14 @@ fn ns(limit: Limit) -> u64 {
     u64::try_from(limit.as_nanos()).unwrap_or(u64::MAX)
 }
 
-/// This thread, if it is in the midst of a poll: whoever blocks it now keeps all others waiting that it is to poll.
+/// Returns this thread's id if it is inside a poll. Blocking it then also stalls every other task that it should poll.
 #[inline]
 pub(crate) fn blocks() -> Option<u64> {
     (BLOCKS.get() == Blocks::Polled).then(thread_id)
 }
 
-/// Whether a wait without a limit that begins now blocks the only thread that there is; `None` if not. The system is asked
-/// only where no other thread has said a word.
+/// Returns `Some(true)` if an untimed wait that begins now blocks the program's only thread, and `None` otherwise. The
+/// operating system is queried only if no other thread is registered.
 pub(crate) fn is_alone() -> Option<bool> {
     let has_census = start_census();
     if BLOCKS.get() == Blocks::Awaited {
@@ -286,7 +295,7 @@ pub(crate) fn is_alone() -> Option<bool> {
     (seems_alone && has_threads_at_most(1 + others())).then_some(true)
 }
 
-/// This thread takes no part in the program until it ends with it.
+/// Marks this thread as a helper that is not part of the traced program and lives until the process exits.
 #[cfg(feature = "record")]
 pub(crate) fn look_on() {
     ONLOOKERS.fetch_add(1, Ordering::Relaxed);
@@ -300,7 +309,8 @@ pub(crate) fn thread_id() -> u64 {
     OWN.with(Task::id)
 }
 
-/// What is no task's deed: the end of the process, which may come after the end of the thread that brings it about.
+/// The task id of events that belong to no task. The end of the process is one, because it may be recorded after the
+/// exiting thread has ended.
 pub(crate) const NOBODY: u64 = u64::MAX;
 
 /// Makes this thread the task that its parent announced as `id`.
@@ -363,12 +373,12 @@ pub(crate) fn epoch() -> Option<(u64, u64)> {
     known().map(|task| (task.id(), NEXT.load(Ordering::Relaxed)))
 }
 
-/// A thread that was not spawned through us says its first word.
+/// Registers a thread that was not spawned through this crate, and records its start.
 #[cold]
 fn first() {
     set_id(allocate());
     let thread = std::thread::current();
-    // The main thread ends with the process, which has a last word of its own.
+    // The main thread ends with the process, which has its own final event.
     ENDS_UNSEEN.set(thread.name() != Some("main"));
     if let Some(test) = thread.name().filter(|name| super::harness::is_test_thread(name)) {
         IS_TEST.set(true);
@@ -381,7 +391,7 @@ fn first() {
     crate::recording::lifecycle::begin_untracked(thread.name(), IS_WORKER.get());
 }
 
-/// Whether this thread was not spawned through us, so that nobody but its own end tells of its end.
+/// Whether this thread was not spawned through this crate, so that its thread-local destructor must record its end.
 pub(crate) fn ends_unseen() -> bool {
     ENDS_UNSEEN.get()
 }

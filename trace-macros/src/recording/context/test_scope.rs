@@ -1,4 +1,6 @@
-//! Tests: which one runs, what it does now, how it ended. Several may run at once in one process.
+//! The [`Test`] guard, which records the start, end and verdict of a test and attributes events to it.
+//!
+//! Each test has its own scope, so several can run at once in one process without mixing their events.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -100,7 +102,7 @@ impl Drop for Test {
     fn drop(&mut self) {
         if !self.ended {
             let failure = std::thread::panicking().then(panic_message);
-            // Where a scope ends, a destructor cannot know.
+            // A destructor cannot know its caller's line, so use the line where the test began.
             self.finish(failure.as_deref().map_or(Ok(()), Err), self.begun_at);
         }
         self.guard.take();

@@ -1,8 +1,11 @@
-//! Peers that start on an untracked thread of a test program. Such a thread does not know its test, so these peers share one
-//! scope. That is correct only if all of them belong to the same test; this module records whether they do.
+//! Works out whether the peers that were started outside any known test all belong to the same test.
 //!
-//! A test's own thread may never record anything. So every thread that is alive when such a peer starts is a candidate for its
-//! test, until it proves not to be a test thread.
+//! In a test program, a thread that was not spawned through this crate does not know its test. The peers that such
+//! threads start therefore share one scope, which is correct only if they come from one test. This module writes its
+//! conclusion to the trace's metadata.
+//!
+//! A test's own thread may never record anything. So every thread that is alive when such a peer starts counts as a
+//! possible test thread, until it proves not to be one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,5 +1,8 @@
-//! A background thread that keeps a [`Census`] in the file head. After `kill -9` it shows how long the last waits lasted, and
-//! whether anything that the trace does not show could have ended them.
+//! A background thread that periodically writes a [`Census`] to the trace file's header: the current time, the threads
+//! that are blocked, and the number of threads and async tasks that are not tracked.
+//!
+//! Events alone cannot distinguish a hang from a wait for an untracked thread. After `kill -9`, the last census shows
+//! how long the final waits lasted, and whether anything outside the trace could have ended them.
 //!
 //! The thread starts with the first wait or poll. It records no events.
 

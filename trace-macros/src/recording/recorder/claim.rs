@@ -1,4 +1,7 @@
-//! Which file a process gets: one that nobody else records into, and that nobody could miss.
+//! Creates and locks the trace file of this process, without overwriting a file that is still needed.
+//!
+//! An old trace at the requested path is replaced. If the trace there is still being written or belongs to the current
+//! run, this process adds its id to the file name instead. A file that is not a trace is never overwritten.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -11,26 +14,28 @@ use peerscope_format::wire::{FILE_HEAD, FileHead, Image};
 use super::os;
 use super::settings::RUN_VARIABLE;
 
-/// Under which key a trace says when its process began, as the system counts that: together with its id and the machine's boot it
-/// names the process for good.
+/// The metadata key for the process's start time, in the operating system's units. Together with the process id and the
+/// boot id, it identifies the process uniquely.
 pub(super) const PROCESS_START: &str = "process_start";
 
-/// A file of this process's own.
+/// A trace file that belongs to this process.
 pub(super) struct Claimed {
     /// To be written and mapped.
     pub(super) file: File,
-    /// Keeps it locked. It is opened for itself, since a forked child has the mappings as long as it lives, and what is mapped counts
-    /// as open.
+    /// The handle that holds the file lock. It is opened separately from `file`: a mapping keeps its file open, and a
+    /// forked child inherits the mappings for its whole life, so it would keep the lock too.
     pub(super) lock: File,
     pub(super) path: PathBuf,
 }
 
-/// Creates the file and locks it until the process ends, however it ends. A trace that is there already is replaced, unless
-/// somebody would miss it; then ours gets the process id into its name, and a number if that is taken as well. Missed would be
-/// - one that another process records into at this moment: that process has it mapped, and cutting it short would cost both;
-/// - `of_parent`, an absolute path: that of the process from which this one was forked;
-/// - one of this very process, which has become another program since (`exec`);
-/// - one of an earlier process of this run with the same ID, which Windows reuses quickly.
+/// Creates the file and locks it until the process ends, however it ends.
+///
+/// An existing trace is replaced unless it is still needed. In that case the process id is added to the new file's
+/// name, and then a number if that name is taken too. These traces are still needed:
+/// - one that another process is writing, because it has the file mapped and truncating it would damage both traces;
+/// - `of_parent`, the absolute path of the trace of the process that forked this one;
+/// - one that this process wrote before it called `exec`;
+/// - one from an earlier process of this run with the same id, which Windows reuses quickly.
 pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::Result<Claimed> {
     let (mut path, mut names) = (path.to_owned(), 0);
     let names_from = path.clone();
@@ -42,18 +47,19 @@ pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::
             Ok(lock) => {
                 os::lock(&lock)?;
                 let file = File::options().read(true).write(true).open(&path);
-                // Until it was locked, a process that began at the same moment could take it for an old one.
+                // Before we locked it, another starting process could have mistaken it for an old trace and removed it.
                 if os::is_at(&lock, &path)
                     && let Ok(file) = file
                 {
                     return Ok(Claimed { file, lock, path });
                 }
             }
-            // What is no plain file (a device, a link, a folder) is not ours to replace, nor to open: a pipe would block.
+            // Never replace or open anything but a regular file. Opening a pipe would block.
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => match std::fs::symlink_metadata(&path) {
                 Ok(found) if found.is_file() => match File::open(&path) {
                     Ok(other) if other.try_lock().is_err() => path = other_name(&names_from, &mut names),
-                    // Removed under its lock, so that no two processes remove, and no new one is taken for it.
+                    // Remove it while holding its lock, so that only one process does, and no newer file is removed by
+                    // mistake.
                     Ok(other) if os::is_at(&other, &path) => match Found::in_file(&other)? {
                         Found::OfThisRun => path = other_name(&names_from, &mut names),
                         Found::Old => std::fs::remove_file(&path)?,
@@ -74,11 +80,11 @@ pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::
     }
 }
 
-/// What a file is that stands where ours shall be.
+/// What an existing file at the trace's path turns out to be.
 enum Found {
-    /// Nothing that we wrote: somebody could miss it.
+    /// Not a trace, so it must not be overwritten.
     NoTrace,
-    /// A trace whose process is over, or nothing at all.
+    /// A trace whose process has ended, or an empty file.
     Old,
     /// A trace of this process before `exec`, or of a process of this run that had the same ID.
     OfThisRun,
@@ -95,7 +101,7 @@ impl Found {
             let (pid, boot) = (Some(u64::from(std::process::id())), os::boot());
             head.header.pid == pid && boot.is_some() && head.header.boot == boot
         });
-        // Ids of processes are given again, in a container even the same one each time.
+        // Process ids are reused. In a container, every run may even get the same one.
         let start = os::process_start().map(Value::U64);
         let run = std::env::var(RUN_VARIABLE).ok().map(Value::Text);
         file.seek(SeekFrom::Start(0))?;
@@ -114,7 +120,7 @@ fn other_name(path: &Path, names: &mut u32) -> PathBuf {
     let mut name = path.file_stem().unwrap_or_default().to_owned();
     let id = std::process::id().to_string();
     if name.to_string_lossy().split('.').any(|part| part == id) {
-        // The id alone tells nobody apart.
+        // The name already contains the id, so a number is needed to make it unique.
         *names = (*names).max(1);
     } else {
         name.push(format!(".{id}"));

@@ -1,7 +1,9 @@
-//! The tables of a trace while it is written: who needs an id for a text, a shape or a context gets it here, and the
-//! definition is committed before the id is handed out.
+//! Assigns ids to the strings, shapes and contexts that records refer to, and writes their definitions to the trace.
 //!
-//! All of this is off the hot path: each call site, peer and source line comes here once, and a task never.
+//! A *shape* describes the fields of a call site's records. A *context* names a test, cluster and peer. Each definition
+//! is committed before its id is returned, so a reader never finds an id that is not defined.
+//!
+//! None of this is on the hot path. Each call site, peer and source line is defined once, and tasks need no definition.
 
 use std::collections::HashMap;
 use std::panic::Location;
@@ -31,13 +33,13 @@ pub(super) struct Tables {
     locations: HashMap<*const Location<'static>, u32>,
     /// By the address of the call site (0: none) and the encodings of its arguments.
     shapes: HashMap<(usize, u64), u32>,
-    /// Those of all shapes, in the order of their ids.
+    /// The event kind of each shape, in id order.
     kinds: Vec<Option<Kind>>,
-    /// How many there are.
+    /// The number of contexts defined so far.
     contexts: u32,
-    /// Where definitions go, and how many bytes stand there.
+    /// The chunk that definitions are appended to, and its committed length.
     out: Option<(Chunk, usize)>,
-    /// The chunks before it.
+    /// The payload and length of each earlier chunk of definitions.
     full: Vec<(*const u8, usize)>,
     buffer: Vec<u8>,
     next_clock_ns: u64,
@@ -57,7 +59,7 @@ impl Definitions {
         self.tables.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The id of a source line, if it is found at the first look.
+    /// Returns the id of a source line if the first probe of the lock-free cache finds it.
     #[inline(always)]
     pub(crate) fn usual_location(&self, location: &'static Location<'static>) -> Option<u32> {
         self.lines.find_first(location)
@@ -110,7 +112,7 @@ impl Definitions {
         self.lock().kinds.get(shape.checked_sub(FIRST_SHAPE)? as usize).copied().flatten()
     }
 
-    /// The id that `context` has from now on.
+    /// Defines `context` and returns its new id.
     pub(crate) fn context(&self, target: &Target<'_>, context: Context) -> Option<u32> {
         let mut tables = self.lock();
         let id = tables.contexts;
@@ -126,12 +128,13 @@ impl Definitions {
         }
     }
 
-    /// Keeps a record that stays whatever happens to the chunks of events: `bytes` are a control record and itself.
+    /// Stores a record among the definitions, where a ring never overwrites it. `bytes` are a control record followed
+    /// by the record itself.
     pub(crate) fn keep(&self, target: &Target<'_>, ticks: u64, bytes: Vec<u8>) -> Option<()> {
         self.lock().define(target, &Definition::Record(ticks, bytes.into()))
     }
 
-    /// In a forked child: writes all that was defined into the file that it has now. `None` if there is no room.
+    /// In a forked child, copies all definitions to its new file. Returns `None` if there is no space.
     #[cfg(unix)]
     pub(super) fn write_again(&self, target: &Target<'_>) -> Option<()> {
         let mut tables = self.lock();
@@ -139,7 +142,7 @@ impl Definitions {
         for (payload, len) in std::mem::take(&mut tables.full).into_iter().chain(last) {
             tables.close();
             let chunk = target.file.take_chunk(ChunkRole::Definitions, target.clock.pair())?;
-            // SAFETY: a chunk has room for what was in another one, and they do not overlap.
+            // SAFETY: all chunks have the same size, so the old payload fits, and the two chunks do not overlap.
             unsafe { std::ptr::copy_nonoverlapping(payload, chunk.payload(), len) };
             protocol::publish(chunk.committed(), len as u32);
             tables.out = Some((chunk, len));
@@ -147,7 +150,7 @@ impl Definitions {
         Some(())
     }
 
-    /// Closes the chunk of definitions; later ones get another, if there is one to be had.
+    /// Seals the current chunk of definitions. Later definitions take a new chunk, if one is available.
     pub(crate) fn seal(&self) {
         self.lock().close();
     }
@@ -186,7 +189,7 @@ impl Tables {
         let (ticks, ns) = target.clock.pair();
         self.buffer.clear();
         if ns >= self.next_clock_ns {
-            // Ever longer bases for the length of a tick, and few of them.
+            // Doubling the interval gives ever longer baselines for the length of a tick, with few readings.
             self.next_clock_ns = ns.saturating_mul(2).max(1_000_000);
             Definition::Clock(ticks, ns).encode(&mut self.buffer);
         }

@@ -1,4 +1,7 @@
-//! Closes the trace when the process ends.
+//! Finishes the trace when the process exits, or aborts on a panic.
+//!
+//! It records the final `process.end` event, writes the checksums of the chunks that are no longer in use, and closes
+//! the file.
 
 use super::{busy, started};
 
@@ -10,16 +13,17 @@ pub(super) fn at_exit(status: Option<i32>) {
 
 /// Records `process.end` and closes the trace, if this process has one.
 pub(super) fn finish(how: String) -> bool {
-    // A forked child that has said nothing has no last word either.
+    // A forked child that has recorded nothing has no trace to finish.
     let Some(recorder) = started() else { return false };
     busy(|| recorder.file.make_room_for_last_words());
-    // This thread has nothing more to wait for; what it holds, it holds until the end.
+    // This thread waits for nothing more. The locks that it holds stay held until the end.
     crate::recording::context::task::retire();
     crate::recording::lifecycle::process_end(how);
     recorder.slots.take_back();
     busy(|| {
         recorder.definitions.clock_pair(&recorder.target());
-        // What no thread writes any more gets its sum now: a short run fills no chunk, and would have none at all.
+        // Checksum the chunks that no thread is writing. A short run fills no chunk, so it would otherwise have no
+        // checksums.
         recorder.definitions.seal();
         let slots = recorder.pool().seal();
         recorder.slots.lock().free.extend(slots);

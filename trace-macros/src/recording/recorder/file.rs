@@ -1,4 +1,7 @@
-//! The mapped file: room for chunks, handed out whole; in a ring, the chunk of events that was closed first again and again.
+//! The memory-mapped trace file, which hands out fixed-size chunks to the threads that write records.
+//!
+//! Each chunk has one writer at a time. The file grows on demand up to a size limit, after which events are counted as
+//! lost. In ring-buffer mode, the event chunk that was closed first is reused instead.
 
 use std::cell::Cell;
 use std::fs::File;
@@ -17,9 +20,10 @@ use super::claim::{Claimed, claim};
 use super::growing::{Closed, Contents, Growing, Place, Ring, offset_of};
 use super::{holes, os, protocol};
 
-/// Bytes a chunk: some 3,000 events, and little enough that many threads that each say one thing do not waste much.
+/// The size of a chunk in bytes. It holds about 3,000 events, and is small enough that many threads with one event each
+/// do not waste much space.
 pub(crate) const CHUNK_SIZE: usize = 32 << 10;
-/// Where a file could not grow, it is tried again after so many lost events.
+/// After the file has failed to grow, the recorder tries again each time this many events have been lost.
 const TRY_AGAIN: u64 = 4096;
 
 thread_local! {
@@ -31,20 +35,21 @@ thread_local! {
 #[cfg_attr(not(unix), expect(dead_code, reason = "only a forked child reads some fields"))]
 pub(crate) struct TraceFile {
     path: Mutex<PathBuf>,
-    /// Everybody may read it.
+    /// Whether all users may read the file.
     shared: bool,
-    /// What its head said when it began.
+    /// The initial contents of the file header.
     begin: FileHead,
-    /// Where that is mapped: for the life of the process. A forked child points it at its own file.
+    /// The address of the file header, which stays mapped for the life of the process. A forked child points it at its
+    /// own file.
     head: AtomicPtr<u8>,
     file: File,
     lock: File,
     pub(super) growing: Mutex<Growing>,
-    /// No chunk is to be had any more: whoever asks need not wait for the lock to learn it.
+    /// Whether no chunk is available. Callers can check this without waiting for the lock.
     full: AtomicBool,
-    /// The trace is complete: what threads still do while the process ends is none of it, and so no loss.
+    /// Whether the trace is finished. Events that threads emit later, while the process exits, do not count as lost.
     complete: AtomicBool,
-    /// Chunks that were taken and have no head yet.
+    /// The number of chunks that were taken but whose header is not written yet.
     headless: AtomicU32,
     /// Of a ring: the time of the latest event in a chunk that was closed.
     closed_until: AtomicU64,
@@ -65,7 +70,7 @@ impl TraceFile {
         ring: Option<u64>,
         shared: bool,
     ) -> io::Result<TraceFile> {
-        // Beyond its limit for files the kernel kills the process; the last words want two chunks more.
+        // The kernel kills a process that exceeds its file size limit, and the final events need two extra chunks.
         let longest = os::longest_file();
         if longest < (FILE_HEAD + 4 * CHUNK_SIZE) as u64 {
             return Err(io::Error::other("the file size limit of this process is too low (ulimit -f)"));
@@ -95,14 +100,14 @@ impl TraceFile {
         self.path.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// In a forked child: the file is the parent's alone.
+    /// In a forked child, gives up the inherited handle to the lock on the parent's file.
     #[cfg(unix)]
     pub(super) fn let_go(&self) {
         os::let_go(&self.lock);
     }
 
-    /// In a forked child: from now on a new file is behind all this, at `path` or beside it. The old mappings stay, for what leads
-    /// there.
+    /// In a forked child, switches to a new file at `path`, or under a similar name. The old mappings stay, because
+    /// pointers into them still exist.
     #[cfg(unix)]
     pub(super) fn begin_anew(&self, path: &Path, folder_of_parent: &Path) -> io::Result<()> {
         let mut growing = self.lock();
@@ -120,7 +125,8 @@ impl TraceFile {
         Ok(())
     }
 
-    /// In a forked child: what leads to `old`, a chunk of the parent's file, leads to `new` from now on.
+    /// In a forked child, maps `new` at the address of `old`, a chunk of the parent's file, so that existing pointers
+    /// stay valid.
     ///
     /// Chunks are not page-aligned everywhere, so this also replaces the edges of both neighbors. Definitions must have been copied
     /// already, and adjacent chunks must be replaced by adjacent chunks.
@@ -140,7 +146,7 @@ impl TraceFile {
         let is_event = role == ChunkRole::Events;
         if is_event && let Some(oldest) = growing.ring.as_mut().and_then(Ring::oldest) {
             let generation = growing.count();
-            // The file's head is changed under the lock, so that its numbers never fall.
+            // Update the file header under the lock, so that its counters never decrease.
             return Some(self.take_again(oldest, generation, (base_ticks, base_ns)));
         }
         let place = match growing.place(&self.file, IS_EXITING.get()) {
@@ -165,7 +171,7 @@ impl TraceFile {
             if let Some(ring) = &mut growing.ring {
                 ring.chunks += 1;
             }
-            // What follows takes long, and other threads shall get their chunks meanwhile.
+            // Populating the chunk is slow, so release the lock to let other threads get their chunks.
             self.headless.fetch_add(1, Ordering::Relaxed);
             drop(growing);
             let populated = os::populate(&self.file, offset_of(place.number), place.start, CHUNK_SIZE);
@@ -176,24 +182,24 @@ impl TraceFile {
         if let Err(error) = os::populate(&self.file, offset_of(place.number), place.start, CHUNK_SIZE) {
             return self.hand_back(&mut growing, place, is_event, &error);
         }
-        // The chain must not lead to a chunk without a head, wherever a kill interrupts this.
+        // The chain must never point to a chunk without a header, even if the process is killed here.
         head.previous = growing.newest.replace(place.number);
         let chunk = begin_chunk(place.start, &head);
         protocol::publish(self.u32_at(NEWEST_OFFSET), place.number + 1);
         Some(chunk)
     }
 
-    /// Whether the file is what we have made of it; said once if not. Who cuts it short wants its room back or something else in
-    /// its place, so nothing more is put there.
+    /// Whether the file is still as the recorder left it. If not, prints a warning once. A user who truncates the file
+    /// wants the space back or wants other contents there, so nothing more is written to it.
     fn is_whole(&self, growing: &mut Growing) -> bool {
         let is_long_enough = || self.file.metadata().is_ok_and(|file| file.len() >= growing.len);
-        // The head last: if it is gone, memory takes its place.
+        // Check the header last: if it is gone, reading it replaces it with anonymous memory.
         let is_ours = || self.u32_at(HEAD_CRC_OFFSET).load(Ordering::Relaxed) == growing.head_crc;
         if !holes::were_covered() && is_long_enough() && is_ours() {
             return true;
         }
         if !is_ours() {
-            // What is lost is counted where it does no harm.
+            // Keep counting lost events, but in anonymous memory and not in a file that is no longer ours.
             holes::cover_head(self.head.load(Ordering::Acquire));
         }
         if !std::mem::replace(&mut growing.is_cut, true) {
@@ -205,7 +211,7 @@ impl TraceFile {
         false
     }
 
-    /// The disk has no room for a chunk that it had promised.
+    /// Returns a chunk to the spare list, because the disk had no space for it despite the reservation.
     fn hand_back(&self, growing: &mut Growing, place: Place, is_event: bool, error: &io::Error) -> Option<Chunk> {
         growing.spare.push(place);
         if let Some(ring) = growing.ring.as_mut().filter(|_| is_event) {
@@ -214,7 +220,7 @@ impl TraceFile {
         self.complain(growing, error)
     }
 
-    /// The file cannot grow, which is said once. There may be room later.
+    /// Marks the file as full, and warns once that it cannot grow. Space may become available later.
     fn complain(&self, growing: &mut Growing, error: &io::Error) -> Option<Chunk> {
         self.full.store(true, Ordering::Relaxed);
         if !std::mem::replace(&mut growing.has_complained, true) {
@@ -227,17 +233,17 @@ impl TraceFile {
         None
     }
 
-    /// Overwrites a chunk, once it has been said what that costs.
+    /// Reuses a chunk of the ring, after recording in the file header how much is overwritten.
     fn take_again(&self, oldest: Closed, generation: u64, (base_ticks, base_ns): (u64, u64)) -> Chunk {
         let Closed { chunk, contents } = oldest;
         let overwritten = |place: usize| self.u64_at(OVERWRITTEN_OFFSET + 8 * place);
-        // First of all: from here on a reader leaves out all that is not later, wherever it stands.
+        // This comes first. From now on, readers drop all events up to this time, in whichever chunk they are.
         overwritten(2).fetch_max(contents.last_ticks, Ordering::Release);
         overwritten(1).fetch_add(contents.len as u64, Ordering::Relaxed);
         overwritten(0).fetch_add(u64::from(contents.records), Ordering::Release);
         let number = chunk.u32_at(chunk_offset::NUMBER).load(Ordering::Relaxed);
         chunk.u32_at(0).store(0, Ordering::Relaxed);
-        // What follows must not be seen under the old head.
+        // A reader must not see the following writes under the old chunk header.
         fence(Ordering::Release);
         let role = ChunkRole::Events;
         let (committed, sealed, previous) = (0, None, None);
@@ -247,12 +253,12 @@ impl TraceFile {
         )
     }
 
-    /// The time of the latest event that the ring has overwritten: readers leave out whatever is not later.
+    /// Returns the time of the latest event that the ring has overwritten. Readers drop all events up to that time.
     pub(super) fn overwritten_until(&self) -> u64 {
         self.u64_at(OVERWRITTEN_OFFSET + 16).load(Ordering::Acquire)
     }
 
-    /// Whether what was recorded at `ticks` may be overwritten before something that is recorded now: they stand in different chunks.
+    /// Whether a record from time `ticks` may be in another chunk than one written now, and so be overwritten earlier.
     pub(super) fn may_part_from(&self, ticks: u64) -> bool {
         self.closed_until.load(Ordering::Relaxed) >= ticks
     }
@@ -280,7 +286,7 @@ impl TraceFile {
         }
     }
 
-    /// A number of the file's head.
+    /// Returns a field of the file header.
     fn u32_at(&self, offset: usize) -> &AtomicU32 {
         debug_assert!(offset.is_multiple_of(4) && offset + 4 <= FILE_HEAD);
         // SAFETY: the head is mapped for the life of the process; the offset is a multiple of 4 within it.
@@ -293,9 +299,9 @@ impl TraceFile {
         unsafe { AtomicU64::from_ptr(self.head.load(Ordering::Acquire).add(offset).cast()) }
     }
 
-    /// There may be room again.
+    /// Clears the `full` flag, because space may be available again.
     pub(crate) fn look_again(&self) {
-        // Whoever only reads a line of the cache does not take it from others.
+        // Check before storing: a load does not take the cache line away from other cores.
         if self.is_full() {
             self.full.store(false, Ordering::Relaxed);
         }
@@ -306,7 +312,7 @@ impl TraceFile {
         self.full.load(Ordering::Relaxed) && !IS_EXITING.get()
     }
 
-    /// Counts an event that found no room; `bytes` as far as known.
+    /// Counts an event that was lost for lack of space. `bytes` is its size, if known.
     pub(crate) fn lose(&self, bytes: u64) {
         if !super::is_own() || self.complete.load(Ordering::Relaxed) {
             return;
@@ -318,8 +324,8 @@ impl TraceFile {
         }
     }
 
-    /// A trace that is full must still say that the process ended by itself: one chunk for that, one for what it refers to.
-    /// Only the calling thread gets them, because the others continue to record.
+    /// Reserves two extra chunks, so that even a full trace records that the process exited normally. One is for the
+    /// event, and one for its definitions. Only the calling thread gets them, because the others continue to record.
     pub(crate) fn make_room_for_last_words(&self) {
         IS_EXITING.set(true);
         self.lock().make_room_for_last_words();
@@ -330,11 +336,12 @@ impl TraceFile {
         self.complete.store(true, Ordering::Relaxed);
         let mut growing = self.lock();
         growing.closed = true;
-        // Others may be amid taking a chunk; but one of them may also be this thread, interrupted by a signal that ends it.
+        // Wait for threads that are taking a chunk, but not forever: one of them may be this thread, interrupted by a
+        // signal handler that exits.
         let begin = Instant::now();
         while self.headless.load(Ordering::Acquire) > 0 {
             if begin.elapsed() > Duration::from_millis(200) {
-                // Then the file stays one that was not closed.
+                // Leave the file marked as not closed.
                 return;
             }
             std::thread::yield_now();
@@ -343,7 +350,7 @@ impl TraceFile {
             return;
         }
         let used = offset_of(growing.used);
-        // A file that stays longer than needed is read all the same; one with chunks that nobody could use was not closed.
+        // A file that stays longer than needed is still readable. One with unusable chunks is not marked as closed.
         if self.file.set_len(used).is_ok() && growing.spare.is_empty() {
             self.u32_at(CHUNKS_OFFSET).store(growing.used + 1, Ordering::Relaxed);
         }
@@ -354,18 +361,18 @@ impl TraceFile {
     }
 }
 
-/// Writes the head of a chunk that is nobody's, and gives the chunk away.
+/// Writes the header of a chunk that has no owner, and returns the chunk.
 fn begin_chunk(start: *mut u8, head: &ChunkHead) -> Chunk {
     let head = head.encode();
-    // The mark comes last: without it, a head that a kill left unfinished is an unused chunk and not a damaged one.
-    // SAFETY: the chunk lies whole within a stretch, and nobody else has it.
+    // Write the magic number last. If a kill interrupts this, the chunk then reads as unused rather than damaged.
+    // SAFETY: the whole chunk lies within one mapping, and no other thread has it.
     unsafe { std::ptr::copy_nonoverlapping(head[4..].as_ptr(), start.add(4), CHUNK_HEAD - 4) };
     let chunk = Chunk { start };
     protocol::publish(chunk.u32_at(0), u32::from_ne_bytes([head[0], head[1], head[2], head[3]]));
     chunk
 }
 
-/// A chunk of the mapped file. Whoever has it is its only writer.
+/// A chunk of the mapped file. Its owner is its only writer.
 #[derive(Debug)]
 pub(crate) struct Chunk {
     start: *mut u8,
@@ -376,7 +383,7 @@ pub(crate) struct Chunk {
 unsafe impl Send for Chunk {}
 
 impl Chunk {
-    /// Room for records.
+    /// The capacity for records, in bytes.
     pub(crate) const ROOM: usize = CHUNK_SIZE - CHUNK_HEAD;
 
     /// Where records begin; [`Chunk::ROOM`] bytes are there.
@@ -384,13 +391,13 @@ impl Chunk {
         self.start.wrapping_add(CHUNK_HEAD)
     }
 
-    /// The number of bytes that count; storing it commits them.
+    /// The committed length of the payload. Storing a new length commits the bytes up to it.
     #[inline]
     pub(crate) fn committed(&self) -> &AtomicU32 {
         self.u32_at(chunk_offset::COMMITTED)
     }
 
-    /// Closes a chunk for good, under the sum of its `len` bytes that were committed.
+    /// Closes the chunk permanently, and stores the checksum of its `len` committed bytes.
     pub(crate) fn seal(self, len: usize) {
         assert!(len <= Chunk::ROOM);
         // SAFETY: the payload is that long, and was written by this owner or one that handed the chunk over.

@@ -1,18 +1,20 @@
-//! Processes that fork.
+//! Keeps recording correct across `fork`, by giving the child process a trace file of its own.
 //!
-//! A child has all memory of its parent as it was at the fork, but of its threads only the one that forked; and the mapped file
-//! it shares with its parent, so that it must not write there. As soon as it has something to say it gets a file of its own:
-//! what the parent had defined is copied there, and the mappings that its own memory leads to are put over it, so that every
-//! id and every pointer keeps its meaning. A child that says nothing, as one that calls `exec` at once, leaves no file.
+//! A child inherits its parent's memory, but only the thread that forked. It shares the mapped trace file with its
+//! parent, so it must not write there. At its first event, the child creates a new file and copies the parent's
+//! definitions into it. It then maps the new file over the regions that its memory points into, so every id and pointer
+//! stays valid. A child that records nothing, such as one that calls `exec` at once, leaves no file.
 //!
-//! # What is not there
-//! - *Other threads*, which may have held locks of this crate: so [`before`] takes them all, and both sides let them go.
-//! - *The thread's own patience*: a signal handler may fork amid a record. Nothing is locked then, and that child records nothing.
-//! - *A word of the C library*: who forks by a bare system call (`clone`, `SYS_fork`) tells nobody. The page of [`super::STATE`]
-//!   is empty in such a child, as the kernel was asked to make it, so that it notices at its next call site, and records
-//!   nothing: threads that it does not have may have been anywhere. (Linux before 4.14 and other systems empty no page; such a
-//!   child would write into its parent's trace.) `vfork` and `posix_spawn` share the parent's memory until they call `exec`, and
-//!   so what they say is said by the parent.
+//! # Special cases
+//! - **Locks held by other threads.** Those threads do not exist in the child. So [`before`] acquires all locks of this
+//!   crate, and both processes release them after the fork.
+//! - **A fork in a signal handler**, in the middle of a record. No locks are acquired, and that child records nothing.
+//! - **A raw system call** (`clone`, `SYS_fork`), which skips the C library's fork handlers. The kernel is asked to
+//!   zero the page of [`super::STATE`] in children, so such a child notices at its next call site. It records nothing,
+//!   because the parent's other threads may have been in any state. Linux before 4.14 and other systems do not zero the
+//!   page, and such a child would write into its parent's trace.
+//! - **`vfork` and `posix_spawn`.** The child shares the parent's memory until it calls `exec`, so its events are
+//!   recorded as the parent's.
 
 use std::cell::Cell;
 use std::io;
@@ -32,14 +34,14 @@ use crate::recording::context::peer::{self, Latest};
 use crate::recording::context::test_scope::{self, Runs};
 use crate::recording::globals::{self, SpanPeers, ThreadScopes};
 
-/// Under which key a forked child's trace says whose child it is.
+/// The metadata key under which a forked child's trace stores the parent's process id.
 const PARENT: &str = "parent";
 
 /// In a forked child that has no file yet: the id of its parent. 0 in all others.
 static PARENT_ID: AtomicU32 = AtomicU32::new(0);
 
-/// All locks of this crate, in the order in which others take them, so that none is held by a thread that the child will not
-/// have.
+/// Guards for all locks of this crate, in the usual lock order. Holding them across the fork ensures that none is held
+/// by a thread that the child will not have.
 struct Locks {
     _peers: MutexGuard<'static, Latest>,
     _tests: MutexGuard<'static, Runs>,
@@ -63,7 +65,7 @@ thread_local! {
     static LOCKS: Cell<Option<ManuallyDrop<Locks>>> = const { Cell::new(None) };
 }
 
-/// From now on forks are seen.
+/// Installs the fork handlers, once.
 pub(super) fn watch() {
     static WATCHED: AtomicBool = AtomicBool::new(false);
     if !WATCHED.swap(true, Ordering::Relaxed) {
@@ -106,7 +108,7 @@ extern "C" fn after_in_child() {
     match locks {
         Some(Locks { _recorder: Some(_locked), parent, .. }) => {
             PARENT_ID.store(parent, Ordering::Relaxed);
-            // Else the parent's trace would look as if somebody wrote it, as long as this child lives.
+            // Otherwise the parent's trace would appear to be in use for as long as this child lives.
             recorder.file.let_go();
             writer::leave_to_parent();
             STATE.has_begun.store(false, Ordering::Relaxed);
@@ -115,7 +117,7 @@ extern "C" fn after_in_child() {
         // Its parent was itself a child that records nothing.
         Some(_) => STATE.now.store(OFF, Ordering::Relaxed),
         None => {
-            // What was interrupted will go on, and write where it wrote.
+            // The interrupted record will resume at the same address, so replace the mappings with private memory.
             holes::cover_all();
             STATE.now.store(OFF, Ordering::Relaxed);
         }
@@ -127,7 +129,7 @@ pub(super) fn is_new_child() -> bool {
     PARENT_ID.load(Ordering::Relaxed) != 0
 }
 
-/// Gives the forked child that this is a file of its own, at `path` or beside it.
+/// Gives this forked child its own file, at `path` or under a similar name.
 pub(super) fn go_on(recorder: &Recorder, path: &Path) -> io::Result<()> {
     let parent = PARENT_ID.swap(0, Ordering::Relaxed);
     recorder.file.begin_anew(path, &recorder.folder)?;

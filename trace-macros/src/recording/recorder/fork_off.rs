@@ -1,4 +1,5 @@
-//! Where nothing forks, nobody is a child.
+//! The stub of the recorder's `fork` handling for systems without `fork`, such as Windows. No process there is a forked
+//! child, so there is nothing to do.
 
 use std::io;
 use std::path::Path;

@@ -1,4 +1,7 @@
-//! How the file grows: in stretches that are mapped whole and cut into chunks; and which chunks a ring takes again.
+//! Allocates space in the trace file.
+//!
+//! The file grows in *stretches*: regions of doubling size, each of which is mapped at once and divided into fixed-size
+//! chunks. In ring-buffer mode, this module also keeps the queue of closed chunks, so that the oldest can be reused.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -13,7 +16,7 @@ use super::{holes, os};
 const FIRST_STRETCH: u32 = 32;
 const LAST_STRETCH: u32 = 2048;
 
-/// What is known of a file that grows, under its lock.
+/// The allocation state of the trace file, which is protected by the file's lock.
 pub(super) struct Growing {
     /// How many stretches are mapped.
     stretches: u32,
@@ -24,12 +27,13 @@ pub(super) struct Growing {
     limit: u32,
     /// Once the process is exiting: the limit for all threads but the exiting one.
     limit_at_exit: Option<u32>,
-    /// Chunks that were taken in vain: the disk had no room for them.
+    /// Chunks that were taken but could not be used, because the disk had no space for them.
     pub(super) spare: Vec<Place>,
-    /// How long the file was made, and the sum of its head: what it is as long as nobody else changes it.
+    /// The expected length of the file and checksum of its header. They differ only if another program changed the
+    /// file.
     pub(super) len: u64,
     pub(super) head_crc: u32,
-    /// It was said that the file cannot grow.
+    /// Whether the warning that the file cannot grow has been printed.
     pub(super) has_complained: bool,
     /// Chunks taken so far, those that were taken again included.
     taken: u64,
@@ -37,7 +41,7 @@ pub(super) struct Growing {
     pub(super) newest: Option<u32>,
     pub(super) ring: Option<Ring>,
     pub(super) closed: bool,
-    /// Somebody else has cut the file short, or put something else in its place.
+    /// Whether another program has truncated or replaced the file.
     pub(super) is_cut: bool,
 }
 
@@ -48,12 +52,12 @@ pub(super) struct Place {
     pub(super) number: u32,
 }
 
-/// The chunks of events of a trace that keeps its latest events only.
+/// The event chunks of a ring-buffer trace, which keeps only its latest events.
 pub(super) struct Ring {
-    /// How many chunks there may be, as long as some of them are closed.
+    /// The number of chunks at which reuse begins. The ring exceeds it only while no chunk is closed.
     limit: usize,
     pub(super) chunks: usize,
-    /// Those that are closed, in this order.
+    /// The closed chunks, oldest first.
     pub(super) closed: VecDeque<Closed>,
 }
 
@@ -63,7 +67,7 @@ pub(super) struct Closed {
     pub(super) contents: Contents,
 }
 
-/// What a chunk of events holds. Kept beside the file, in which anybody may write what he likes.
+/// A summary of an event chunk. It is kept in memory, because other programs can modify the file.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Contents {
     /// Its committed bytes.
@@ -75,13 +79,13 @@ pub(crate) struct Contents {
 
 impl Ring {
     fn new(chunks: u64) -> Self {
-        // With fewer, two threads would overwrite each other's last words.
+        // With fewer chunks, two threads would overwrite each other's latest events.
         let limit = usize::try_from(chunks).unwrap_or(usize::MAX).max(4);
         // So that closing one later does not allocate, as a rule.
         Ring { limit, chunks: 0, closed: VecDeque::with_capacity(limit.min(1 << 16)) }
     }
 
-    /// The oldest chunk, if there are as many as there may be.
+    /// Takes the oldest closed chunk, if the ring has reached its limit.
     pub(super) fn oldest(&mut self) -> Option<Closed> {
         if self.chunks < self.limit { None } else { self.closed.pop_front() }
     }
@@ -123,23 +127,24 @@ impl Growing {
         self.ring.as_mut().filter(|_| self.limit_at_exit.is_none())
     }
 
-    /// More stretches than this a file of `limit` chunks never has.
+    /// An upper bound on the number of stretches in a file of `limit` chunks.
     fn most_stretches(limit: u32) -> usize {
         (limit / LAST_STRETCH) as usize + 8
     }
 
-    /// Makes the first stretch, and writes `head` at its begin, which is returned.
+    /// Maps the first stretch, writes `head` at its start, and returns that address.
     pub(super) fn begin(&mut self, file: &File, head: &FileHead) -> io::Result<*mut u8> {
         holes::begin(Self::most_stretches(self.limit));
         let (start, head) = (self.grow(file)?, head.encode());
-        // SAFETY: the first stretch is longer than the head, nobody else knows it yet, and bytes do not overlap.
+        // SAFETY: the first stretch is longer than the header, no other thread knows its address yet, and the two
+        // ranges do not overlap.
         unsafe { std::ptr::copy_nonoverlapping(head.as_ptr(), start, FILE_HEAD) };
         let crc = &head[HEAD_CRC_OFFSET..];
         self.head_crc = u32::from_ne_bytes([crc[0], crc[1], crc[2], crc[3]]);
         Ok(start)
     }
 
-    /// All that it says is of a file that is another process's.
+    /// Resets the state in a forked child, where it describes the parent's file.
     #[cfg(unix)]
     pub(super) fn forget(&mut self) {
         self.stretches = 0;
@@ -153,7 +158,7 @@ impl Growing {
         (self.closed, self.is_cut, self.has_complained) = (false, false, false);
     }
 
-    /// The number of another chunk that is taken.
+    /// Counts one more chunk as taken, and returns its generation number.
     pub(super) fn count(&mut self) -> u64 {
         self.taken += 1;
         self.taken - 1

@@ -1,4 +1,7 @@
-//! What is known of a hold until it ends, and where that lies if nobody carries it along.
+//! Remembers a lock acquisition until its release is recorded.
+//!
+//! A *hold* is the period during which a task holds a lock. [`Hold`] has the data that the release event needs.
+//! [`HoldCell`] stores it inside the lock, so that the lock's guard does not have to carry it.
 
 use std::num::NonZeroU64;
 use std::panic::Location;
@@ -7,21 +10,23 @@ use std::sync::atomic::{AtomicPtr, AtomicU64, Ordering};
 
 use super::{Packed, Pin};
 
-/// A hold whose begin was recorded.
+/// A lock acquisition that was recorded and has not been released yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Hold {
-    /// The line that made it.
+    /// The source line that acquired the lock.
     pub(crate) caller: &'static Location<'static>,
-    /// Its number among those of its lock.
+    /// Its sequence number among the acquisitions of this lock.
     pub(crate) seq: u64,
-    /// What the file keeps of it.
+    /// The copy of the acquire record in the task's slot in the trace file.
     pub(crate) pin: Pin,
     /// The values of its release, if the acquire has encoded them.
     pub(crate) packed: Option<Packed>,
 }
 
-/// Room for the hold of one task at a time, which alone uses it; something else (a lock) orders one such task after the other.
-/// So relaxed atomics do: they cost as much as plain fields, and if a caller is wrong, so is the trace and nothing else.
+/// Storage for the hold of one task at a time. Only that task uses it, and the lock itself orders successive holders.
+///
+/// Relaxed atomics are therefore enough. They cost the same as plain fields, and a caller's mistake can only make the
+/// trace wrong.
 #[derive(Debug)]
 pub(crate) struct HoldCell {
     seq: AtomicU64,
@@ -32,7 +37,7 @@ pub(crate) struct HoldCell {
 }
 
 impl HoldCell {
-    /// Without a hold.
+    /// Creates an empty cell.
     pub(crate) const fn new() -> Self {
         HoldCell {
             seq: AtomicU64::new(0),
@@ -47,7 +52,7 @@ impl HoldCell {
         self.caller.load(Ordering::Relaxed).is_null()
     }
 
-    /// Its number, if there is one.
+    /// Returns the sequence number of the stored hold, if there is one.
     pub(crate) fn seq(&self) -> u64 {
         self.seq.load(Ordering::Relaxed)
     }
@@ -64,7 +69,7 @@ impl HoldCell {
     #[inline(always)]
     pub(crate) fn take(&self) -> Option<Hold> {
         let caller = self.caller.load(Ordering::Relaxed);
-        // SAFETY: it is null or came from a reference to what is never freed, in `put`.
+        // SAFETY: the pointer is null, or `put` made it from a `'static` reference.
         let caller = unsafe { caller.as_ref() }?;
         self.caller.store(null_mut(), Ordering::Relaxed);
         let pin = Pin(self.pin.load(Ordering::Relaxed));

@@ -1,12 +1,14 @@
-//! What becomes of a mapping whose file is gone from under it: somebody has cut the file short, or the disk had no room for a page
-//! after all. A store there raises SIGBUS, which would end the program that we only watch.
+//! Keeps the traced program alive when the storage behind the memory-mapped trace file disappears.
 //!
-//! So the recorder handles that signal. If the address lies in one of its mappings, memory of the process takes the place of the
-//! chunk: the program goes on, and what it stores there is lost. The file keeps the chunk as it was, whole up to its last committed
-//! record. Every other SIGBUS goes on to whoever handled it before.
+//! That happens if another program truncates the file, or if the disk has no space for a page that was reserved. A
+//! store to such a page raises SIGBUS, which would kill the program.
 //!
-//! What this does not cover: a thread that blocks SIGBUS, and a program that puts a handler of its own in the place of ours after
-//! the recorder has begun and does not hand on. Both die as they would by any file that they have mapped.
+//! The recorder therefore handles SIGBUS. If the address is in one of its mappings, it replaces that chunk with
+//! anonymous memory. The program continues, and what it writes to the chunk is lost. In the file, the chunk stays valid
+//! up to its last committed record. Every other SIGBUS is forwarded to the previous handler.
+//!
+//! Two cases are not protected: a thread that blocks SIGBUS, and a program that later installs its own handler and does
+//! not forward the signal. Both crash, as they would with any other mapped file.
 
 use std::ptr::null_mut;
 use std::sync::OnceLock;
@@ -19,10 +21,10 @@ use super::os::cover_by_memory;
 
 /// The mappings of a trace file. They are never unmapped, so the list only grows, and can be walked without a lock.
 struct Mappings {
-    /// The file's first mapping begins with its head, which is no chunk.
+    /// The first mapping begins with the file header, which is not a chunk.
     all: Box<[Mapping]>,
     used: AtomicUsize,
-    /// Those of the file that the process had before it forked.
+    /// The mappings of the parent's file, in a forked child.
     before: *const Mappings,
 }
 
@@ -33,18 +35,18 @@ struct Mapping {
 }
 
 static MAPPINGS: AtomicPtr<Mappings> = AtomicPtr::new(null_mut());
-/// Whether something was covered.
+/// Whether part of a mapping has been replaced with anonymous memory.
 static COVERED: AtomicBool = AtomicBool::new(false);
-/// Who handled the signal before.
+/// The previous SIGBUS handler.
 static BEFORE: OnceLock<libc::sigaction> = OnceLock::new();
 
-/// Whether stores have gone to memory of the process, because there was no file behind a mapping any more.
+/// Whether writes have gone to anonymous memory because a mapping lost its backing file.
 pub(super) fn were_covered() -> bool {
     COVERED.load(Ordering::Relaxed)
 }
 
-/// There is a new file, which will have at most so many mappings. (What a signal handler says may make the file grow, and must not
-/// allocate then.)
+/// Prepares for a new file with at most `most` mappings. The list is allocated now, because an event in a signal
+/// handler may grow the file and must not allocate.
 pub(super) fn begin(most: usize) {
     if MAPPINGS.load(Ordering::Relaxed).is_null() {
         handle();
@@ -55,9 +57,9 @@ pub(super) fn begin(most: usize) {
     COVERED.store(false, Ordering::Relaxed);
 }
 
-/// From now on the program survives it if the file is gone from under its next mapping. One call at a time.
+/// Registers a new mapping, so that the program survives a SIGBUS in it. Calls must not run concurrently.
 pub(super) fn cover(start: *mut u8, len: usize) {
-    // SAFETY: what was stored there was leaked.
+    // SAFETY: the pointer is null or points to a leaked `Box`.
     let Some(mappings) = (unsafe { MAPPINGS.load(Ordering::Acquire).as_ref() }) else { return };
     let used = mappings.used.load(Ordering::Relaxed);
     if let Some(mapping) = mappings.all.get(used) {
@@ -67,10 +69,10 @@ pub(super) fn cover(start: *mut u8, len: usize) {
     }
 }
 
-/// Calls `visit` with begin, length and length of the head of each mapping, until it says that it was the right one.
+/// Calls `visit` with the start, length and header length of each mapping, until it returns `true`.
 fn find(mut visit: impl FnMut(usize, usize, usize) -> bool) -> bool {
     let mut next = MAPPINGS.load(Ordering::Acquire).cast_const();
-    // SAFETY: what the list leads to was leaked.
+    // SAFETY: every node of the list is a leaked `Box`.
     while let Some(mappings) = unsafe { next.as_ref() } {
         for (number, mapping) in mappings.all[..mappings.used.load(Ordering::Acquire)].iter().enumerate() {
             let head = if number == 0 { FILE_HEAD } else { 0 };
@@ -83,18 +85,18 @@ fn find(mut visit: impl FnMut(usize, usize, usize) -> bool) -> bool {
     false
 }
 
-/// Puts memory of the process in the place of the file's head, which is mapped at `start`.
+/// Replaces the file header, which is mapped at `start`, with anonymous memory.
 pub(super) fn cover_head(start: *mut u8) {
     cover_by_memory(start.addr(), FILE_HEAD);
 }
 
-/// Puts memory of the process in the place of the whole file: what is written from now on is lost. A forked child may do so.
+/// Replaces all mappings with anonymous memory, so that later writes are lost. It is safe to call in a forked child.
 pub(super) fn cover_all() {
     find(|start, len, _| !cover_by_memory(start, len));
 }
 
 fn handle() {
-    // SAFETY: a `sigaction` of zeros is a valid one, and all pointers lead to such.
+    // SAFETY: a zeroed `sigaction` is valid, and every non-null pointer points to a valid one.
     unsafe {
         let mut before = std::mem::zeroed::<libc::sigaction>();
         if libc::sigaction(libc::SIGBUS, std::ptr::null(), &raw mut before) != 0 {
@@ -109,17 +111,17 @@ fn handle() {
     }
 }
 
-/// Does only what a signal handler may do.
+/// The SIGBUS handler. It must stay async-signal-safe.
 extern "C" fn on_signal(signal: libc::c_int, info: *mut libc::siginfo_t, context: *mut libc::c_void) {
     // SAFETY: the kernel hands over a valid `info`.
     let (code, address) = unsafe { ((*info).si_code, (*info).si_addr().addr()) };
-    // What processes send has no address; their codes are not above 0.
+    // A signal that a process sent has a code of at most 0, and no fault address.
     if code <= 0 || !cover_at(address) {
         hand_on(signal, code, info, context);
     }
 }
 
-/// Puts memory of the process in the place of the chunk (or the file's head) that has this address; whether there is one.
+/// Replaces the chunk or file header that contains `address` with anonymous memory. Returns whether it did.
 fn cover_at(address: usize) -> bool {
     let mut is_covered = false;
     find(|start, len, head| {
@@ -138,7 +140,7 @@ fn cover_at(address: usize) -> bool {
     is_covered
 }
 
-/// Does as if our handler were not there.
+/// Handles the signal as if our handler were not installed.
 fn hand_on(signal: libc::c_int, code: libc::c_int, info: *mut libc::siginfo_t, context: *mut libc::c_void) {
     let Some(before) = BEFORE.get() else { return };
     match before.sa_sigaction {

@@ -1,4 +1,7 @@
-//! Where a file that is mapped cannot be cut short, no mapping ever loses it.
+//! The stub of the recorder's SIGBUS handling for systems other than Unix.
+//!
+//! On Unix, the recorder must survive the truncation of its memory-mapped trace file. On these systems a mapped file
+//! cannot be truncated, so there is nothing to do.
 
 pub(super) fn were_covered() -> bool {
     false

@@ -1,16 +1,19 @@
-//! Source lines that any thread finds without a lock. Each new thread comes to the same lines as those before it, and a program may
-//! start one for each request.
+//! A fixed-size hash table that maps source locations to their ids in the trace's string table, and is read without a
+//! lock.
+//!
+//! It is shared by all threads rather than thread-local. A program may start a thread for each request, and each new
+//! thread passes the same source lines as the previous ones.
 
 use std::panic::Location;
 use std::ptr::null_mut;
 use std::sync::atomic::{AtomicPtr, AtomicU32, Ordering};
 
-/// So many lines find a place, as long as they are well spread; the others are looked up under the lock.
+/// The number of buckets. A location that finds no free bucket is looked up under the definitions lock instead.
 const PLACES: usize = 1024;
-/// So many places may a line have, one beside the other.
+/// The number of consecutive buckets that are probed for a location.
 const CHOICES: usize = 4;
 
-/// Lines with the ids of their texts. None is ever taken away.
+/// Source locations with their string ids. Entries are never removed.
 pub(super) struct Lines(Box<[Place; PLACES + CHOICES]>);
 
 type Place = (AtomicPtr<Location<'static>>, AtomicU32);
@@ -22,7 +25,7 @@ impl Default for Lines {
 }
 
 impl Lines {
-    /// The first of its places.
+    /// Returns the first bucket to probe for `line`.
     #[inline(always)]
     fn first(line: *const Location<'static>) -> usize {
         line.addr() / align_of::<Location<'static>>() % PLACES
@@ -32,7 +35,7 @@ impl Lines {
         &self.0[Self::first(line)..][..CHOICES]
     }
 
-    /// The id of the text of `line`, if it has the first of its places.
+    /// Returns the string id of `line`, if it is in its first bucket.
     #[inline(always)]
     pub(super) fn find_first(&self, line: *const Location<'static>) -> Option<u32> {
         let (known, id) = &self.0[Self::first(line)];
@@ -40,14 +43,14 @@ impl Lines {
         std::ptr::eq(known.load(Ordering::Acquire), line).then(|| id.load(Ordering::Relaxed))
     }
 
-    /// The id of the text of `line`, if it has a place.
+    /// Returns the string id of `line`, if it is in the table.
     pub(super) fn find(&self, line: *const Location<'static>) -> Option<u32> {
-        // Acquire: the id stands there, and its text in the trace, before the line does.
+        // Acquire: the id is stored, and its string is committed to the trace, before the location is published.
         let known = self.places(line).iter().find(|(known, _)| std::ptr::eq(known.load(Ordering::Acquire), line));
         known.map(|(_, id)| id.load(Ordering::Relaxed))
     }
 
-    /// Gives `line` a place if there is one. One call at a time, and once for each line.
+    /// Inserts `line` if one of its buckets is free. Call it once for each line, and never concurrently.
     pub(super) fn add(&self, line: *const Location<'static>, id: u32) {
         if let Some((place, text)) = self.places(line).iter().find(|(known, _)| known.load(Ordering::Relaxed).is_null())
         {

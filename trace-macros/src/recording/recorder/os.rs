@@ -1,5 +1,6 @@
-//! All that is particular to an operating system or processor; every function has a correct path everywhere. (Signals have a file
-//! of their own: `holes.rs`.)
+//! The recorder's platform-specific code: clocks, file mapping and locking, and exit and fork hooks.
+//!
+//! Each function has a correct fallback on platforms that lack the feature it uses. Signal handling is in `holes.rs`.
 
 mod machine;
 mod simulator;
@@ -37,7 +38,7 @@ impl RecorderClock {
         RecorderClock { tick, base_ticks, start: Instant::now(), simulated }
     }
 
-    /// The time in ticks; never falls on one thread.
+    /// Returns the time in ticks. It never decreases on one thread.
     #[inline]
     pub(crate) fn ticks(&self) -> u64 {
         match self.tick {
@@ -50,7 +51,7 @@ impl RecorderClock {
         self.simulated.map_or_else(|| self.start.elapsed().as_nanos() as u64, |clock| clock())
     }
 
-    /// The first time that is later than `floor`.
+    /// Spins until the time is later than `floor`, and returns it.
     pub(crate) fn ticks_after(&self, floor: u64) -> u64 {
         loop {
             let ticks = self.ticks();
@@ -61,7 +62,8 @@ impl RecorderClock {
         }
     }
 
-    /// Ticks and nanoseconds of one moment: of several readings the one in which the least time passed in between.
+    /// Returns the current time in both ticks and nanoseconds. Of three readings, it uses the one that took the least
+    /// time.
     pub(crate) fn pair(&self) -> (u64, u64) {
         let read = || {
             let before = self.ticks();
@@ -104,8 +106,8 @@ pub(crate) fn reserve(file: &File, from: u64, len: u64) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     {
         use std::os::fd::AsRawFd;
-        // In pieces: before Linux 6.13 a signal makes tmpfs give up on the whole call, and a timer of a
-        // profiler would let a long one never come to its end.
+        // Allocate in pieces. Before Linux 6.13, a signal makes tmpfs abandon the whole call, so a profiler's timer
+        // could keep a long call from ever finishing.
         const PIECE: u64 = 1 << 20;
         let mut at = from;
         while at < len {
@@ -161,7 +163,7 @@ fn write_zeros(file: &File, from: u64, len: u64) -> io::Result<()> {
 /// a fault on a page that is not in the page cache makes the kernel read ahead by megabytes, which holds the thread up for
 /// more than a millisecond, though there is nothing to read in a file that is new.
 ///
-/// An error means that the disk has no room for it after all: not every file system keeps what it has promised.
+/// An error means that the disk is full after all. Not every file system honors a reservation.
 pub(crate) fn populate(file: &File, offset: u64, start: *mut u8, len: usize) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     {
@@ -192,21 +194,22 @@ pub(crate) fn populate(file: &File, offset: u64, start: *mut u8, len: usize) -> 
     Ok(())
 }
 
-/// Puts memory of the process in the place of what is mapped there; whether that was possible. A signal handler may do so.
+/// Replaces a mapped range with anonymous memory, and returns whether that worked. It is safe to call in a signal
+/// handler.
 #[cfg(unix)]
 pub(crate) fn cover_by_memory(start: usize, len: usize) -> bool {
-    // SAFETY: it only asks for a number.
+    // SAFETY: the call only queries a number.
     let page = unsafe { libc::sysconf(libc::_SC_PAGESIZE) } as usize;
-    // Where pages are larger than ours, their other parts go with them.
+    // If the system's pages are larger than the range, the rest of those pages is replaced too.
     let (begin, end) = (start / page * page, (start + len).next_multiple_of(page));
     let (access, sort) =
         (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED);
     let begin = std::ptr::without_provenance_mut(begin);
-    // SAFETY: the range lies in a mapping of ours, which is only used as bytes that anybody may change at any time.
+    // SAFETY: the range lies in one of our mappings, which is only used as bytes that may change at any time.
     unsafe { libc::mmap(begin, end - begin.addr(), access, sort, -1, 0) == begin }
 }
 
-/// Says something on stderr, past the lock that the program may hold on it.
+/// Prints a warning to stderr, bypassing the stderr lock, which the program may hold.
 pub(crate) fn say(text: fmt::Arguments<'_>) {
     let line = format!("peerscope: {text}\n");
     #[cfg(unix)]
@@ -217,7 +220,7 @@ pub(crate) fn say(text: fmt::Arguments<'_>) {
             match usize::try_from(unsafe { libc::write(2, rest.as_ptr().cast(), rest.len()) }) {
                 Ok(written) => rest = &rest[written..],
                 Err(_) if io::Error::last_os_error().kind() == io::ErrorKind::Interrupted => {}
-                // If stderr is closed, there is nobody to tell.
+                // If stderr is closed, the warning is dropped.
                 Err(_) => return,
             }
         }
@@ -229,8 +232,8 @@ pub(crate) fn say(text: fmt::Arguments<'_>) {
     }
 }
 
-/// Lets the processes below `process` look at this one as debuggers do. Where Linux asks for that (Yama, as most distributions have
-/// it), they could otherwise only look at processes that they have started; elsewhere it changes nothing.
+/// Allows `process` and its descendants to attach to this process with `ptrace`. Under Linux's Yama module, which most
+/// distributions enable, they could otherwise attach only to their own descendants. Elsewhere it has no effect.
 pub(crate) fn let_debuggers_look(process: u32) {
     #[cfg(target_os = "linux")]
     // SAFETY: the call takes numbers only.
@@ -241,14 +244,15 @@ pub(crate) fn let_debuggers_look(process: u32) {
     let _ = process;
 }
 
-/// When this process began, in a unit of the system's own: with its id it names the process for good.
+/// Returns the start time of this process, in the system's units. Together with the process id, it identifies the
+/// process.
 pub(crate) fn process_start() -> Option<u64> {
     // The program's name stands in parentheses, and may itself have some.
     let status = std::fs::read_to_string("/proc/self/stat").ok()?;
     status.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()
 }
 
-/// Whether the process has no more than so many threads; no where the system does not say it, as Linux does.
+/// Whether the process has at most `most` threads. It is always `false` on systems other than Linux.
 pub(crate) fn has_threads_at_most(most: usize) -> bool {
     threads().is_some_and(|threads| threads.count() <= most)
 }
@@ -345,8 +349,8 @@ pub(crate) fn at_exit(hook: fn(Option<i32>)) {
     }
 }
 
-/// Calls `before` whenever this process forks, then `in_parent` and, before anything else runs there, `in_child`. (A child by a
-/// bare system call goes unseen.)
+/// Registers fork handlers: `before` runs before each fork, then `in_parent` in the parent and `in_child` first thing
+/// in the child. A raw system call bypasses them.
 #[cfg(unix)]
 pub(crate) fn around_forks(before: extern "C" fn(), in_parent: extern "C" fn(), in_child: extern "C" fn()) {
     unsafe extern "C" {
@@ -360,19 +364,19 @@ pub(crate) fn around_forks(before: extern "C" fn(), in_parent: extern "C" fn(), 
     unsafe { pthread_atfork(Some(before), Some(in_parent), Some(in_child)) };
 }
 
-/// Has the system empty `page` in every child that is forked, where it can: whoever looks there notices.
+/// Asks the kernel to zero `page` in every forked child, where that is supported, so that a child can detect the fork.
 pub(crate) fn empty_in_children<T>(page: &'static T) {
     #[cfg(target_os = "linux")]
     {
         let start = std::ptr::from_ref(page).cast_mut().cast();
-        // SAFETY: the advice changes nothing in this process, and `page` is made to be empty.
+        // SAFETY: the advice changes nothing in this process, and all zeros is a valid value for `page`.
         unsafe { libc::madvise(start, size_of::<T>(), libc::MADV_WIPEONFORK) };
     }
     #[cfg(not(target_os = "linux"))]
     let _ = page;
 }
 
-/// Closes `file` but for its descriptor, which stays taken. A forked child may do so.
+/// Closes the file behind `file`, but keeps its descriptor number in use. It is safe to call in a forked child.
 #[cfg(unix)]
 pub(crate) fn let_go(file: &File) {
     use std::os::fd::AsRawFd;
@@ -387,7 +391,7 @@ pub(crate) fn let_go(file: &File) {
     }
 }
 
-/// From now on the descriptor of `old` leads to `new`.
+/// Makes the descriptor of `old` refer to the file of `new`.
 #[cfg(unix)]
 pub(crate) fn replace(old: &File, new: &File) -> io::Result<()> {
     use std::os::fd::AsRawFd;

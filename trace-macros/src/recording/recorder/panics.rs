@@ -1,8 +1,11 @@
-//! Panics are recorded when they happen: before anything is unwound, so that whatever the task held it still holds, and before
-//! a program that aborts by panics is gone.
+//! A panic hook that records each panic in the trace.
 //!
-//! What becomes of a panic nobody knows at that moment, so it is a line of the log (level `error`, topic `panic`) and no end of
-//! anything. If a tracked thread or task ends by it, its `task.end` says so later.
+//! The hook runs before unwinding, so the trace shows the locks that the task still holds. It also runs before a
+//! program built with `panic = "abort"` is terminated.
+//!
+//! At that moment it is unknown whether the panic will be caught. It is therefore recorded as a log line (level
+//! `error`, topic `panic`), not as the end of a task. If it does end a tracked thread or task, the later `task.end`
+//! event shows that.
 
 use std::panic::{self, PanicHookInfo};
 
@@ -13,9 +16,9 @@ use crate::recording::context::scope::with_current;
 use crate::recording::context::test_scope::LAST_PANIC;
 use crate::recording::site::Site;
 
-/// Has every panic recorded from now on, by a hook that hands on to the one before it.
+/// Installs a hook that records each panic and then calls the previous hook.
 pub(super) fn record_all() {
-    // Hooks cannot be changed by who panics: a recorder that begins amid a panic has none.
+    // A panicking thread cannot change the hook, so a recorder that starts during a panic installs none.
     if std::thread::panicking() {
         return;
     }

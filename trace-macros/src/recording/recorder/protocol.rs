@@ -1,41 +1,47 @@
-//! The few stores by which records, chunks and pins begin to exist for those who read the file while it is written. All
-//! that the format promises about a running or killed program rests on their order, and on nothing else.
+//! The atomic operations that make data in the memory-mapped trace file visible to a concurrent reader.
+//!
+//! They publish records, chunks and *pins*. A pin is a reusable cell that holds a copy of one record, such as a task's
+//! current wait. Every guarantee that the format gives about a running or killed program rests only on the order of
+//! these stores.
 //!
 //! # Memory ordering
-//! A reader is another thread or another process; it takes no lock and the writer never waits for it. So each thing is
-//! written in full first, and then one word says, with *release*, that it is there: who loads that word with *acquire* sees
-//! the whole thing. [`publish`] does that for records (`committed`), for heads of chunks (their mark) and for the chain of
-//! chunks without events; [`seal`] for the sum of a chunk.
+//! A reader is another thread or process. It takes no lock, and the writer never waits for it. So the writer first
+//! writes the data in full, and then sets one word with a *release* store. A reader that loads that word with *acquire*
+//! sees all of the data. [`publish`] does this for records (the `committed` length), for chunk headers (their magic
+//! number) and for the chain of chunks that hold no events. [`seal`] does it for a chunk's checksum.
 //!
-//! A pin is written again and again, so that a word that says "full" could be an old one: it says "empty" first, and the
-//! *fence* behind that makes sure that nobody who sees a byte of the new record still finds the old one's "full"
-//! afterwards ([`fill`]). A release store in its place would not do: it keeps back what stands before it, not what follows.
+//! A pin is overwritten many times, so a "full" state could be left over from its previous record. As in a seqlock,
+//! [`fill`] first stores "empty" and then issues a *fence*. A reader that has seen any byte of the new record can then
+//! no longer see the old "full" state. A release store would not be enough, because it orders only earlier writes, not
+//! later ones.
 //!
-//! This process itself reads pins only before it forks ([`look`]). It knows which of its loads comes first, as a reader of the file
-//! does not, so that one look is enough.
+//! The recording process itself reads pins only before it forks ([`look`]). Unlike a reader of the file, it controls
+//! the order of its loads, so one pass is enough.
 //!
-//! A kill needs no order at all: the page cache has what the program's threads have stored, each thread's stores in the
-//! order of the program. What needs it are readers meanwhile, and processors that show a thread's stores in another order
-//! than it made them (x86-64 does not; there all of this costs no instruction).
+//! Surviving a kill needs no ordering: the page cache keeps each thread's stores, in program order. Ordering matters
+//! for concurrent readers, on processors that make a thread's stores visible out of order. x86-64 does not, so none of
+//! this costs an instruction there.
 //!
-//! `trace-macros/loom` compiles this file against loom's atomics and tries all that threads, and memory, may do.
+//! `trace-macros/loom` compiles this file against loom's atomics, and checks every interleaving and permitted
+//! reordering.
 
 use super::atomics::{AtomicU32, AtomicU64, Ordering, fence};
 
-/// What this thread wrote before, or took over under a lock, is there from now on: `word` says so by its new `value`.
+/// Publishes everything that this thread has written, or has taken over under a lock, by storing `value` in `word`.
 #[inline(always)]
 pub(crate) fn publish(word: &AtomicU32, value: u32) {
     word.store(value, Ordering::Release);
 }
 
-/// Nothing follows in this chunk, and `sum` is the sum of what was committed.
+/// Marks a chunk as complete. `sum` is the checksum of its committed bytes.
 #[inline]
 pub(crate) fn seal(crc: &AtomicU32, sealed: &AtomicU32, sum: u32) {
     crc.store(sum, Ordering::Relaxed);
     sealed.store(1, Ordering::Release);
 }
 
-/// Puts another record into a pin: `put` stores its parts as atomics (*relaxed*), `full` is the state of the pin with it.
+/// Replaces the record in a pin. `put` writes the record with *relaxed* atomic stores, and `full` is the pin's new
+/// state.
 #[inline(always)]
 pub(crate) fn fill(state: &AtomicU64, full: u64, put: impl FnOnce()) {
     state.store(0, Ordering::Relaxed);
@@ -44,13 +50,14 @@ pub(crate) fn fill(state: &AtomicU64, full: u64, put: impl FnOnce()) {
     state.store(full, Ordering::Release);
 }
 
-/// The slot whose pins are empty is `task`'s from here on: who sees that no longer sees what they kept before.
+/// Assigns a slot with empty pins to `task`. A reader that sees the new owner cannot see the pins' old contents.
 #[inline(always)]
 pub(crate) fn own(owner: &AtomicU64, task: u64) {
     owner.store(task, Ordering::Release);
 }
 
-/// What a pin of this process keeps: `take` loads its parts as atomics (*relaxed*). `None` if it is empty, or changes meanwhile.
+/// Reads a pin of this process. `take` reads the record with *relaxed* atomic loads. Returns `None` if the pin is empty
+/// or changes during the read.
 #[cfg_attr(not(unix), allow(dead_code))]
 #[inline]
 pub(crate) fn look<T>(state: &AtomicU64, take: impl FnOnce(u64) -> T) -> Option<T> {
@@ -59,13 +66,13 @@ pub(crate) fn look<T>(state: &AtomicU64, take: impl FnOnce(u64) -> T) -> Option<
         return None;
     }
     let taken = take(before);
-    // Who has seen a part of the next record finds the state changed.
+    // If `take` saw any part of a newer record, this fence makes the changed state visible.
     fence(Ordering::Acquire);
     (state.load(Ordering::Relaxed) == before).then_some(taken)
 }
 
-/// Takes away what a pin keeps. It needs no order: what filled the pin was seen by whoever empties it, and the next one to
-/// fill it has seen that it is empty.
+/// Empties a pin. This needs no ordering: the thread that empties the pin has seen it filled, and the next thread to
+/// fill it has seen it empty.
 #[inline(always)]
 pub(crate) fn empty(state: &AtomicU64) {
     state.store(0, Ordering::Relaxed);

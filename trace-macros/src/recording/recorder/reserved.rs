@@ -1,4 +1,6 @@
-//! Where the values of a record go.
+//! A write cursor without bounds checks, through which the values of an event are encoded into the trace file.
+//!
+//! The writer reserves space for the maximum size of a record once, so the individual stores need no checks.
 
 use peerscope_format::varint::Sink;
 
@@ -8,7 +10,7 @@ pub(crate) struct Reserved {
 }
 
 impl Reserved {
-    /// What begins at `next`; whoever has it writes no more than there is room for.
+    /// Creates a cursor at `next`. Its user must not write more than the reserved space.
     #[inline(always)]
     pub(super) fn at(next: *mut u8) -> Self {
         Reserved { next }
@@ -20,8 +22,8 @@ impl Reserved {
         self.next
     }
 
-    /// Writes what `put` does, and only then notes where the next byte goes: for several bytes, where the compiler cannot keep
-    /// that in a register.
+    /// Runs `put` on a local copy of the cursor, and stores the new position once at the end. Use it for several bytes,
+    /// where the compiler could not otherwise keep the position in a register.
     #[cfg(feature = "tracing")]
     #[inline(always)]
     pub(crate) fn put_at_once(&mut self, put: impl FnOnce(&mut Reserved)) {
@@ -34,12 +36,12 @@ impl Reserved {
     #[inline]
     pub(crate) fn append_to(buffer: &mut Vec<u8>, max_len: usize, put: impl FnOnce(&mut Reserved)) {
         buffer.reserve(max_len);
-        // SAFETY: there is room for `max_len` more bytes behind the buffer's length.
+        // SAFETY: the buffer has capacity for `max_len` more bytes after its length.
         let start = unsafe { buffer.as_mut_ptr().add(buffer.len()) };
         let mut out = Reserved { next: start };
         put(&mut out);
         let written = out.next as usize - start as usize;
-        // SAFETY: `put` has initialised these bytes, and keeps to what it announced.
+        // SAFETY: `put` has initialized these bytes, and writes at most `max_len`.
         unsafe { buffer.set_len(buffer.len() + written) };
     }
 }
@@ -47,8 +49,8 @@ impl Reserved {
 impl Sink for Reserved {
     #[inline]
     fn put(&mut self, byte: u8) {
-        // SAFETY: `Writer::append` made sure of room for all that `Args::max_len` announced; a test holds every
-        // implementation of `Arg` to its announcement.
+        // SAFETY: `Writer::append` has reserved the `Args::max_len` bytes. A test checks that every implementation of
+        // `Arg` stays within its `max_len`.
         unsafe {
             self.next.write(byte);
             self.next = self.next.add(1);

@@ -1,4 +1,5 @@
-//! What the environment says about the recording: where to, how much, and of what.
+//! Reads the recorder's settings from environment variables: the path of the trace file, its size limits and the event
+//! filter. An invalid size or filter is reported on stderr and ignored.
 
 use std::path::{Path, PathBuf};
 
@@ -18,23 +19,24 @@ pub const LIMIT_VARIABLE: &str = "PEERSCOPE_LIMIT";
 /// a new process is recognized as the next incarnation, not as part of another run. `peerscope run` sets it.
 pub const RUN_VARIABLE: &str = "PEERSCOPE_RUN";
 
-/// The environment variable that names the process whose debuggers may look at this one. `peerscope run --native-stacks` sets it.
+/// The environment variable with the id of a process whose debuggers may attach to this one.
+/// `peerscope run --native-stacks` sets it.
 const DEBUGGER_VARIABLE: &str = "PEERSCOPE_DEBUGGER";
 
-/// What a file in a folder that several processes share is called.
+/// The file name pattern for a trace in a directory, which several processes may share.
 const IN_FOLDER: &str = "%n.%p.pscope";
 
-/// Where a process records, as it was said: a child that it forks finds a place of its own by the same words.
+/// The trace's location as the user gave it. It is kept unexpanded, so that a forked child can derive its own path.
 #[derive(Clone, Debug)]
 pub(super) enum Place {
-    /// By the environment, see [`trace_file`].
+    /// A pattern from the environment; see [`trace_file`].
     Pattern(String),
-    /// By the program: a file, or a folder.
+    /// A file or directory that the program chose.
     Path(PathBuf),
 }
 
 impl Place {
-    /// The file of this process; `folder` is where paths begin that do not say so.
+    /// Returns the path of this process's trace. A relative path is resolved against `folder`.
     pub(super) fn file(&self, folder: &Path) -> PathBuf {
         match self {
             Place::Pattern(pattern) => trace_file(pattern, cargo_invoked_in().as_deref().unwrap_or(folder)),
@@ -94,13 +96,13 @@ pub(super) fn program() -> String {
     path.as_ref().and_then(|path| path.file_stem()).map_or("program".into(), |name| name.to_string_lossy().into_owned())
 }
 
-/// Lets debuggers look at this process if the environment names whose.
+/// Allows debuggers to attach to this process, if the environment names the process that starts them.
 pub(super) fn let_debuggers_look() {
     let process = std::env::var(DEBUGGER_VARIABLE).ok().and_then(|id| id.parse().ok());
     process.into_iter().for_each(os::let_debuggers_look);
 }
 
-/// The number of bytes that the variable gives, if it is set; one that makes no sense is said, and not used.
+/// Returns the size in bytes that the variable specifies, if it is set. An invalid value is reported and ignored.
 pub(super) fn bytes(variable: &str) -> Option<u64> {
     let text = std::env::var_os(variable).filter(|text| !text.is_empty())?;
     let bytes = text.to_str().and_then(parse_bytes);
@@ -127,7 +129,7 @@ fn parse_bytes(text: &str) -> Option<u64> {
     number.parse::<u64>().ok()?.checked_mul(unit)
 }
 
-/// The filter of the environment, or the program's, and its text without what was wrong in it.
+/// Returns the filter from the environment, or else the program's, together with its text minus any invalid parts.
 pub(super) fn filter(of_program: Option<String>) -> (Filter, String) {
     let of_environment = std::env::var_os(FILTER_VARIABLE).map(|text| text.to_string_lossy().into_owned());
     let of_whom = if of_environment.is_some() { FILTER_VARIABLE } else { "Builder::filter" };

@@ -1,11 +1,14 @@
-//! The tasks' slots: what each live task holds and waits for, beside its events. What stands in a slot, and how it is read while
-//! it changes, says [`peerscope_format::wire::slot`].
+//! Maintains each live task's *slot*: a fixed area of the trace file that shows what the task holds and waits for now.
+//!
+//! A slot consists of *pins*, each of which holds a copy of one record: the task's start, a wait or a lock acquisition.
+//! A reader can thus report a hang without the task's history, which a ring buffer may have overwritten.
+//! [`peerscope_format::wire::slot`] describes the layout, and how to read a slot while it changes.
 //!
 //! # Memory ordering
-//! A task's waits and its first word are pinned by the thread that runs it, which is one at a time. A hold is pinned by that
-//! thread too, but whoever ends it takes it away: by one store of the state that says "empty", which only the task itself
-//! turns into another one. Slots change their owners under the lock, or within a thread. In which order a pin is stored says
-//! `super::protocol`.
+//! Only the thread that is running a task fills the task's pins, and only one thread runs it at a time. The pin of a
+//! held lock is emptied by whichever thread releases the lock, with a single store of the "empty" state. Only the
+//! owning task changes that state again. A slot changes owner under the lock, or within one thread. `super::protocol`
+//! defines the order of the stores to a pin.
 
 #[cfg(unix)]
 mod at_fork;
@@ -37,29 +40,29 @@ pub(super) struct Written {
     pub(super) ticks: u64,
     /// The term + 1; 0 = unknown.
     pub(super) term: u64,
-    /// The id of its shape (high half) and that of its context: one word, for two that are read as one would keep the processor
-    /// waiting.
+    /// The shape id (high half) and the context id. They are one word, because loading two separate stores as one word
+    /// would stall the processor.
     pub(super) shape_and_context: u64,
     /// Its values.
     pub(super) values: *const u8,
     pub(super) len: usize,
 }
 
-/// The slot of a task, which it gets when it needs one, and what stands in it.
+/// A task's handle to its slot, which is allocated on first use, and a summary of the slot's contents.
 #[derive(Debug)]
 pub(crate) struct TaskSlot {
     /// Null if it has none.
     start: Cell<*mut u8>,
     /// How many waits are pinned.
     waits: Cell<u8>,
-    /// What pinned them.
+    /// The sort of event that pinned the waits.
     waits_by: Cell<Pinning>,
-    /// The pin of the request that it handles: the last one that it received.
+    /// The pin of the request that the task is handling, which is the last one that it received.
     handles: Cell<Pin>,
-    /// So many of the slot's pins for holds, and for waits, it has ever used: what lies behind them need not be looked at, which
-    /// another processor may have in its cache.
+    /// How many of the slot's pins the task has ever used, for holds and for waits. The other pins need not be read,
+    /// which matters because they may be in another core's cache.
     used: Cell<(u8, u8)>,
-    /// It gets no slot any more.
+    /// Whether the task may no longer get a slot.
     retired: Cell<bool>,
 }
 
@@ -78,19 +81,20 @@ impl TaskSlot {
         }
     }
 
-    /// Of what stands for a task and is not it: it gets none.
+    /// Creates a handle that never gets a slot, for a proxy of a task.
     pub(crate) const fn none() -> Self {
         let slot = TaskSlot::new();
         TaskSlot { retired: Cell::new(true), ..slot }
     }
 
-    /// Whether the task waits for something that it may have stopped waiting for by its next event.
+    /// Whether the task has pinned waits, which its next event may end.
     #[inline(always)]
     pub(super) fn waits(&self) -> bool {
         self.waits.get() != 0
     }
 
-    /// The task has written a record, which pins itself or ends what it waited for.
+    /// Updates the slot after the task has written a record. Depending on `pinning`, the record is pinned or ends the
+    /// task's waits.
     #[cold]
     #[inline(never)]
     pub(super) fn note(&self, recorder: &Recorder, task: u64, pinning: Pinning, record: &Written) {
@@ -122,7 +126,7 @@ impl TaskSlot {
             Pinning::EndsTask => {
                 self.end_waits();
                 self.handles.replace(Pin::NONE).take_away();
-                // What it still holds it holds for ever, unless another task ends that.
+                // Locks that the task still holds stay held, unless another task releases them.
                 if let Some(slot) = self.known().filter(|slot| slot.holds_something(self.used.get().0)) {
                     self.uses_wait(0);
                     slot.pin(offset::WAITS, LONG_PIN, record);
@@ -146,7 +150,7 @@ impl TaskSlot {
         self.used.set((holds, waits.max(place + 1)));
     }
 
-    /// The task waits no more.
+    /// Empties the pins of the task's waits.
     #[cold]
     #[inline(never)]
     pub(super) fn end_waits(&self) {
@@ -156,7 +160,7 @@ impl TaskSlot {
         }
     }
 
-    /// The task has written the record by which it holds something.
+    /// Pins a record by which the task acquires something, such as a lock.
     #[inline]
     pub(super) fn hold(&self, recorder: &Recorder, task: u64, record: &Written) -> Pin {
         self.hold_packed(recorder, task, record, None)
@@ -206,7 +210,8 @@ impl TaskSlot {
         Some(slot)
     }
 
-    /// The task has ended, or speaks no more that matters: its slot goes to others, once it holds nothing any more.
+    /// Releases the slot of a task that has ended or needs it no longer. The slot is reused once it shows no more
+    /// holds.
     pub(crate) fn retire(&self) {
         if let (Some(slot), Some(recorder)) = (self.leave(), started())
             && !spare::keep(&slot)
@@ -215,18 +220,18 @@ impl TaskSlot {
         }
     }
 
-    /// As [`TaskSlot::retire`], but whoever calls this gives the slot to others, if there is one in which nothing stands.
+    /// As [`TaskSlot::retire`], but returns the slot if it is empty. The caller must then make it available for reuse.
     pub(crate) fn leave(&self) -> Option<Slot> {
         self.retired.set(true);
         self.waits.set(0);
         let (slot, handles) = (self.known(), self.handles.replace(Pin::NONE));
         self.start.set(std::ptr::null_mut());
-        // In a forked child that has said nothing, all this is its parent's.
+        // In a forked child that has recorded nothing, the slot still belongs to the parent.
         let recorder = started()?;
         handles.take_away();
         let (slot, (holds, waits)) = (slot?, self.used.get());
         if slot.holds_something(holds) {
-            // From within the recorder itself (an allocator that ends a task) it would never come back; then the slot stays.
+            // A call from inside the recorder (an allocator that ends a task) would deadlock. The slot is then leaked.
             busy(|| recorder.slots.lock().held.push_back(slot));
             return None;
         }
@@ -235,7 +240,8 @@ impl TaskSlot {
     }
 }
 
-/// The pin of a hold, or none: null, the state of a pin, or `COUNTED` bytes behind the number of holds that found no pin.
+/// A handle to the pin of a hold. It is null, or points to the pin's state. If the hold found no free pin, it is the
+/// address of the slot's overflow counter plus `COUNTED`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pin(pub(super) *mut u8);
 
@@ -249,7 +255,7 @@ unsafe impl Sync for Pin {}
 impl Pin {
     pub(crate) const NONE: Pin = Pin(std::ptr::null_mut());
 
-    /// The hold has ended; to be called once, by whatever thread.
+    /// Removes the hold from its slot. Call it once, from any thread.
     #[inline]
     pub(crate) fn take_away(self) {
         let Pin(place) = self;
@@ -259,7 +265,7 @@ impl Pin {
         } else if !place.is_null() {
             // SAFETY: as above.
             let more = unsafe { AtomicU32::from_ptr(place.wrapping_sub(COUNTED).cast()) };
-            // A forked child may not have taken it over.
+            // In a forked child, the counter may not have been copied, so avoid an underflow.
             let _ = more.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |more| more.checked_sub(1));
         }
     }
@@ -291,7 +297,8 @@ impl Slot {
         unsafe { AtomicU32::from_ptr(self.0.add(offset::MORE).cast()) }
     }
 
-    /// Pins a record at `place`, which has `size` bytes; whether it fits.
+    /// Copies a record into the pin at `place`, which has `size` bytes, and returns whether it fits. This is a separate
+    /// function so that the code exists once, not once for each sort of record.
     // A function by itself, so that there is one of it and not one for each sort of record.
     #[inline(never)]
     fn pin(&self, place: usize, size: usize, record: &Written) -> bool {
@@ -320,8 +327,8 @@ impl Slot {
         }
         let mut word = 0;
         for at in (0..record.len).rev() {
-            // Byte by byte, as they were written just now: the processor would wait for stores that a wider load covers.
-            // SAFETY: it is one of the `len` bytes of the values.
+            // Read single bytes, as they were just written: a wider load would stall on those stores.
+            // SAFETY: this is one of the `len` bytes of the values.
             word = word << 8 | u64::from(unsafe { record.values.add(at).read() });
             if at % 8 == 0 {
                 store(at, word);
@@ -329,38 +336,38 @@ impl Slot {
         }
     }
 
-    /// Whether something stands in the first `used` pins for holds, or found none.
+    /// Whether any of the first `used` pins for holds is full, or a hold has overflowed them.
     fn holds_something(&self, used: u8) -> bool {
         let pinned = |number| self.hold_at(number).load(Ordering::Acquire) != 0;
         self.more().load(Ordering::Relaxed) != 0 || (0..usize::from(used)).any(pinned)
     }
 
-    /// Takes away the task's first word, and what stands in the first `used` pins for waits.
+    /// Empties the pin of the task's start, and the first `used` pins for waits.
     fn clear(&self, used: u8) {
         (0..=usize::from(used)).for_each(|number| protocol::empty(self.u64_at(offset::BEGIN + number * LONG_PIN)));
     }
 }
 
-/// All slots that have been handed out, but for those that are in use.
+/// The allocator of slots. It keeps those that tasks have returned.
 #[derive(Default)]
 pub(super) struct Slots(pub(super) Mutex<Returned>);
 
 #[derive(Default)]
 pub(super) struct Returned {
-    /// In which nothing stands.
+    /// Empty slots, ready for reuse.
     pub(super) free: Vec<Slot>,
-    /// Of tasks that ended while they held something; another may have let it go since.
+    /// Slots of tasks that ended while holding something. Another task may have released it since.
     held: VecDeque<Slot>,
     chunks: Vec<Chunk>,
-    /// Each chunk has [`Slots::A_CHUNK`] of them, the last one the rest.
+    /// The number of slots allocated. Each chunk has [`Slots::A_CHUNK`] of them, and the last one has the rest.
     handed_out: usize,
-    /// What they kept when the process forked.
+    /// The contents of the slots when the process forked.
     #[cfg(unix)]
     at_fork: Vec<Remembered>,
 }
 
 impl Slots {
-    /// So many slots fit into a chunk.
+    /// The number of slots in a chunk.
     const A_CHUNK: usize = Chunk::ROOM / SLOT;
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Returned> {
@@ -371,7 +378,7 @@ impl Slots {
         if let Some(slot) = spare::take() {
             return Some(slot);
         }
-        // There may be many that still hold something.
+        // Check only a few, because many slots may still hold something.
         const LOOKS: usize = 4;
         let mut returned = self.lock();
         if let Some(slot) = returned.free.pop() {
@@ -397,18 +404,18 @@ impl Slots {
         Some(slot)
     }
 
-    /// Others may have these, in which nothing stands.
+    /// Makes these empty slots available for reuse.
     pub(super) fn free(&self, slots: impl IntoIterator<Item = Slot>) {
-        // From within the recorder itself they would never come back; then they stay.
+        // A call from inside the recorder would deadlock. The slots are then leaked.
         busy(|| self.lock().free.extend(slots));
     }
 
-    /// Puts the slots under their sums, if nobody can change them any more.
+    /// Writes the checksums of the slot chunks, if no slot can change any more.
     pub(super) fn seal(&self) {
         let mut returned = self.lock();
         let all_back = returned.free.len() + returned.held.len() == returned.handed_out;
         if all_back && !returned.held.iter().any(|slot| slot.holds_something(HOLDS as u8)) {
-            // Nobody gets one of them any more, either.
+            // None of them may be handed out again.
             returned.free.clear();
             returned.held.clear();
             let mut left = std::mem::take(&mut returned.handed_out);

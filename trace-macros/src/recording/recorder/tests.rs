@@ -1,4 +1,5 @@
-//! What only the recorder itself can be asked: whether an event needs its locks, and who gets chunks during the exit.
+//! Tests that need access to the recorder's internals. They check that recording an event acquires none of the
+//! recorder's locks, and that the trace keeps space for its final event while the process exits.
 
 use std::sync::mpsc;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use super::{Builder, started};
 use crate::sync::Mutex;
 use crate::{Peer, dprintf, event, thread};
 
-/// One thread has all locks of the recorder, and another one goes on all the same.
+/// One thread holds all of the recorder's locks, and another still records events.
 #[test]
 fn no_event_waits_for_a_lock() {
     let folder = tempfile::tempdir().expect("a temporary folder");
@@ -28,7 +29,7 @@ fn no_event_waits_for_a_lock() {
     let (tell, hear) = mpsc::channel();
     let (go_on, wait) = mpsc::channel();
     let talker = thread::spawn(move || {
-        // Its places in the program, its peer and itself have spoken before.
+        // Warm up: the first event of each call site, peer and thread may acquire locks.
         do_all();
         tell.send(()).expect("somebody listens");
         wait.recv().expect("it may go on");

@@ -1,11 +1,17 @@
-//! Each thread's own writer: where its next record goes, and in whose name.
+//! The thread-local writer, through which a thread appends records to its own chunk of the trace file without a lock.
+//!
+//! The writer keeps the write position. It also remembers the context, task and term of the previous record, so that it
+//! writes a *control record* only when one of them changes. When a thread exits, its partly filled chunk goes to a
+//! pool, where the next new thread continues it.
 //!
 //! # Memory ordering
-//! A chunk has one writer at a time. `Writer::commit` stores a record's bytes and then publishes `committed`
-//! ([`protocol`]): whoever loads that with *acquire* sees whole records only. A chunk that a thread gives back is passed on
-//! under the pool's lock, so that the next owner sees all of it. An id that a record refers to was looked up under the
-//! lock of the definitions, where its definition was published before: who reads records first and definitions
-//! then finds it. Nothing else is shared.
+//! A chunk has one writer at a time. `Writer::commit` runs after a record's bytes are stored, and publishes the
+//! `committed` length (see [`protocol`]). A reader that loads the length with *acquire* sees only whole records.
+//!
+//! A returned chunk is handed over under the pool's lock, so its next owner sees all of it.
+//!
+//! Each id in a record was obtained under the definitions lock, after its definition had been published. A reader that
+//! reads the records first and the definitions afterwards therefore finds every definition. Nothing else is shared.
 
 mod append;
 mod introduce;
@@ -32,23 +38,23 @@ use crate::recording::context::scope::{self, Scope};
 use crate::recording::context::task::{self, NOBODY, Task};
 use crate::recording::site::Pinning;
 
-/// The most bytes that a record takes beside its arguments: control record, shape, time, source line.
+/// The maximum size of a record without its arguments: control records, shape id, time and source line.
 const HEAD_ROOM: usize = 64;
-/// In the place of a context.
+/// The context id that means that the chunk has no context record from this thread yet.
 const NOT_SAID: u32 = u32::MAX;
-/// A chunk that is given back with less room than this is sealed instead.
+/// A returned chunk with less free space than this is sealed instead of reused.
 const WORTH_KEEPING: usize = 2048;
-/// Source lines that a thread remembers, of those for which there is no place where all threads find them; a collision costs a
-/// look-up under the lock.
+/// The size of the thread's own cache of source lines, for those that the shared table does not find at once. A
+/// collision costs another lookup, possibly under the lock.
 const LINES: usize = 16;
 
-/// A chunk that its thread has left, to be continued by another.
+/// A partly filled chunk that an exiting thread has left for another to continue.
 #[derive(Debug)]
 pub(crate) struct Continued {
     chunk: Chunk,
     contents: Contents,
     simulated: u64,
-    /// The thread's slot, in which nothing stands: who gets both at once takes one lock, and not two.
+    /// The exiting thread's empty slot. Handing both over together takes one lock instead of two.
     slot: Option<Slot>,
 }
 
@@ -56,20 +62,20 @@ struct Writer {
     chunk: Option<Chunk>,
     /// The thread has had a chunk.
     has_begun: bool,
-    /// The thread is being torn down and nobody will give its chunk back later.
+    /// The thread is being torn down, so no destructor will return its chunk later.
     orphan: bool,
     /// The next byte and the number of bytes left in the chunk.
     next: *mut u8,
     left: usize,
     /// The ticks of the chunk's last record; no record of this thread may be earlier.
     last_ticks: u64,
-    /// Those of the record that was begun.
+    /// The ticks of the record in progress.
     ticks: u64,
     /// Records in the chunk.
     records: u32,
-    /// The chunk's last control records say whose the next record is.
+    /// Whether the chunk's latest control records already name the context and task of the next record.
     is_said: bool,
-    /// Which context they named, and which term.
+    /// The context and the term that they name.
     context: u32,
     term: u64,
     /// The simulated time in ns, plus one; 0 = none.
@@ -81,7 +87,7 @@ struct Writer {
     lines: [(*const Location<'static>, u32); LINES],
 }
 
-/// A thread's writer, and whether it is at work.
+/// A thread's writer, with a flag that guards it against re-entry.
 struct Guarded {
     busy: AtomicBool,
     writer: UnsafeCell<Writer>,
@@ -114,7 +120,7 @@ thread_local! {
     };
 }
 
-/// The thread is being torn down: others may have what it has of the file.
+/// Called when the thread is torn down. Returns its chunk and slots, so that other threads can use them.
 pub(crate) fn thread_ends() {
     let Some(recorder) = started().filter(|_| with_writer(|writer| writer.has_begun).unwrap_or(false)) else { return };
     if task::ends_unseen() {
@@ -129,10 +135,11 @@ pub(crate) fn thread_ends() {
     }
 }
 
-/// Runs `run` with the thread's writer, if that rests.
+/// Runs `run` with the thread's writer. Returns `None` if the writer is already in use.
 #[inline(always)]
 fn with_writer<R>(run: impl FnOnce(&mut Writer) -> R) -> Option<R> {
-    // SAFETY: nobody else has it until it rests; should `run` unwind, it never does, and nobody sees what was left behind.
+    // SAFETY: the busy flag gives exclusive access until it is cleared. If `run` unwinds, the flag is never cleared, so
+    // no code sees the state that it left.
     let result = run(unsafe { &mut *set_to_work()? });
     rest();
     Some(result)
@@ -140,15 +147,17 @@ fn with_writer<R>(run: impl FnOnce(&mut Writer) -> R) -> Option<R> {
 
 #[inline(always)]
 fn guarded() -> &'static Guarded {
-    // Only the address is asked for within `with`, which the compiler then reduces to the address itself.
+    // The closure only takes the address, so that the compiler can optimize the call to `with` away.
     let guarded = WRITER.with(std::ptr::from_ref);
-    // SAFETY: the value is this thread's own, which nothing hands to another one, and has no destructor: it lives as long as the
-    // thread.
+    // SAFETY: the value belongs to this thread, is never passed to another, and has no destructor, so it lives as long
+    // as the thread.
     unsafe { &*guarded }
 }
 
-/// The thread's writer, which is at work from here on until it [`rest`]s; `None` if it is at work already, which takes an event
-/// from within an allocator or a signal handler (the user's Display and Debug have been run by then, see `crate::recording::arg`).
+/// Marks the thread's writer as busy until [`rest`] is called, and returns it.
+///
+/// Returns `None` if it is already busy. Only an event from an allocator or a signal handler can cause that, because
+/// the user's `Display` and `Debug` have already run (see `crate::recording::arg`).
 #[inline(always)]
 fn set_to_work() -> Option<*mut Writer> {
     let guarded = guarded();
@@ -156,43 +165,44 @@ fn set_to_work() -> Option<*mut Writer> {
         return None;
     }
     guarded.busy.store(true, Ordering::Relaxed);
-    // A signal handler on this thread must find the writer busy as long as it is; to the processor this is nothing.
+    // A signal handler on this thread must see the flag set while the writer is in use. This fence emits no
+    // instruction.
     compiler_fence(Ordering::SeqCst);
     Some(guarded.writer.get())
 }
 
-/// The thread's writer, for whoever has set it to work.
+/// Returns the thread's writer to a caller that has already marked it as busy.
 #[inline(always)]
 fn at_work() -> *mut Writer {
     guarded().writer.get()
 }
 
-/// The thread's writer has done its work.
+/// Marks the thread's writer as no longer busy.
 #[inline(always)]
 fn rest() {
     compiler_fence(Ordering::SeqCst);
     guarded().busy.store(false, Ordering::Relaxed);
 }
 
-/// Runs `run` under one of the recorder's locks: what an allocator or a signal handler says meanwhile on this thread must
-/// not come to the same lock. `None` if the thread is there already.
+/// Runs `run`, which acquires one of the recorder's locks, with the writer marked as busy. An event from an allocator
+/// or a signal handler on this thread then cannot deadlock on that lock. Returns `None` if the writer is already busy.
 pub(crate) fn busy<R>(run: impl FnOnce() -> R) -> Option<R> {
     with_writer(|_| run())
 }
 
-/// Whether the thread's writer is at work.
+/// Whether the thread's writer is in use.
 #[cfg(unix)]
 pub(super) fn is_busy() -> bool {
     WRITER.with(|writer| writer.busy.load(Ordering::Relaxed))
 }
 
-/// In a forked child: the chunk is the parent's.
+/// In a forked child, forgets the current chunk, which belongs to the parent.
 #[cfg(unix)]
 pub(super) fn leave_to_parent() {
     with_writer(|writer| (writer.chunk, writer.left) = (None, 0));
 }
 
-/// What is to be recorded: the id of its shape, and what it means for what is kept of the task.
+/// Describes a record to append: its shape id, and its effect on the task's slot.
 #[derive(Clone, Copy)]
 pub(crate) struct Form {
     pub(crate) shape: u32,
@@ -200,7 +210,7 @@ pub(crate) struct Form {
 }
 
 impl Writer {
-    /// Makes sure of room, and of the right context; counts the event as lost where that cannot be.
+    /// Ensures that the chunk has space and that the context id is known. If that fails, counts the event as lost.
     #[inline(always)]
     fn prepare(&mut self, recorder: &Recorder, scope: &Scope, task: &Task, max_len: usize) -> bool {
         if self.left < max_len.saturating_add(HEAD_ROOM) && !self.refill(recorder, max_len) {
@@ -212,7 +222,7 @@ impl Writer {
     /// The id of a source line.
     #[inline(always)]
     fn line_id(&mut self, recorder: &Recorder, line: &'static Location<'static>) -> Option<u32> {
-        // What all threads share is in the processor's cache when a new one comes to it.
+        // Try the shared table first, because it is already in the CPU cache when a new thread needs it.
         recorder.definitions.usual_location(line).or_else(|| self.other_line_id(recorder, line))
     }
 
@@ -231,7 +241,7 @@ impl Writer {
     #[cold]
     #[inline(never)]
     fn refill(&mut self, recorder: &Recorder, max_len: usize) -> bool {
-        // Something that began before the process forked has asked then.
+        // An operation that began before a fork checked for the recorder in the parent, so check again.
         if !is_own() && !is_recording() {
             return false;
         }
@@ -265,7 +275,7 @@ impl Writer {
         self.next = chunk.payload().wrapping_add(contents.len);
         self.left = Chunk::ROOM - contents.len;
         self.chunk = Some(chunk);
-        // Within a task, time alone tells the order of records in different chunks, so it must not stand still here.
+        // Only timestamps order a task's records across chunks, so the clock must advance here.
         recorder.clock.ticks_after(floor);
         (self.records, self.last_ticks) = (contents.records, contents.last_ticks);
         (self.is_said, self.context, self.term, self.simulated) = (false, NOT_SAID, 0, simulated);
@@ -305,7 +315,8 @@ impl Writer {
     }
 }
 
-/// Says that what follows belongs to this context, if it is another one, to this task, and to this term, if that is another.
+/// Writes the control records that attribute the following records to a task, and to a context and a term if those have
+/// changed.
 #[inline(never)]
 fn put_whose(mut out: Reserved, context: Option<u32>, task: u64, (is_new, term): (bool, u64)) -> Reserved {
     match context {
@@ -323,7 +334,7 @@ fn decoded(term: u64) -> Option<Term> {
     term.checked_sub(1).map(Term)
 }
 
-/// Chunks that were given back.
+/// Partly filled chunks that exited threads have returned.
 #[derive(Debug, Default)]
 pub(crate) struct Pool(Vec<Continued>);
 
@@ -332,7 +343,7 @@ impl Pool {
         self.0.push(continued);
     }
 
-    /// Closes the chunks that nobody has continued, and gives the slots that were left with them.
+    /// Seals the chunks that no thread has continued, and returns the slots that were left with them.
     pub(super) fn seal(&mut self) -> Vec<Slot> {
         let seal = |Continued { chunk, contents, slot, .. }| {
             chunk.seal(contents.len);
@@ -341,7 +352,7 @@ impl Pool {
         self.0.drain(..).filter_map(seal).collect()
     }
 
-    /// The chunks are gone, or closed; what remains are the slots that were left with them.
+    /// In a forked child, discards the parent's chunks, and returns the slots that were left with them.
     #[cfg(unix)]
     pub(super) fn forget(&mut self) -> Vec<Slot> {
         self.0.drain(..).filter_map(|continued| continued.slot).collect()

@@ -1,4 +1,5 @@
-//! What only channels that are awaited can do: to reserve room, to have weak senders, and receivers that come later.
+//! Records the channel operations that only tokio's channels have: reserving capacity, weak senders, subscribing new
+//! receivers, and the versioned value of a `watch` channel.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -11,54 +12,54 @@ use crate::recording::site::Site;
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
 
-/// The sending end of a channel that the caller makes, to which receivers [`subscribe`](SendingEnd::subscribe) when they like: so
-/// only the last sender closes it. No sender ever waits; `flavor` = `watch broadcast`.
+/// Creates the sending end of a channel to which receivers can [`subscribe`](SendingEnd::subscribe) at any time. Only
+/// dropping the last sender closes it, and senders never wait. `flavor` is `watch` or `broadcast`.
 #[track_caller]
 pub(crate) fn ends_of_subscribers(name: Name, flavor: &'static str) -> SendingEnd {
-    // One receiver more than there are.
+    // The count includes one extra receiver, so it never reaches zero.
     let channel = Channel { last_receiver: LastReceiver::of_subscribers(), ..Channel::new(name, flavor, None) };
     SendingEnd(Arc::new(channel))
 }
 
 impl SendingEnd {
-    /// As [`SendingEnd::waits`], for the item of this id; 0 while the task wants room for it alone.
+    /// As [`SendingEnd::waits`], for the item with this id. The id is 0 if the task only reserves capacity.
     #[cold]
     pub(crate) fn waits_with(&self, seen: Seen, item: u64) {
         static SEND: Site = Site::primitive(Kind::ChanSend, &["chan", "item"]);
         seen.record(&SEND, &(self.0.id(seen), (item != 0).then_some(item)));
     }
 
-    /// The room that the task waited for is there.
+    /// Records that the capacity that the task waited for is available.
     #[cold]
     pub(crate) fn has_room(&self, seen: Seen) {
         static ROOM: Site = Site::primitive(Kind::ChanSent, &["chan"]);
         seen.record(&ROOM, &(self.0.id(seen),));
     }
 
-    /// The value that stays there is this version now.
+    /// Records that a `watch` channel's value now has this version.
     pub(crate) fn published(&self, seen: Seen, version: u64) {
         static SENT: Site = Site::primitive(Kind::ChanSent, &["chan", "seq"]);
         seen.record(&SENT, &(self.0.id(seen), version));
     }
 
-    /// One more receiver.
+    /// Adds a receiver.
     pub(crate) fn subscribe(&self) -> ReceivingEnd {
         self.0.receivers.fetch_add(1, Ordering::Relaxed);
         ReceivingEnd(self.0.clone())
     }
 
-    /// For a permit, which keeps the sender from going.
+    /// Borrows this end for a permit, which keeps the sender alive.
     pub(crate) fn lend(&self) -> LentEnd<'_> {
         LentEnd(self)
     }
 
-    /// What a weak sender keeps.
+    /// Returns the recording part of a weak sender.
     pub(crate) fn downgrade(&self) -> WeakSendingEnd {
         WeakSendingEnd(self.0.clone())
     }
 }
 
-/// Somebody else's sending end.
+/// A borrowed sending end.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LentEnd<'a>(&'a SendingEnd);
 
@@ -71,13 +72,14 @@ impl Deref for LentEnd<'_> {
 }
 
 impl ReceivingEnd {
-    /// There is something new, which is not looked at yet.
+    /// Records that the receiver was notified of a new value, which it has not read yet.
     pub(crate) fn has_news(&self, seen: Seen) {
         static NEWS: Site = Site::primitive(Kind::ChanReceived, &["chan"]);
         seen.record(&NEWS, &(self.0.id(seen),));
     }
 
-    /// The receiver looks at the value that stays there: told once for each, and not of the first, which nobody sent.
+    /// Records that the receiver reads a `watch` channel's value. Each version is recorded once, except the initial
+    /// value, which was never sent.
     #[inline]
     pub(crate) fn looks_at<T>(&self, seen: Seen, told: &Told, item: &Item<T>) {
         static LOOKED: Site = Site::primitive(Kind::ChanReceived, &["chan", "seq"]);
@@ -87,7 +89,7 @@ impl ReceivingEnd {
     }
 }
 
-/// The version of a value at which a receiver last said that it had looked.
+/// The last version of a `watch` value that a receiver was recorded as reading.
 #[derive(Debug)]
 pub(crate) struct Told(AtomicU64);
 
@@ -103,12 +105,12 @@ impl Clone for Told {
     }
 }
 
-/// What may become a sender again as long as there is one.
+/// The recording part of a weak sender, which can be upgraded while a strong sender exists.
 #[derive(Clone, Debug)]
 pub(crate) struct WeakSendingEnd(Arc<Channel>);
 
 impl WeakSendingEnd {
-    /// A sender, unless the last one has gone and said so.
+    /// Returns a sending end, unless the last one has been dropped.
     pub(crate) fn upgrade(&self) -> Option<SendingEnd> {
         let one_more = |senders| (senders > 0).then_some(senders + 1);
         self.0.senders.fetch_update(Ordering::Relaxed, Ordering::Relaxed, one_more).ok()?;
@@ -116,7 +118,7 @@ impl WeakSendingEnd {
     }
 }
 
-/// A value that stays where it is, while one after the other takes its place; its id is its version, 0 that of the first.
+/// Methods for the value of a `watch` channel, which is updated in place. Its id is its version, starting at 0.
 impl<T> Item<T> {
     pub(crate) fn first(value: T) -> Self {
         Item { value, id: 0 }
@@ -132,7 +134,7 @@ impl<T> Item<T> {
         &mut self.value
     }
 
-    /// The value has changed: what version it is now.
+    /// Increments the version after a change, and returns it.
     #[inline]
     pub(crate) fn has_changed(&mut self) -> u64 {
         self.id += 1;

@@ -1,5 +1,7 @@
-//! Senders that wait until nobody receives any more, as `closed` does. In the trace that is a latch, `receivers of jobs`, which is
-//! done when the last receiver has gone, or has said that it takes nothing more.
+//! Records a sender's wait for all receivers of a channel to go away, as in tokio's `Sender::closed`.
+//!
+//! The trace models this as a wait on a latch (a one-time gate) with a name such as `receivers of jobs`. The latch
+//! opens when the last receiver is dropped or closes the channel.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,39 +10,39 @@ use super::{Channel, ReceivingEnd, SendingEnd};
 use crate::tracking::group::Group;
 use crate::tracking::seen::Seen;
 
-/// What is known of a channel's receivers for those who wait for the last one to go.
+/// The state that a channel needs for senders that wait for its last receiver to go.
 #[derive(Debug, Default)]
 pub(super) struct LastReceiver {
-    /// So many more are counted than there are.
+    /// The amount by which the channel's receiver count exceeds the real number.
     uncounted: usize,
     waited_for: Mutex<WaitedFor>,
 }
 
 #[derive(Debug, Default)]
 struct WaitedFor {
-    /// While somebody waits, or did. Receivers that come later have another.
+    /// The latch, once a sender has waited. Receivers that subscribe after it has opened get a new one.
     latch: Option<Latch>,
-    /// The only receiver takes nothing more.
+    /// Whether the only receiver has closed the channel.
     has_closed: bool,
 }
 
 impl LastReceiver {
-    /// Of a channel to which receivers subscribe.
+    /// Creates the state for a channel to which receivers can subscribe.
     pub(super) fn of_subscribers() -> Self {
         LastReceiver { uncounted: 1, ..LastReceiver::default() }
     }
 
-    /// The recorder alone works under this lock.
+    /// Only recording code runs under this lock.
     fn lock(&self) -> MutexGuard<'_, WaitedFor> {
         self.waited_for.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// What opens when the last receiver goes.
+/// A latch that opens when the last receiver goes.
 #[derive(Clone, Debug)]
 pub(crate) struct Latch(Arc<(Group, AtomicBool)>);
 
-/// The only change that there is.
+/// The sequence number of the latch's only change.
 const GONE: u64 = 1;
 
 impl Latch {
@@ -50,28 +52,29 @@ impl Latch {
         is_open.store(true, Ordering::Release);
     }
 
-    /// The task that waited goes on.
+    /// Records that the waiting task continues.
     pub(crate) fn passes(&self, seen: Seen) {
         let (group, is_open) = &*self.0;
         if is_open.load(Ordering::Acquire) {
             group.passes(seen, GONE);
         } else {
-            // One came while the last one went: to the original, but not to us, there was a moment without any.
+            // A receiver subscribed while the last one was being dropped. The original saw a count of zero, but we did
+            // not.
             group.gives_up(seen);
         }
     }
 
-    /// The task waits no more, though there are receivers.
+    /// Records that the task stops waiting although receivers remain.
     pub(crate) fn gives_up(&self, seen: Seen) {
         self.0.0.gives_up(seen);
     }
 }
 
 impl Channel {
-    /// One of the receivers goes, and so many are still counted.
+    /// Called when a receiver is dropped. `counted` is the remaining count.
     pub(super) fn receiver_leaves(&self, counted: usize) {
         if counted == self.last_receiver.uncounted {
-            // Nobody knows the line at which a value is dropped.
+            // A destructor cannot know its caller's line.
             self.open_latch(Seen::at(self.identity.made_at()), &mut self.last_receiver.lock());
         }
     }
@@ -100,7 +103,7 @@ impl SendingEnd {
 }
 
 impl ReceivingEnd {
-    /// The only receiver is about to say that it takes nothing more, and may stay.
+    /// Called just before the only receiver closes the channel, which it can do without being dropped.
     pub(crate) fn closes(&self, seen: Option<Seen>) {
         let mut waited_for = self.0.last_receiver.lock();
         waited_for.has_closed = true;

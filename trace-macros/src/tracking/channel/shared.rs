@@ -1,8 +1,9 @@
-//! Channels with several receivers, and operations that are cases of a select.
+//! Records operations on channels with several receivers, and channel operations that are cases of a `select`.
 //!
-//! Where several receive, nobody knows the channel's own order: such receives have no `seq`. But mostly one task receives all, though
-//! others could: as long as that is so, what it counts is the order. Whoever else comes says so before it takes a value, and what
-//! orders takers in the channel has the first see it before it takes a later one.
+//! When several tasks receive, the order of values in the channel is unknown, so their receives have no position
+//! (`seq`). Usually, though, one task does all the receiving, and then its own count is the order. Any other task marks
+//! the channel as shared before it takes a value. The channel's own synchronization ensures that the first task sees
+//! the mark before it takes a later value.
 
 use std::sync::atomic::Ordering;
 
@@ -16,25 +17,25 @@ use crate::recording::context::task;
 use crate::recording::site::Site;
 use crate::tracking::seen::Seen;
 
-/// In the place of the only receiver: there were several, or one that nobody saw.
+/// Stored instead of the only receiver's id if there were several receivers, or an unrecorded one.
 #[cfg(feature = "crossbeam")]
 const SEVERAL: u64 = u64::MAX;
 
 #[cfg(feature = "crossbeam")]
 impl SendingEnd {
-    /// Announces the channel, if nobody has yet: between the begins of a select's cases nothing else is said.
+    /// Records the channel's declaration, unless that was done. No other event may come between the cases of a select.
     pub(crate) fn announce(&self, seen: Seen) {
         self.0.id(seen);
     }
 
-    /// The task is about to block in the select of this number, in which it may send.
+    /// Records that the task is about to block in the select with this number, with a send as one case.
     pub(crate) fn waits_in(&self, seen: Seen, select: u64) {
         static SEND: Site = Site::primitive(Kind::ChanSend, &["chan", "select", "thread"]);
         task::start_census();
         seen.record(&SEND, &(self.0.id(seen), select, task::blocks()));
     }
 
-    /// The item of this id was sent, which ends the select.
+    /// Records that the item with this id was sent, which ends the select.
     pub(crate) fn sent_in(&self, seen: Seen, item: u64, select: u64) {
         static SENT: Site = Site::primitive(Kind::ChanSent, &["chan", "item", "select"]);
         seen.record(&SENT, &(self.0.id(seen), item, select));
@@ -54,7 +55,7 @@ impl ReceivingEnd {
         self.0.id(seen);
     }
 
-    /// The task is about to block in the select of this number, in which it may receive.
+    /// Records that the task is about to block in the select with this number, with a receive as one case.
     pub(crate) fn waits_in(&self, seen: Seen, select: u64) {
         static RECV: Site = Site::primitive(Kind::ChanRecv, &["chan", "select", "thread"]);
         task::start_census();
@@ -67,11 +68,11 @@ impl ReceivingEnd {
         seen.record(&RECEIVED, &(self.0.id(seen), select, outcome));
     }
 
-    /// The task is about to try to receive.
+    /// Notes that the current task is about to try to receive.
     #[inline]
     pub(crate) fn comes(&self, seen: Option<Seen>) {
         let (receiver, known) = (&self.0.receiver, self.0.receiver.load(Ordering::Relaxed));
-        // What is not recorded is not counted, either.
+        // An unrecorded receive is not counted, so the order becomes unknown.
         let comes = seen.map_or(SEVERAL, |_| task::current_id() + 1);
         let is_first = || receiver.compare_exchange(0, comes, Ordering::Relaxed, Ordering::Relaxed).is_ok();
         if known != comes && known != SEVERAL && !is_first() {
@@ -79,14 +80,14 @@ impl ReceivingEnd {
         }
     }
 
-    /// It may come to receive, by a select.
+    /// Notes that a select may receive from this channel.
     pub(crate) fn may_come(&self) {
         self.comes(None);
     }
 }
 
 impl ReceivingEnd {
-    /// The place in the channel's own order of the value that the task has just taken, if it can be known.
+    /// Returns the position in the channel's order of the value that the task has just taken, if it is known.
     #[inline]
     fn place(&self) -> Option<u64> {
         #[cfg(feature = "crossbeam")]
@@ -98,14 +99,15 @@ impl ReceivingEnd {
         None
     }
 
-    /// One of the receivers has received `item`, whose value is handed back; perhaps in a select that had to wait.
+    /// Records that one of the receivers has received `item`, and returns its value. `select` identifies a select that
+    /// had to wait.
     #[inline]
     pub(crate) fn one_received<T>(&self, seen: Option<Seen>, item: Item<T>, select: Option<u64>) -> T {
         static RECEIVED: Site = Site::primitive(Kind::ChanReceived, &["chan", "item"]);
         static IN_ORDER: Site = Site::primitive(Kind::ChanReceived, &["chan", "seq", "item"]);
         static IN_SELECT: Site = Site::primitive(Kind::ChanReceived, &["chan", "item", "select"]);
         if let Some(seen) = seen {
-            // Unless nothing was recorded when it was sent.
+            // The item has no id if recording was off when it was sent.
             let id = (item.id != 0).then_some(item.id);
             match (select, self.place()) {
                 (None, None) => seen.record(&RECEIVED, &(self.0.id(seen), id)),

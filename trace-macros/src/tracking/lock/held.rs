@@ -1,4 +1,7 @@
-//! Holds that their guards carry along, to whatever thread.
+//! Records the release of a lock whose guard can move to another thread, such as the guard of an async mutex.
+//!
+//! The data about the acquisition is stored in the guard itself ([`Held`]), so it is available wherever the guard is
+//! dropped.
 
 use super::{Lock, Mode};
 use crate::recording::context::task;
@@ -6,7 +9,7 @@ use crate::recording::recorder::Hold;
 use crate::tracking::seen::Seen;
 
 impl Lock {
-    /// The task holds the lock now; `outcome` as in the vocabulary, `None` = ok.
+    /// Records that the task has acquired the lock. An `outcome` of `None` means success.
     #[inline(never)]
     pub(crate) fn acquired(&self, seen: Option<Seen>, mode: Mode, outcome: Option<&str>) -> Held<'_> {
         Held { lock: self, mode, hold: seen.and_then(|seen| self.begin(seen, mode, outcome, task::limit())) }
@@ -18,21 +21,22 @@ impl Lock {
     }
 }
 
-/// The part of a guard that records the release when it is dropped. In a wrapper it must stand before the original's guard:
-/// fields are dropped in the order of their declaration, and the release is recorded before the lock is free.
+/// The part of a guard that records the release on drop. A wrapper must declare it before the original guard. Fields
+/// are dropped in declaration order, and the release must be recorded before the lock is free.
 #[derive(Debug)]
 pub(crate) struct Held<'a> {
     lock: &'a Lock,
     mode: Mode,
-    /// `None` if its begin was not recorded.
+    /// `None` if the acquisition was not recorded.
     hold: Option<Hold>,
 }
 
 impl<'a> Held<'a> {
-    /// The exclusive hold becomes a shared one, of a number of its own: to be said while it still excludes others.
+    /// Records a downgrade to a shared hold, with a new sequence number. Call it while the lock is still held
+    /// exclusively.
     #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "no guard of a read-write lock carries its hold"))]
     pub(crate) fn downgrade(mut self, seen: Option<Seen>) -> Held<'a> {
-        // What was not recorded so far does not exist for the reader, and cannot change.
+        // If the acquisition was not recorded, the downgrade is not recorded either.
         let hold = self.hold.take().zip(seen);
         let hold = hold.map(|(hold, seen)| self.lock.change(hold, seen, (self.mode, Mode::Shared)));
         Held { lock: self.lock, mode: Mode::Shared, hold }

@@ -1,7 +1,10 @@
-//! Holds that no guard carries: how locks are taken and let go whose guards stay with their thread.
+//! Records acquisitions and releases of blocking locks, whose guards stay on their thread.
 //!
-//! What stands here in the program's own code (`#[inline(always)]`) is a branch around all else: a lock is taken at thousands of
-//! places, most of the time with nobody looking. What lies behind the branch is a function by itself.
+//! The data about an acquisition (the *hold*) is not in the guard. It is stored in the lock or, for a shared hold, in a
+//! thread-local table.
+//!
+//! Only the check whether recording is on is inlined into the program. A program acquires locks in thousands of places,
+//! usually with recording off, so everything after that check is a separate function.
 
 use std::panic::Location;
 
@@ -15,9 +18,9 @@ use crate::tracking::seen::Seen;
 type Line = &'static Location<'static>;
 
 impl Lock {
-    /// Takes the lock by `wait`, which may give it up after a time; if it is recorded, by `attempt` if that is possible at
-    /// once, so that a wait is recorded only where there is one. A lock that `is_poisoned` is held all the same. `line` is asked
-    /// for the line of the program that takes it.
+    /// Acquires the lock by calling `wait`, which may time out. When recording, it first tries the non-blocking
+    /// `attempt`, so that a wait is recorded only under contention. A lock that `is_poisoned` is still held. `line`
+    /// returns the caller's source line.
     #[inline(always)]
     pub(crate) fn take<G, E>(
         &self,
@@ -57,7 +60,7 @@ impl Lock {
         taken
     }
 
-    /// Takes the lock by `attempt` or not at all.
+    /// Tries to acquire the lock without blocking, by calling `attempt`, and records the result.
     #[inline]
     pub(crate) fn try_take<G>(
         &self,
@@ -76,7 +79,7 @@ impl Lock {
         taken
     }
 
-    /// As [`Lock::taken`], in the usual case: exclusively, not poisoned, by a task that would have waited for ever.
+    /// As [`Lock::taken`], for the usual case: exclusive, not poisoned and without a timeout.
     #[inline(never)]
     fn taken_alone(&self, seen: Seen) {
         if let Some(hold) = self.begin(seen, Mode::Exclusive, None, None) {
@@ -84,11 +87,12 @@ impl Lock {
         }
     }
 
-    /// The task has the lock by now, for which it would have waited so many ns; `None` = for ever.
+    /// Records that the task has acquired the lock. `limit` is the timeout of the attempt in ns, if it had one.
     #[inline(never)]
     pub(crate) fn taken(&self, seen: Seen, mode: Mode, is_poisoned: bool, limit: Option<u64>) {
         let hold = if mode == Mode::Shared && !shared_holds::has_room() {
-            // A hold that could not be kept would never end in the trace. That it is missing, its number shows as well.
+            // A hold that cannot be stored would never be released in the trace, so count it as lost. The gap in the
+            // sequence numbers shows that too.
             self.count(mode);
             seen.recorder.lose();
             None
@@ -98,7 +102,7 @@ impl Lock {
         self.keep(hold, mode);
     }
 
-    /// The task lets the lock go: to be said before it is free. Gives the line that took it, if that was recorded.
+    /// Records the release; call it before unlocking. Returns the line of the acquisition, if that was recorded.
     #[inline(always)]
     pub(crate) fn let_go(&self, mode: Mode) -> Option<Line> {
         match mode {
@@ -128,9 +132,9 @@ impl Lock {
         Some(hold.caller)
     }
 
-    /// The hold goes on in another mode: to be said while the task has the lock in the stronger of both.
+    /// Records an upgrade or downgrade. Call it while the lock is held in the stronger of the two modes.
     pub(crate) fn goes_on(&self, seen: Option<Seen>, (from, to): (Mode, Mode)) {
-        // What was not recorded so far does not exist for the reader, and cannot change.
+        // If the acquisition was not recorded, the change is not recorded either.
         let hold = self.kept(from).zip(seen).and_then(|(hold, seen)| {
             if to == Mode::Shared && !shared_holds::has_room() {
                 self.end(hold, from);
@@ -149,7 +153,7 @@ impl Lock {
         }
     }
 
-    /// Whether the task may have a hold that is kept.
+    /// Whether a hold in this mode may be stored for the task.
     #[inline(always)]
     pub(crate) fn is_kept(&self, mode: Mode) -> bool {
         match mode {
@@ -158,7 +162,7 @@ impl Lock {
         }
     }
 
-    /// The task's hold, which is kept no more; none if its begin was not recorded.
+    /// Removes and returns the task's stored hold. There is none if the acquisition was not recorded.
     #[inline]
     fn kept(&self, mode: Mode) -> Option<Hold> {
         match mode {
@@ -168,9 +172,8 @@ impl Lock {
     }
 }
 
-/// The part of a guard that records the release when it is dropped, of a lock that the task has alone. In a wrapper it must stand
-/// before the original's guard: fields are dropped in the order of their declaration, and the release is recorded before the
-/// lock is free.
+/// The part of an exclusive guard that records the release on drop. A wrapper must declare it before the original
+/// guard. Fields are dropped in declaration order, and the release must be recorded before the lock is free.
 #[derive(Debug)]
 pub(crate) struct Alone<'a>(&'a Lock);
 
@@ -181,7 +184,7 @@ impl<'a> Alone<'a> {
         Alone(lock)
     }
 
-    /// What is held: from now on somebody else says when it is let go.
+    /// Returns the lock without recording a release, which becomes the caller's responsibility.
     pub(crate) fn into_lock(self) -> &'a Lock {
         let lock = self.0;
         std::mem::forget(self);
@@ -196,7 +199,7 @@ impl Drop for Alone<'_> {
     }
 }
 
-/// As [`Alone`], of a lock that the task shares with others.
+/// As [`Alone`], for a shared (read) guard.
 #[derive(Debug)]
 pub(crate) struct Together<'a> {
     lock: &'a Lock,

@@ -1,4 +1,7 @@
-//! The locks that a thread shares with others at the moment.
+//! A thread-local table of the read locks that the thread currently holds.
+//!
+//! To record a release, the recorder needs data from the acquisition (the *hold*). An exclusive hold is stored in the
+//! lock itself, but a lock can have many readers, so each thread stores its own shared holds here.
 
 use std::cell::Cell;
 use std::ptr::null;
@@ -7,17 +10,18 @@ use super::Lock;
 use crate::recording::context::task;
 use crate::recording::recorder::{Hold, HoldCell};
 
-/// So many can a thread have at a time.
+/// The maximum number of shared holds that a thread can store.
 const ROOM: usize = u32::BITS as usize;
 
-/// One of them. Its parts are read one by one: a copy of the whole, right after it was written in parts, would wait for them.
+/// One entry. Its fields are read individually, because copying the whole struct right after writing it in parts would
+/// stall the processor.
 struct Shared {
     lock: Cell<*const Lock>,
     task: Cell<u64>,
     hold: HoldCell,
 }
 
-/// Where a hold lies, for a guard to remember; 0 = it was not recorded.
+/// The index of an entry plus 1, for a guard to keep. 0 means that the hold was not recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Place(u8);
 
@@ -26,34 +30,35 @@ impl Place {
 }
 
 thread_local! {
-    // No destructor and no allocation, so that they can be used until the thread's very last moment and within an allocator.
+    // These have no destructor and do not allocate, so they work until the thread is gone, and inside an allocator.
+    // `USED` has one bit for each occupied entry.
     /// A bit for each place where one lies.
     static USED: Cell<u32> = const { Cell::new(0) };
-    /// That of the lock that the thread has come to share last.
+    /// The entry of the thread's most recent shared acquisition.
     static LATEST: Cell<Place> = const { Cell::new(Place::NONE) };
     static HOLDS: [Shared; ROOM] = const {
         [const { Shared { lock: Cell::new(null()), task: Cell::new(0), hold: HoldCell::new() } }; ROOM]
     };
 }
 
-/// Whether there are any.
+/// Whether the thread has any shared holds.
 #[inline(always)]
 pub(super) fn are_any() -> bool {
     USED.get() != 0
 }
 
-/// Whether one more can be kept.
+/// Whether the table has a free entry.
 pub(super) fn has_room() -> bool {
     USED.get() != u32::MAX
 }
 
-/// Where the hold lies of the lock that the thread has come to share last.
+/// Returns the entry of the thread's most recent shared acquisition.
 #[inline(always)]
 pub(super) fn latest() -> Place {
     LATEST.get()
 }
 
-/// The current task shares the lock by now; its hold, if it was recorded, is kept, for which there must be room.
+/// Stores the current task's new shared hold, if it was recorded. The table must have a free entry.
 #[inline]
 pub(super) fn keep(lock: &Lock, hold: Option<Hold>) {
     let Some(hold) = hold else { return LATEST.set(Place::NONE) };
@@ -68,7 +73,7 @@ pub(super) fn keep(lock: &Lock, hold: Option<Hold>) {
     });
 }
 
-/// The hold that lies there.
+/// Removes and returns the hold in this entry.
 #[inline]
 pub(super) fn take(place: Place) -> Option<Hold> {
     let place = usize::from(place.0.checked_sub(1)?);
@@ -76,11 +81,11 @@ pub(super) fn take(place: Place) -> Option<Hold> {
     HOLDS.with(|holds| holds[place].hold.take())
 }
 
-/// Where the youngest hold of this lock lies, of the current task if it has one (it may have let others of its thread end theirs):
-/// for a raw lock, which is not told whose guard was dropped.
+/// Returns the entry of the newest hold on `lock`. It prefers the current task's holds, but another task on the thread
+/// may have ended those. A raw lock needs this, because it is not told which guard was dropped.
 pub(super) fn youngest(lock: &Lock) -> Place {
     let (mut used, task) = (USED.get(), task::current_id());
-    // Mostly there is one: no other place is looked at.
+    // Visit only the occupied entries. Usually there is just one.
     let places = std::iter::from_fn(|| {
         let place = used.trailing_zeros();
         used &= used.wrapping_sub(1);

@@ -1,4 +1,7 @@
-//! Delays an async task without blocking its thread, on any executor.
+//! Injects a delay into an async task without blocking its thread, for `peerscope --provoke`.
+//!
+//! The task returns `Pending`, and a helper thread wakes it when the delay is over. That works on any executor, even
+//! one without a timer.
 
 use std::panic::Location;
 use std::sync::atomic::Ordering;

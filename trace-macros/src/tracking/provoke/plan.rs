@@ -1,4 +1,8 @@
-//! Parses a plan, and decides which arrivals it delays.
+//! Parses the plan of delays that `peerscope --provoke` gives to a test, and decides which operations to delay.
+//!
+//! A plan is a seed and a list of rules. An *arrival* is one occasion on which a task reaches a possible delay point,
+//! such as a lock acquisition. Rules select arrivals by source line, test, peer, occurrence number or seeded
+//! probability.
 
 use std::collections::HashMap;
 

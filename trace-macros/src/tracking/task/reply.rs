@@ -1,7 +1,10 @@
-//! The RPC reply that the running code is processing, from which `reply.used` is inferred.
+//! Tracks which RPC reply the running code is processing.
 //!
-//! It is set when a call returns, travels with values sent through `futures` channels, and is cleared when the Raft state is
-//! recorded or the task's poll ends.
+//! If the Raft state changes meanwhile, the recorder infers a `reply.used` event, without an annotation in the program.
+//! The analyzer uses those events to find code that acts on a stale reply.
+//!
+//! The current reply is set when a call returns, and travels with values sent through `futures` channels. It is cleared
+//! when the Raft state is recorded or the task's poll ends.
 
 use std::cell::Cell;
 use std::sync::Arc;

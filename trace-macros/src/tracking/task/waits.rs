@@ -1,7 +1,9 @@
-//! Waits on objects that are polled by reference, such as a stream in `select!`.
+//! Records async waits on objects that are polled by reference, such as a channel receiver that is used as a stream in
+//! `select!`.
 //!
-//! Nothing is dropped when a task abandons such a wait. So the task keeps a list, and after each poll cancels the waits that
-//! were not polled again. Outside a tracked task, no wait is recorded.
+//! When a task abandons such a wait, nothing is dropped, so no destructor can record the cancellation. Instead, the
+//! task keeps a list of its open waits. After each poll, it cancels those that were not polled again. Outside a tracked
+//! task, these waits are not recorded.
 
 use std::cell::RefCell;
 use std::sync::Arc;

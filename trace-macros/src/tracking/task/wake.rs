@@ -1,4 +1,7 @@
-//! Wakers that tell who woke a task.
+//! Wraps an async task's waker, to record which task wakes it and to count the waker's clones.
+//!
+//! The count is recorded when a poll returns `Pending`. No clones means that nothing can ever wake the task. More
+//! clones than recorded waits means that the task also waits for something untracked, such as I/O.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -14,15 +17,15 @@ use crate::recording::context::task::{self, Task};
 use crate::recording::recorder::recorder;
 use crate::recording::site::Site;
 
-/// A task on its way from one poll to the next, and how to wake it.
+/// The state behind a task's recording waker.
 ///
-/// Only the first call between two polls is recorded: the others change nothing.
+/// Only the first wakeup between two polls is recorded, because later ones have no effect.
 #[derive(Debug)]
 pub(super) struct Sleeper {
     task: u64,
-    /// In whose name it worked when it was first polled with this waker.
+    /// The task's scope when it was first polled with this waker.
     scope: Option<Arc<Scope>>,
-    /// It needs no waking: it was woken already, or has ended.
+    /// Whether the task has already been woken or has ended.
     awake: AtomicBool,
     inner: Waker,
 }
@@ -32,12 +35,12 @@ impl Sleeper {
         Sleeper { task, scope, awake: AtomicBool::new(false), inner }
     }
 
-    /// Whether it wakes what `waker` wakes.
+    /// Whether the wrapped waker wakes the same task as `waker`.
     pub(super) fn wakes_as(&self, waker: &Waker) -> bool {
         self.inner.will_wake(waker)
     }
 
-    /// From here on it can be woken; to be called before it is polled, for it may be woken meanwhile.
+    /// Re-arms the recording of a wakeup. Call it before each poll, because the task may be woken during the poll.
     pub(super) fn may_be_woken(&self) {
         self.awake.store(false, Ordering::Relaxed);
     }
@@ -52,7 +55,7 @@ impl Sleeper {
         others.max(usize::from(self.awake.load(Ordering::Relaxed)))
     }
 
-    /// It has ended, and wakers that are left somewhere wake nobody.
+    /// Marks the task as ended, so that its remaining wakers record nothing.
     pub(super) fn has_ended(&self) {
         self.awake.store(true, Ordering::Relaxed);
     }
@@ -66,7 +69,7 @@ impl Sleeper {
         let Some(recorder) = recorder() else { return };
         let by = task::current_id();
         scope::with_or_nowhere(self.scope.as_ref(), |scope| {
-            // The task itself may be at work on another thread; this stands for it here.
+            // The task itself may be running on another thread, so record through a proxy.
             task::run_as(&Task::stand_in(self.task), || WAKE.record(recorder, scope, &(by,)));
         });
     }
@@ -82,7 +85,7 @@ impl Wake for Sleeper {
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        // First, so that the wake stands before the poll that it leads to.
+        // Record first, so that the wakeup precedes the poll that it causes.
         self.record();
         self.inner.wake_by_ref();
     }
@@ -175,7 +178,7 @@ mod tests {
 
     use super::*;
 
-    /// An executor that looks at its task as soon as that is woken.
+    /// An executor that inspects its task as soon as the task is woken.
     #[derive(Default)]
     struct Eager {
         sleeper: OnceLock<Weak<Sleeper>>,

@@ -1,4 +1,7 @@
-//! Counts the async tasks that were spawned on a tracked runtime without being tracked, as libraries do.
+//! Counts the tokio tasks that run on a tracked runtime but were not spawned through this crate, such as a library's.
+//!
+//! The count goes into the census, a periodic summary in the trace file's header. An untracked task might wake a
+//! waiting one, so the analyzer needs to know whether any exist before it reports a hang.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, Weak};
@@ -6,7 +9,7 @@ use std::sync::{Arc, Mutex, Weak};
 use ::tokio::runtime::Handle;
 use peerscope_format::wire::Census;
 
-/// Only ever tried, because a forked child may inherit it locked.
+/// Only acquired with `try_lock`, because a forked child may inherit it locked.
 static RUNTIMES: Mutex<Vec<Weak<Handle>>> = Mutex::new(Vec::new());
 static TRACKED: AtomicUsize = AtomicUsize::new(0);
 

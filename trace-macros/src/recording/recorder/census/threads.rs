@@ -1,4 +1,7 @@
-//! Counts the threads of this process by role and state. Only Linux reports them.
+//! Counts this process's threads by role (tracked, untracked, runtime worker) and state (parked, idle, busy).
+//!
+//! The result goes into the census, a periodic summary in the trace file's header that helps to tell a hung process
+//! from an idle one. The states are read from `/proc`, so they are available only on Linux.
 
 use std::collections::HashMap;
 use std::fs;
@@ -9,7 +12,7 @@ use peerscope_format::wire::Census;
 
 pub(crate) use self::system::thread_id;
 
-/// What a thread is to the trace.
+/// How a thread appears in the trace.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
     /// The trace does not show it.

@@ -1,5 +1,7 @@
-//! What the processes of one machine share: its name, the ID of its boot, and a clock. Traces with the same boot ID are ordered
-//! by that clock.
+//! Reads the host name, the boot id and the system-wide monotonic clock, on each operating system.
+//!
+//! The recorder stores them in the trace. Processes with the same boot id share that clock, so the analyzer can use it
+//! to order the events of their traces.
 
 pub(crate) use self::system::{boot, host, monotonic_ns};
 

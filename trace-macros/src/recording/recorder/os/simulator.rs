@@ -1,4 +1,7 @@
-//! Finds the scheduler that `peerscope --simulate` links into a program. Its events and ours become one trace.
+//! Connects the recorder to the deterministic scheduler that `peerscope --simulate` links into a test program.
+//!
+//! The scheduler is found at run time, by symbol name. It gives the recorder its virtual clock and gets a way to read
+//! the current task id, so that the events of both can be merged into one trace.
 
 /// Tells the scheduler how to learn a thread's task, and returns its clock; `None` if the process is not simulated.
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]

@@ -1,5 +1,8 @@
-//! What slots keep when the process forks. The child has copies of all locks, held as they were; the threads that held them it has
-//! not, but for one. So its trace begins with these holds: a lock that hangs the child is seen to be held by whom it is.
+//! Copies the record of which tasks hold which locks from a parent process into the trace of its forked child.
+//!
+//! The child inherits every lock in its current state, but only the thread that forked. It hangs if it tries to acquire
+//! a lock that another thread held. The child's trace therefore begins with those acquisitions, so that the analyzer
+//! can name the holder.
 
 use std::io;
 use std::sync::atomic::Ordering;
@@ -15,12 +18,12 @@ use crate::recording::recorder::file::Chunk;
 use crate::recording::recorder::growing::Contents;
 use crate::recording::recorder::{Recorder, protocol};
 
-/// A child does not learn more than so many records: a program may have a million tasks.
+/// The maximum number of records to copy to a child. A program may have a million tasks.
 const MOST: usize = 4096;
 
 /// A record that was pinned when the process forked.
 pub(super) struct Remembered {
-    /// Which slot, in which place of it, and how long that is.
+    /// The slot's index. `at` and `size` are the pin's offset in the slot and its size.
     slot: usize,
     at: usize,
     size: usize,
@@ -63,7 +66,8 @@ impl Returned {
         Slot(chunk.payload().wrapping_add(number % Slots::A_CHUNK * SLOT))
     }
 
-    /// Before a fork: keeps for the child what stands there now, since the parent's threads go on.
+    /// Takes a snapshot of the slots before a fork, because the parent's threads will continue to change the shared
+    /// file.
     pub(in crate::recording::recorder) fn remember(&mut self) {
         let mut kept = std::mem::take(&mut self.at_fork);
         kept.clear();
@@ -76,8 +80,8 @@ impl Returned {
 }
 
 impl Slots {
-    /// In a forked child: puts what the slots kept into the file that it has now, where all that leads to the old ones finds it, and
-    /// says as events of this trace who has begun and holds what.
+    /// In a forked child, recreates the slots in its new file and maps them at their old addresses. It also writes
+    /// events for the tasks that had started and the locks that they held.
     pub(in crate::recording::recorder) fn write_again(&self, recorder: &Recorder) -> io::Result<()> {
         let returned = &mut *self.lock();
         let take = |role| recorder.file.take_chunk(role, recorder.clock.pair()).ok_or(io::ErrorKind::StorageFull);
@@ -95,16 +99,16 @@ impl Slots {
             protocol::own(slot.u64_at(slot_offset::TASK), pin.task);
             slot.pin(pin.at, pin.size, &pin.written());
         }
-        // Who waited is not here to wait, and what is handled is handled by the parent.
+        // Omit waits, because the waiting threads do not exist here, and requests, because the parent handles them.
         let tells = [Kind::TaskBegin, Kind::TaskEnd, Kind::LockAcquire, Kind::LockUpgrade, Kind::LockDowngrade];
         let tells = |kind: Kind| kind.introduces() || tells.contains(&kind);
         kept.retain(|pin| recorder.definitions.kind(pin.shape & !OWN_TASK).is_some_and(tells));
         kept.sort_by_key(|pin| pin.ticks);
         kept.chunks(Chunk::ROOM / (2 * LONG_PIN)).try_for_each(|some| {
-            // A moment of which both clocks are known: the start.
+            // Base the chunk on the start of the trace, where both clocks are known.
             let chunk = recorder.file.take_chunk(ChunkRole::Events, (0, 0)).ok_or(io::ErrorKind::StorageFull)?;
             let (bytes, contents) = records(some);
-            // SAFETY: so few records take no more room than a chunk has, and it is nobody else's.
+            // SAFETY: this few records always fit in a chunk, and no other thread has this chunk.
             unsafe { std::ptr::copy_nonoverlapping(bytes.as_ptr(), chunk.payload(), contents.len) };
             protocol::publish(chunk.committed(), contents.len as u32);
             recorder.file.close_chunk(chunk, contents);
@@ -113,7 +117,7 @@ impl Slots {
     }
 }
 
-/// What was remembered as the records of a chunk.
+/// Encodes the remembered pins as the records of an event chunk.
 fn records(kept: &[Remembered]) -> (Vec<u8>, Contents) {
     let (mut bytes, mut last_ticks) = (Vec::new(), 0);
     for pin in kept {

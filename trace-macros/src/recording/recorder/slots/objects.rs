@@ -1,6 +1,9 @@
-//! What objects are called while a ring goes round: channels, locks and others that come and go. The event that introduces one is
-//! pinned as long as the object is there, and then as long as the ring may have events that speak of it and not that first one. So
-//! a program that makes a channel for each request leaves a trace that is hardly larger than its ring.
+//! Preserves the names of channels, locks and other objects in a ring-buffer trace, which overwrites its oldest events.
+//!
+//! The event that declares an object is copied to a *pin*, a reusable cell of the file outside the ring. The copy is
+//! kept while the object lives. After that, it is kept while the ring may still have events that mention the object but
+//! not its declaration. Because pins are reused, a program that creates a channel for each request leaves a trace that
+//! is hardly larger than its ring.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,24 +17,24 @@ use super::{Slot, Written};
 use crate::recording::context::task::NOBODY;
 use crate::recording::recorder::{Recorder, protocol};
 
-/// The objects of a trace that keeps its latest events only.
+/// The pinned object declarations of a ring-buffer trace.
 pub(in crate::recording::recorder) struct Objects {
     pub(in crate::recording::recorder) pinned: Mutex<Pinned>,
-    /// Bytes that objects may still take of which nobody knows when they are gone.
+    /// The remaining budget, in bytes, for declarations of objects whose lifetime is unknown.
     left: AtomicU64,
 }
 
 #[derive(Default)]
 pub(in crate::recording::recorder) struct Pinned {
-    /// By the kind that introduces it and its id; with the time of that.
+    /// The time and pin of each live object's declaration, by event kind and object id.
     known: HashMap<(Kind, u64), (u64, Place)>,
-    /// Those of objects that are gone, and since when.
+    /// The pins of dropped objects, with the time of the drop.
     gone: VecDeque<(u64, Place)>,
     free: Vec<Place>,
     free_long: Vec<Place>,
 }
 
-/// A pin of a slot that is no task's.
+/// A pin in a slot that belongs to no task.
 struct Place {
     slot: Slot,
     at: usize,
@@ -42,12 +45,12 @@ impl Objects {
     /// The most bytes of values that can be pinned, with the task before them.
     pub(in crate::recording::recorder) const ROOM: usize = LONG_PIN - PIN_HEAD - 10;
 
-    /// Those of a ring of so many bytes.
+    /// Creates the state for a ring of `bytes` bytes.
     pub(in crate::recording::recorder) fn of_ring(bytes: u64) -> Self {
         Objects { pinned: Mutex::default(), left: AtomicU64::new(bytes / 4) }
     }
 
-    /// Whether what introduces an object may take so many bytes for ever.
+    /// Tries to take `bytes` from the budget for declarations that are kept forever.
     pub(in crate::recording::recorder) fn may_stay(&self, bytes: usize) -> bool {
         let take = |left: u64| left.checked_sub(bytes as u64);
         self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok()
@@ -63,7 +66,7 @@ impl Objects {
         let values = unsafe { std::slice::from_raw_parts(record.values, record.len) };
         let Ok(id) = Cursor::new(values).u64() else { return };
         let mut bytes = Vec::with_capacity(LONG_PIN);
-        // The slot has no task, and the maker may be gone before the object.
+        // Store the task with the values: the slot has no task, and the creator may end before the object does.
         put_u64(&mut bytes, if task == NOBODY { 0 } else { task });
         bytes.extend_from_slice(values);
         let shape_and_context = record.shape_and_context | u64::from(OWN_TASK) << 32;
@@ -76,7 +79,7 @@ impl Objects {
         }
     }
 
-    /// The object is gone.
+    /// Notes that an object was dropped, so that its pin can eventually be reused.
     pub(in crate::recording::recorder) fn forget(&self, recorder: &Recorder, kind: Kind, id: u64) {
         let mut pinned = self.lock();
         if let Some((since, place)) = pinned.known.remove(&(kind, id)) {
@@ -90,7 +93,7 @@ impl Objects {
 }
 
 impl Pinned {
-    /// Frees the pins of objects that were gone by then: no event that is left speaks of them.
+    /// Frees the pins of objects that were dropped by time `until`. No remaining event mentions them.
     fn forget_until(&mut self, until: u64) {
         while let Some((_, place)) = self.gone.pop_front_if(|(since, _)| *since <= until) {
             self.let_go(place);

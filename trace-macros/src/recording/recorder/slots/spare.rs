@@ -1,29 +1,32 @@
-//! Slots that a thread keeps for the next tasks that it runs: a server that spawns one after the other then takes no lock for them.
+//! A thread-local cache of empty task slots, the areas of the trace file that show what a task holds and waits for.
+//!
+//! A thread reuses them for the next tasks that it runs, so a server that spawns one task after another does not need
+//! the slot allocator's lock.
 
 use std::cell::Cell;
 use std::ptr::null_mut;
 
 use super::{Slot, Slots};
 
-/// So many slots a thread keeps at most.
+/// The maximum number of slots that a thread caches.
 const SPARE: usize = 8;
 
 thread_local! {
     // No destructor, so that they can be used until the thread's very last moment.
     static KEPT: [Cell<*mut u8>; SPARE] = const { [const { Cell::new(null_mut()) }; SPARE] };
-    /// How many there are: the first ones.
+    /// The number of cached slots, which are at the start of `KEPT`.
     static COUNT: Cell<usize> = const { Cell::new(0) };
     static HAS_ENDED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// A slot that this thread has kept: the latest.
+/// Takes the slot that this thread cached last.
 pub(super) fn take() -> Option<Slot> {
     let last = COUNT.get().checked_sub(1)?;
     COUNT.set(last);
     Some(Slot(KEPT.with(|kept| kept[last].replace(null_mut()))))
 }
 
-/// Keeps a slot in which nothing stands; `false` if there is no room.
+/// Caches an empty slot. Returns `false` if the cache is full or the thread has ended.
 pub(in crate::recording::recorder) fn keep(slot: &Slot) -> bool {
     let count = COUNT.get();
     if HAS_ENDED.get() || count == SPARE {
@@ -35,7 +38,7 @@ pub(in crate::recording::recorder) fn keep(slot: &Slot) -> bool {
 }
 
 impl Slots {
-    /// The thread ends, or the process does: others may have what it has kept.
+    /// Returns this thread's cached slots to the shared allocator, when the thread or the process ends.
     pub(in crate::recording::recorder) fn take_back(&self) {
         HAS_ENDED.set(true);
         if COUNT.get() > 0 {

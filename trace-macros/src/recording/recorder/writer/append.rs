@@ -1,10 +1,11 @@
-//! The way of every record: it is begun, its values are written, it is committed.
+//! The hot path of recording an event: begin a record in the thread's chunk, write its values, and commit it.
 //!
-//! Begin and end are functions by themselves. Else each place that records would have a copy of them, and a program that does something
-//! else between two events would wait for that to come from memory, which costs a whole Raft more than the calls do. Only a line of
-//! `dprintf!`, which may stand in the midst of a loop, has its own copy of what it mostly takes: that all is as it was for the record
-//! before ([`begin_here`]), the values, and the store that commits them ([`end_here`]). Locks share one more copy each for
-//! [`try_acquire`] and [`try_release`].
+//! The begin and end steps are normally not inlined. A copy at every call site would cause instruction cache misses in
+//! a program that does other work between events, and in a complete Raft those cost more than the calls do.
+//!
+//! There are two exceptions. A `dprintf!` line, which may be in a tight loop, inlines the common case: the check that
+//! nothing has changed since the previous record ([`begin_here`]), the values, and the committing store ([`end_here`]).
+//! All locks share one more copy each, in [`try_acquire`] and [`try_release`].
 
 use std::panic::Location;
 use std::ptr::NonNull;
@@ -24,7 +25,7 @@ type Line = &'static Location<'static>;
 /// Where the values of a record go, and the id of its line.
 type Begun = (NonNull<u8>, u32);
 
-/// Appends a record of `form` in the name of `scope` and the current task; `put` writes at most `max_len` bytes.
+/// Appends a record of `form` for `scope` and the current task. `put` writes at most `max_len` bytes.
 #[inline]
 pub(crate) fn append(recorder: &Recorder, scope: &Scope, form: Form, max_len: usize, put: impl FnOnce(&mut Reserved)) {
     let Some((values, _)) = begin(recorder, scope, form.shape, max_len, None) else { return };
@@ -33,7 +34,7 @@ pub(crate) fn append(recorder: &Recorder, scope: &Scope, form: Form, max_len: us
     end(recorder, form, values, out.next());
 }
 
-/// As [`append`], in a loop of the program.
+/// As [`append`], with the common case inlined, for a call site that may be in a tight loop.
 #[inline]
 pub(crate) fn append_here(
     recorder: &Recorder,
@@ -48,8 +49,8 @@ pub(crate) fn append_here(
     end_here(recorder, form, values, out.next());
 }
 
-/// As [`append`], but `put` may find that it cannot write the record: `false`, and nothing is recorded nor counted as lost. To be
-/// called from one place in a program.
+/// As [`append`], but `put` may fail by returning `false`. The event is then neither recorded nor counted as lost. The
+/// function is inlined, so call it from only one place.
 #[cfg(feature = "tracing")]
 #[inline]
 pub(crate) fn append_if(
@@ -85,7 +86,7 @@ pub(crate) fn append_at(
     end(recorder, form, values, out);
 }
 
-/// As [`append_at`], for a record by which the task begins to hold something; the pin is to be taken away when it ends.
+/// As [`append_at`], for a record by which the task acquires something. The caller must remove the pin on release.
 #[inline]
 pub(crate) fn append_hold(
     recorder: &Recorder,
@@ -144,7 +145,7 @@ fn try_append<R>(
     Some(result)
 }
 
-/// As [`append_at`], and has `pin` keep what is kept of the record.
+/// As [`append_at`], and then calls `pin` to store a copy of the record.
 #[inline]
 pub(super) fn append_pinned(
     recorder: &Recorder,
@@ -162,7 +163,8 @@ pub(super) fn append_pinned(
     end_pinned(recorder, shape, values, pin);
 }
 
-/// Writes the values of a record that was begun, and its line: from where to where.
+/// Writes the values and the source line of a record that was begun. Returns the start and the end of the written
+/// bytes.
 #[inline(always)]
 fn write((values, line): Begun, put: impl FnOnce(&mut Reserved)) -> (NonNull<u8>, *mut u8) {
     let mut out = Reserved::at(values.as_ptr());
@@ -171,8 +173,10 @@ fn write((values, line): Begun, put: impl FnOnce(&mut Reserved)) -> (NonNull<u8>
     (values, out.next())
 }
 
-/// Begins a record: where its values go, for which there is room, and the id of `line`. `None` if it is lost, which is counted.
-/// From here on the thread's writer is at work, until the record ends or is given up.
+/// Begins a record. Returns the address for its values, with enough space reserved, and the id of `line`. Returns
+/// `None` if the event is lost, and counts it.
+///
+/// On success, the thread's writer is busy until the record is committed or abandoned.
 #[inline(never)]
 fn begin(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, line: Option<Line>) -> Option<Begun> {
     begin_here(recorder, scope, shape, max_len, line)
@@ -186,8 +190,8 @@ fn begin_here(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, li
     }
 }
 
-/// As [`begin`], if all is as it was for the record before: so it mostly is, and then nothing need be said before this one, nor
-/// any function called. Otherwise does nothing.
+/// The fast path of [`begin`], for the usual case that nothing has changed since the previous record. It needs no
+/// control record and no function call. In any other case it does nothing and returns `None`.
 #[inline(always)]
 fn begin_as_before(
     recorder: &Recorder,
@@ -201,7 +205,7 @@ fn begin_as_before(
         return None;
     }
     let writer = set_to_work()?;
-    // SAFETY: nobody else has it until it rests.
+    // SAFETY: the busy flag gives exclusive access until it is cleared.
     let writer = unsafe { &mut *writer };
     let line = match line {
         None => Some(0),
@@ -222,18 +226,18 @@ fn begin_as_before(
     }
 }
 
-/// As [`begin`], whatever there is to be done and said before.
+/// The slow path of [`begin`], which can get a new chunk and write control records.
 #[cold]
 #[inline(never)]
 fn begin_anew(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, line: Option<Line>) -> Option<Begun> {
-    // The program's own code, so before the writer is at work.
+    // The simulated clock is user code, so call it before the writer is busy.
     let simulated = clock::now();
     task::with_current(|task| {
         let Some(writer) = set_to_work() else {
             recorder.file.lose(max_len as u64);
             return None;
         };
-        // SAFETY: nobody else has it until it rests.
+        // SAFETY: the busy flag gives exclusive access until it is cleared.
         let writer = unsafe { &mut *writer };
         let begun = writer.begin(recorder, (scope, task), shape, max_len, line, simulated);
         if begun.is_none() {
@@ -243,7 +247,7 @@ fn begin_anew(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, li
     })
 }
 
-/// Commits the record whose values stand between `values` and `out`.
+/// Commits the record whose values lie between `values` and `out`.
 #[inline(never)]
 fn end(recorder: &Recorder, form: Form, values: NonNull<u8>, out: *mut u8) {
     end_here(recorder, form, values, out);
@@ -251,14 +255,14 @@ fn end(recorder: &Recorder, form: Form, values: NonNull<u8>, out: *mut u8) {
 
 #[inline(always)]
 fn end_here(recorder: &Recorder, form: Form, values: NonNull<u8>, out: *mut u8) {
-    // SAFETY: the record was begun, so that the writer is at work for it, and nobody else has it until it rests.
+    // SAFETY: beginning the record marked the writer as busy, which gives exclusive access until the flag is cleared.
     let writer = unsafe { &mut *at_work() };
     writer.commit(out);
     let is_noted = form.pinning.always() || task::known().is_none_or(|task| task.slot().waits());
     if is_noted || writer.orphan { end_noted(recorder, form, values) } else { rest() }
 }
 
-/// The rest of [`end`], for a record that changes what is kept of its task.
+/// The remainder of [`end`], for a record that changes its task's slot.
 #[inline(never)]
 fn end_noted(recorder: &Recorder, form: Form, values: NonNull<u8>) {
     end_pinned(recorder, form.shape, values, |task, record| {
@@ -268,7 +272,7 @@ fn end_noted(recorder: &Recorder, form: Form, values: NonNull<u8>) {
     });
 }
 
-/// As [`end`], for a record by which the task begins to hold something.
+/// As [`end`], for a record by which the task acquires something.
 #[inline(never)]
 fn end_held(recorder: &Recorder, shape: u32, values: NonNull<u8>, out: *mut u8) -> Pin {
     // SAFETY: as in `end`.
@@ -283,7 +287,7 @@ fn end_held(recorder: &Recorder, shape: u32, values: NonNull<u8>, out: *mut u8) 
     pin
 }
 
-/// Has `pin` keep what is kept of the record that was just committed, and the writer rest.
+/// Calls `pin` with the record that was just committed, and releases the writer.
 #[inline(always)]
 fn end_pinned(recorder: &Recorder, shape: u32, values: NonNull<u8>, pin: impl FnOnce(&Task, &Written)) {
     // SAFETY: as in `end`.
@@ -295,14 +299,14 @@ fn end_pinned(recorder: &Recorder, shape: u32, values: NonNull<u8>, pin: impl Fn
     rest();
 }
 
-/// The record that was begun is none.
+/// Abandons the record that was begun.
 #[cfg(feature = "tracing")]
 #[cold]
 #[inline(never)]
 fn give_up() {
     // SAFETY: as above.
     let writer = unsafe { &mut *at_work() };
-    // What was said before it about all that follows does not stand there.
+    // The control records before it are discarded too, so they must be written again.
     (writer.is_said, writer.context, writer.simulated) = (false, super::NOT_SAID, u64::MAX);
     rest();
 }
@@ -347,16 +351,16 @@ impl Writer {
         Some((self.put_head(recorder, out, shape), line))
     }
 
-    /// Writes the head of a record: where its values go.
+    /// Writes the header of a record, and returns the address for its values.
     #[inline(always)]
     fn put_head(&mut self, recorder: &Recorder, mut out: Reserved, shape: u32) -> NonNull<u8> {
         self.ticks = recorder.clock.ticks().max(self.last_ticks);
         put_head(&mut out, shape, self.ticks - self.last_ticks);
-        // SAFETY: it leads into a mapping.
+        // SAFETY: the pointer is into a mapping, so it is not null.
         unsafe { NonNull::new_unchecked(out.next()) }
     }
 
-    /// Has readers see the record that was begun, and whose values end at `out`.
+    /// Publishes the record that was begun, whose values end at `out`.
     #[inline(always)]
     fn commit(&mut self, out: *mut u8) {
         self.last_ticks = self.ticks;
@@ -376,7 +380,7 @@ impl Writer {
         Written { ticks: self.ticks, term: self.term, shape_and_context, values, len }
     }
 
-    /// Nobody will give the thread's chunk back later.
+    /// Returns the chunk to the pool now, because the thread's destructor has already run.
     #[cold]
     #[inline(never)]
     fn leave_at_once(&mut self, recorder: &Recorder) {

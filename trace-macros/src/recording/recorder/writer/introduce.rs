@@ -1,4 +1,7 @@
-//! Records that introduce objects: later ones only name those, and so these must not go with the ring.
+//! Writes the records that declare objects, such as a lock or a channel with its name.
+//!
+//! Later events refer to an object only by its id. A declaration must therefore be stored where it is not lost when a
+//! ring-buffer trace overwrites its oldest events.
 
 use std::panic::Location;
 
@@ -19,9 +22,11 @@ use crate::recording::site::Pinning;
 /// The most bytes of a source line's id.
 const LINE: usize = 5;
 
-/// Appends a record that introduces an object, where later ones find it whatever happens to the chunks of events: among the
-/// definitions, or, in a ring, as long as the object is there, if it is a `tracked` one of this kind, whose first value is its id.
-/// Of others nobody knows when they are gone, and so a ring keeps some of them only.
+/// Stores a record that declares an object, so that it survives whatever happens to the event chunks.
+///
+/// Normally it goes among the definitions. In a ring, the declaration of a `tracked` primitive, whose first value is
+/// its id, is pinned for as long as the object lives. The lifetime of other objects is unknown, so a ring keeps only a
+/// limited number of their declarations.
 #[cold]
 pub(crate) fn introduce(
     recorder: &Recorder,
@@ -36,7 +41,7 @@ pub(crate) fn introduce(
     introduce_with(recorder, scope, (tracked, shape), line, &values);
 }
 
-/// As [`introduce`], with these values: once for all places that introduce something.
+/// The non-generic part of [`introduce`], which all call sites share.
 fn introduce_with(
     recorder: &Recorder,
     scope: &Scope,
@@ -68,7 +73,7 @@ fn define(recorder: &Recorder, scope: &Scope, shape: u32, line: Option<&'static 
     let kept = task::with_current(|task| {
         with_writer(|writer| {
             if !writer.prepare(recorder, scope, task, 0) {
-                // It was counted.
+                // `prepare` has already counted the event as lost.
                 return Some(());
             }
             let mut record = Vec::with_capacity(values.len() + HEAD_ROOM);
@@ -84,7 +89,8 @@ fn define(recorder: &Recorder, scope: &Scope, shape: u32, line: Option<&'static 
             if let Some(line) = line {
                 put_u64(&mut record, u64::from(writer.line_id(recorder, line)?));
             }
-            // Within a task, time alone tells the order of records that stand in different places.
+            // Only timestamps order a task's records across chunks, so the clock must advance before and after this
+            // one.
             let ticks = recorder.clock.ticks_after(writer.last_ticks);
             recorder.definitions.keep(&recorder.target(), ticks, record)?;
             recorder.clock.ticks_after(ticks);

@@ -1,5 +1,7 @@
-//! The values of a lock event, encoded in one word. An acquire, its pin and its release have the same values, so they are
-//! encoded once and each copy is a single store.
+//! Encodes the values of a lock event (lock id, sequence number and source line) into one 64-bit word.
+//!
+//! The acquire record, its copy in the task's slot and the release record all have the same values. So the values are
+//! encoded once, and each of the three is written with a single store.
 
 use std::num::NonZeroU64;
 
