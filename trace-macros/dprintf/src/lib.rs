@@ -24,7 +24,7 @@ pub fn dprintf(input: TokenStream) -> TokenStream {
     })
 }
 
-/// What is wrong with the call, and where.
+/// A compile error in the macro call, with its span.
 struct Failure(Span, String);
 
 type Tokens = Vec<TokenTree>;
@@ -64,7 +64,7 @@ fn expand(input: TokenStream) -> Result<TokenStream, Failure> {
     let mut body: Tokens = vec![group(peer.cloned().unwrap_or_default())];
     body.push(TokenTree::Literal(Literal::string(&topic)));
     body.push(literal_at(&template.text(), span));
-    // For whoever formats the line: names become positions, since not every name is one that format_args! takes.
+    // For `format_args!`, replace names with positions, because it does not accept every name.
     let variable = |name: &str| TokenTree::Ident(Ident::new(&format!("value_{}", plain(name)), Span::mixed_site()));
     let mentioned = values.all.iter().filter(|(name, ..)| template.places().any(|place| place.name == *name));
     let mentioned: Vec<&str> = mentioned.map(|(name, ..)| &name[..]).collect();
@@ -118,7 +118,7 @@ impl Values {
                 all.push((name.clone(), format.clone(), expression));
             }
         }
-        // A named value that the text does not mention is recorded all the same: it is data, not text.
+        // A named value that the template does not mention is still recorded, as an extra field.
         for (name, expression, used) in named {
             if used {
                 continue;

@@ -1,26 +1,31 @@
-//! Format templates, as far as they must be understood to name every place in them.
+//! Parses the `format!`-style template of a `dprintf!` call, and gives every placeholder a name.
+//!
+//! The trace stores the template once and the values separately, by name, so that a log line is formatted only when it
+//! is read. The parser handles only as much of the syntax as that needs. A *place* here is a placeholder such as
+//! `{x:?}`.
 
-/// A template whose places all have names.
+/// A template in which every placeholder has a name.
 pub(crate) struct Template {
     pieces: Vec<Piece>,
 }
 
 enum Piece {
-    /// Text as it stands in the template, doubled braces included.
+    /// Literal text, with its braces still doubled.
     Text(String),
     Place(Place),
 }
 
-/// A place for a value.
+/// A placeholder.
 pub(crate) struct Place {
-    /// The name in the record: that of the value, unless another place shows the same value in another way.
+    /// The field name in the record. It is the value's name, unless another placeholder formats the same value
+    /// differently.
     pub(crate) name: String,
     /// The value's name; a position is a name of digits.
     pub(crate) source: String,
     /// The format of this value alone: `{}`, `{:?}`, `{:>4}`.
     pub(crate) format: String,
-    /// A format that only Rust can do right (`{:x}` of a negative number knows its width): it is done while the program
-    /// runs, and `format` is `{}`.
+    /// A format that a trace reader could not reproduce (`{:x}` of a negative number depends on the type's width). It
+    /// is applied at run time, and `format` is then `{}`.
     pub(crate) done: Option<String>,
 }
 
@@ -31,7 +36,7 @@ impl Place {
         let format = if format.is_empty() { "{}".to_owned() } else { format!("{{:{format}}}") };
         let done = form.filter(|form| *form != '?').map(|_| format.clone());
         let format = if done.is_some() { "{}".to_owned() } else { format };
-        // `{e}` and `{e:?}` may be two texts: each is a value of its own.
+        // `{e}` and `{e:?}` may produce different text, so each is recorded separately.
         let ends = |place: &Place| place.done.as_ref().unwrap_or(&place.format).trim_end_matches('}').chars().last();
         let same_form = |place: &Place| ends(place).filter(|form| "?xXobeEp".contains(*form)) == form;
         let mut others = before.iter().filter_map(|piece| match piece {
@@ -49,7 +54,7 @@ impl Place {
 }
 
 impl Template {
-    /// Takes a template apart; the error says what is wrong with it.
+    /// Parses a template, or returns an error message.
     pub(crate) fn parse(text: &str) -> Result<Template, String> {
         let mut pieces = Vec::new();
         let mut next_position = 0;
@@ -68,7 +73,7 @@ impl Template {
             }
             let end = rest.find('}').ok_or("unclosed `{` in the template; write `{{` for a literal brace")?;
             let (name, format) = rest[1..end].split_once(':').unwrap_or((&rest[1..end], ""));
-            // `*` and `$` may also be what is filled up with: `{:*^9}`.
+            // `*` and `$` may also be fill characters, as in `{:*^9}`.
             let fill = format.char_indices().nth(1).filter(|(_, align)| "<^>".contains(*align)).map_or(0, |(at, _)| at);
             if format[fill..].contains(['$', '*']) {
                 return Err("dynamic width and precision (`$`, `*`) are not supported; use a literal number".into());
@@ -139,7 +144,7 @@ pub(crate) fn unquote(source: &str) -> Option<String> {
                 let code: String = rest.by_ref().skip(1).take_while(|digit| *digit != '}').collect();
                 out.push(char::from_u32(u32::from_str_radix(&code.replace('_', ""), 16).ok()?)?);
             }
-            // A line that goes on after white space.
+            // A line continuation, which skips the following whitespace.
             '\n' => while rest.next_if(|next| next.is_whitespace()).is_some() {},
             other => out.push(other),
         }

@@ -1,8 +1,8 @@
-//! The error of all decoders.
+//! The error type that all decoders in this crate return for malformed trace data.
 
 use std::fmt;
 
-/// Why bytes could not be read; the caller knows where they stand.
+/// The reason why bytes could not be decoded. It has no position, because the caller knows that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Corrupt(pub &'static str);
 

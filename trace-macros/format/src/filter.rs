@@ -1,4 +1,6 @@
-//! The `PEERSCOPE` event filter. The recorder applies it; the analyzer uses it to report coverage gaps.
+//! Parses and evaluates the `PEERSCOPE` event filter, which selects the events to record by topic, level and peer.
+//!
+//! The recorder applies the filter. The analyzer reads it from the trace, to report which checks lacked their events.
 //!
 //! ```text
 //! filter := part (',' part)*                 spaces around a part are ignored
@@ -23,15 +25,15 @@ use std::fmt;
 use crate::value::{Id, Value};
 use crate::vocabulary::Kind;
 
-/// Under what key a trace says with which filter it was recorded, if that left anything out.
+/// The metadata key under which a trace stores its filter, if the filter excluded anything.
 #[doc(hidden)]
 pub const FILTER_KEY: &str = "filter";
 
-/// The topic of the lines that tell of panics.
+/// The topic of the log lines that record panics.
 #[doc(hidden)]
 pub const PANIC_TOPIC: &str = "panic";
 
-/// A filter from a hostile trace must not cost more than it says.
+/// Bounds the cost of a filter that is read from an untrusted trace.
 const MAX_PARTS: usize = 1000;
 
 /// How much detail; each level includes those before it.
@@ -40,15 +42,15 @@ const MAX_PARTS: usize = 1000;
 pub enum Level {
     /// Nothing at all.
     Off,
-    /// What failed.
+    /// Failures.
     Error,
-    /// What is wrong: a broken invariant.
+    /// Violated invariants.
     Warn,
-    /// The great events: roles, terms, votes, faults.
+    /// Major events: roles, terms, votes and faults.
     Info,
-    /// What the protocol does: DPrintf lines, RPCs, the log.
+    /// Protocol details: `dprintf!` lines, RPCs and log changes.
     Debug,
-    /// What every task does: locks, channels, polls, sleeps.
+    /// Low-level task activity: locks, channels, polls and sleeps.
     Trace,
 }
 
@@ -68,12 +70,12 @@ impl Level {
         }
     }
 
-    /// The level called `name`, in small or capital letters.
+    /// Parses a level's name, ignoring case.
     pub fn from_name(name: &str) -> Option<Level> {
         Level::ALL.into_iter().find(|level| level.name().eq_ignore_ascii_case(name))
     }
 
-    /// The level of events of this kind that name none themselves.
+    /// The level of events of this kind, unless they carry their own.
     pub fn of(kind: Kind) -> Level {
         match kind.topic() {
             "role" | "term" | "vote" | "fault" | "test" | "peer" => Level::Info,
@@ -83,8 +85,8 @@ impl Level {
     }
 }
 
-/// Whether events of this kind are recorded whatever a filter says: the frame of tests, peers and tasks in which all others
-/// stand, the names of objects, and what is said of the trace itself.
+/// Whether events of this kind bypass the filter. These are the events that declare tests, peers, tasks and objects,
+/// which all others refer to, and the events about the trace itself.
 #[doc(hidden)]
 pub fn is_always_recorded(kind: Kind) -> bool {
     use Kind::{
@@ -99,7 +101,7 @@ pub fn is_always_recorded(kind: Kind) -> bool {
 #[derive(Clone, Debug, PartialEq)]
 #[doc(hidden)]
 pub struct Filter {
-    /// For what is neither of a named topic nor of a named peer.
+    /// The level for events whose topic and peer have no directive.
     rest: Level,
     topics: Vec<(String, Level)>,
     peers: Vec<(Value, Level)>,
@@ -112,20 +114,20 @@ impl Default for Filter {
     }
 }
 
-/// Whose events of one topic and level are recorded.
+/// The peers for which events of one topic and level are recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub enum Wanted {
-    /// Nobody's.
+    /// No peer.
     Never,
-    /// Everybody's.
+    /// All peers.
     Always,
     /// That depends on the peer: ask [`Filter::wants`].
     ByPeer,
 }
 
 impl Filter {
-    /// Reads a filter. The good parts are used; of each bad one is said what is wrong with it and what would be right.
+    /// Parses a filter. Invalid directives are skipped, and a message with a suggested fix is returned for each.
     pub fn parse(text: &str) -> (Filter, Vec<String>) {
         let (mut filter, mut rest, mut troubles) = (Filter::default(), None, Vec::new());
         let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty());
@@ -154,7 +156,7 @@ impl Filter {
         self.rest == Level::Trace && levels.all(|level| *level == Level::Trace)
     }
 
-    /// Whose events of this topic and level are recorded.
+    /// Returns for which peers events of this topic and level are recorded.
     pub fn wanted(&self, topic: &str, level: Level) -> Wanted {
         let nobody = self.wants(topic, level, None);
         let differs = |(peer, _): &(Value, Level)| self.wants(topic, level, Some(peer)) != nobody;
@@ -165,7 +167,7 @@ impl Filter {
         }
     }
 
-    /// Whether an event of this topic, level and peer (`None`: of nobody) is recorded.
+    /// Whether an event of this topic and level is recorded for `peer`, which is `None` for an event without a peer.
     pub fn wants(&self, topic: &str, level: Level, peer: Option<&Value>) -> bool {
         let peer = peer.and_then(|peer| self.peers.iter().find(|(other, _)| other == peer)).map(|(_, level)| *level);
         match (peer, self.level_of(topic)) {
@@ -176,7 +178,7 @@ impl Filter {
         }
     }
 
-    /// Whose events of this kind are recorded, at the kind's own level.
+    /// Returns for which peers events of this kind are recorded, at the kind's default level.
     pub fn wanted_kind(&self, kind: Kind) -> Wanted {
         if self.is_all() || is_always_recorded(kind) {
             Wanted::Always
@@ -185,13 +187,13 @@ impl Filter {
         }
     }
 
-    /// Whether it treats some peers in their own way.
+    /// Whether the filter has a directive for a specific peer.
     #[inline]
     pub fn names_peers(&self) -> bool {
         !self.peers.is_empty()
     }
 
-    /// The level of the longest name that is `topic` or a path above it.
+    /// Returns the level of the longest directive that names `topic` or a parent path of it.
     fn level_of(&self, topic: &str) -> Option<Level> {
         let above = |name: &str| topic.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"));
         let fitting = self.topics.iter().filter(|(name, _)| above(name));
@@ -200,7 +202,7 @@ impl Filter {
 }
 
 impl fmt::Display for Filter {
-    /// A text that reads as the same filter.
+    /// Writes text that parses back to the same filter.
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(self.rest.name())?;
         self.topics.iter().try_for_each(|(topic, level)| write!(out, ",{topic}={}", level.name()))?;

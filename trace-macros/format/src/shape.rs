@@ -1,4 +1,7 @@
-//! Untyped access to the fields of a recorded event.
+//! Decodes the fields of a recorded event, either by name or into the typed struct of its kind.
+//!
+//! A record stores only values. Their names and encodings are in its [`Shape`], which is stored once for each call
+//! site. A reader can therefore decode even the kinds and fields that it does not know.
 
 use crate::corrupt::Corrupt;
 use crate::table::Strings;
@@ -7,13 +10,13 @@ use crate::value::{FieldType, FromValue, NUMBER_TAG, ValueRef};
 use crate::varint::Cursor;
 use crate::vocabulary::{Body, Common, Kind, OwnFields, Typed};
 
-/// How the records of one call site look.
+/// The layout of the records of one call site.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Shape {
     /// The kind's name; one that the vocabulary does not know is kept.
     pub kind: Box<str>,
-    /// The fields in the order in which their values stand in a record.
+    /// The fields, in the order of their values in a record.
     pub fields: Box<[Field]>,
 }
 
@@ -26,7 +29,7 @@ pub struct ResolvedShape {
     /// Its kind, where the vocabulary knows it.
     pub kind: Option<Kind>,
     slots: Box<[Slot]>,
-    /// What it takes to read the kind's own fields.
+    /// The steps that decode the fields that the vocabulary defines for this kind (its *own* fields).
     steps: Box<[Step]>,
     /// The encodings of the fields that are not constants.
     stored: Box<[Encoding]>,
@@ -34,7 +37,7 @@ pub struct ResolvedShape {
     src: Option<Box<str>>,
 }
 
-/// One step on the way through a record to its kind's own fields.
+/// One step in decoding a record's own fields.
 #[derive(Clone, Debug)]
 enum Step {
     /// The own field with this number is an integer, which most are.
@@ -47,15 +50,15 @@ enum Step {
     ConstNumber(u8, u64),
     /// The same for text.
     ConstText(u8, Box<str>),
-    /// The own field with this number is the shape's nth.
+    /// The own field with this number is the shape's field with this index.
     Value(u8, usize),
-    /// An integer that is none of them.
+    /// Skip an integer that is not an own field.
     PassNumber,
-    /// The shape's nth field is none of them.
+    /// Skip the shape's field with this index, which is not an own field.
     Pass(usize),
 }
 
-/// The steps to the own fields among `slots`. What costs no byte is passed over here, once for all records.
+/// Computes the steps that decode the own fields. Other constants take no bytes in a record, so they need no step.
 fn steps(fields: &[Field], slots: &[Slot]) -> Box<[Step]> {
     let last = slots.iter().rposition(|slot| matches!(slot, Slot::Own(_))).map_or(0, |last| last + 1);
     let step = |(place, (field, slot)): (usize, (&Field, &Slot))| {
@@ -172,7 +175,7 @@ impl<'a> Record<'a> {
 
     fn nth(&self, place: usize) -> Option<ValueRef<'a>> {
         let mut cursor = Cursor::new(self.payload);
-        // Source line, level and topic are mostly constants, for which nothing need be walked.
+        // The source line, level and topic are usually constants, which need no pass over the record.
         if !matches!(self.shape.shape.fields[place].encoding, Encoding::Const(_)) {
             (0..place).try_for_each(|earlier| self.skip(&mut cursor, earlier)).ok()?;
         }
@@ -204,7 +207,7 @@ impl<'a> Record<'a> {
         if let (Common::Src, Some(src)) = (common, &self.shape.src) {
             return T::from_value(ValueRef::Text(src));
         }
-        // A field that is there twice: the last one counts, as in a typed body.
+        // If a field occurs twice, the last one wins, as in a typed body.
         let place = self.shape.slots.iter().rposition(|slot| *slot == Slot::Common(common))?;
         T::from_value(self.nth(place)?)
     }
@@ -251,7 +254,7 @@ impl<'a> Record<'a> {
     fn decode_into(&self, typed: &mut (impl SetField<'a> + ?Sized)) {
         let mut cursor = Cursor::new(self.payload);
         for step in &self.shape.steps {
-            // A record was walked once. Should one be damaged all the same, what follows is absent.
+            // The record was validated before. If it is damaged nevertheless, the remaining fields are absent.
             let read = match *step {
                 Step::Number(own) => cursor.u64().map(|number| typed.set_number(own, number)),
                 Step::TextRef(own) => {
@@ -278,8 +281,8 @@ impl<'a> Record<'a> {
     }
 }
 
-/// Whether `value` can be read as `expected`, null being an absent value: what a reader says about a field of the wrong
-/// type.
+/// Whether `value` can be read as `expected`. Null counts as absent, and always fits. Readers use this to report fields
+/// of the wrong type.
 #[doc(hidden)]
 pub fn fits(value: ValueRef<'_>, expected: FieldType) -> bool {
     use crate::value::{Entries, Id, IdSets, Ids, MapRef};

@@ -1,4 +1,7 @@
-//! Tables indexed by id.
+//! Lookup tables for the definitions in a trace (strings, field layouts and contexts), indexed by id.
+//!
+//! A table may have holes, because a damaged file can lose definitions. Ids are bounded, so that a malicious file
+//! cannot force a huge allocation.
 
 use crate::corrupt::Corrupt;
 
@@ -14,7 +17,7 @@ impl<T> Default for Sparse<T> {
 }
 
 impl<T> Sparse<T> {
-    /// What stands under `id`.
+    /// Returns the entry with this id.
     #[inline]
     pub fn get(&self, id: u64) -> Option<&T> {
         self.0.get(usize::try_from(id).ok()?)?.as_deref()
@@ -30,12 +33,12 @@ impl<T> Sparse<T> {
         self.0.is_empty()
     }
 
-    /// The ids in use and what stands under them, in order.
+    /// Iterates over the ids in use and their entries, in order.
     pub fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
         self.0.iter().enumerate().filter_map(|(id, value)| Some((id as u32, value.as_deref()?)))
     }
 
-    /// Sets `id`, unless it lies beyond `limit`: an honest writer counts up, a hostile one would claim memory.
+    /// Sets the entry `id`, unless it exceeds `limit`. Valid ids are consecutive, and a huge one would exhaust memory.
     pub(crate) fn set(&mut self, id: u32, value: T, limit: usize) -> Result<(), Corrupt> {
         let id = id as usize;
         if id > limit {

@@ -269,7 +269,7 @@ fn elements<'a>(
 }
 
 impl fmt::Display for ValueRef<'_> {
-    /// A person's form: text bare at the top level, quoted inside lists and maps.
+    /// Formats the value for people. Strings are quoted only inside lists and maps.
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nested = |value: ValueRef<'_>, out: &mut fmt::Formatter<'_>| match value {
             ValueRef::Text(text) => write!(out, "{text:?}"),
@@ -302,7 +302,7 @@ impl fmt::Display for ValueRef<'_> {
     }
 }
 
-/// A number >= 0 has one form, however it was written.
+/// Converts a non-negative number to `U64`, so that it has one form however it was encoded.
 fn signed(value: i64) -> ValueRef<'static> {
     if value < 0 { ValueRef::I64(value) } else { ValueRef::U64(value as u64) }
 }
@@ -346,9 +346,9 @@ pub struct MapRef<'a>(MapForm<'a>);
 
 #[derive(Clone, Copy, Debug)]
 enum MapForm<'a> {
-    /// Names stand beside the values.
+    /// The names are stored with the values.
     Inline(&'a [u8], &'a Strings),
-    /// Names stand in the shape; a DPrintf call site's named values.
+    /// The names are stored in the shape, as for the named values of a `dprintf!` call site.
     Shaped(&'a [Field], &'a [u8], &'a Strings),
 }
 

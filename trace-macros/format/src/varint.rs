@@ -1,4 +1,8 @@
-//! LEB128 integers: 7 bits a byte, low bits first, the top bit set on all but the last byte; at most 10 bytes.
+//! Encodes and decodes the variable-length integers (LEB128) of the native trace format.
+//!
+//! Each byte holds 7 bits, lowest first, and every byte but the last has its top bit set. An integer takes at most 10
+//! bytes. The module also has [`Sink`], which encoders write to, and the bounds-checked [`Cursor`], which decoders read
+//! from.
 
 use crate::corrupt::Corrupt;
 

@@ -1,5 +1,7 @@
-//! The vocabulary: every kind of event, declared once. Wire shapes, JSON Lines, the analyzer's typed events and the
-//! documentation derive from this file.
+//! The *vocabulary*: the list of all event kinds that a trace can contain, with their fields.
+//!
+//! Each kind is declared only here. The native format, JSON Lines, the analyzer's typed events and the documentation
+//! are all derived from this file.
 //!
 //! A line reads `"name" TypedForm { field: Type, rust_name = "field": Type }`; the types are those of
 //! [`FieldType`]. The doc comment of each kind is its entry in the generated event reference.
@@ -254,18 +256,18 @@ vocabulary! {
     "lost" Lost { events: Count, bytes: Count, why: Text }
 }
 
-/// What an event says about what its task had begun to wait for.
+/// The effect of an event on its task's open wait.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Waiting {
-    /// It begins a wait, and ends what was begun before unless both are cases of one select. Timers begin one only within a
-    /// select.
+    /// The event starts a wait. It ends the previous wait, unless both are cases of one select. A timer starts a wait
+    /// only in a select.
     Begins,
-    /// The scheduling of an async task: it does not end a wait.
+    /// The event is about the scheduling of an async task, and does not end a wait.
     Keeps,
-    /// What a task can say and do while it waits for an RPC's answer; it ends every other wait.
+    /// The event may occur while the task waits for an RPC reply. It ends every other wait.
     Talks,
-    /// The task goes on: it has ended its wait.
+    /// The event shows that the task has continued, so it ends the wait.
     Ends,
 }
 
@@ -289,8 +291,10 @@ impl Kind {
         up_to_dot(self.name())
     }
 
-    /// What an event of this kind says about the wait that its task has begun. Two rules go beyond a kind's own: `lock.release`
-    /// right after `cond.wait` is implied by it and ends nothing, and `timer.set` outside a select talks.
+    /// Returns the effect of an event of this kind on its task's open wait.
+    ///
+    /// Callers must apply two exceptions. A `lock.release` right after `cond.wait` is part of that wait and does not
+    /// end it. A `timer.set` outside a select counts as [`Waiting::Talks`].
     #[doc(hidden)]
     #[inline]
     pub const fn waiting(self) -> Waiting {
@@ -306,7 +310,8 @@ impl Kind {
         }
     }
 
-    /// Whether an event of this kind introduces an object that later ones only name: a trace keeps it as long as itself.
+    /// Whether this kind declares an object that later events refer to by id. A ring buffer must not overwrite such an
+    /// event.
     #[doc(hidden)]
     pub const fn introduces(self) -> bool {
         matches!(self, Kind::LockNew | Kind::SemNew | Kind::CondNew | Kind::ChanNew | Kind::GroupNew)

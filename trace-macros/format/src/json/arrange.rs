@@ -1,6 +1,9 @@
-//! Restores the structure that a file leaves implicit: appended runs, time order, tests and restarts.
+//! Reconstructs the structure that a JSON Lines trace may leave implicit.
 //!
-//! [`Layout`] watches the events as they are read. Only a file that needs it gets a second pass.
+//! Such a file may contain several appended runs, events out of time order, consecutive tests without test ids, or peer
+//! restarts without incarnation numbers. This module sorts the events and adds the missing ids.
+//!
+//! [`Layout`] looks for signs of these cases while the file is read. Only a file that shows one gets a second pass.
 
 use std::collections::{HashMap, HashSet};
 

@@ -1,4 +1,7 @@
-//! Scanned lines become records: lines are normalized where necessary, and ids are assigned.
+//! The last stage of the JSON Lines reader, which turns parsed lines into binary records of an in-memory trace.
+//!
+//! It normalizes lines that are not in canonical form. It also assigns ids to the strings, field layouts (*shapes*) and
+//! contexts that repeat between events.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hasher, RandomState};
@@ -17,8 +20,8 @@ use crate::value::{FieldType, FromValue, Id, Term, Value, ValueRef, put_text};
 use crate::varint::{Cursor, put_u64, zigzag};
 use crate::wire::{Context, Corrupt, Image, ImageBuilder, ProblemKind, Strings};
 
-/// The string table takes no more texts than this: an emitter that formats its messages would fill it with texts that
-/// never come again.
+/// The maximum number of interned strings. An emitter that formats its own messages would otherwise fill the table with
+/// strings that never repeat.
 const MAX_TEXTS: usize = 1 << 16;
 /// Longer texts are unlikely to repeat.
 const MAX_TEXT: usize = 256;
@@ -60,7 +63,7 @@ impl Assembler {
         }
     }
 
-    /// Takes in an event, a header or some other object.
+    /// Processes one line: an event, a header or some other object.
     pub(super) fn line(&mut self, line: &Line, place: Place, troubles: &mut Troubles) {
         if let Some(ts) = line.ts {
             let plan = self.plan(line);
@@ -161,8 +164,8 @@ impl Assembler {
     }
 }
 
-/// Writes the values as `steps` say. With `inline`, texts that are not in the string table are written out; without, a
-/// text that it has no room for ends the attempt.
+/// Encodes the values according to `steps`. With `inline`, strings that do not fit in the string table are stored in
+/// the record. Without it, such a string makes the function return `false`.
 fn convert(
     steps: &[Step],
     line: &Line,
@@ -255,11 +258,11 @@ fn decode_context(key: &[u8]) -> Context {
     Context { test, cluster, peer, incarnation, task }
 }
 
-/// The ids of the texts that repeat, by their bytes on the wire: these need no check for UTF-8 at each look-up.
+/// The ids of interned strings. The keys are the encoded bytes, so a lookup needs no UTF-8 check.
 struct Texts(HashMap<Box<[u8]>, u32, Folding>);
 
 impl Texts {
-    /// The id of the text that was scanned to `value`, unless the table has no room for it.
+    /// Interns the encoded string `value` and returns its id, or `None` if the table does not accept it.
     #[inline]
     fn id(&mut self, value: &[u8], builder: &mut ImageBuilder) -> Option<u32> {
         if let Some(id) = self.0.get(value) {
@@ -274,8 +277,8 @@ impl Texts {
     }
 }
 
-/// A hash of two multiplications per 16 bytes: keys are short and looked up several times a line. Its keys are random,
-/// so that no input can be made of colliding keys; nothing in the output depends on them.
+/// A fast hash, with two multiplications per 16 bytes, for short keys that are looked up several times per line. It is
+/// randomly seeded, so that an input cannot be crafted to collide. The output does not depend on the seed.
 #[derive(Clone, Copy)]
 struct Folding([u64; 2]);
 

@@ -1,5 +1,7 @@
-//! Lines in blocks, scanned by two threads: no line's scan depends on another line. They are handed on in their order, so
-//! that what comes out is the same as with one.
+//! Parses the lines of a JSON Lines trace on two threads.
+//!
+//! Each line can be parsed independently, so lines are grouped into blocks and divided between the calling thread and a
+//! helper. The results are delivered in file order, so the output is the same as with one thread.
 
 use std::io::{self, BufRead};
 use std::sync::mpsc;
@@ -9,13 +11,13 @@ use super::lines::{Lines, Place, RawLine};
 use super::read::{Refusal, scan};
 use super::scan::Line;
 
-/// A block is full when it has so many lines or bytes.
+/// A block is full when it reaches this many lines, or `BYTES` bytes.
 const LINES: usize = 512;
 const BYTES: usize = 128 << 10;
-/// Of so many blocks the thread that reads the input scans one: it has to take all lines in besides.
+/// The calling thread parses only one in this many blocks, because it also has to consume all the results.
 const SHARE: usize = 4;
 
-/// Scans all `lines`, and hands each on with its place.
+/// Parses all `lines`, and passes each result to `take` with its position, in order.
 pub(super) fn each<I: BufRead>(
     lines: &mut Lines<'_, I>,
     mut take: impl FnMut(Place, Result<&Line, Refusal>),
@@ -23,7 +25,7 @@ pub(super) fn each<I: BufRead>(
     let mut first = Block::default();
     first.fill(lines)?;
     if !first.is_full() {
-        // There is nothing more, and no need of another thread.
+        // The input fits in one block, so no second thread is needed.
         first.scan();
         first.hand_on(&mut take);
         return Ok(());
@@ -31,7 +33,7 @@ pub(super) fn each<I: BufRead>(
     thread::scope(|scope| {
         let (to_scan, unscanned) = mpsc::channel::<Block>();
         let (done, scanned) = mpsc::channel::<Block>();
-        // Once nobody takes them any more, it ends.
+        // The helper ends when either channel is closed.
         scope.spawn(move || {
             unscanned.into_iter().all(|mut block| {
                 block.scan();
@@ -42,7 +44,7 @@ pub(super) fn each<I: BufRead>(
         let mut given = give(&to_scan, &mut free, lines)?;
         let mut own = Some(first);
         while let Some(mut block) = own {
-            // The other thread has its next blocks before this one waits for those that it has.
+            // Give the helper its next blocks before waiting for its current ones.
             own = next(&mut free, lines)?;
             let given_next = if own.is_some() { give(&to_scan, &mut free, lines)? } else { 0 };
             block.scan();
@@ -59,7 +61,7 @@ pub(super) fn each<I: BufRead>(
     })
 }
 
-/// Has the other thread scan the next blocks; returns how many there are.
+/// Sends the next blocks to the helper thread, and returns their number.
 fn give<I: BufRead>(
     to_scan: &mpsc::Sender<Block>,
     free: &mut Vec<Block>,
@@ -74,7 +76,7 @@ fn give<I: BufRead>(
     Ok(SHARE - 1)
 }
 
-/// The next block of lines, if there are any; one of those that are `free` is used again.
+/// Reads the next block of lines, if there is one. It reuses a block from `free` if possible.
 fn next<I: BufRead>(free: &mut Vec<Block>, lines: &mut Lines<'_, I>) -> io::Result<Option<Block>> {
     let mut block = free.pop().unwrap_or_default();
     block.fill(lines)?;
@@ -85,7 +87,7 @@ fn next<I: BufRead>(free: &mut Vec<Block>, lines: &mut Lines<'_, I>) -> io::Resu
 struct Block {
     text: Vec<u8>,
     lines: Vec<Unscanned>,
-    /// Beside each line what was found, and the reason if that is nothing. There may be more from an earlier use.
+    /// The parse result of each line; `refused` has the errors. There may be leftover entries from an earlier use.
     scanned: Vec<Line>,
     refused: Vec<Option<Refusal>>,
 }
@@ -106,7 +108,7 @@ impl Block {
 
     fn fill<I: BufRead>(&mut self, lines: &mut Lines<'_, I>) -> io::Result<()> {
         if self.text.len() > 2 * BYTES {
-            // What a huge line has taken is given back.
+            // Free the memory that a huge line needed.
             *self = Block::default();
         }
         self.text.clear();
@@ -115,7 +117,7 @@ impl Block {
             && let Some(line) = lines.next()?
         {
             let RawLine { place, bytes, ended, too_long } = line;
-            // Of one that is too long, nobody looks at the beginning.
+            // The contents of an overlong line are never used.
             self.text.extend_from_slice(if too_long { &[] } else { bytes });
             self.lines.push(Unscanned { place, end: self.text.len(), ended, too_long });
         }

@@ -1,4 +1,7 @@
-//! Finds the event in a line that is not plain JSON: within other output, or as a Python or JavaScript literal.
+//! The fallback of the JSON Lines reader for a line that is not a plain JSON object.
+//!
+//! It finds an event that is embedded in other output, such as after a log prefix, or that was printed as a Python or
+//! JavaScript literal. It also distinguishes a damaged event from unrelated program output.
 
 use serde::de::IgnoredAny;
 

@@ -1,4 +1,7 @@
-//! The header: the first line of a trace in JSON Lines.
+//! Recognizes and parses the optional header line of a JSON Lines trace.
+//!
+//! The header gives the format version, the unit of timestamps, and metadata about the run, such as the host and the
+//! process id.
 
 use std::collections::HashSet;
 
@@ -12,7 +15,7 @@ use crate::value::{FromValue, MapRef, Value, ValueRef};
 use crate::varint::Cursor;
 use crate::wire::{Corrupt, Strings};
 
-/// The version of the form.
+/// The version of the JSON Lines format.
 pub(super) const VERSION: u64 = 1;
 
 const KEYS: [&str; 8] = ["peerscope", "unit", "start", "host", "boot", "clock", "pid", "meta"];
@@ -89,7 +92,7 @@ fn take(fields: MapRef<'_>, place: Place, troubles: &mut Troubles) -> TraceHeade
     header
 }
 
-/// Leaves out what was set again: the native file must not say two things under one key.
+/// Keeps only the last value of each key, so that the native file has no conflicting entries.
 fn keep_last(meta: &mut Vec<(String, Value)>) {
     let mut seen = HashSet::new();
     meta.reverse();

@@ -1,20 +1,23 @@
-//! The lines of an input, with their places, in bounded memory. An array element or an indented object counts as a line.
+//! Splits the input of the JSON Lines reader into lines, with their byte offsets and line numbers.
+//!
+//! Memory use is bounded, however long a line is. An element of a top-level JSON array, or a pretty-printed object that
+//! spans several lines, counts as one line.
 
 use std::io::{self, BufRead, Read};
 
 use super::read::MAX_LINE;
 
-/// One line, without its end.
+/// One line, without its terminator.
 pub(super) struct RawLine<'a> {
     pub(super) place: Place,
     pub(super) bytes: &'a [u8],
-    /// Whether the line had an end: the last one may be torn.
+    /// Whether the line was terminated. The last one may be truncated.
     pub(super) ended: bool,
     /// Whether the line went on for more than [`MAX_LINE`]; then `bytes` is only its beginning.
     pub(super) too_long: bool,
 }
 
-/// Where a line stands.
+/// The position of a line in the input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Place {
     /// Its first byte, from the start of the input.

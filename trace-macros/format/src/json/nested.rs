@@ -1,4 +1,6 @@
-//! Streams nested JSON values into their self-describing wire form.
+//! Converts the arrays and objects inside a JSON event to the native trace format's tagged binary encoding.
+//!
+//! It is a `serde` visitor that writes bytes as the parser reads, so no intermediate tree of values is built.
 
 use std::fmt;
 

@@ -1,6 +1,8 @@
-//! Rewrites an event in the vocabulary's names and types, and reports what remains ambiguous.
+//! Normalizes an event from a JSON Lines trace: it converts alternative spellings and value types to the standard ones
+//! of the event vocabulary. It reports fields that are missing or that it cannot interpret.
 //!
-//! [`Checks`] decides cheaply whether a line needs that: canonical lines never reach [`event`].
+//! Normalizing is slow, so [`Checks`] first tests cheaply whether a line is already canonical. Such lines never reach
+//! [`event`].
 
 use super::lines::Place;
 use super::plan::element_type;

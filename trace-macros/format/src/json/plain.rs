@@ -1,13 +1,15 @@
-//! The usual form of a line: an object of numbers, flags and texts without escapes, and no blanks. To read it takes half the
-//! time that a parser needs which knows all of JSON; what looks different is left to that.
+//! A fast path for parsing the most common form of a JSON Lines event: a flat object of unsigned integers, booleans and
+//! strings without escapes, with no whitespace.
+//!
+//! It takes half the time of a full JSON parser. Any other line falls back to the full parser.
 
 use super::scan::Line;
 use crate::value::ValueRef;
 
-/// No number with so many digits is beyond 64 bits.
+/// Any number with at most this many digits fits in 64 bits.
 const DIGITS: usize = 19;
 
-/// Scans `text` into `line`, which is empty; `None` if it is not of that form, and what `line` holds then means nothing.
+/// Parses `text` into the empty `line`. Returns `None` if the text is not in the simple form; `line` is then invalid.
 pub(super) fn scan(text: &str, line: &mut Line) -> Option<()> {
     let mut rest = text.strip_prefix('{')?;
     loop {
@@ -42,7 +44,8 @@ fn quoted(text: &str) -> Option<(&str, &str)> {
     (text.as_bytes()[end] == b'"').then(|| (&text[..end], &text[end + 1..]))
 }
 
-/// The integer with which `text` begins. A fraction or an exponent behind it is no end of a value, and is refused there.
+/// Parses the integer at the start of `text`. A fraction or exponent is left in the remainder, which the caller
+/// rejects.
 #[inline]
 fn number(text: &str) -> Option<(u64, &str)> {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
@@ -57,7 +60,7 @@ fn number(text: &str) -> Option<(u64, &str)> {
 mod tests {
     use super::*;
 
-    /// What a line says, as far as the wire sees it.
+    /// The parts of a line that end up in the trace.
     fn said(line: &Line) -> impl PartialEq + std::fmt::Debug {
         let mut context = Vec::new();
         line.context(&mut context);

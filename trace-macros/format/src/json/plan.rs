@@ -1,4 +1,7 @@
-//! Plans: how the values of a scanned line become those of a record, worked out once for all lines that look alike.
+//! Works out how to convert the fields of a parsed JSON line into a binary record.
+//!
+//! The conversion depends only on the line's *signature*: its event kind, and the names and types of its fields. So a
+//! [`Plan`] is computed once for each signature and reused for all lines that have it.
 
 use std::collections::HashSet;
 
@@ -15,28 +18,28 @@ pub(super) struct Plan {
     pub(super) kind: Option<Kind>,
     /// The shape of their records.
     pub(super) shape: u32,
-    /// The shape of a record with texts that the string table has no room for.
+    /// The alternative shape, for a record whose strings do not fit in the string table.
     pub(super) inline_shape: Option<u32>,
     /// What to do with each field; `None` if their values are taken as they are.
     pub(super) steps: Option<Box<[Step]>>,
-    /// What [`Troubles`] is to be told at each line.
+    /// The type mismatches to report to [`Troubles`] for each line.
     pub(super) unexpected: Box<[u32]>,
 }
 
 /// What to do with the value of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Leave it out: the key stands again, further on.
+    /// Skip it, because the same key occurs again later.
     Skip,
     /// Take it as it is.
     Copy,
     /// Put the text into the string table.
     Intern,
-    /// Take the number that the text writes.
+    /// Parse the string as a number.
     Number,
-    /// Take the negative number that the text writes.
+    /// Parse the string as a negative number.
     Negative,
-    /// Take the numbers that the texts in this list of ids, id sets or entries write.
+    /// Parse the numeric strings in this list of ids, id sets or log entries.
     Ids(FieldType),
 }
 
@@ -78,7 +81,7 @@ impl Plan {
     }
 }
 
-/// The type of what stands in a list (`name` is `None`) or map of type `ty`.
+/// Returns the element type of a list (`name` is `None`) or map of type `ty`.
 pub(super) fn element_type(ty: FieldType, name: Option<&str>) -> FieldType {
     match (ty, name) {
         (FieldType::Ids, None) => FieldType::Id,
@@ -91,7 +94,7 @@ pub(super) fn element_type(ty: FieldType, name: Option<&str>) -> FieldType {
     }
 }
 
-/// Whose field `name` is and what type it should have; `None` if no value of it fits.
+/// Returns the owner of the field `name`, for messages, and its expected type. The type is `None` if no value is valid.
 fn expected(kind: Option<Kind>, name: &str) -> (&'static str, Option<FieldType>) {
     let own = kind.and_then(|kind| Some((kind.name(), kind.fields().iter().find(|info| info.name == name)?)));
     let common = || Common::ALL.iter().find(|(_, info)| info.name == name);
@@ -100,14 +103,14 @@ fn expected(kind: Option<Kind>, name: &str) -> (&'static str, Option<FieldType>)
     } else if let Some((_, info)) = common() {
         (EVENTS, Some(info.ty))
     } else if matches!(name, "ts" | "test" | "cluster" | "peer" | "inc" | "term" | "task") {
-        // The head could not take it, else it would not stand among the fields.
+        // The value is invalid for the envelope, or it would not be among the ordinary fields.
         (EVENTS, None)
     } else {
         (EVENTS, Some(FieldType::Any))
     }
 }
 
-/// Who has a field that an event of any kind may have.
+/// How messages name the owner of a field that events of any kind may have.
 const EVENTS: &str = "the events";
 
 fn step(raw: Raw, ty: FieldType) -> Step {
@@ -130,7 +133,7 @@ fn encoding(raw: Raw, step: Step) -> Encoding {
     }
 }
 
-/// Whether a value like this fits, as [`fits`] says of an example.
+/// Whether values of this type are valid for `ty`. It calls [`fits`] on a sample value.
 fn sample_fits(raw: Raw, step: Step, ty: FieldType) -> bool {
     let strings = Strings::default();
     let list = |tag: &'static [u8; 2]| ValueRef::decode(&mut Cursor::new(tag), &strings).unwrap_or(ValueRef::Null);

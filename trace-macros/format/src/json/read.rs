@@ -1,4 +1,5 @@
-//! Reading: lines in, an image and what was wrong with them out.
+//! The entry point of the JSON Lines reader. It reads a trace into an in-memory [`Image`], and returns a list of
+//! problems, such as invalid lines that were skipped.
 
 use std::io::{self, BufRead, Read};
 
@@ -77,7 +78,7 @@ pub(super) fn scan(raw: &RawLine<'_>, line: &mut Line) -> Result<(), Refusal> {
         !raw.ended && has_begun && (in_the_middle || last != Some(&b'}'))
     };
     let refuse = |torn: bool, why: String| match torn {
-        // Lines stand in the order in which they were written: nothing before this one is missing.
+        // Lines are in the order in which they were written, so nothing before this one is missing.
         true => (ProblemKind::CutOff, "is truncated".to_owned()),
         false => (ProblemKind::Corrupt, why),
     };
@@ -102,7 +103,7 @@ pub(super) fn scan(raw: &RawLine<'_>, line: &mut Line) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// What the parser says, without its own idea of the line's number.
+/// Returns the parser's error message without its line number, which is not that of the file.
 fn reason(error: &serde_json::Error) -> String {
     let text = error.to_string();
     let text = text.rsplit_once(" at line ").map_or(&text[..], |(text, _)| text);

@@ -1,4 +1,7 @@
-//! One line, streamed by the parser into buffers that are used again: no allocation an event, and no tree of values.
+//! Parses one line of a JSON Lines trace into a reusable [`Line`].
+//!
+//! The parser writes each value straight into buffers, in the native binary encoding. It builds no tree of values and,
+//! once the buffers have grown, allocates nothing per event.
 
 use std::fmt;
 use std::ops::Range;
@@ -15,8 +18,8 @@ use crate::wire::Strings;
 /// All keys of an object, with their values.
 pub(super) type Fields = Vec<(String, Value)>;
 
-/// The type of a value as JSON shows it, fine enough that the wire's encoding of a field follows from this, the kind
-/// and the field's name alone.
+/// The type of a JSON value. It is detailed enough that a field's binary encoding follows from it, the event kind and
+/// the field's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum Raw {
@@ -57,14 +60,14 @@ impl Raw {
     }
 }
 
-/// The places of a context's values, in the order of the wire.
+/// The keys that make up a context, in the order of the native format.
 const CONTEXT: [&str; 5] = ["test", "cluster", "peer", "inc", "task"];
 const INCARNATION: usize = 3;
 
 /// A scanned event.
 #[derive(Default)]
 pub(super) struct Line {
-    /// When.
+    /// The timestamp.
     pub(super) ts: Option<u64>,
     /// The peer's current term.
     pub(super) term: Option<u64>,
@@ -174,7 +177,7 @@ impl Line {
         std::str::from_utf8(&self.head[self.kind.clone()?]).ok()
     }
 
-    /// All that the shape of the event depends on: names and types of its fields, and its kind.
+    /// Returns everything that determines the event's shape: the names and types of its fields, and its kind.
     pub(super) fn signature(&self) -> &[u8] {
         &self.signature
     }
@@ -188,12 +191,12 @@ impl Line {
         })
     }
 
-    /// The values of all fields as the wire has them, and where each ends.
+    /// Returns the encoded values of all fields, and the end offset of each.
     pub(super) fn values(&self) -> (&[u8], &[usize]) {
         (&self.values, &self.ends)
     }
 
-    /// Writes test, cluster, peer, incarnation and task as the wire has them; null = unknown.
+    /// Writes the test, cluster, peer, incarnation and task in the native encoding. Null means unknown.
     pub(super) fn context(&self, out: &mut Vec<u8>) {
         out.clear();
         for range in &self.context {
@@ -204,7 +207,7 @@ impl Line {
         }
     }
 
-    /// What a key of the event is; begins its field, if it has one.
+    /// Classifies a key of the event. For an ordinary field, it also starts the field.
     #[inline]
     pub(super) fn key(&mut self, name: &str) -> Key {
         match name {
@@ -220,7 +223,7 @@ impl Line {
         }
     }
 
-    /// Begins a field; where its type must be written is returned.
+    /// Starts a field, and returns the position in the signature where its type must be written.
     fn name(&mut self, name: &str) -> usize {
         let at = self.signature.len();
         self.signature.push(0);
@@ -244,12 +247,12 @@ impl Line {
         self.ends.push(self.values.len());
     }
 
-    /// Takes `value` into the event's head, if it belongs there.
+    /// Stores `value` in the event's envelope if it belongs there, and returns whether it was consumed.
     fn take_head(&mut self, key: Key, value: ValueRef<'_>) -> bool {
         match key {
             Key::Field(_) => return false,
             Key::Ts => self.ts = u64::from_value(value),
-            // The last number has no place in the wire's head.
+            // The native format stores the term plus 1, so it cannot represent `u64::MAX`.
             Key::Term => self.term = u64::from_value(value).filter(|term| *term < u64::MAX),
             Key::Kind => {
                 self.kind = <&str>::from_value(value).map(|kind| {
@@ -279,7 +282,7 @@ impl Line {
         taken || matches!(value, ValueRef::Null | ValueRef::Text(""))
     }
 
-    /// Takes in a value that is no list and no map.
+    /// Stores a value that is not a list or a map.
     #[inline]
     pub(super) fn scalar(&mut self, key: Key, value: ValueRef<'_>) {
         if self.take_head(key, value) {

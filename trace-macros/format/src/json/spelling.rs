@@ -1,4 +1,7 @@
-//! Matches other spellings of kinds, field names and enumeration values to those of the vocabulary.
+//! Maps the alternative spellings that a JSON Lines trace may use to Peerscope's standard names of event kinds, fields
+//! and enumeration values. For example, `StateLeader` and `Role.LEADER` both mean `leader`.
+//!
+//! It also finds near misses, such as typos. Those are only suggested to the user, not applied.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;

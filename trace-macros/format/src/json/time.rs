@@ -1,4 +1,7 @@
-//! Converts timestamps and durations to nanoseconds.
+//! Converts the timestamps and durations in a JSON Lines trace to nanoseconds.
+//!
+//! It accepts numbers, dates such as those of RFC 3339, and text such as `150ms`. If the header declares no unit, the
+//! unit is inferred from the first nonzero timestamp.
 
 use crate::value::Value;
 

@@ -1,4 +1,7 @@
-//! What was wrong with the lines, told in few words however many lines there are.
+//! Collects the problems that the JSON Lines reader finds, such as invalid lines and missing fields.
+//!
+//! Repeated problems are summarized as a count and a first line number, so the report stays short however many lines
+//! are affected.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +10,13 @@ use crate::value::Value;
 use crate::vocabulary::Kind;
 use crate::wire::{Problem, ProblemKind};
 
-/// So many lines that were left out are described one by one; the others are counted.
+/// The number of skipped lines that are reported individually. Further ones are only counted.
 const DETAILED_LINES: usize = 20;
 
 /// A description and its remedy.
 type Advice = (String, String);
 
-/// Collects what is to be said.
+/// Collects the problems to report.
 #[derive(Default)]
 pub(super) struct Troubles {
     lines: Vec<Problem>,
@@ -26,7 +29,7 @@ pub(super) struct Troubles {
     unexpected: Vec<(&'static str, String, Option<Tally>)>,
 }
 
-/// How often something was met, and where first.
+/// The number of occurrences of a problem, and the position of the first.
 #[derive(Clone, Copy)]
 struct Tally {
     first: Place,
@@ -43,7 +46,7 @@ impl Troubles {
     /// The line at `place` had to be left out.
     #[cold]
     pub(super) fn line(&mut self, kind: ProblemKind, place: Place, why: String) {
-        // A torn last line is always told in full: it says that the file ends too early.
+        // Always report a truncated last line, because it shows that the file is incomplete.
         if self.lines.len() >= DETAILED_LINES && kind != ProblemKind::CutOff {
             return Tally::add(&mut self.more_lines, place);
         }
@@ -94,8 +97,8 @@ impl Troubles {
         Tally::add(&mut self.backwards, place);
     }
 
-    /// A number for "`field` of `whose` has the wrong type". Only fields that the vocabulary knows have one, so there
-    /// are few.
+    /// Returns an id for the problem "`field` of `whose` has the wrong type". Only fields of the vocabulary get one, so
+    /// there are few.
     pub(super) fn unexpected(&mut self, whose: &'static str, field: &str) -> u32 {
         let known = self.unexpected.iter().position(|(a, b, _)| *a == whose && b == field);
         known.unwrap_or_else(|| {
@@ -104,12 +107,12 @@ impl Troubles {
         }) as u32
     }
 
-    /// That was met at `place`.
+    /// Counts an occurrence of the problem `number` at `place`.
     pub(super) fn met_unexpected(&mut self, number: u32, place: Place) {
         Tally::add(&mut self.unexpected[number as usize].2, place);
     }
 
-    /// All that is to be said, in the order of places.
+    /// Returns all problems, in file order.
     pub(super) fn into_problems(self) -> Vec<Problem> {
         let mut problems = self.lines;
         let mut say = |kind, tally: Option<Tally>, what: &dyn Fn(String) -> String| {

@@ -1,4 +1,6 @@
-//! Writing the canonical form.
+//! Writes a trace as JSON Lines, one event per line.
+//!
+//! The output is canonical: keys have a fixed order and ids are strings, so the same events always give the same bytes.
 
 use std::collections::HashMap;
 use std::io::{self, Write};
@@ -18,7 +20,7 @@ pub struct LineWriter<W: Write> {
     line: Vec<u8>,
 }
 
-/// Common fields that stand behind the kind's own, in their order; `sim` stands before the kind.
+/// The common fields that follow the kind's own, in order. `sim` precedes the kind.
 const COMMON: [Common; 4] = [Common::Src, Common::Level, Common::Topic, Common::Restored];
 
 impl<W: Write> LineWriter<W> {
@@ -61,7 +63,7 @@ impl<W: Write> LineWriter<W> {
                 line.push(b'{');
                 for (place, (_, (name, value))) in meta.into_iter().enumerate() {
                     key(line, place == 0, name)?;
-                    // It stands in the map of the key `meta` in the map that is the header.
+                    // The value is nested two deep: in `meta`, in the header.
                     owned(line, value, 2)?;
                 }
                 line.push(b'}');
@@ -94,7 +96,7 @@ impl<W: Write> LineWriter<W> {
             self.pair("sim", |line| number(line, ns))?;
         }
         let head = Head::new(context, term, &fields);
-        // The task stands behind the term, all other parts of the context before it.
+        // The task follows the term. All other parts of the context precede it.
         for (name, part) in &head.context[..4] {
             self.part(name, part)?;
         }
@@ -182,13 +184,13 @@ struct Head<'a> {
 /// A part of a context.
 enum Part<'a> {
     Id(Id<'a>),
-    /// What should not stand there, and is written as it is.
+    /// A value that is not a valid id. It is written unchanged.
     Other(&'a Value),
 }
 
 impl<'a> Head<'a> {
-    /// What a reader will take for the head: where `context` and `term` have nothing, that may be a field that is called
-    /// like one of the head.
+    /// Builds the envelope that a reader will see. Where `context` or `term` has no value, an extra field of the same
+    /// name takes its place.
     fn new(context: &'a Context, term: Option<Term>, fields: &[FieldRef<'a>]) -> Self {
         let Context { test, cluster, peer, incarnation, task } = context;
         let extra = |name| fields.iter().rfind(|(other, slot, _)| *slot == Slot::Extra && *other == name);
@@ -217,7 +219,7 @@ impl<'a> Head<'a> {
         Head { context, term: term.map(|term| term.0).or_else(extra_term) }
     }
 
-    /// Whether a line with this head has no room for another field called `name`.
+    /// Whether the envelope already uses the key `name`.
     fn has(&self, name: &str) -> bool {
         match name {
             "ts" | "kind" => true,
@@ -260,7 +262,7 @@ fn owned(line: &mut Vec<u8>, owned: &Value, depth: usize) -> io::Result<()> {
     }
 }
 
-/// What stands for a value that is nested more deeply than readers accept.
+/// The replacement for a value that is nested more deeply than readers accept.
 const TOO_DEEP: &str = "...";
 
 /// Writes a value of a field of type `ty`, `depth` lists and maps deep.

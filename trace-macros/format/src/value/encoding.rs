@@ -1,4 +1,7 @@
-//! How the fields of a shape are encoded.
+//! The binary encodings that a field of a record can have in the native trace format, such as a varint, an interned
+//! string or a constant.
+//!
+//! Each field's name and encoding are stored once per call site, in its *shape*, so a record contains only the values.
 
 use super::Value;
 
@@ -26,7 +29,7 @@ pub enum Encoding {
     I64,
     /// 3: one byte, 0 or 1.
     Bool,
-    /// 4: eight bytes, little end first.
+    /// 4: eight bytes, little-endian.
     F64,
     /// 5: length and UTF-8.
     Text,
@@ -34,7 +37,7 @@ pub enum Encoding {
     TextRef,
     /// 7: self-describing.
     Any,
-    /// 8: a map whose names stand here and whose values stand in the record, one after the other.
+    /// 8: a map whose names are stored here, and whose values follow each other in the record.
     Map(Box<[Field]>),
 }
 

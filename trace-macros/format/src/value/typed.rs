@@ -1,4 +1,6 @@
-//! What the vocabulary's fields hold, typed: ids, terms, log indexes, lists of them; and how each is read from a value.
+//! The Rust types of event fields: ids, Raft terms, log indexes, log entries and lists of them.
+//!
+//! The [`FromValue`] trait converts a dynamically typed value from a trace into one of these types.
 
 use std::fmt;
 

@@ -1,5 +1,7 @@
-//! The macro behind the declaration in [`super`]: from one line a kind it derives the kind's name, its typed form, its
-//! field table (for JSON, documentation and checks) and its reading from a record.
+//! The `vocabulary!` macro, which [`super`] uses to declare all event kinds.
+//!
+//! From one line per kind, it generates the `Kind` variant and its name, a struct with the typed fields, the code that
+//! decodes a record into that struct, and a field table for JSON, the documentation and compile-time checks.
 
 /// Declares the kinds; see its single use in the parent module.
 macro_rules! vocabulary {

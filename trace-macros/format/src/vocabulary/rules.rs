@@ -1,4 +1,5 @@
-//! Constraints on the vocabulary's fields beyond their types: which are required, and which are enumerations.
+//! Constraints on event fields beyond their types: which fields each event kind requires, and which values an
+//! enumerated field such as `role` may have. The JSON Lines reader uses them to normalize and validate its input.
 
 use super::{Common, FieldInfo, Kind};
 use crate::value::FieldType;

@@ -1,5 +1,6 @@
-//! Building a trace event by event, for importers, converters and tests: one writer, all its events in the order of its
-//! calls.
+//! Builds a native trace in memory, one event at a time, for importers, converters and tests.
+//!
+//! Unlike the recorder, it has a single writer, and it stores the events in the order of the calls.
 
 use std::collections::HashMap;
 
@@ -19,12 +20,12 @@ const MAX_TASK_CONTEXTS: usize = 1024;
 /// A record beyond this cannot be written into any chunk.
 const MAX_RECORD: usize = 8 << 20;
 
-/// What stands at the head of an event.
+/// The envelope of an event: its time, owner and term.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct EventHead {
     /// When, in ns since the trace's start.
     pub ts: u64,
-    /// Whose.
+    /// The test, peer and task that it belongs to.
     pub context: Context,
     /// The peer's current term.
     pub term: Option<Term>,
@@ -41,7 +42,7 @@ pub struct ImageBuilder {
     now: u64,
     current: Option<(u32, Option<u64>, Option<Term>)>,
     simulated: Option<u64>,
-    /// What the chunk's records carry so far.
+    /// The simulated time that was last written to the current chunk.
     written_simulated: Option<u64>,
 }
 
@@ -112,7 +113,7 @@ impl ImageBuilder {
         }
     }
 
-    /// The events to come carry this simulated time, in ns.
+    /// Sets the simulated time, in ns, for the following events.
     pub fn simulated(&mut self, simulated: Option<u64>) {
         self.simulated = simulated;
     }

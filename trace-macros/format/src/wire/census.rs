@@ -1,5 +1,8 @@
-//! The census: what the recorder last saw of its own process. It is rewritten in place at the end of the file head, so it
-//! survives `kill -9` and takes constant space. Readers get it as `meta` entries, which JSON Lines can carry too.
+//! The encoding of the *census*: the recorder's latest snapshot of which threads of its process are blocked, and how
+//! many are untracked. The analyzer uses it to tell a hung process from an idle one.
+//!
+//! The census is rewritten in place at the end of the file header, so it survives `kill -9` and takes constant space.
+//! Readers get it as `meta` entries, which JSON Lines can carry too.
 
 use crate::header::TraceHeader;
 use crate::value::Value;

@@ -1,4 +1,7 @@
-//! The head of a chunk: writer and reader.
+//! Encodes and decodes the 64-byte header of a chunk.
+//!
+//! A native trace file is a sequence of fixed-size chunks. The header gives a chunk's role (events, definitions or task
+//! slots), its base time, the number of committed bytes, and checksums.
 
 use super::Corrupt;
 
@@ -7,7 +10,7 @@ pub const CHUNK_HEAD: usize = 64;
 
 const MAGIC: u32 = u32::from_le_bytes(*b"PSck");
 
-/// Offsets of parts of the head, those that change after it was written among them.
+/// Byte offsets of header fields, including those that change after the header is written.
 pub mod offset {
     /// `number:u32`.
     pub const NUMBER: usize = 8;
@@ -35,7 +38,7 @@ pub enum ChunkRole {
 pub struct ChunkHead {
     /// What it carries.
     pub role: ChunkRole,
-    /// Its place in the file, from 0.
+    /// Its index in the file, from 0.
     pub number: u32,
     /// The order in which chunks were taken.
     pub generation: u64,
@@ -43,10 +46,10 @@ pub struct ChunkHead {
     pub base_ticks: u64,
     /// The same moment in ns since the trace's start.
     pub base_ns: u64,
-    /// The number of the newest chunk before it that carries no events, if it carries none itself: who wants only those finds
-    /// them without a look at the others.
+    /// For a chunk without events, the number of the previous such chunk. This chain lets a reader find them all
+    /// without scanning the event chunks.
     pub previous: Option<u32>,
-    /// Bytes of payload that count.
+    /// The number of valid payload bytes.
     pub committed: u32,
     /// The CRC-32 of these bytes, once the chunk is full.
     pub sealed: Option<u32>,
@@ -78,7 +81,8 @@ impl ChunkHead {
         bytes
     }
 
-    /// Reads a head; `Ok(None)` if the chunk was never used. Its mark is written last: one without it has no head yet.
+    /// Decodes a header. Returns `Ok(None)` for an unused chunk, which has no magic number because that is written
+    /// last.
     pub fn decode(bytes: &[u8; CHUNK_HEAD], chunk_size: u32) -> Result<Option<Self>, Corrupt> {
         let u32_at = |at: usize| u32::from_le_bytes([bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]]);
         let u64_at = |at: usize| u64::from(u32_at(at)) | u64::from(u32_at(at + 4)) << 32;

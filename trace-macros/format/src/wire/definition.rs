@@ -1,4 +1,8 @@
-//! Definitions: the strings, shapes and contexts that records refer to by number; writer, reader and tables.
+//! Encodes and decodes the *definitions* of a native trace, and collects them in lookup tables.
+//!
+//! A definition gives an id to a string, a *shape* (the field layout of a call site) or a *context* (a test, peer and
+//! task). Records refer to those ids, which keeps them small. Definitions also carry metadata, clock readings, and
+//! records that a ring buffer must not overwrite.
 
 use super::{Corrupt, FIRST_SHAPE, Records, Sparse, Strings, TASK};
 use crate::shape::{Encoding, Field, ResolvedShape, Shape};
@@ -6,7 +10,7 @@ use crate::value::{MAX_DEPTH, Value, ValueRef, put_text};
 use crate::varint::{Cursor, put_u64};
 use crate::vocabulary::Kind;
 
-/// Whose events follow: a task of a peer's incarnation, in a test and cluster; each may be unknown.
+/// The owner of events: a task of a peer's incarnation, in a test and a cluster. Each part may be unknown.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Context {
     /// The test's id.
@@ -30,11 +34,11 @@ pub enum Definition {
     Shape(u32, Shape),
     /// A context and its id.
     Context(u32, Context),
-    /// A free key/value of the run.
+    /// A metadata key and value of the run.
     Meta(String, Value),
     /// The clock was read: ticks, and ns since the trace's start.
     Clock(u64, u64),
-    /// A record that stays whatever happens to the chunks of events: its ticks, and itself behind a control record.
+    /// A record that is kept outside the event chunks: its ticks, and its bytes, preceded by a control record.
     Record(u64, Box<[u8]>),
 }
 
@@ -42,7 +46,7 @@ impl Definition {
     /// No definition takes fewer bytes.
     pub const MIN_LEN: usize = 10;
 
-    /// Appends the definition with its length and sum.
+    /// Appends the definition with its length and checksum.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let start = out.len();
         out.extend([0; 8]);
@@ -88,7 +92,8 @@ impl Definition {
         out[start + 4..start + 8].copy_from_slice(&crc.to_le_bytes());
     }
 
-    /// Reads one definition: the outer error is where the walk must end, the inner one costs this definition alone.
+    /// Decodes one definition. After the outer error, no further ones can be read. The inner error affects only this
+    /// one.
     pub fn decode(cursor: &mut Cursor<'_>) -> Result<Result<Definition, Corrupt>, Corrupt> {
         let mut head = [0; 8];
         head.copy_from_slice(cursor.take(8)?);
@@ -190,7 +195,7 @@ fn decode_field(cursor: &mut Cursor<'_>, strings: &Strings, depth: usize) -> Res
     Ok(Field { name, encoding })
 }
 
-/// All that records refer to.
+/// The definitions that records refer to.
 #[derive(Clone, Debug, Default)]
 pub struct Tables {
     /// Texts by id.
@@ -199,15 +204,15 @@ pub struct Tables {
     pub shapes: Sparse<ResolvedShape>,
     /// Contexts by id.
     pub contexts: Sparse<Context>,
-    /// Free key/values of the run.
+    /// The metadata of the run.
     pub meta: Vec<(String, Value)>,
     /// Moments at which the clock was read: ticks, ns since the trace's start.
     pub clock: Vec<(u64, u64)>,
-    /// Records that stay: each one's ticks and, behind a control record, itself. A reader makes events of them.
+    /// The records that were stored as definitions. The reader turns them back into events.
     pub(super) kept: Vec<Kept>,
 }
 
-/// A record that stands outside the chunks of events.
+/// A record that is stored outside the event chunks.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Kept {
     /// When, in the file's ticks.
@@ -226,7 +231,7 @@ impl Kept {
 }
 
 impl Tables {
-    /// Takes in one definition; `limit` bounds the ids (any bound on the number of definitions will do, see
+    /// Adds a definition. `limit` bounds the ids; any upper bound on the number of definitions will do (see
     /// [`Definition::MIN_LEN`]).
     pub fn define(&mut self, definition: Definition, limit: usize) -> Result<(), Corrupt> {
         let limit = limit.saturating_add(FIRST_SHAPE as usize);
@@ -249,13 +254,14 @@ impl Tables {
         }
     }
 
-    /// In whose name a record was written that has this context and task ([`RawRecord`](super::RawRecord)).
+    /// Returns the full context of a [`RawRecord`](super::RawRecord) with this context id and task.
     pub fn whose(&self, context: Option<u32>, task: Option<u64>) -> Context {
         let context = context.and_then(|id| self.contexts.get(id.into())).cloned().unwrap_or_default();
         Context { task: task.map(Value::U64).or(context.task), ..context }
     }
 
-    /// The definitions that make these tables, in an order that a reader can take in; records that stayed are events by now.
+    /// Returns the definitions that would rebuild these tables. Kept records are omitted, because they have become
+    /// events.
     pub fn definitions(&self) -> impl Iterator<Item = Definition> + '_ {
         let strings = self.strings.0.iter().map(|(id, text)| Definition::Text(id, text.clone()));
         let shapes = self.shapes.iter().map(|(id, shape)| Definition::Shape(id, shape.shape.clone()));

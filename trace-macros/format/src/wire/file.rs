@@ -1,4 +1,7 @@
-//! The head of a file: writer and reader.
+//! Encodes and decodes the 4 KiB header at the start of a native trace file.
+//!
+//! It has the format version, the chunk size, the time unit and the identity of the process. It also has counters that
+//! the recorder updates in place, such as the number of lost events.
 
 use super::{Corrupt, Strings};
 use crate::header::{Stopped, TraceHeader};
@@ -7,31 +10,31 @@ use crate::varint::Cursor;
 
 /// Bytes before the first chunk.
 pub const FILE_HEAD: usize = 4096;
-/// Where the sum of the head stands, a `u32`.
+/// The offset of the header's checksum, a `u32`.
 pub const HEAD_CRC_OFFSET: usize = 20;
-/// Where `lost_events:u64` stands; `lost_bytes:u64` follows it.
+/// The offset of `lost_events:u64`, which `lost_bytes:u64` follows.
 pub const LOST_EVENTS_OFFSET: usize = 24;
 
-/// Where `chunks:u32` stands.
+/// The offset of `chunks:u32`.
 pub const CHUNKS_OFFSET: usize = 40;
-/// Where `newest:u32` stands: 1 + the number of the newest chunk that carries no events.
+/// The offset of `newest:u32`, which is 1 + the number of the newest chunk without events.
 pub const NEWEST_OFFSET: usize = 44;
-/// Where `overwritten_events:u64` stands; `overwritten_bytes:u64` and `overwritten_until:u64` follow it.
+/// The offset of `overwritten_events:u64`, which `overwritten_bytes:u64` and `overwritten_until:u64` follow.
 pub const OVERWRITTEN_OFFSET: usize = 48;
 /// The largest chunk, in bytes.
 pub(super) const MAX_CHUNK: usize = 16 << 20;
 
 const MAGIC: [u8; 8] = *b"\x89PScope\n";
 const VERSION: u32 = 3;
-/// What version 2 did not have: records that name their task themselves.
+/// Version 2 lacks the control record that names a task.
 const VERSION_WITHOUT_TASKS: u32 = 2;
 const BODY: usize = 128;
-/// What version 1 did not have: slots, records among the definitions, and the ring.
+/// Version 1 lacks slots, records among the definitions, and the ring.
 const VERSION_WITHOUT_SLOTS: u32 = 1;
 const BODY_WITHOUT_SLOTS: usize = 64;
 const CHUNK_SIZES: std::ops::RangeInclusive<u32> = 4096..=MAX_CHUNK as u32;
 
-/// What a tick of `delta` and `base_ticks` is.
+/// The unit of `delta` and `base_ticks`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tick {
     /// A nanosecond since the trace's start.
@@ -43,39 +46,40 @@ pub enum Tick {
 /// What a ring has overwritten.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Overwritten {
-    /// Records of events.
+    /// The number of events.
     pub events: u64,
-    /// Their bytes.
+    /// Their size in bytes.
     pub bytes: u64,
     /// The time of the latest of them, in ticks: all later events are there.
     pub until: u64,
 }
 
-/// The head of a file, all but the free key/values.
+/// The header of a file, without the free-form metadata.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FileHead {
-    /// Bytes a chunk.
+    /// The size of each chunk, in bytes.
     pub chunk_size: u32,
     /// The unit of times.
     pub tick: Tick,
-    /// Where the trace comes from; its `meta` is written as definitions, not here; a decoded head has the stop record there.
+    /// The origin of the trace. Its `meta` is written as definitions, not here. After decoding, `meta` has the stop
+    /// record and the census.
     pub header: TraceHeader,
     /// Events that could not be recorded.
     pub lost_events: u64,
     /// Bytes of those events, where known.
     pub lost_bytes: u64,
-    /// How many chunks there are, if the file was closed; one that was not has as many as are found.
+    /// The number of chunks, if the file was closed. Otherwise the reader uses all that it finds.
     pub chunks: Option<u32>,
     /// The number of the newest chunk that carries no events; each names the one before it.
     pub newest: Option<u32>,
-    /// Whether it is so: from version 2 of the format on, which is what is written.
+    /// Whether the chunks without events are chained. They are since version 2, and so in all files written now.
     pub is_chained: bool,
     /// What the ring has overwritten, in a trace that keeps its latest events only.
     pub overwritten: Overwritten,
 }
 
 impl FileHead {
-    /// The head as bytes. Texts are cut so that it fits.
+    /// Encodes the header. Strings are truncated to fit.
     pub fn encode(&self) -> [u8; FILE_HEAD] {
         let header = &self.header;
         let text = |value: &Option<String>| value.as_ref().map(|text| Value::from(cut(text, 512)));
@@ -115,12 +119,13 @@ impl FileHead {
         bytes
     }
 
-    /// Whether a file that begins so is a trace.
+    /// Whether a file that starts with `bytes` is a native trace.
     pub fn is_begin(bytes: &[u8]) -> bool {
         bytes.starts_with(&MAGIC)
     }
 
-    /// Reads a head. Nothing in a file without one can be trusted, so its damage is an error and not a problem.
+    /// Decodes a header. Nothing in the file can be trusted without it, so damage here is an error, not a recoverable
+    /// `Problem`.
     pub fn decode(bytes: &[u8]) -> Result<Self, Corrupt> {
         if !Self::is_begin(bytes) {
             return Err(Corrupt("not a Peerscope trace (unrecognized header)"));

@@ -1,4 +1,7 @@
-//! A whole trace file in memory: reader and writer, and the clock that turns ticks into nanoseconds.
+//! [`Image`], the in-memory form of a whole trace file: its header, its definitions and its chunks of encoded events.
+//!
+//! This module also writes an image to a native file, defines the problems that readers report, and converts the
+//! recorder's clock ticks to nanoseconds.
 
 use std::fmt;
 use std::io::{self, Write};
@@ -7,14 +10,14 @@ use super::file::MAX_CHUNK;
 use super::{CHUNK_HEAD, ChunkHead, ChunkRole, Corrupt, FileHead, Overwritten, Records, Tables, Tick};
 use crate::header::TraceHeader;
 
-/// What a file carries, with the parts that could not be read left out.
+/// The contents of a trace file, without the parts that could not be read.
 #[derive(Clone, Debug)]
 pub struct Image {
     /// Where the trace comes from, `meta` included.
     pub header: TraceHeader,
     /// The unit of times.
     pub tick: Tick,
-    /// What records refer to.
+    /// The definitions that records refer to.
     pub tables: Tables,
     /// The chunks with events, in the order in which they were taken.
     pub chunks: Vec<EventChunk>,
@@ -27,7 +30,7 @@ pub struct Image {
 /// One chunk's committed records.
 #[derive(Clone, Debug)]
 pub struct EventChunk {
-    /// Where `payload` stands in the file.
+    /// The offset of `payload` in the file.
     pub offset: u64,
     /// The time before the first record, in ticks.
     pub base_ticks: u64,
@@ -35,14 +38,14 @@ pub struct EventChunk {
     pub payload: Box<[u8]>,
 }
 
-/// Something about a trace that keeps it from being whole; data, not a failure.
+/// A defect that makes a trace incomplete. It is reported with the trace, and does not make reading fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// What sort it is.
     pub kind: ProblemKind,
     /// Where, in bytes from the start of the file.
     pub offset: u64,
-    /// What exactly, and what it costs.
+    /// A description of the defect and of what was lost.
     pub detail: String,
 }
 
@@ -51,13 +54,13 @@ pub struct Problem {
 pub enum ProblemKind {
     /// The file ends too early.
     Truncated,
-    /// Bytes contradict their sum or the grammar.
+    /// Bytes do not match their checksum or the grammar.
     Corrupt,
-    /// The recorder itself counted what it could not keep.
+    /// The recorder dropped events, and counted them.
     Lost,
     /// A value is not what the vocabulary says; it was kept as it is.
     Unexpected,
-    /// The program did not end by itself, or is still running.
+    /// The program did not exit normally, or is still running.
     CutOff,
 }
 
@@ -123,7 +126,7 @@ impl Image {
     /// Writes the trace as a file, every chunk sealed.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing to `out` fails.
     pub fn write_to(&self, out: &mut impl Write) -> io::Result<()> {
         let mut definitions = Vec::new();
         let mut entry = Vec::new();
@@ -192,7 +195,7 @@ impl Image {
 pub struct Clock {
     base_ticks: u64,
     base_ns: u64,
-    /// Nanoseconds a tick, times 2^32.
+    /// Nanoseconds per tick, times 2^32.
     rate: u64,
 }
 

@@ -1,10 +1,10 @@
-//! Records that stand outside the chunks of events become events again, and what a ring has left of the time that it
-//! overwrote is left out.
+//! Turns the records that a trace file stores outside its event chunks back into events, and trims a ring-buffer trace
+//! to the period that it covers completely.
 //!
-//! Whatever chunks a ring has overwritten, the reader keeps the events *after* the latest of those that are gone: from there
-//! on the trace is whole. Of the time before it keeps what the writer has kept for that: the objects that were made, and
-//! what live tasks hold and wait for. One `lost` event stands between the two: before all that is held, behind the
-//! objects.
+//! A ring overwrites whole chunks, so some older events survive next to gaps. The reader keeps only the events *after*
+//! the latest overwritten one, because the trace is complete from there on. From the earlier period, it restores what
+//! the recorder saved separately: the declarations of objects, and what live tasks hold and wait for. It inserts one
+//! `lost` event after the declarations and before those holds and waits.
 
 use super::definition::Kept;
 use super::{
@@ -17,8 +17,8 @@ use crate::value::Value;
 /// A chunk that is put together here is closed once it holds this much.
 const PAYLOAD: usize = 1 << 20;
 
-/// The chunks that `kept` and `pins` make. `lost`: the ring's losses; `kept` then stands before them wherever it is older
-/// than a pin, and pins behind them.
+/// Builds event chunks from `kept` and `pins`. If the ring has `lost` events, a `lost` event is inserted before all
+/// pins. The `kept` records from the overwritten period are placed before that event.
 pub(super) fn put_back(
     tables: &mut Tables,
     mut kept: Vec<Kept>,
@@ -56,7 +56,8 @@ pub(super) fn put_back(
     chunks
 }
 
-/// Appends a record that was checked, `delta` ticks after the one before it; `simulated`: that one's simulated time.
+/// Appends a validated record, `delta` ticks after the previous one. `simulated` is the previous record's simulated
+/// time.
 fn append(payload: &mut Vec<u8>, kept: &Kept, delta: u64, simulated: &mut Option<u64>, tables: &Tables) {
     let mut records = Records::new(&kept.bytes, kept.ticks, tables);
     if let Some(Ok(record)) = records.next() {
@@ -71,7 +72,7 @@ fn append(payload: &mut Vec<u8>, kept: &Kept, delta: u64, simulated: &mut Option
     }
 }
 
-/// The event that says what a ring has lost.
+/// Creates the `lost` event, which records what the ring has overwritten.
 fn said(tables: &mut Tables, ticks: u64, lost: Overwritten) -> Kept {
     let field = |name: &str, value: &Value| Field { name: name.into(), encoding: Encoding::constant(value) };
     let fields = vec![
@@ -94,7 +95,7 @@ fn said(tables: &mut Tables, ticks: u64, lost: Overwritten) -> Kept {
     Kept { ticks, bytes: bytes.into() }
 }
 
-/// Leaves out of `chunks` what is not later than what was overwritten, and counts it with that.
+/// Removes the events up to the time of the latest overwritten one from `chunks`, and adds them to the returned losses.
 pub(super) fn cut(
     chunks: &mut Vec<EventChunk>,
     overwritten: Overwritten,
@@ -135,7 +136,7 @@ pub(super) fn cut(
         }
         put_head(&mut payload, first.shape, 0);
         let values = first.values.start;
-        // So that a place in the rest of the payload is the same place in the file.
+        // Adjust the offset, so that positions in the rest of the payload still match the file.
         let moved = values.saturating_sub(payload.len()) as u64;
         payload.extend_from_slice(&chunk.payload[values..]);
         *chunk = EventChunk { offset: chunk.offset + moved, base_ticks: first.ticks, payload: payload.into() };

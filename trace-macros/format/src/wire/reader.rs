@@ -1,4 +1,7 @@
-//! Reading a file into an [`Image`].
+//! Reads a native trace file into memory, as an [`Image`].
+//!
+//! The file may be damaged, truncated, or still being written by a running process. The reader returns everything that
+//! is valid, with a list of the problems that it found.
 
 use std::io::{self, Read, Seek, SeekFrom};
 
@@ -21,8 +24,8 @@ impl Image {
     pub fn read(file: &mut (impl Read + Seek)) -> Result<(Image, Vec<Problem>), ReadError> {
         let mut reader = Reader::new(file)?;
         let (mut events, others) = reader.all_chunks()?;
-        // What has been overwritten by now is left out wherever else it may still stand, so that the rest is whole from
-        // there on; whatever is overwritten from now on was read before.
+        // Reload the ring's counters. Events up to the latest overwritten one are dropped from all chunks, so that the
+        // rest has no gaps. Anything that is overwritten later has already been read.
         reader.head.overwritten = read_head(reader.file)?.overwritten;
         let overwritten = reader.head.overwritten;
         let is_ring = overwritten.events > 0;
@@ -49,8 +52,8 @@ impl Image {
         Ok(reader.finish(chunks))
     }
 
-    /// Reads what the program's tasks hold and wait for, and what is needed to understand that, but no other event: as fast
-    /// for a long trace as for a short one, and while the program runs.
+    /// Reads only what the program's tasks hold and wait for, and the definitions needed for that. It skips all event
+    /// chunks, so it is as fast for a long trace as for a short one. The program may still be running.
     ///
     /// # Errors
     /// As [`Image::read`].
@@ -96,9 +99,9 @@ struct Reader<'f, F> {
     head: FileHead,
     problems: Vec<Problem>,
     tables: Tables,
-    /// Where chunks of events stand, and the generation that each had when it was met.
+    /// The offset of each event chunk, and its generation when it was read.
     met: Vec<(u64, u64)>,
-    /// No more definitions than this can stand in the file.
+    /// An upper bound on the number of definitions in the file.
     definition_limit: usize,
 }
 
@@ -112,11 +115,11 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
 
     /// The chunks of events and their generations, and the numbers of all others.
     ///
-    /// The newest are read first: a program that writes meanwhile then leaves no hole, since whoever had begun a chunk has
-    /// closed the one before it.
+    /// The newest chunks are read first. A concurrent writer then causes no gap, because a thread closes one chunk
+    /// before it starts the next.
     fn all_chunks(&mut self) -> io::Result<(Vec<(u64, EventChunk)>, Others)> {
-        // Looking at all takes a while, in which a ring goes on: of what it takes meanwhile some would be seen and some not. So
-        // only chunks count that were there before the second look.
+        // A scan takes time, and would see only some of the chunks that a ring reuses meanwhile. So scan twice, and use
+        // only the chunks that existed before the second scan.
         let newest_before = self.generations()?.into_iter().map(|(generation, _)| generation).max().flatten();
         let mut numbers = self.generations()?;
         let found = numbers.len() as u32;
@@ -125,8 +128,8 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         for (generation, number) in numbers {
             match self.chunk(number)? {
                 Next::End | Next::Unused => {}
-                // One that was taken since, or was being taken, is newer than this look at the file: whoever writes in it may have
-                // written before in a third that is newer, too, and is left out.
+                // Skip a chunk that was taken during or after the scan. Its writer may have used another new chunk
+                // before it, which the scan missed.
                 Next::Events(now, chunk) if generation == Some(now) && generation <= newest_before => {
                     events.push((now, chunk));
                 }
@@ -156,7 +159,8 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         Ok(numbers)
     }
 
-    /// The generation of a chunk, if it has a head that can be read; `None` behind the last chunk.
+    /// Returns the generation of a chunk, if its header is valid. The outer `None` means that the file has no such
+    /// chunk.
     fn generation(&mut self, number: u32) -> io::Result<Option<Option<u64>>> {
         let mut bytes = Vec::with_capacity(CHUNK_HEAD);
         self.file.seek(SeekFrom::Start(self.offset(number)))?;
@@ -169,7 +173,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         Ok(Some(head.map(|head| head.generation)))
     }
 
-    /// The numbers of the chunks without events, along their chain, or by a look at all chunks where it is broken.
+    /// Finds the chunks without events by following their chain, or by scanning all chunks if the chain is broken.
     fn other_chunks(&mut self) -> io::Result<Others> {
         let mut others = Others::default();
         let mut next = self.head.newest;
@@ -183,7 +187,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
                 ChunkRole::Tasks => others.tasks.push(number),
                 ChunkRole::Events => {}
             }
-            // It leads backwards, or is damaged.
+            // The chain must lead backwards. Otherwise it is damaged.
             next = head.previous.filter(|previous| *previous < number);
         }
         others.definitions.reverse();
@@ -191,7 +195,8 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         Ok(others)
     }
 
-    /// What the slots of these chunks keep. Before the definitions are read, so that these have all that it refers to.
+    /// Reads the slots in these chunks. Call it before reading the definitions, so that those include all that the
+    /// slots use.
     fn slots(&mut self, numbers: &[u32]) -> io::Result<Found> {
         let mut found = Found::default();
         for &number in numbers {
@@ -204,7 +209,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         Ok(found)
     }
 
-    /// The records in `found` that are whole, and problems for those that are not.
+    /// Returns the valid records in `found`, and reports a problem for each of the others.
     fn pins(&mut self, found: Found) -> Vec<Kept> {
         let mut pins = Vec::with_capacity(found.kept.len());
         let mut damaged = found.damaged;
@@ -225,7 +230,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         pins
     }
 
-    /// The records among the definitions that are whole, and a problem if some are not.
+    /// Returns the valid records among the definitions, and reports a problem if some are invalid.
     fn kept(&mut self) -> Vec<Kept> {
         let all = std::mem::take(&mut self.tables.kept);
         let count = all.len();
@@ -237,7 +242,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         whole
     }
 
-    /// Leaves out the chunks that the ring gave to others while they were read, and what was said about them.
+    /// Drops the chunks that the ring reused while they were being read, and the problems reported for them.
     fn drop_reused(&mut self, events: &mut Vec<(u64, EventChunk)>) -> io::Result<()> {
         let size = u64::from(self.head.chunk_size);
         let mut reused = Vec::new();
@@ -251,7 +256,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
                 reused.push(start);
             }
         }
-        // They were met in the order of their generations.
+        // They were read in the order of their generations, not of their offsets.
         reused.sort_unstable();
         let is_reused = |offset: u64| {
             let place = reused.partition_point(|start| *start <= offset);
@@ -270,7 +275,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         self.problems.push(Problem { kind, offset, detail });
     }
 
-    /// What ends too early loses whole chunks, of which nothing else would tell.
+    /// Checks the file's length. Truncation can remove whole chunks, which nothing else would reveal.
     fn check_length(&mut self, found: u32) -> io::Result<()> {
         let length = self.file.seek(SeekFrom::End(0))?;
         let whole = self.offset(found);
@@ -314,7 +319,8 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         let head = match ChunkHead::decode(&bytes, self.head.chunk_size) {
             Ok(Some(head)) => head,
             Ok(None) => {
-                // While a file grows, one who has taken a chunk may not have written its head yet; later none is without.
+                // In an open file, a thread may not have written the header of its new chunk yet. In a closed file,
+                // every chunk has one.
                 if self.head.chunks.is_some_and(|chunks| number < chunks) {
                     let size = self.head.chunk_size;
                     let detail = format!("a chunk has no header; skipped {size} bytes");
@@ -371,7 +377,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
     }
 
     fn definitions(&mut self, number: u32) -> io::Result<()> {
-        // What was wrong with this chunk was said when it was met first.
+        // This chunk's problems were reported when it was first read.
         let said = self.problems.len();
         let chunk = self.committed(number)?;
         self.problems.truncate(said);

@@ -1,4 +1,7 @@
-//! Records of events: writer and reader.
+//! Encodes and decodes the event records inside a chunk of a native trace.
+//!
+//! A record is the id of its *shape* (its field layout), a time delta and the field values. Data that rarely changes,
+//! such as the peer, task and term, is set by *control records* and applies to all following records.
 
 use std::ops::Range;
 
@@ -25,8 +28,8 @@ pub fn put_context(sink: &mut impl Sink, context: u32, term: Option<Term>) {
     put_u64(sink, encoded(term));
 }
 
-/// Appends a control record: from here on, until the next context, records belong to this task. So a context is that of a peer,
-/// and not one for each of a million tasks.
+/// Appends a control record: the following records belong to this task, until the next context. This way a trace needs
+/// one context per peer, not one for each of a million tasks.
 #[inline]
 pub fn put_task(sink: &mut impl Sink, task: u64) {
     put_u64(sink, TASK);
@@ -44,7 +47,7 @@ pub fn put_term(sink: &mut impl Sink, term: Option<Term>) {
 #[inline]
 pub fn put_simulated(sink: &mut impl Sink, simulated: Option<u64>) {
     put_u64(sink, SIMULATED);
-    // Never a second zero: a stretch of zeros is damage, and must not pass for records.
+    // Never write a second zero. A run of zeros indicates damage, and must not decode as records.
     put_u64(sink, simulated.map_or(1, |ns| ns.saturating_add(2)));
 }
 
@@ -61,12 +64,12 @@ fn encoded(term: Option<Term>) -> u64 {
     term.map_or(0, |term| term.0.saturating_add(1))
 }
 
-/// A record as it stands in its chunk.
+/// A record whose values are not decoded yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RawRecord {
     /// When, in the file's ticks.
     pub ticks: u64,
-    /// Whose, an id in [`Tables::contexts`]; unknown before the chunk's first control record.
+    /// Its context, as an id in [`Tables::contexts`]. It is unknown before the chunk's first control record.
     pub context: Option<u32>,
     /// The task, where the context does not name it.
     pub task: Option<u64>,
@@ -76,7 +79,7 @@ pub struct RawRecord {
     pub simulated: Option<u64>,
     /// The id of its shape in [`Tables::shapes`].
     pub shape: u32,
-    /// Where its values stand in the chunk's payload.
+    /// The range of its values in the chunk's payload.
     pub values: Range<usize>,
 }
 
@@ -167,7 +170,7 @@ mod tests {
     use crate::shape::Shape;
     use crate::wire::{Context, Definition};
 
-    /// Whose the records of `payload` are: their context and task. There are two contexts, and these shapes, without fields.
+    /// Returns the context and task of each record in `payload`, given two contexts and these shapes without fields.
     fn whose(shapes: &[u32], payload: &[u8]) -> Vec<(Option<u32>, Option<u64>)> {
         let mut tables = Tables::default();
         let shape = |id: &u32| Definition::Shape(*id, Shape { kind: "log".into(), fields: [].into() });

@@ -1,5 +1,6 @@
-//! Task slots (chunk role 3): copies of the records that show what each live task holds and waits for. They survive
-//! ring overwrites and `kill -9`, and can be read without scanning the events.
+//! The layout and the reader of *task slots*: the part of a native trace file (chunk role 3) with copies of the records
+//! that show what each live task holds and waits for. They survive ring overwrites and `kill -9`, and can be read
+//! without scanning the events.
 //!
 //! Each record occupies a *pin*, which has one writer at a time and concurrent readers. The writer clears a pin by
 //! storing state 0. It fills one by storing the record and then, with release ordering, a state that includes the low
@@ -15,11 +16,11 @@ use super::{Corrupt, Records, Tables, put_context, put_head, put_task};
 use crate::value::Term;
 use crate::varint::Cursor;
 
-/// Bytes a slot; a chunk's payload has as many as fit.
+/// The size of a slot in bytes. A chunk's payload holds as many as fit.
 pub const SLOT: usize = 1216;
-/// Where the pins of a slot stand.
+/// Byte offsets within a slot.
 pub mod slot_offset {
-    /// `more:u32`: holds of the task that found no pin.
+    /// `more:u32`: the number of the task's holds that found no free pin.
     pub const MORE: usize = 0;
     /// `task:u64`: whose slot it is. It changes only while all pins are empty.
     pub const TASK: usize = 8;
@@ -34,21 +35,21 @@ pub mod slot_offset {
 pub const WAITS: usize = 4;
 /// How many holds a slot keeps.
 pub const HOLDS: usize = 8;
-/// Bytes of a pin for a hold, and the most that its record's values take.
+/// The size of a pin for a hold in bytes, including its header.
 pub const SHORT_PIN: usize = 64;
-/// Bytes of any other pin.
+/// The size of any other pin, in bytes.
 pub const LONG_PIN: usize = 128;
-/// Bytes of a pin before its values.
+/// The size of a pin's header, which precedes its values.
 pub const PIN_HEAD: usize = 32;
 
 const _: () = assert!(slot_offset::WAITS == slot_offset::BEGIN + LONG_PIN);
 const _: () = assert!(slot_offset::HOLDS == slot_offset::WAITS + WAITS * LONG_PIN);
 const _: () = assert!(SLOT == slot_offset::HOLDS + HOLDS * SHORT_PIN);
 
-/// Set in the id of a pin's shape: the task stands before the values, since the slot is nobody's.
+/// A flag in a pin's shape id: the task id precedes the values, because the slot belongs to no task.
 pub const OWN_TASK: u32 = 1 << 31;
 
-/// What distinguishes the state of a pin that is full from any number that a damaged empty one is likely to have.
+/// A marker in the state of a full pin, which a damaged empty pin is unlikely to have.
 const FULL: u64 = 0xa5 << 8;
 
 /// The state of a pin of a record of that time, whose values have `len` bytes.
@@ -57,10 +58,10 @@ pub fn pin_state(len: u8, ticks: u64) -> u64 {
     ticks << 32 | FULL | u64::from(len)
 }
 
-/// What the slots of a chunk keep.
+/// The contents of the slots that were read.
 #[derive(Default)]
 pub(super) struct Found {
-    /// Where each record stands in the file, and itself; not yet looked at.
+    /// Each record with its file offset. The records are not validated yet.
     pub(super) kept: Vec<(u64, Kept)>,
     /// What cannot be read, with its place.
     pub(super) damaged: Vec<(u64, Corrupt)>,
@@ -69,7 +70,7 @@ pub(super) struct Found {
 }
 
 impl Found {
-    /// Takes in the slots that stood at `offset` of `file`; other threads may change them meanwhile.
+    /// Adds the slots that were read from `offset` of `file`. Other threads may be changing them concurrently.
     pub(super) fn take_in(&mut self, file: &mut (impl Read + Seek), offset: u64, slots: &[u8]) -> io::Result<()> {
         let (second, third) = (look(file, offset, slots.len())?, look(file, offset, slots.len())?);
         for (number, slot) in slots.chunks_exact(SLOT).enumerate() {
@@ -77,7 +78,7 @@ impl Found {
                 let (here, place) = (number * SLOT + at, offset + (number * SLOT + at) as u64);
                 let (one, range) = (&slot[at..at + size], here..here + size);
                 let stands_still = one == &second[range.clone()] && one == &third[range];
-                // Between two looks at the same record the slot was still its task's.
+                // Between two identical reads of a record, the slot still belonged to that record's task.
                 let task = word(&second[number * SLOT..], slot_offset::TASK);
                 let slot = offset + (number * SLOT) as u64;
                 match if stands_still { decode(one, task) } else { decode_again(file, slot, at, size)? } {
@@ -92,15 +93,15 @@ impl Found {
     }
 }
 
-/// Where the pins of a slot stand, and how long they are.
+/// Returns the offset and size of each pin in a slot.
 pub fn pins() -> impl Iterator<Item = (usize, usize)> {
     let long = (0..=WAITS).map(|number| (slot_offset::BEGIN + number * LONG_PIN, LONG_PIN));
     long.chain((0..HOLDS).map(|number| (slot_offset::HOLDS + number * SHORT_PIN, SHORT_PIN)))
 }
 
-/// What stands at `offset` now; zeros where the file has been cut, which is an empty pin.
+/// Reads `len` bytes at `offset`. Bytes beyond the end of the file read as zeros, which is an empty pin.
 fn look(file: &mut (impl Read + Seek), offset: u64, len: usize) -> io::Result<Vec<u8>> {
-    // What an earlier look has loaded, it has loaded before.
+    // Order this read after the earlier ones.
     fence(Ordering::Acquire);
     let mut now = Vec::with_capacity(len);
     file.seek(SeekFrom::Start(offset))?;
@@ -116,8 +117,8 @@ fn word(bytes: &[u8], at: usize) -> u64 {
     u64::from_le_bytes(word)
 }
 
-/// The pin at `at` of `slot`, which was being changed: looks until it has been seen three times in the same form. One that changes all the time stands
-/// for what comes and goes, and is left out.
+/// Rereads the pin at `at` of `slot`, which was changing, until three reads in a row agree. A pin that keeps changing
+/// holds only short-lived state, and is skipped.
 fn decode_again(
     file: &mut (impl Read + Seek),
     slot: u64,
@@ -138,7 +139,7 @@ fn decode_again(
     Ok(Ok(None))
 }
 
-/// The record that a pin of `task` keeps, as it stands in a chunk behind control records; `Ok(None)` if the pin is empty.
+/// Converts a pin of `task` to a record, preceded by its control records. Returns `Ok(None)` if the pin is empty.
 fn decode(pin: &[u8], task: u64) -> Result<Option<Kept>, Corrupt> {
     let word = |number: usize| word(pin, 8 * number);
     let state = word(0);
@@ -162,7 +163,7 @@ fn decode(pin: &[u8], task: u64) -> Result<Option<Kept>, Corrupt> {
     Ok(Some(Kept { ticks, bytes: bytes.into() }))
 }
 
-/// The task before the values of a pin with [`OWN_TASK`], 0 if it was nobody, and these values.
+/// Splits the values of a pin with [`OWN_TASK`] into the task id (0 for none) and the remaining values.
 pub fn own_task(values: &[u8]) -> Result<(u64, &[u8]), Corrupt> {
     let mut cursor = Cursor::new(values);
     let task = cursor.u64()?;
@@ -215,7 +216,7 @@ mod tests {
         }
     }
 
-    /// A file whose pin is another one at each of the first looks.
+    /// A file whose pin changes on each of the first reads.
     struct Changing(u8, io::Cursor<Vec<u8>>);
 
     impl Read for Changing {
@@ -228,7 +229,7 @@ mod tests {
         fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
             if self.0 > 0 {
                 self.0 -= 1;
-                // Torn: of another time than its state says.
+                // A torn pin: its timestamp does not match its state.
                 self.1.get_mut()[slot_offset::HOLDS + 8] = self.0;
             } else {
                 self.1.get_mut()[slot_offset::HOLDS..][..SHORT_PIN].copy_from_slice(&pin());
