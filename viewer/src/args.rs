@@ -45,10 +45,10 @@ pub struct Screenshot {
     pub light: bool,
 }
 
-/// What to do.
+/// The action that the command line requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Args {
-    /// Say how it is used, and end well.
+    /// Print the help and exit successfully.
     Help,
     /// Say which version it is.
     Version,
@@ -61,7 +61,7 @@ pub enum Args {
     },
 }
 
-/// What is to be seen.
+/// The traces to open, and the initial view of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wish {
     /// Files and folders, together one run; none: an empty window.
@@ -70,11 +70,11 @@ pub struct Wish {
     pub at: Option<At>,
     /// What the time axis shows.
     pub axis: Axis,
-    /// Whether who waits for whom is shown from the beginning.
+    /// Whether to open the wait-for graph at startup.
     pub waiting: bool,
-    /// Whether to go on with a run that grows, and stay at its end.
+    /// Whether to follow a trace that is still being written, keeping its end in view.
     pub follow: bool,
-    /// Whether what the selected event cannot know of steps back from the beginning.
+    /// Whether to start with everything outside the selected event's causal past dimmed.
     pub past: bool,
 }
 

@@ -1,4 +1,7 @@
-//! Events that somebody looked for: by a search, or by a bar of the statistics. They are marked wherever they are seen.
+//! The set of events that the timeline highlights: the matches of a search, or the events counted in one bar of a
+//! histogram in the statistics panel.
+//!
+//! The set is shared between threads, so a background search can add matches while the UI draws them.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,7 +11,7 @@ use peerscope_analyzer::model::EventId;
 use crate::time::axis::Times;
 use crate::time::timescale::{Span, TimeScale};
 
-/// Them, in the order of the trace. A search adds to them while others look: all clones have the same events.
+/// A set of highlighted events, in trace order. Clones share the set, so they see the matches that a search adds.
 #[derive(Clone, Default)]
 pub struct Found(Arc<Mutex<Vec<EventId>>>);
 
@@ -19,7 +22,7 @@ impl Found {
         Found(Arc::new(Mutex::new(events)))
     }
 
-    /// Adds events that come after all that are there, in the order of the trace; gives how many there were before.
+    /// Appends `events`, which must be in trace order and after all existing ones. Returns the previous length.
     pub fn extend(&self, events: Vec<EventId>) -> usize {
         let mut all = self.lock();
         let before = all.len();
@@ -42,7 +45,7 @@ impl Found {
         self.lock().binary_search(&event).is_ok()
     }
 
-    /// The next one after `event`, or before it; behind the last comes the first. Also its number, from 1 on.
+    /// Returns the next event after or before `event`, wrapping around, and its 1-based position in the set.
     pub fn next(&self, event: Option<EventId>, forward: bool) -> Option<(EventId, usize)> {
         let all = self.lock();
         let place = match event {
@@ -54,15 +57,16 @@ impl Found {
         all.get(place).map(|event| (*event, place + 1))
     }
 
-    /// They in another run, where `moved` says which event each is; none if they are very many: then they are looked for anew.
+    /// Maps the events to a reloaded run with `moved`. Returns an empty set if there are more than 1,000, in which case
+    /// the search has to run again.
     pub fn moved(&self, moved: impl Fn(EventId) -> Option<EventId>) -> Found {
         const MOST: usize = 1_000;
         let all = self.lock();
         Found::new(all.iter().take(if all.len() > MOST { 0 } else { MOST }).filter_map(|event| moved(*event)).collect())
     }
 
-    /// Where on `scale` there are some, in points from left to right: one place for all that lie within `wide` points of
-    /// each other. It looks at no more events than it gives places.
+    /// Returns the x coordinates of the visible events, in points, from left to right. Events in the same column of
+    /// `wide` points yield one coordinate. Only one event is examined per coordinate.
     pub fn places(&self, times: Times<'_>, scale: TimeScale, wide: f32) -> Vec<f32> {
         let all = self.lock();
         let (mut next, end) = within(&all, times, scale.visible);
@@ -98,7 +102,7 @@ fn within(events: &[EventId], times: Times<'_>, span: Span) -> (usize, usize) {
     (place(span.begin), place(span.end))
 }
 
-/// The same events, not merely equal ones: so it costs nothing, however many there are.
+/// Compares by identity, so the cost does not depend on the number of events.
 impl PartialEq for Found {
     fn eq(&self, other: &Found) -> bool {
         Arc::ptr_eq(&self.0, &other.0)

@@ -1,5 +1,7 @@
-//! How it came to the selected event: all that happened before it, and the way from task to task by which it came. A thread
-//! of its own works it out: in a trace of millions of events that takes longer than a frame.
+//! Computes the causal past of the selected event: all events that happen before it, and the chain of messages, spawns
+//! and other handoffs between tasks that led to it.
+//!
+//! The work runs on a background thread, because on a trace of millions of events it takes longer than a frame.
 
 use std::iter;
 use std::sync::Arc;
@@ -11,10 +13,10 @@ use peerscope_analyzer::order;
 
 use crate::data::run::Run;
 
-/// So many steps back are shown; from the last of them one goes on.
+/// The maximum number of steps in the causal chain. The user can select the last one to continue from there.
 const MOST_STEPS: usize = 60;
 
-/// What one event can know of all others.
+/// The causal past of one event.
 #[derive(Clone, Debug)]
 pub struct Past {
     known: order::Past,
@@ -23,17 +25,17 @@ pub struct Past {
     way: Vec<Step>,
 }
 
-/// A step on the way back: an event of one task, and the one of another task that it followed.
+/// One step of the causal chain: a happens-before edge between two tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// Where the news came.
+    /// The later event, such as the receipt of a message.
     pub taker: EventId,
-    /// Whose news it was.
+    /// The earlier event in the other task, such as the send.
     pub giver: EventId,
 }
 
 impl Past {
-    /// That of `event`, which is one of `trace`.
+    /// Computes the causal past of `event`, which must be in `trace`.
     pub fn new(trace: &Trace, event: EventId) -> Past {
         let known = order::Past::new(trace, event);
         let mut of_peers = vec![None; trace.peers().len()];
@@ -68,13 +70,13 @@ impl Past {
         self.of_peers.get(peer.index()).copied().flatten()
     }
 
-    /// The way by which it came to the event, the last step first.
+    /// The causal chain that led to the event, latest step first.
     pub fn way(&self) -> &[Step] {
         &self.way
     }
 }
 
-/// A look back that goes on.
+/// A handle to a [`Past`] that is being computed in the background.
 pub struct LookingBack(Receiver<Past>);
 
 impl LookingBack {
@@ -91,7 +93,7 @@ impl LookingBack {
         LookingBack(past)
     }
 
-    /// The past, if it is known by now; `None` if nobody will ever tell.
+    /// Returns `None` while the computation runs, and `Some(None)` if it ended without a result.
     pub fn poll(&self) -> Option<Option<Past>> {
         use std::sync::mpsc::TryRecvError::{Disconnected, Empty};
         match self.0.try_recv() {

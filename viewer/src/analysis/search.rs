@@ -1,4 +1,6 @@
-//! A search through all events, away from the thread of the window: what is found is there at once, the rest follows.
+//! Searches all events of a trace for a query, on a background thread, so that the UI stays responsive.
+//!
+//! Matches become available as they are found, before the search has finished.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -10,12 +12,12 @@ use crate::analysis::found::Found;
 use crate::analysis::query::Query;
 use crate::data::run::Run;
 
-/// So many hits are kept.
+/// The search stops once it has this many matches.
 const MOST: usize = 1_000_000;
-/// After so many events it looks whether anybody still wants to know.
+/// The number of events between two checks for cancellation.
 const PIECE: u32 = 4_096;
 
-/// A search that goes on, or is done. It ends when this is dropped.
+/// A running or finished search. Dropping it cancels the search.
 pub struct Search(Arc<Shared>);
 
 #[derive(Default)]

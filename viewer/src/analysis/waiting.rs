@@ -1,7 +1,8 @@
-//! Who waits for whom at one moment, as a drawing: plain data, no painting.
+//! Lays out the wait-for graph at one event, as boxes on a grid. The result is plain data, which a panel paints.
 //!
-//! Each task that waits, and each on which such a chain ends, is a box. Who waits stands to the right of whom it waits for;
-//! others who wait for the same one stand below. A circle goes round: to the right in one row, and back in the next.
+//! There is a box for each waiting task, and for each task at the end of a chain of waits. A waiter is placed to the
+//! right of the task that it waits for, and further waiters for the same task go below it. A cycle is laid out as a
+//! ring: left to right in one row, and back in the next.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::ops::Range;
@@ -15,18 +16,18 @@ use crate::data::words::names;
 /// So many boxes are drawn at most; the rest is counted.
 const MOST: usize = 300;
 
-/// What becomes of a task.
+/// The state of a task in the wait-for graph.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outlook {
-    /// It waits for one that others can still help, as far as the trace shows.
+    /// It waits, and as far as the trace shows the wait can still end.
     Waits,
-    /// It waits, and can never go on.
+    /// It waits, and can never continue.
     Hopeless,
-    /// It waits for nothing but time.
+    /// It sleeps.
     Sleeps,
     /// It waits for nothing.
     Runs,
-    /// It has ended, with what others wait for.
+    /// It has ended without releasing what other tasks wait for.
     Ended,
 }
 
@@ -49,12 +50,12 @@ pub struct Node {
     pub waits_for: Option<usize>,
 }
 
-/// Who waits for whom.
+/// The layout of a wait-for graph.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Waiting {
     /// The boxes, row by row.
     pub nodes: Vec<Node>,
-    /// The boxes of each circle.
+    /// For each cycle, the range of its boxes in `nodes`.
     pub circles: Vec<Range<usize>>,
     /// How many tasks wait, those that merely sleep left out.
     pub tasks: usize,
@@ -68,7 +69,7 @@ impl Waiting {
         self.nodes[cycle.clone()].iter().any(|node| node.outlook == Outlook::Hopeless)
     }
 
-    /// The drawing of the moment right after `event`.
+    /// Lays out the wait-for graph as it is just after `event`.
     pub fn at(facts: &Facts<'_>, event: EventId) -> Waiting {
         let is_end = event.index() + 1 >= facts.trace().len();
         let earlier = (!is_end).then(|| WaitGraph::at(facts, event));
@@ -98,7 +99,7 @@ impl<'f, 't> Drawing<'f, 't> {
         Drawing { facts, graph, behind, drawn: HashSet::default(), waiting }
     }
 
-    /// Circles first, then by how long the first of each chain has waited.
+    /// Lays out the cycles first, and then the other chains, starting with the one whose first task has waited longest.
     fn whole(mut self) -> Waiting {
         for cycle in self.graph.cycles() {
             let steps: Vec<_> = cycle.steps.iter().rev().filter_map(|step| self.graph.of(step.wait.task)).collect();

@@ -1,11 +1,13 @@
-//! An index over the blocks of a track that folds what is too small to see, so that a frame costs what its pixels cost.
+//! A level-of-detail index over the blocks (time intervals) of one timeline track. It merges, or "folds", blocks that
+//! are too small to see, so the cost of a frame depends on its pixels and not on the number of events.
 //!
-//! A tree: 16 blocks a leaf, 4 children a node above: about 3 bytes a block, and few nodes a run. A node keeps of its
-//! blocks the earliest and the latest begin, the latest end, the longest, the time that they cover, and the worst severity.
-//! A run of blocks that are all narrower than a few pixels becomes one [`Piece`] in O(log n), and a finding among them stays
-//! visible however far one zooms out.
+//! The index is a tree with 16 blocks per leaf and 4 children per inner node, which takes about 3 bytes per block. Each
+//! node summarizes its blocks: the earliest and latest start, the latest end, the longest block, the total duration,
+//! and the worst severity of any finding. A run of blocks that are all narrower than a few pixels becomes one [`Piece`]
+//! in O(log n). The piece keeps the worst severity, so a finding stays visible at every zoom level.
 //!
-//! Runs end where a cell of a grid ends that is fixed in time, so that pieces stay what they are while one pans.
+//! Runs are split at the cell boundaries of a grid that is fixed in time, so the pieces do not change while the user
+//! pans.
 
 mod estimate;
 mod leaf;
@@ -35,8 +37,7 @@ const TOP: usize = 16;
 pub struct Piece {
     /// Its first block.
     pub first: u32,
-    /// How many blocks it stands for, at least 1. They follow each other, unless clocks disagree so much that blocks out of
-    /// sight stand between them.
+    /// The number of blocks, at least 1. They are consecutive, unless clock skew puts invisible blocks between them.
     pub count: u32,
     /// When the earliest of its blocks began, in ns.
     pub begin: i64,
@@ -46,26 +47,27 @@ pub struct Piece {
     pub longest: u32,
     /// How long its blocks are together, in ns; more than `end - begin` where they overlap.
     pub busy: i64,
-    /// The worst severity of a finding that one of its blocks bears witness to.
+    /// The worst severity of any finding that cites one of its blocks.
     pub worst: Option<Severity>,
     /// The highest grade of its blocks; 0 unless the index was [`Fold::graded`].
     pub grade: u8,
 }
 
 impl Piece {
-    /// Whether a part of it can be seen in `visible`. (Of a run that ends where that begins, the last may be a mere event there.)
+    /// Whether the piece overlaps `visible`. A run that ends exactly where `visible` begins counts, because its last
+    /// block may be an instantaneous event at that time.
     pub fn touches(&self, visible: Span) -> bool {
         let ends_there = self.count > 1 && self.end == visible.begin;
         ends_there || walk::touches(self.begin, self.end, visible)
     }
 }
 
-/// What is too small to be drawn alone.
+/// A level of detail: which blocks are merged, and on which grid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Grain {
     /// Shorter blocks are folded, in ns; `i64::MAX` folds all.
     pub smallest: i64,
-    /// The grid's cells are 2 to the power of this long, in ns: at most 63.
+    /// The base-2 logarithm of a grid cell's length in ns; at most 63.
     pub cell: u32,
 }
 
@@ -76,7 +78,8 @@ impl Grain {
         Grain { smallest, cell: (smallest as u64).next_power_of_two().trailing_zeros() }
     }
 
-    /// The same with a `smallest` that is rounded down to a power of 2: a small change of zoom folds nothing anew.
+    /// Like [`Grain::new`], but rounds `smallest` down to a power of 2, so that a small change of zoom gives the same
+    /// pieces.
     pub fn steady(smallest: i64) -> Grain {
         let grain = Grain::new(smallest);
         Grain { smallest: 1 << grain.smallest.ilog2(), ..grain }
@@ -94,8 +97,8 @@ impl Grain {
         at >> self.cell.min(63)
     }
 
-    /// Blocks of one node that lie within this many ns count to one cell, in which the first begins: those of a cell's
-    /// length. A piece is then two cells long at most, and the walk need not go down to where a cell ends.
+    /// The length of a cell, in ns. If all blocks of a node lie within this time, they all count as part of the first
+    /// block's cell. A piece is then at most two cells long, and the traversal need not descend at each cell boundary.
     fn close(self) -> i64 {
         1_i64.checked_shl(self.cell).filter(|length| *length > 0).unwrap_or(i64::MAX)
     }
@@ -111,7 +114,7 @@ impl Grain {
     }
 }
 
-/// What a node keeps of its blocks.
+/// The summary of a subtree's blocks.
 #[derive(Clone, Copy, Debug)]
 struct Node {
     begin: i64,
@@ -161,7 +164,7 @@ impl Fold {
         Fold { len, leaves: leaves.iter().map(Leaf::new).collect(), levels, marks: BTreeMap::new(), grades: Vec::new() }
     }
 
-    /// The same with a grade for each block: a piece then has the highest of its blocks (what became of messages).
+    /// Assigns a grade to each block, such as the outcome of a message. A piece gets the highest grade of its blocks.
     pub fn graded(mut self, mut grades: Vec<u8>) -> Fold {
         if grades.iter().all(|grade| *grade == 0) {
             return self;
@@ -242,8 +245,8 @@ impl Fold {
         self.marks.get(&(index as u32)).copied()
     }
 
-    /// Calls `each` with what of `visible` is to be drawn, from left to right, if blocks shorter than `smallest` ns are not
-    /// to be drawn alone. At most about `visible.length() / smallest` pieces come of it, if blocks do not overlap.
+    /// Calls `each` with the pieces to draw in `visible`, from left to right, merging blocks shorter than `smallest`
+    /// ns. If no blocks overlap, there are at most about `visible.length() / smallest` pieces.
     pub fn pieces(
         &self,
         visible: Span,

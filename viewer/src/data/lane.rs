@@ -1,8 +1,8 @@
-//! Lanes and their blocks: what a row of the timeline shows, as plain data.
+//! The data model of one timeline row: a [`Lane`] consists of tracks, and a [`Track`] is a sequence of blocks.
 //!
-//! A block keeps the two events that bound it and a look, 5 to 9 bytes in all; when it was, what it says and whose it is follow
-//! from them. A lane has tracks, which lie over or below each other in its row; a track's blocks stand in the order of
-//! their begins.
+//! A [`Block`] is an interval, such as a wait or a lock hold, or a single event. It stores only its first event, its
+//! last event and its style, in 5 to 9 bytes. Its times, text and owner are looked up from those events. The tracks of
+//! a lane are overlaid or stacked within the row, and the blocks of a track are sorted by their first event.
 
 mod ends;
 mod look;
@@ -22,16 +22,17 @@ pub use crate::time::axis::Times;
 use crate::time::axis::partition;
 use crate::time::timescale::Span;
 
-/// One thing on a lane.
+/// An interval or a single event on a lane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Block {
     /// The event that began it.
     pub begin: EventId,
-    /// The event that ended it; the same as `begin` for a mere event; `None` if it goes on where the trace ends.
+    /// The event that ended it. Equals `begin` for a single event, and is `None` if the block is still open at the end
+    /// of the trace.
     pub end: Option<EventId>,
     /// What it shows.
     pub look: Look,
-    /// How many at once, for queues, channels and what shows holds (255 = so many or more); else 1.
+    /// The number of simultaneous waiters, values or holds, saturating at 255. It is 1 for other blocks.
     pub depth: u8,
 }
 
@@ -55,13 +56,13 @@ pub enum Place {
     Main,
     /// A thin strip below; 0 is the uppermost.
     Strip(u8),
-    /// Lines below the main part that are as high as a peer's log is long, or as it is committed and applied.
+    /// Step lines below the main part, which plot a peer's log length, commit index and applied index.
     Levels,
-    /// Marks of single events, over the main part; of a role below all else.
+    /// Marks for single events, drawn over the main part. On a role lane they are drawn below everything else.
     Points,
 }
 
-/// Blocks that lie in one line, columnar, with the index that folds them.
+/// A sequence of blocks that are drawn on one line. It is stored in columns, with a level-of-detail index.
 #[derive(Debug)]
 pub struct Track {
     /// Where in its lane.
@@ -86,7 +87,7 @@ pub struct Track {
 /// Nobody said the term.
 const UNSAID: u32 = u32::MAX;
 
-/// How much a role weighs against others that are too small to be drawn each.
+/// The priority of a role when blocks that are too small to draw are merged.
 fn weight(look: Look) -> u8 {
     match look {
         Look::Leader => 4,
@@ -123,8 +124,8 @@ impl Track {
         track
     }
 
-    /// The same for blocks of roles, with the event that said the term of each. Where many are too small to be drawn each,
-    /// the weightiest role stands for all: a leadership of a microsecond is not hidden by the follower around it.
+    /// Adds the event that recorded each role block's term. When blocks are merged, the role with the highest priority
+    /// represents them, so a microsecond as leader is not hidden by the follower blocks around it.
     pub fn with_terms(mut self, said: Vec<Option<EventId>>) -> Track {
         self.terms = said.into_iter().map(|said| said.map_or(UNSAID, |event| event.0)).collect();
         self.terms.resize(self.len(), UNSAID);
@@ -133,7 +134,7 @@ impl Track {
         self
     }
 
-    /// The same for blocks that are as high as they are deep. Of those that are too small to be drawn each, the deepest counts.
+    /// Makes each block's height proportional to its depth. When blocks are merged, the greatest depth is shown.
     pub fn with_heights(mut self) -> Track {
         let mut depths = std::mem::take(&mut self.depths);
         depths.resize(self.len(), 1);
@@ -142,8 +143,8 @@ impl Track {
         self
     }
 
-    /// The same for blocks that are as high as an index. Those are graded that begin lower than where the one before them
-    /// ended: what goes back is seen however far one zooms out.
+    /// Adds a log index for each block, which sets its height. A block whose index is lower than that of the adjoining
+    /// block before it gets a grade, so that a decrease is visible at every zoom level.
     pub fn with_levels(mut self, levels: Vec<u32>) -> Track {
         let falls =
             |(index, pair): (usize, &[u32])| pair[1] < pair[0] && self.end(index) == Some(self.begins[index + 1]);
@@ -165,7 +166,8 @@ impl Track {
         known.checked_sub(1).map(|last| self.levels[last])
     }
 
-    /// The lowest and the highest index in a time: of some of the blocks there, of which the first and the last are.
+    /// Returns the lowest and highest log index in `visible`, from a sample of its blocks that includes the first and
+    /// the last.
     pub fn levels_in(&self, times: Times<'_>, visible: Span) -> Option<(u32, u32)> {
         const LOOKED_AT: usize = 16;
         let since = |at: i64| partition(self.levels.len(), |index| times.at(self.begins[index]) < at);
@@ -255,7 +257,8 @@ impl Track {
         &self.fold
     }
 
-    /// Gives the blocks that one of `witnesses`, sorted by event, began or ended (at least) its severity.
+    /// Marks each block that a witness began or ended with at least that witness's severity. `witnesses` must be sorted
+    /// by event.
     pub fn mark(&mut self, witnesses: &[(EventId, Severity)]) {
         for (event, severity) in witnesses {
             let first = self.begins.partition_point(|begin| begin < event);
@@ -281,7 +284,7 @@ impl Track {
 pub enum Subject {
     /// The phases of a test, and its faults.
     Test(Option<TestId>),
-    /// A peer's role and term, and what it does as a member of its group.
+    /// A peer's role and term, and its Raft events, such as votes and log changes.
     Role(PeerId),
     /// Tasks that follow each other, named by the first.
     Tasks(TaskId),
@@ -298,7 +301,7 @@ pub enum Subject {
     Channel(ChannelId),
     /// Shared variables that follow each other, named by the first.
     Variable(VariableId),
-    /// What clients that follow each other asked of the system under test; named by the first.
+    /// The operations of clients that are active one after another, named by the first.
     Client(ClientId),
 }
 
@@ -307,9 +310,9 @@ pub enum Subject {
 pub struct Lane {
     /// What it is about.
     pub subject: Subject,
-    /// What stands before it.
+    /// The label to the left of the row.
     pub label: String,
-    /// A sentence on it, for whoever points at the label.
+    /// The label's tooltip.
     pub about: String,
     /// Its tracks, in the order in which they are drawn.
     pub tracks: Vec<Track>,

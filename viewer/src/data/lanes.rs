@@ -1,4 +1,7 @@
-//! The lanes of a scene: one file for each sort, one row in [`BUILDERS`].
+//! Builds the lanes (rows) of the timeline from a trace.
+//!
+//! Lanes are grouped by peer, and the groups are built in parallel. Each kind of lane, such as tasks or locks, has its
+//! own submodule and one entry in [`BUILDERS`].
 
 pub mod channels;
 pub mod known;
@@ -27,7 +30,7 @@ use self::material::Material;
 use crate::data::lane::{Block, Lane, Place, Track};
 use crate::time::axis::Times;
 
-/// Whose lanes a group has.
+/// The owner of a group of lanes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Whose {
     /// The tests'.
@@ -48,10 +51,10 @@ impl Whose {
     }
 }
 
-/// Appends the lanes of one sort that the group has.
+/// A function that appends a group's lanes of one kind.
 pub type Builder = fn(&Material<'_, '_>, Whose, &mut Vec<Lane>);
 
-/// All sorts, in the order in which they stand in a group.
+/// The builders of all kinds of lanes, in display order.
 pub const BUILDERS: &[Builder] = &[
     phases::lanes,
     roles::lanes,
@@ -63,7 +66,7 @@ pub const BUILDERS: &[Builder] = &[
     variables::lanes,
 ];
 
-/// The sorts of an outline, in the same order.
+/// The builders for an outline, the preview that is shown while a large trace loads.
 pub const OF_OUTLINES: &[Builder] = &[phases::lanes, roles::lanes, unread::lanes];
 
 /// The lanes of all groups, group by group: each is built on whichever of `threads` threads is free.

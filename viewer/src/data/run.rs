@@ -1,4 +1,7 @@
-//! A trace with its facts, which borrow it, as one thing that threads can share.
+//! Defines [`Run`], which owns a trace together with the analyzer's facts (derived data) about it.
+//!
+//! The facts borrow the trace, so both live in one self-referential value that the UI thread and background threads can
+//! share.
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -33,7 +36,7 @@ pub(crate) enum Details {
     Folder(PathBuf),
 }
 
-/// A trace, what reading it said, and its facts.
+/// A trace, the problems found while reading it, and its facts.
 pub struct Run {
     cell: Cell,
     idle: OnceLock<bool>,
@@ -41,7 +44,7 @@ pub struct Run {
 }
 
 impl Run {
-    /// The run that `trace` tells; `problems` are what reading it said. No fact is computed yet.
+    /// Wraps `trace` and the `problems` found while reading it. Facts are computed later, on demand.
     pub fn new(trace: Trace, problems: Vec<Problem>) -> Run {
         let cell = Cell::new(Read { trace, problems }, |read| Facts::new(&read.trace, &read.problems));
         Run { cell, idle: OnceLock::new(), details: OnceLock::new() }
@@ -52,12 +55,13 @@ impl Run {
         &self.cell.borrow_owner().trace
     }
 
-    /// What reading it said.
+    /// The problems found while reading the trace.
     pub fn problems(&self) -> &[Problem] {
         &self.cell.borrow_owner().problems
     }
 
-    /// Whether the program is idle for long: there is an axis that leaves that out. The first to ask has all events looked at.
+    /// Whether the program has idle periods long enough for the compressed axis to skip. The first call scans all
+    /// events.
     pub fn is_idle(&self) -> bool {
         *self.idle.get_or_init(|| Idle::is_any(Times::new(self.trace(), 0)))
     }

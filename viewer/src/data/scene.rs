@@ -1,4 +1,7 @@
-//! All that can be shown of a run, as plain data: groups of lanes, arrows between them, what is missing.
+//! Defines [`Scene`], the timeline of a whole trace as plain data: groups of lanes, the messages between them, and the
+//! periods in which events are missing.
+//!
+//! A scene does not depend on the zoom level or the window size. Each frame draws the part of it that is visible.
 
 pub mod fate;
 mod heartbeats;
@@ -57,7 +60,7 @@ pub struct Group {
     pub lanes: Range<usize>,
 }
 
-/// What travels.
+/// The id of an RPC or of a one-way message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Message {
     /// The request or the reply of an RPC.
@@ -66,7 +69,7 @@ pub enum Message {
     OneWay(MessageId),
 }
 
-/// One way of a message: a request on its way to a handler, or a reply on its way back.
+/// One direction of a message, drawn as one arrow: a request to its handler, or a reply to its caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Leg {
     /// The event that sent it.
@@ -90,7 +93,8 @@ pub struct Route {
     pub to: Option<PeerId>,
     /// The messages.
     pub legs: Legs,
-    /// Folds them; a leg lasts from its sending to its arrival, one that never came for no time at all.
+    /// The level-of-detail index of the legs. A leg lasts from send to arrival, and has no duration if it never
+    /// arrived.
     pub fold: Fold,
 }
 
@@ -112,7 +116,7 @@ pub struct Missing {
 /// How many columns [`Scene::activity`] has.
 pub const ACTIVITY_COLUMNS: usize = 2048;
 
-/// What can be shown of a run.
+/// The timeline of a run, as plain data.
 #[derive(Debug)]
 pub struct Scene {
     /// The groups, in the order in which they are shown; together they have all lanes.
@@ -125,15 +129,16 @@ pub struct Scene {
     filtered_routes: Vec<Option<Route>>,
     /// When each peer was down or unreachable.
     pub outages: BTreeMap<PeerId, Outages>,
-    /// What tasks do for each other without a message.
+    /// The edges between tasks other than messages: spawns, joins, wakeups and handoffs.
     pub ties: Ties,
     /// What is missing.
     pub missing: Vec<Missing>,
     /// From the first event to the last, on the time axis.
     pub span: Span,
-    /// The same by the clock of which words speak, whatever the axis shows.
+    /// The same range in clock time, which labels use on every axis.
     pub time: Span,
-    /// What of that is shown as the whole: less only if the program hung, and was silent until somebody ended it.
+    /// The part of `span` that "fit" shows. It is shorter only if the program hung and recorded nothing until it was
+    /// stopped.
     pub lively: Span,
     /// The witnesses of all findings, once there is a report.
     pub marks: Marks,
@@ -152,18 +157,18 @@ pub struct Scene {
 }
 
 impl Scene {
-    /// What can be shown of the run that `facts` are about. No severity is known yet.
+    /// Builds the scene on the real-time axis. Findings are added later, by [`Scene::mark`].
     pub fn new(facts: &Facts<'_>) -> Scene {
         Scene::on(Axis::Real, facts)
     }
 
-    /// The same on that axis; on that of real time if the run has nothing to be shown on the other.
+    /// Builds the scene on `axis`, or on the real-time axis if the run has no data for `axis`.
     pub fn on(axis: Axis, facts: &Facts<'_>) -> Scene {
         Scene::of(facts, BUILDERS, Places::new(axis, facts.trace()), None)
     }
 
-    /// What can be shown of a run of which only the outline is known: tests, and what peers were. `density` says how many
-    /// events there are in equal parts of its time.
+    /// Builds the scene of an outline, which has only tests and roles. `density` holds the event counts of equal time
+    /// slices of the full run.
     pub fn outline(facts: &Facts<'_>, density: &[u32]) -> Scene {
         Scene::of(facts, OF_OUTLINES, None, Some(density))
     }
@@ -282,8 +287,7 @@ impl Scene {
         self.routes.get(number).or_else(|| self.filtered_routes.get(number - self.routes.len())?.as_ref())
     }
 
-    /// No two scenes have the same one, nor has one before and after it was marked: whoever keeps something of a scene knows by
-    /// it whether that still holds.
+    /// A cache key. It is unique to this scene, and changes when findings are marked.
     pub fn version(&self) -> u64 {
         self.version
     }

@@ -1,7 +1,8 @@
-//! What the viewer says of lanes, blocks, arrows and events; made when asked for, since few are visible at a time.
+//! Generates the viewer's text for lanes, blocks, arrows and events: labels, tooltips and details. Text is generated on
+//! demand, because only a few items are visible at a time.
 //!
-//! Nothing here looks through the whole trace: each function looks up what it speaks of in the facts. All strings are fit
-//! for the screen: what came from the trace is escaped and clipped.
+//! No function here scans the whole trace. Each looks up what it needs in the analyzer's precomputed facts. All
+//! returned strings are safe to display, because text from the trace is escaped and clipped.
 
 mod bundles;
 mod copied;

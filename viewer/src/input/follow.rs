@@ -1,4 +1,4 @@
-//! Notices that the traces of a run grow, in a thread of its own.
+//! Polls the files of a trace on a background thread, and notifies the UI when they grow.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use peerscope_analyzer::read::{Grown, Growth};
 
-/// How often it looks: a person sees no difference.
+/// The polling interval, short enough to seem immediate.
 const LOOK: Duration = Duration::from_millis(100);
 
-/// Looks until it is dropped, or nobody writes any more.
+/// A watcher that polls until it is dropped or the trace is no longer being written.
 pub struct Watch {
     shared: Arc<Shared>,
     looking: Option<Thread>,
@@ -26,7 +26,7 @@ struct State {
 }
 
 impl Watch {
-    /// Looks once, and then again and again; calls `wake` when there is news.
+    /// Polls once, and then continues in the background. Calls `wake` after each change.
     pub fn start(paths: &[PathBuf], wake: impl Fn() + Send + 'static) -> Watch {
         let mut growth = Growth::new(paths);
         let first = growth.look();
@@ -54,7 +54,7 @@ impl Watch {
         Watch { shared, looking: spawned.map(|handle| handle.thread().clone()) }
     }
 
-    /// How far the run was when it was last looked at.
+    /// The result of the latest poll.
     pub fn now(&self) -> Grown {
         let grown = self.shared.0.lock().unwrap_or_else(PoisonError::into_inner).grown;
         Grown { goes_on: grown.goes_on && self.looking.is_some(), ..grown }

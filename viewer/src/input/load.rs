@@ -1,7 +1,8 @@
-//! Files to a run and its scene, away from the thread of the window.
+//! Loads a trace on a background thread, so that the UI stays responsive.
 //!
-//! One thread reads, builds the scene, and judges; it hands on each step as soon as it has it. Whoever drops a
-//! [`Loading`] need not wait: the thread stops reading or checking as soon as it can, and nobody hears of it.
+//! The thread reads the files, builds the timeline data and runs the detectors. It sends the result of each step as
+//! soon as it is ready. Dropping a [`Loading`] cancels the load without blocking: the thread stops as soon as it can,
+//! and its results are discarded.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -25,21 +26,21 @@ use crate::time::axis::Axis;
 #[cfg(test)]
 mod tests;
 
-/// What a load has come to.
+/// The result of one step of a load.
 pub enum Step {
-    /// Of a long run an outline can be shown; and how many events the run has.
+    /// The outline of a long run is ready. The number is the full run's event count.
     Outlined(Arc<Run>, Box<Scene>, usize),
-    /// The run can be shown; notes on what was read, fit for the screen.
+    /// The run can be shown. The strings are notes from reading it, escaped for display.
     Opened(Arc<Run>, Box<Scene>, Vec<String>),
-    /// It is judged.
+    /// The detectors have finished.
     Checked(Box<Report>),
-    /// What can be shown of a run that is open, on another axis.
+    /// The scene of the open run has been rebuilt for another axis.
     Redrawn(Box<Scene>),
-    /// It cannot be read, or not be judged; why, in one line that is fit for the screen.
+    /// Reading or checking failed. The message is one line, escaped for display.
     Failed(String),
 }
 
-/// A load that goes on.
+/// A handle to a load in progress.
 pub struct Loading {
     steps: Receiver<Step>,
     shared: Arc<Shared>,
@@ -74,8 +75,8 @@ pub struct Progress {
 }
 
 impl Loading {
-    /// Begins to load `paths` as one run, of a long one first its outline if that is wanted; calls `wake` whenever there is
-    /// something new. The run is shown on that `axis`, if it has it.
+    /// Starts loading `paths` as one run, on `axis` if the run supports it. If `outline` is set, a long run first
+    /// yields an outline. Calls `wake` whenever a step is ready.
     pub fn start(paths: Vec<PathBuf>, axis: Axis, outline: bool, wake: impl Fn() + Send + Sync + 'static) -> Loading {
         Loading::spawn(wake, move |job| job.load(&paths, axis, outline))
     }
@@ -104,7 +105,7 @@ impl Loading {
         Loading { steps, shared }
     }
 
-    /// What it came to since it was last asked.
+    /// Returns the next finished step, without blocking.
     pub fn poll(&mut self) -> Option<Step> {
         self.steps.try_recv().ok()
     }

@@ -1,4 +1,5 @@
-//! When freed memory returns to the system.
+//! Tunes when glibc's allocator returns freed memory to the operating system. The viewer keeps memory between frames,
+//! for speed, and returns it after loading a trace. With other allocators, these functions do nothing.
 
 /// Makes the allocator reuse the meshes of one frame for the next. By default glibc returns them to the system, and the page
 /// faults take a sixth of a dense frame.
@@ -10,8 +11,8 @@ pub fn reuse_between_frames() {
     }
 }
 
-/// Gives what is free back to the system. What a load frees lies in many small pieces that glibc keeps for later: of a large
-/// trace a fifth of all that the viewer has. Other allocators give it back by themselves.
+/// Returns free memory to the operating system. A load frees many small allocations that glibc would otherwise keep: a
+/// fifth of the viewer's memory, for a large trace. Other allocators return them by themselves.
 pub fn give_back() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     // SAFETY: it takes the allocator's own locks, and nothing that is in use is touched.

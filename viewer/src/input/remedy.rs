@@ -1,4 +1,4 @@
-//! File errors as one line: the file, the cause and the remedy.
+//! Formats an I/O error as one line that names the file, the cause and a suggested fix.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};

@@ -1,4 +1,5 @@
-//! Finds the detailed replay that `peerscope test --simulate` records after a failure.
+//! Finds the detailed replay that belongs to a trace. `peerscope test --simulate` records one after a failure: a rerun
+//! that logs each executed statement and its values.
 
 use std::path::Path;
 

@@ -1,4 +1,5 @@
-//! Reads the source files that a trace names, by the rule of the report's excerpts: only small files under one folder.
+//! Reads and caches the source files that a trace refers to, for the source pane. As with the code excerpts in reports,
+//! only small files under one root folder are read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};

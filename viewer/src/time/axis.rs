@@ -1,5 +1,7 @@
-//! What the time axis shows, and where events stand on it: the time in which the program ran, that of its simulator, the
-//! former without its idle stretches, or the order of causes.
+//! Defines the four time axes of the timeline, and maps each event to its position on them.
+//!
+//! The axes are real time, a simulator's virtual time, real time with idle periods compressed, and causal
+//! (happens-before) order.
 
 pub mod idle;
 
@@ -19,7 +21,7 @@ pub enum Axis {
     Simulated,
     /// Real time, but where nothing happens for long there is a break.
     Compressed,
-    /// Each event behind all that it knows of, at equal distances.
+    /// Causal order: each event is placed after all events that happen before it, in equal steps.
     Causal,
 }
 
@@ -62,7 +64,7 @@ impl Axis {
         if self == Axis::Simulated { Clock::Simulated } else { Clock::Real }
     }
 
-    /// Why a run is not shown on it that was to be.
+    /// The error message for a run that cannot be shown on this axis.
     pub fn refusal(self) -> &'static str {
         match self {
             Axis::Simulated => "the trace has no simulated time: the program did not run under a simulator",
@@ -72,10 +74,10 @@ impl Axis {
     }
 }
 
-/// How long a step of the causal order is on the axis: so many parts can be told apart by whoever zooms in.
+/// The length of one step on the causal axis, which leaves room to zoom in between steps.
 pub const STEP: i64 = 1_000;
 
-/// Where events stand on an axis that does not show real time.
+/// The positions of events on an axis other than real time.
 #[derive(Debug)]
 pub enum Places {
     /// By the clock of a simulator.
@@ -87,7 +89,7 @@ pub enum Places {
 }
 
 impl Places {
-    /// Those of `trace` on that axis; `None` on that of real time, or if it would be the same on the other.
+    /// Computes the positions on `axis`. Returns `None` for real time, or if `axis` would not differ from it.
     pub fn new(axis: Axis, trace: &Trace) -> Option<Places> {
         match axis {
             Axis::Real => None,
@@ -117,7 +119,7 @@ impl Places {
     }
 }
 
-/// When events are on the time axis. All of the viewer asks here, so that aligned clocks have one way in.
+/// Maps events to their positions on the time axis. The whole viewer uses it, so clock adjustments apply in one place.
 #[derive(Clone, Copy, Debug)]
 pub struct Times<'t> {
     trace: &'t Trace,
@@ -153,8 +155,8 @@ impl<'t> Times<'t> {
         self.places.map_or_else(real, |places| places.of(event, real))
     }
 
-    /// The event from which on the trace is not before `at` ns: where its clocks agree, the first such event. Times are nearly
-    /// sorted in the trace's order, not strictly; this costs a few looks instead of a scan.
+    /// Returns the first event at or after `at` ns, by binary search. Events are only nearly sorted by time, so the
+    /// result is approximate where clocks disagree.
     pub fn first_since(self, at: i64) -> EventId {
         EventId(partition(self.trace.len(), |event| self.at(EventId(event as u32)) < at) as u32)
     }

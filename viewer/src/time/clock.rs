@@ -1,4 +1,5 @@
-//! Whose time words speak of, and how a view moves to another axis.
+//! Provides the simulated time of each event, for traces that were recorded under a simulator. Also converts the
+//! visible range from one time axis to another, so that the same events stay in view.
 
 use peerscope_analyzer::model::{Dense, EventId, Trace};
 pub use peerscope_analyzer::statistics::Clock;
@@ -6,8 +7,8 @@ pub use peerscope_analyzer::statistics::Clock;
 use crate::time::axis::Times;
 use crate::time::timescale::Span;
 
-/// The simulated time of each event, in ns. What has none stands where the event before it stands; what comes before all
-/// that have one, with the first of them.
+/// The simulated time of each event, in ns. An event without one takes the time of the previous event. Events before
+/// the first simulated time take that time.
 #[derive(Debug)]
 pub struct Simulated(Vec<i64>);
 
@@ -30,8 +31,8 @@ impl Simulated {
     }
 }
 
-/// A view on another axis: the events in sight at `view` by the `old` times stay in sight, the first and the last of them
-/// where they were. If all of them are at one moment now, the moments beside it are in sight too.
+/// Converts `view` from the `old` axis to the `new` one. The same events stay visible, and the first and last keep
+/// their screen positions. If they all have the same time on the new axis, the neighboring times are included.
 pub fn moved(trace: &Trace, (old, new): (Times<'_>, Times<'_>), view: Span) -> Span {
     let Some(latest) = trace.len().checked_sub(1) else { return view };
     let event = |place: usize| EventId::from_index(place.min(latest));

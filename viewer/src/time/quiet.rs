@@ -1,4 +1,5 @@
-//! Stretches of a trace without any event, whoever's.
+//! Finds the periods in which no task recorded any event. The viewer uses them to label idle time, to compress the time
+//! axis, and to leave the long silence at the end of a hang out of the default view.
 
 use crate::time::timescale::Span;
 
@@ -66,9 +67,9 @@ const FEW: usize = 8;
 /// Of the silence so much is shown, as a part of what went before.
 const SHOWN: i64 = 5;
 
-/// The part of `whole` that is worth seeing at once: all of it, unless the program hung and `quiet` has the silence until somebody
-/// ended it, beside which nobody would see how that came about. `since` says how many of `all` events there are from a
-/// moment on.
+/// Returns the part of `whole` to show by default. That is all of it, unless the program hung: the long silence until
+/// it was stopped would then make the events before it too small to see. `since` returns how many of the `all` events
+/// happen from a given time on.
 pub(crate) fn lively(whole: Span, quiet: &[Span], all: usize, since: impl Fn(i64) -> usize) -> Span {
     let Some(silence) = quiet.iter().max_by_key(|quiet| quiet.length()) else { return whole };
     let before = silence.begin.saturating_sub(whole.begin);

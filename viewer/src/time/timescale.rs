@@ -1,4 +1,5 @@
-//! Time to pixels and back; nothing else in the viewer does that.
+//! Converts between times and horizontal screen positions, and defines [`Span`], a time range that can be zoomed and
+//! panned. No other part of the viewer converts time to pixels.
 
 mod ticks;
 
@@ -46,9 +47,9 @@ impl Span {
         Span::new(begin, begin.saturating_add(self.length()))
     }
 
-    /// A view that is sane for a trace that lasts `whole`: at least 10 ns long, and beyond either end of the trace by a tenth of
-    /// itself at most. A view too long or too short is changed around its middle; of a trace that is too short for that,
-    /// the middle is shown.
+    /// Limits the view for a trace that covers `whole`. The result is at least 10 ns long, and extends past either end
+    /// of the trace by at most a tenth of its own length. A view that is too long or too short is resized around its
+    /// center. If the trace is too short for that, the view is centered on the trace.
     pub fn clamped(self, whole: Span) -> Span {
         let longest = whole.length().saturating_add(whole.length() / 4);
         let length = self.length().clamp(SHORTEST_VIEW, longest.max(SHORTEST_VIEW));
@@ -88,7 +89,7 @@ impl Span {
     }
 }
 
-/// The time that a strip of the screen shows.
+/// A linear mapping between a time range and a horizontal range of the screen.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TimeScale {
     /// What it shows.

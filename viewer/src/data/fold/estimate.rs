@@ -1,9 +1,12 @@
-//! How many pieces a walk will give at most, told from a few nodes, so that a grain is chosen and not tried.
+//! Computes an upper bound on the number of shapes that a timeline track needs at a given level of detail.
+//!
+//! The bound comes from a few dozen nodes of the track's summary tree, the [`Fold`]. The renderer can therefore choose
+//! the level of detail first, and traverse the tree only once.
 
 use super::{FAN_OUT, Fold, Grain, Node, width_of};
 use crate::time::timescale::Span;
 
-/// An estimate looks at nodes until it has so many; then it is sharp enough to share out a screen.
+/// The estimate descends until it has this many nodes, which is precise enough to divide a frame's budget.
 const ENOUGH: usize = 48;
 
 /// The part of a [`Fold`] that touches a span, as a few nodes.

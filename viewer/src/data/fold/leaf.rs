@@ -1,10 +1,14 @@
-//! The leaves of the tree, of which there are most: a [`Node`] in 28 bytes, as distances from when its first block began.
+//! A compact encoding for the leaves of the tree that summarizes a timeline track.
+//!
+//! Most nodes of the tree are leaves, so each packs a [`Node`] into 28 bytes. Times are stored as 32-bit offsets from
+//! the start of the leaf's first block.
 
 use peerscope_analyzer::detect::finding::Severity;
 
 use super::{LEAF, Node};
 
-/// A distance of 4 s or more: then only the blocks themselves tell. Where 16 blocks take as long, there are few.
+/// Marks an offset of about 4 s or more, which does not fit. The blocks are then read directly, which is cheap because
+/// they are sparse.
 const FAR: u32 = u32::MAX;
 
 /// What a leaf keeps of its blocks.

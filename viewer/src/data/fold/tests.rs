@@ -1,4 +1,5 @@
-//! Tests of folding: beside a plain walk over all blocks, and what it costs by counts of what is looked at.
+//! Tests the level-of-detail tree that merges small timeline blocks. Its results are compared with a linear scan of all
+//! blocks, and its cost is measured by counting the nodes visited.
 
 use peerscope_analyzer::detect::finding::Severity;
 use proptest::prelude::*;

@@ -1,4 +1,7 @@
-//! One walk over the tree: from a visible span to its pieces.
+//! Traverses the summary tree of a timeline track, and yields the pieces to draw for the visible time range.
+//!
+//! A piece is one long block, or a run of short blocks merged into one. The traversal skips subtrees that are out of
+//! view, and does not descend into those that can be merged whole.
 
 use std::ops::{ControlFlow, Range};
 

@@ -1,4 +1,7 @@
-//! Which events ended the blocks of a track: mostly one soon after the block's first, which a byte tells.
+//! Stores the end event of each block (interval) in a timeline track compactly.
+//!
+//! Most blocks end a few events after they begin, so the end is usually stored as a one-byte offset from the first
+//! event.
 
 use peerscope_analyzer::model::EventId;
 
@@ -7,14 +10,14 @@ const OPEN: u32 = u32::MAX;
 /// As a step: it is in the list.
 const FAR: u8 = u8::MAX;
 
-/// By block: the event that ended it, or none.
+/// The end event of each block, if it has one, in the most compact of three encodings.
 #[derive(Debug)]
 pub(super) enum Ends {
-    /// All are mere events, which end themselves.
+    /// Every block is a single event, so it ends where it begins.
     Same,
-    /// How many events after the block's first; or, if that is far or not known, an entry in the list by block.
+    /// Each end is an offset from the block's first event. Distant and missing ends are in `far`, sorted by block.
     Near { steps: Vec<u8>, far: Vec<(u32, u32)> },
-    /// Most are far.
+    /// Each end is stored in full, because many are distant.
     Far(Vec<u32>),
 }
 

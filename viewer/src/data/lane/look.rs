@@ -1,4 +1,5 @@
-//! How things look, whatever they are made of.
+//! Defines [`Look`], the kinds of blocks on the timeline: Raft roles, waits, lock holds, single events and others. A
+//! block's kind determines its color and pattern.
 
 /// What a block shows; [`crate::render::colors`] has a row for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -102,7 +103,8 @@ impl Look {
         matches!(self, Look::LogLength | Look::Committed | Look::Applied)
     }
 
-    /// Whether it should come to an end: a wait, a hold. That a peer leads where the trace ends is nothing to remark on.
+    /// Whether a block of this kind is expected to end, as waits and holds are. A role that is still open at the end of
+    /// the trace is normal.
     pub(crate) fn should_end(self) -> bool {
         use Look::{
             Held, HeldByTwo, HeldContended, HeldShared, Operation, WaitsForLock, WaitsForOther, WaitsForReply,

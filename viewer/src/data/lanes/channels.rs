@@ -1,8 +1,9 @@
-//! The lanes of channels: how many values are in one, and how many tasks wait to send and to receive.
+//! Builds the timeline lanes for channels. A lane shows how many values are buffered, and how many tasks wait to send
+//! or to receive.
 //!
-//! How many there are follows from the ends of sends and receives. That needs a channel that was seen to be made, whose
-//! values each go to one receiver, and a trace that lacks nothing. Of any other the lane shows what was received, and says
-//! that the rest is not known.
+//! The buffered count is derived from completed sends and receives. That is possible only if the channel's creation was
+//! recorded, each value goes to one receiver, and no events are missing. For any other channel, the lane shows the
+//! receives and marks the count as unknown.
 
 use peerscope_analyzer::facts::WaitOn;
 use peerscope_analyzer::model::{ChannelId, EventId, Trace};
@@ -41,7 +42,8 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     }
 }
 
-/// What the lane of a channel depends on, if anybody used it. Once it is closed, another may have its lane after its last event.
+/// Returns the name and lifetime that decide a channel's lane, or `None` if it was never used. A closed channel frees
+/// its lane after its last event.
 fn life(trace: &Trace, channel: ChannelId, events: &[EventId]) -> Option<Life> {
     let mut kinds = events.iter().filter_map(|event| trace.event(*event).kind());
     let is_used = kinds.any(|kind| !matches!(kind, Kind::ChanNew | Kind::ChanClose));

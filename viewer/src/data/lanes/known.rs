@@ -1,9 +1,11 @@
-//! As far as what began is known to go on: the one rule for lanes and words.
+//! Decides how long a role, a lock hold or a wait is known to have lasted when the trace is missing events. The lanes
+//! and their tooltips both use this rule.
 //!
-//! A damaged file, or one whose recorder had no room, may lack events of any time. Of such a file only what was seen to end
-//! by an event of its own (a release, a grant, a reply) is known all the way. All else, be it a role, a hold or a wait, is
-//! known up to the last event before its end of whom it is about, and unknown from there on. What `lost` events say is
-//! missing has a place, and is unknown from there on.
+//! If a file is damaged, or its recorder ran out of space, events may be missing at any time. In such a file, an
+//! interval is fully known only if its own end event (a release, a grant or a reply) was recorded. Any other interval
+//! is known up to the last event of its task or peer before the apparent end, and is unknown after that.
+//!
+//! A `lost` event marks a gap at a known position. The interval is unknown from that position on.
 
 use peerscope_analyzer::facts::{Facts, Hold, Wait, WaitOn};
 use peerscope_analyzer::model::{Dense, Event, EventId, EventList, PeerId, Trace};
@@ -19,7 +21,7 @@ pub fn stops_early(problems: &[Problem]) -> bool {
     problems.iter().any(|problem| is_early(problem.kind))
 }
 
-/// Which files lack events nobody knows where.
+/// Records which files are missing events at unknown positions.
 #[derive(Debug)]
 pub struct Known {
     /// By file.
@@ -37,12 +39,12 @@ impl Known {
         Known { lacks }
     }
 
-    /// Whether no file lacks events of which nobody knows where.
+    /// Whether no file is missing events at unknown positions.
     pub fn is_whole(&self) -> bool {
         self.lacks.iter().all(|lacks| !lacks)
     }
 
-    /// Whether events that nobody knows where are missing from the file of `event`.
+    /// Whether the file of `event` is missing events at unknown positions.
     pub fn may_lack(&self, event: Event<'_>) -> bool {
         self.lacks[event.source().index()]
     }
@@ -76,8 +78,8 @@ impl Known {
     }
 }
 
-/// The release of `hold` that its own task wrote after the grant which, in the facts, ends the hold at the latest: from that
-/// grant to that release two have the lock at once.
+/// Returns the release of `hold` if it was recorded only after the lock was granted to another task. The facts end the
+/// hold at that grant. Between the grant and this release, two tasks hold the lock.
 pub fn release_behind(trace: &Trace, hold: &Hold) -> Option<EventId> {
     const MOST_EVENTS: usize = 2_000;
     let is_grant = |end: &EventId| *end > hold.acquire && trace.event(*end).kind() == Some(Kind::LockAcquire);
@@ -92,7 +94,8 @@ pub fn release_behind(trace: &Trace, hold: &Hold) -> Option<EventId> {
     next.filter(|event| trace.event(*event).kind() == Some(Kind::LockRelease))
 }
 
-/// The last event of `peer` that is not before `begin`, and before `end`. Of a longer time than words are worth, none.
+/// Returns the last event of `peer` from `begin` up to, but excluding, `end`. Only the last 20,000 events of that range
+/// are searched.
 pub fn last_word_of_peer(trace: &Trace, peer: PeerId, begin: EventId, end: Option<EventId>) -> Option<EventId> {
     const MOST_EVENTS: usize = 20_000;
     let last = end.map_or(trace.len(), Dense::index);
@@ -105,8 +108,8 @@ fn last_before(own: EventList<'_>, end: Option<EventId>) -> Option<EventId> {
     end.map_or(own, |end| own.before(end)).last()
 }
 
-/// How far something is known to go on of whose events `last` is the last before `end`: up to that, unless it stands before
-/// `begin`; `None` if that is where it ends.
+/// Returns the event up to which an interval is known: `last`, its owner's last event before `end`, but no earlier than
+/// `begin`. Returns `None` if that is `end` itself.
 pub(super) fn last_word(last: Option<EventId>, begin: EventId, end: Option<EventId>) -> Option<EventId> {
     let last = last.map_or(begin, |last| last.max(begin));
     (Some(last) != end).then_some(last)

@@ -1,4 +1,5 @@
-//! How far a peer is with its log: up to where it reaches, is committed and is applied, as three lines below its role.
+//! Builds the three step lines below a Raft peer's role on the timeline. They plot its last log index, its commit index
+//! and its applied index over time.
 
 use peerscope_analyzer::model::{Event, EventId, PeerId};
 use peerscope_analyzer::vocabulary::{Body, Kind};

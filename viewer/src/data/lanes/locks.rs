@@ -1,4 +1,5 @@
-//! The lanes of locks: who held one, and how many waited for it.
+//! Builds the timeline lanes for locks. A lane shows which task held the lock at each time, and how many tasks waited
+//! for it.
 
 use peerscope_analyzer::facts::{Hold, Mode, Wait};
 use peerscope_analyzer::model::{EventId, LockId, Trace};
@@ -57,8 +58,8 @@ pub(super) fn hold_look(hold: &Hold, contended: bool) -> Look {
     }
 }
 
-/// A hold's own blocks: as long as it is known to go on, as long as it may have, and as long as another had the lock too.
-/// Gives what ended it.
+/// Appends the blocks of one hold: the known part, the part that is uncertain because events are missing, and any part
+/// during which another task also held the lock. Returns the event that ended the hold.
 pub(super) fn hold_blocks(trace: &Trace, hold: &Hold, contended: bool, blocks: &mut Vec<Block>) -> Option<EventId> {
     blocks.push(Block::new(hold.acquire, hold.lost.or(hold.release), hold_look(hold, contended)));
     if let Some(lost) = hold.lost {
@@ -71,7 +72,7 @@ pub(super) fn hold_blocks(trace: &Trace, hold: &Hold, contended: bool, blocks: &
     behind.or(hold.release)
 }
 
-/// What changes at an event.
+/// The change in the number of active holds or waits at one event, for [`sweep`].
 pub(super) struct Step {
     at: EventId,
     /// Of holds or waits that are known to go on.
@@ -161,7 +162,8 @@ fn span(steps: &mut Vec<Step>, begin: EventId, end: Option<EventId>, step: impl 
     steps.extend(end.map(|end| step(end, -1)));
 }
 
-/// The blocks between the steps at which anything goes on; `look` tells how one looks from what goes on then.
+/// Sweeps over `steps` and appends a block for each interval in which something is active. `look` chooses the block's
+/// style from the counts in that interval.
 fn sweep(steps: &mut [Step], blocks: &mut Vec<Block>, look: impl Fn(&Step) -> Look) {
     steps.sort_unstable_by_key(|step| step.at);
     let mut now = Step::none(EventId(0));

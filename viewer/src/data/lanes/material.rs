@@ -1,5 +1,8 @@
-//! What the lanes are made of, sorted by whose it is: a few passes over events, holds and waits for all groups together,
-//! so that a scene costs what its events cost, however many peers and tasks share them.
+//! Prepares the input of the timeline's lane builders: the events, lock holds and waits of a trace, indexed by peer,
+//! task and lock.
+//!
+//! The indexes for all lanes are built together, in a few passes. The cost therefore depends on the number of events,
+//! and not on how many peers and tasks there are.
 
 mod contention;
 
@@ -20,10 +23,10 @@ use super::{Whose, channels, operations, variables};
 use crate::data::words::names;
 use crate::time::axis::Times;
 
-/// A moment after all others: what goes on where the trace ends.
+/// An id after all real events. It stands for the end of anything that is still open when the trace ends.
 pub const NEVER: EventId = EventId(u32::MAX);
 
-/// All that lanes are made of.
+/// The indexed events, holds and waits from which lanes are built.
 pub struct Material<'f, 't> {
     /// The facts.
     pub facts: &'f Facts<'t>,
@@ -89,7 +92,7 @@ fn polls(trace: &Trace, owners: &Owners) -> Grouped<EventId> {
     Grouped::new(owners.jobs(), || found.iter().copied())
 }
 
-/// By thing: the one after which its lane is named; `None` if it has no lane.
+/// For each channel, variable and client, the first one on its lane, which names the lane. `None` if it has no lane.
 #[derive(Debug)]
 pub struct Shared {
     /// Channels.
@@ -108,7 +111,7 @@ pub(super) fn group(peer: Option<PeerId>) -> usize {
 }
 
 impl<'f, 't> Material<'f, 't> {
-    /// Sorts what `facts` are about.
+    /// Builds the indexes from `facts`.
     pub fn new(facts: &'f Facts<'t>, times: Times<'f>) -> Self {
         let trace = facts.trace();
         let peers = trace.peers().len();
@@ -199,12 +202,12 @@ impl<'f, 't> Material<'f, 't> {
         all.filter(|(_, events)| !events.is_empty())
     }
 
-    /// What the peer does as a member of its group, in the trace's order.
+    /// The peer's Raft events, such as role changes, votes and log changes, in trace order.
     pub fn role_events(&self, peer: PeerId) -> &[EventId] {
         self.roles.of(peer.index())
     }
 
-    /// The peer's events after which its role, its term or what is known of them may be another, in the trace's order.
+    /// The peer's events that can change its role or term, or make them unknown, in trace order.
     pub fn turns(&self, peer: PeerId) -> &[EventId] {
         self.turns.of(peer.index())
     }
@@ -215,8 +218,8 @@ impl<'f, 't> Material<'f, 't> {
         losses.get(losses.partition_point(|lost| *lost <= event.id())).copied()
     }
 
-    /// The peer's last event before `end` (its last of all, if there is no end), if the file of `begin` lacks events: that is
-    /// how far something that began there is known to go on.
+    /// If the file of `begin` is missing events, returns how far an interval that starts there is known: up to the
+    /// peer's last event before `end`, or its last event of all if `end` is `None`.
     pub fn known_until(&self, peer: PeerId, begin: EventId, end: Option<EventId>) -> Option<EventId> {
         let may_lack = self.known.may_lack(self.trace.event(begin));
         let words = self.words.of(peer.index());
@@ -288,8 +291,8 @@ impl<'f, 't> Material<'f, 't> {
         self.waits(self.channel_waits.of(channel.index()))
     }
 
-    /// From where on nobody knows what became of something that `event` began and that any event may change: where events of
-    /// its file are missing, whoever's they are.
+    /// Returns the event from which state set by `event` is unknown, because events of any task are missing from its
+    /// file.
     pub fn unknown_after(&self, event: EventId) -> Option<EventId> {
         let event = self.trace.event(event);
         let losses = self.losses.of(event.source().index());

@@ -1,4 +1,5 @@
-//! The lanes of clients: what each asked of the system under test, from its call to the answer.
+//! Builds the timeline lanes for clients of the system under test. Each client operation is a block from its call to
+//! its response.
 
 use peerscope_analyzer::model::{ClientId, EventId, Trace};
 use peerscope_analyzer::vocabulary::{Kind, OpReturn};
@@ -12,7 +13,7 @@ use crate::data::words::names;
 /// What they are called.
 const SORT: &str = "client";
 
-/// So many clients have a lane each; more share some if they follow each other.
+/// Up to this many clients get a lane each. With more, clients that do not overlap in time share lanes.
 const MOST_ALONE: usize = 32;
 
 /// The clients, each with its calls and returns.

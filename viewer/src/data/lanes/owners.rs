@@ -1,4 +1,4 @@
-//! Which peer a lock, or a task's work, is shown under.
+//! Decides under which peer the timeline shows each lock and each task's work.
 //!
 //! Most tasks work for one peer or for none. A pool thread, or a test that calls into its peers, serves several in turn,
 //! and is split into one [`Job`] per peer.

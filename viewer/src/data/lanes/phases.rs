@@ -1,9 +1,13 @@
-//! The lanes of tests: their phases, and the faults that they inject.
+//! Builds the timeline lanes for tests, which show each test's phases and the faults that it injects.
 //!
-//! A fault lasts if a later one takes it back: `partition` until `heal` or the next partition, `disconnect` until `connect`,
-//! `crash` until `restart`, each of its peers; what is done to all messages (`delay`, `drop`, `reorder`, `pause`) until a
-//! `heal`. A test's end ends them all. What is done to one message, which has a `detail`, or is never taken back, does not
-//! last.
+//! A fault is drawn as an interval if a later event undoes it:
+//!
+//! - `partition` lasts until `heal` or the next partition.
+//! - `disconnect` lasts until `connect`, and `crash` until `restart`, for each peer that it names.
+//! - `delay`, `drop`, `reorder` and `pause` last until `heal`, if they apply to all messages.
+//!
+//! The end of the test ends all faults. A fault is drawn as a single event if it applies to one message (it has a
+//! `detail` field), or if nothing undoes it.
 
 use peerscope_analyzer::model::{Event, EventId, TestId};
 use peerscope_analyzer::value::Id;
@@ -44,7 +48,7 @@ fn words(material: &Material<'_, '_>, test: Option<TestId>) -> (String, String) 
     (format!("test {name}"), about)
 }
 
-/// More faults than these at once do not last for the eye: hostile files must not make a quadratic matter of them.
+/// The maximum number of faults that are tracked as open at once, so that a malformed file cannot take quadratic time.
 const OPEN_FAULTS: usize = 64;
 
 /// How many strips of faults a test has at most.

@@ -1,4 +1,5 @@
-//! The lane of a peer as a member of its group: its role and term, when it was down, and what it did there.
+//! Builds the role lane of a Raft peer on the timeline. The lane shows the peer's role and term over time, when it was
+//! down, and events such as votes and log changes.
 
 use peerscope_analyzer::facts::Role;
 use peerscope_analyzer::model::{Event, EventId, PeerId};
@@ -54,11 +55,10 @@ fn role_look(role: &str) -> Look {
     }
 }
 
-/// Grows the blocks of role and term, event by event.
+/// Builds the blocks of a peer's role and term, one event at a time.
 ///
-/// When a role begins and ends, the analyzer's roles say, as they do to the detectors. The band adds what they do not tell:
-/// when the peer was down, in which term a role went on, and from where on it is not known any more (see
-/// [`super::known`]).
+/// The start and end of each role come from the analyzer's facts, which the detectors also use. This type adds when the
+/// peer was down, the term of each part of a role, and the point from which the role is unknown (see [`super::known`]).
 struct Band<'m, 'f, 't> {
     peer: PeerId,
     material: &'m Material<'f, 't>,
@@ -132,7 +132,7 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
         }
     }
 
-    /// A late word of an older term, by a deed that does not change it, is no news.
+    /// Updates the known term from `event`. An older term is ignored unless the event is of a kind that sets the term.
     fn learn_term(&mut self, event: Event<'_>) {
         let Some(now) = event.term() else { return };
         let decides = matches!(event.kind(), Some(Kind::Role | Kind::TermChange | Kind::PeerStart | Kind::PeerStop));
@@ -180,7 +180,8 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
         roles.binary_search_by_key(&event, |role| role.begin).ok().map(|at| &roles[at])
     }
 
-    /// From where on it is not known that the last block went on until `end`, which begins another; `None` if it is.
+    /// Returns the event from which the last block is uncertain, or `None` if it is known to last until `end`, where
+    /// the next block starts.
     fn doubt(&self, end: Option<Event<'_>>) -> Option<EventId> {
         let (last, said) = (self.blocks.last()?, self.said.last()?);
         let is_known = last.look != Look::OtherRole || self.role.is_some() || said.is_some();

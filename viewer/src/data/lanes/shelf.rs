@@ -1,4 +1,6 @@
-//! Which lane an event belongs on: the one rule for what lanes show and for where a click on an event leads.
+//! Decides which timeline lane an event belongs on: that of its test, its peer's role, its client or its task.
+//!
+//! Building the lanes and navigating to an event both use this rule, so they always agree.
 
 use peerscope_analyzer::model::{ClientId, Event, PeerId, TaskId, TestId};
 use peerscope_analyzer::vocabulary::Kind;
@@ -10,13 +12,13 @@ use crate::data::words::names::client_of;
 pub enum Shelf {
     /// With its test, or with what names none where there are several.
     Test(Option<TestId>),
-    /// With what its peer does as a member of its group.
+    /// On its peer's role lane.
     Role(PeerId),
     /// With the client that asks something of the system under test, whichever task does it.
     Client(ClientId),
     /// With its task.
     Task(TaskId),
-    /// With what its peer, or nobody, wrote without naming a task.
+    /// On the lane for events without a task, of its peer or of no peer.
     Untasked(Option<PeerId>),
 }
 
@@ -31,7 +33,7 @@ pub fn shelf(event: Event<'_>) -> Shelf {
     }
 }
 
-/// Whether an event is the test's, or the whole run's, and not a deed of the task that wrote it.
+/// Whether an event belongs to the test or to the whole run, rather than to the task that recorded it.
 #[inline]
 pub(crate) fn is_of_test(event: Event<'_>, kind: Kind) -> bool {
     match kind {
@@ -51,7 +53,7 @@ fn by_writer(event: Event<'_>) -> Shelf {
     event.task().map_or_else(|| Shelf::Untasked(event.peer()), Shelf::Task)
 }
 
-/// Whether events of this kind are deeds of a peer as a member of its group, whichever of its tasks wrote them.
+/// Whether events of this kind belong on the peer's role lane, whichever task recorded them.
 #[inline]
 pub fn is_of_role(kind: Kind) -> bool {
     use Kind::{

@@ -1,7 +1,8 @@
-//! The lanes of tasks: when they lived, for what they waited, what they held, what they wrote.
+//! Builds the timeline lanes for tasks. A lane shows a task's lifetime, its waits, the locks that it held, and its
+//! other events.
 //!
-//! A lab spawns thousands of short tasks. Successive tasks of one peer and spawn site share a lane. If a site still needs
-//! several lanes, a summary lane precedes them, into which they fold.
+//! A Raft lab spawns thousands of short tasks, so successive tasks of one peer and spawn site share a lane. If a site
+//! still needs several lanes, a summary lane precedes them, and they can be folded into it.
 
 pub(super) mod names;
 mod pack;

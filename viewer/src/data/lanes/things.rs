@@ -1,5 +1,7 @@
-//! What tasks share besides locks (channels, variables): which events are about each, whose each is, and which of them share
-//! a lane. A program may make a channel for each of its requests.
+//! Assigns channels, shared variables and clients, called "things" here, to timeline lanes.
+//!
+//! It collects the events of each thing and decides which peer it belongs to. A program may create a channel for every
+//! request, so things with similar names share a lane if their lifetimes do not overlap.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -24,7 +26,7 @@ pub struct Things<I> {
     owned: Grouped<u32>,
 }
 
-/// What a thing's lane depends on.
+/// The name and lifetime that decide which lane a thing gets.
 pub(super) struct Life {
     /// Its name: those that differ in numbers alone may share a lane.
     pub(super) name: String,
@@ -33,8 +35,8 @@ pub(super) struct Life {
 }
 
 impl<I: Dense> Things<I> {
-    /// Sorts the events of these `kinds`; `thing` tells what one is about, of which there are `count`. What has no `life` has
-    /// no lane.
+    /// Groups the events of these `kinds` by thing, and assigns lanes. `thing` maps an event to one of `count` things.
+    /// A thing for which `life` returns `None` gets no lane.
     pub(super) fn new(
         trace: &Trace,
         count: usize,
@@ -131,8 +133,8 @@ fn rows<I: Dense>(mut spans: Vec<Span<I>>) -> Vec<(usize, Vec<I>)> {
     rows
 }
 
-/// What stands before `lanes` of things of a `sort`, which `table` names: "channel work", "channel reply ×20". Of those that would
-/// be called the same each has the number of its first thing as well.
+/// Returns the labels of `lanes`, such as "channel work" or "channel reply ×20". Labels that would be equal also get
+/// the number of their lane's first thing.
 pub(super) fn labels<I: Dense, S: Copy + Eq + Hash>(sort: &str, table: &Table<I, S>, lanes: &[&[I]]) -> Vec<String> {
     let label = |lane: &&[I]| {
         let own = name_of(sort, table, lane[0]);

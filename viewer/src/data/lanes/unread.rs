@@ -1,4 +1,5 @@
-//! In the place of the lanes that an outline does not have: a row that says so.
+//! Builds the "loading…" placeholder row of the timeline. It stands in for the task and lock lanes while only the
+//! outline (a quick preview) of a large trace is available.
 
 use super::Whose;
 use super::material::Material;

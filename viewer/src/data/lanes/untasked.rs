@@ -1,4 +1,5 @@
-//! The lane of events that name no task: a peer that writes none, or what belongs to nobody at all.
+//! Builds the timeline lane for events that have no task id. Each peer that records such events gets one, and another
+//! holds the events that have neither a task nor a peer.
 
 use peerscope_analyzer::vocabulary::Kind;
 

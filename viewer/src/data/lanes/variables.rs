@@ -1,4 +1,5 @@
-//! The lanes of shared variables: each access as a mark, and below the marks what the variable held meanwhile.
+//! Builds the timeline lanes for shared variables. Each read or write is a mark, drawn over blocks that show the
+//! variable's value between writes.
 
 use std::collections::BTreeSet;
 

@@ -1,14 +1,15 @@
-//! What became of messages: the one place that says so, for arrows and for words.
+//! Classifies the outcome of each RPC request and reply: arrived, dropped, late, stale and so on. The timeline's arrows
+//! and their tooltips both use this classification.
 //!
-//! A request is `Arrived` if it was answered, wherever its receipt is. The caller takes at most one answer, the first that
-//! was given before it went on; an error is an answer. All that is said follows from the order of the events: nothing is
-//! called late that was sent in time.
+//! A request counts as `Arrived` if it was answered, even if its receipt was not recorded. The caller accepts at most
+//! one reply: the first that was sent before the call returned. An error counts as a reply. Outcomes follow from the
+//! order of events, so a reply that was sent in time is never classified as late.
 
 use peerscope_analyzer::facts::Rpc;
 use peerscope_analyzer::model::{EventId, Trace};
 use peerscope_analyzer::value::Term;
 
-/// What became of a message; the worse, the greater.
+/// The outcome of a message. Worse outcomes compare greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Fate {
@@ -16,15 +17,15 @@ pub enum Fate {
     Arrived,
     /// The trace cannot tell: several calls had the same id.
     Unknown,
-    /// A reply that was sent in time and that its caller did not take: it had another, or it gave up all the same.
+    /// A reply that was sent in time but not accepted, because the caller already had one or gave up anyway.
     NotTaken,
-    /// A reply that came when its caller was in a later term than that in which it had asked.
+    /// A reply that arrived when the caller was in a later term than when it sent the request.
     StaleTerm,
     /// A reply that was sent after its caller had given up.
     Late,
     /// It is known to have been lost on the way.
     Dropped,
-    /// A request that was not received, or not answered, or a reply that nobody had, as far as the trace goes.
+    /// A request that was not received or not answered, or a reply that was not received, by the end of the trace.
     Unanswered,
 }
 
@@ -44,7 +45,7 @@ impl Fate {
     }
 }
 
-/// How the caller had an answer: its `rpc.return`, unless that says that there was none.
+/// Returns the `rpc.return` event of the call, unless its outcome shows that there was no reply.
 pub fn answered_at(rpc: &Rpc<'_>) -> Option<EventId> {
     rpc.return_.filter(|_| rpc.outcome.is_some_and(|outcome| !matches!(outcome, "timeout" | "dropped")))
 }

@@ -1,4 +1,5 @@
-//! The routes without their routine heartbeats. They are folded separately, so that counts and rates match what is drawn.
+//! Filters routine Raft heartbeats out of the timeline's message arrows. The filtered messages get their own
+//! level-of-detail index, so that counts and rates match what is drawn.
 //!
 //! A heartbeat is routine if it was accepted, or if an outage of either peer explains its loss. A heartbeat to an
 //! unreachable peer carries all entries that the peer lacks, so it need not be empty. One that a finding cites is never

@@ -1,4 +1,4 @@
-//! Where what has a lane of its own is shown, by its id.
+//! Maps each task, lock, channel, variable, client, peer and test to the timeline lane that shows it.
 
 use peerscope_analyzer::model::{Dense, Event, LockId, PeerId, TestId, Trace};
 

@@ -1,4 +1,7 @@
-//! The ways of messages, in columns: 13 bytes each, and 4 more if it went wrong.
+//! Compact, columnar storage for the messages from one peer to another.
+//!
+//! Each entry is a "leg": a request, a reply or a one-way message, which the timeline draws as one arrow. A leg takes
+//! 13 bytes, and 4 more if its delivery went wrong.
 
 use std::ops::Range;
 
@@ -13,7 +16,7 @@ const NEVER: u32 = u32::MAX;
 /// So many messages that were sent later are looked at to tell whether they came before one.
 const NEAR: usize = 256;
 
-/// Of one route, sorted by the events that sent them.
+/// The legs of one route, sorted by their send events.
 #[derive(Debug, Default)]
 pub struct Legs {
     froms: Vec<u32>,
@@ -110,7 +113,7 @@ impl Legs {
         fates
     }
 
-    /// How many of the next ones, which were sent later, came before the one at `index`.
+    /// Counts the legs that were sent shortly after the one at `index`, but arrived before it.
     pub fn overtook(&self, index: usize) -> usize {
         let Some(came) = self.tos.get(index).filter(|to| **to != NEVER) else { return 0 };
         let sent = self.froms[index];

@@ -1,4 +1,5 @@
-//! The witnesses of all findings, and those of a row by time, so that a frame looks at no more of them than it shows.
+//! Indexes the witnesses of all findings (the events that they cite) by timeline row and by time, so that a frame
+//! examines only those that it draws.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -9,7 +10,7 @@ use peerscope_analyzer::model::EventId;
 use super::Group;
 use crate::time::axis::Times;
 
-/// Where an event of a finding stands.
+/// A witness of a finding, with its lane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Mark {
     /// The event.

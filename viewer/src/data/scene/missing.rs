@@ -1,4 +1,6 @@
-//! Times in which events are missing.
+//! Finds the periods in which a trace is missing events, so that the timeline can hatch them.
+//!
+//! There are three sources: `lost` events, damaged or full files, and a trace that ends before the program did.
 
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::{Dense, Event, Trace};
@@ -19,8 +21,8 @@ pub(super) fn missing(facts: &Facts<'_>, times: Times<'_>, span: Span, index: &I
     missing
 }
 
-/// What `lost` events tell: it is missing since the event before, of the same peer, else task, else file; where there is
-/// none, since the run's begin.
+/// Returns the gaps that `lost` events report. A gap starts at the previous event of the same peer, or else of the same
+/// task, or else of the same file. If there is no such event, it starts with the run.
 fn told(trace: &Trace, times: Times<'_>, span: Span, index: &Index) -> Vec<Missing> {
     let mut of_peer = vec![None; trace.peers().len()];
     let mut of_file = vec![None; trace.sources().len()];
@@ -59,8 +61,8 @@ fn why(event: Event<'_>) -> Option<String> {
     Some(words)
 }
 
-/// What is missing nobody knows where: what a damaged file lacks may be of any time and of any task, since files keep the
-/// events of each task in pieces of their own.
+/// Returns a gap of unknown position if a file is damaged or full. The missing events may be from any time and any
+/// task, because a file stores each task's events in separate chunks.
 fn somewhere(facts: &Facts<'_>, span: Span) -> Option<Missing> {
     let mut why = words(facts, |kind| match kind {
         ProblemKind::Truncated => Some("the file is truncated: events may be missing anywhere"),

@@ -1,4 +1,5 @@
-//! Whether a lane has anything to show in a time range, at a cost that does not grow with its events.
+//! Checks whether a timeline lane has anything to show in a time range, so that empty lanes can be left out. It
+//! examines only a bounded sample, so the cost does not grow with the number of events.
 
 use std::ops::ControlFlow;
 

@@ -1,4 +1,5 @@
-//! The outages of each peer, indexed for drawing at any zoom.
+//! Collects the periods in which each peer was down or unreachable, and indexes them so that the timeline can shade
+//! them at any zoom level.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Scenes as text, in which tests state what they expect.
+//! A test helper that prints a scene (the lanes and messages of a timeline) as text, which tests compare with the
+//! expected text.
 
 use std::fmt::Write;
 

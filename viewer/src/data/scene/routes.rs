@@ -1,4 +1,5 @@
-//! The messages of a run, from whom to whom, and what became of each.
+//! Collects the RPCs and one-way messages of a trace into routes, one for each pair of sender and receiver. Each
+//! message is stored with its outcome, and becomes an arrow on the timeline.
 
 use std::collections::BTreeMap;
 
@@ -48,8 +49,8 @@ impl Collected {
     }
 }
 
-/// The ways of an RPC. Of what has no beginning in the trace, the end is kept. If several calls had its id, nobody knows
-/// which receipt and which reply belong together: each stands alone.
+/// Adds the legs of an RPC. If a leg's start was not recorded, only its end is kept. If several calls share the id,
+/// receipts and replies cannot be matched, so each becomes a separate leg.
 fn rpc_legs(trace: &Trace, rpc: Rpc<'_>, legs: &mut Collected) {
     let message = Message::Rpc(rpc.id);
     let there = (rpc.caller, rpc.callee);

@@ -1,4 +1,4 @@
-//! Stories of scenes: traces by hand, and the lanes that they come to.
+//! Tests that small example traces produce the expected timeline lanes.
 
 mod activity;
 mod hostile;

@@ -1,4 +1,5 @@
-//! What tasks do for each other without a message: start, end, wake, hand over.
+//! Collects the "ties" that the timeline draws as lines between tasks. A tie is a happens-before edge other than a
+//! network message: a spawn, a join, a wakeup, or the handoff of a lock or a channel value.
 
 use std::iter::Peekable;
 use std::ops::Range;
@@ -10,12 +11,12 @@ use peerscope_analyzer::vocabulary::Kind;
 use crate::time::axis::Times;
 use crate::time::timescale::Span;
 
-/// An event that another task's event followed from.
+/// A happens-before edge between events of two tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tie {
-    /// What was done: a spawn, a notify, a release.
+    /// The cause: a spawn, a notify or a release.
     pub from: EventId,
-    /// What came of it: a begin, a wake-up, the lock that was waited for.
+    /// The effect: a task's start, a wakeup, or the acquisition of a contended lock.
     pub to: EventId,
 }
 
@@ -83,8 +84,8 @@ impl Ties {
     }
 }
 
-/// Whether what `to` followed from is told by a line. Messages have arrows of their own; that a lock was free is worth none unless
-/// somebody waited for it: `waited` has the acquires of those who did, and is walked along with the events.
+/// Whether the edge that ends at `to` gets a line. Messages have their own arrows. A lock handoff gets a line only if
+/// the task had to wait. `waited` yields those acquisitions in trace order, and is advanced up to `to`.
 fn is_worth_a_line(to: Event<'_>, waited: &mut Peekable<impl Iterator<Item = EventId>>) -> bool {
     use Kind::{ChanReceived, CondWake, GroupPass, LockAcquire, OncePass, TaskBegin, TaskJoined, TaskPoll, TaskWake};
     match to.kind() {

@@ -1,4 +1,7 @@
-//! When: where events are on the time axis, and what the clock says there of which words speak.
+//! Converts between positions on the timeline's axis and clock time.
+//!
+//! The two differ on the compressed axis, which skips idle periods, and on the causal axis, which orders events by
+//! happens-before. Drawing uses positions and labels use clock time, so displayed durations are always real.
 
 use peerscope_analyzer::model::{Dense, EventId, Trace};
 
@@ -13,23 +16,23 @@ impl Scene {
         self.places.as_ref().map_or(Axis::Real, Places::axis)
     }
 
-    /// Of whose time words speak.
+    /// The clock that labels use.
     pub fn clock(&self) -> Clock {
         self.axis().clock()
     }
 
-    /// Where events are on the time axis: all that is drawn asks here.
+    /// The positions of events on the axis. Use these for drawing.
     pub fn times<'t>(&'t self, trace: &'t Trace) -> Times<'t> {
         Times::new(trace, self.span.end).on(self.places.as_ref(), self.span.end)
     }
 
-    /// When events were by the clock: all that is said asks here. On an axis that is not to scale a second is still a second.
+    /// The clock times of events. Use these for text, so that durations are right on an axis that is not to scale.
     pub fn clock_times<'t>(&'t self, trace: &'t Trace) -> Times<'t> {
         let places = self.places.as_ref().filter(|places| !places.axis().is_adjusted());
         Times::new(trace, self.time.end).on(places, self.time.end)
     }
 
-    /// What the clock says, in ns, at `place` of the axis; in the order of causes that is the time of what comes next.
+    /// Converts an axis position to clock time, in ns. On the causal axis, this is the time of the next event.
     pub fn moment(&self, trace: &Trace, place: i64) -> i64 {
         match &self.places {
             Some(Places::Compressed(idle)) => idle.moment(place),
@@ -38,7 +41,7 @@ impl Scene {
         }
     }
 
-    /// Where it is on the axis that the clock says `moment`, in ns.
+    /// Converts a clock time, in ns, to an axis position.
     pub fn place(&self, trace: &Trace, moment: i64) -> i64 {
         match &self.places {
             Some(Places::Compressed(idle)) => idle.place(moment),
@@ -47,7 +50,8 @@ impl Scene {
         }
     }
 
-    /// Where something is at or behind `place` of an axis that is not to scale: the end of a break, the next step.
+    /// Returns the first position at or after `place` that can have an event: the end of a skipped period, or the next
+    /// step of the causal axis.
     pub fn next_place(&self, trace: &Trace, place: i64) -> i64 {
         match &self.places {
             Some(Places::Compressed(idle)) => {

@@ -1,4 +1,5 @@
-//! Messages in words that are too many to be told apart.
+//! Generates the text for a bundle, which the timeline draws in place of messages that are too dense for separate
+//! arrows. The text gives their number, their rate and their outcomes.
 
 use peerscope_analyzer::model::{PeerId, Trace};
 

@@ -1,4 +1,4 @@
-//! What is copied of an event, to be read elsewhere.
+//! Formats an event as plain text for the clipboard.
 
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::EventId;

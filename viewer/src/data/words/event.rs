@@ -1,4 +1,4 @@
-//! The fields of one event, as rows of names and values.
+//! Formats the fields of one event as rows of names and values, for display.
 
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::{Event, EventId, Trace};

@@ -1,4 +1,5 @@
-//! What stands in a block or beside a mark: few words, in several lengths.
+//! Generates the short labels that the timeline draws inside blocks and next to event marks. Each label comes in
+//! several lengths, and the longest that fits is drawn.
 
 use peerscope_analyzer::facts::{Facts, Wait, WaitOn};
 use peerscope_analyzer::model::{Event, LockId, TaskId};
@@ -16,8 +17,8 @@ const MAX_LABEL: usize = 120;
 /// What stands where the trace does not say which role a peer has.
 pub(super) const UNKNOWN_ROLE: &str = "role unknown";
 
-/// What stands in a block, shortest last: the first that fits is drawn. "leader · term 2", "leader 2",
-/// "leader", "L": the word that matters is the last to go.
+/// Returns the labels of a block, longest first, such as "leader · term 2", "leader 2", "leader" and "L". The first
+/// that fits is drawn, so the most important word is dropped last.
 pub fn block_labels(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String> {
     let event = facts.trace().event(block.begin);
     let labels = match block.look {
@@ -246,8 +247,8 @@ fn holder_labels(facts: &Facts<'_>, holder: TaskId) -> Vec<String> {
     vec![names::task(trace, holder), names::short_task(trace, holder)]
 }
 
-/// The lock that a block of a hold, a wait or a queue is about. A hold may be cut into several blocks where others begin
-/// or cease to wait for it; then it begins with an event of somebody else that is about the same lock.
+/// Returns the lock of a hold, wait or queue block. A hold may be split into several blocks where other tasks start or
+/// stop waiting. Such a block begins with another task's event on the same lock.
 pub(super) fn lock_of_block(facts: &Facts<'_>, lane: &Lane, block: Block) -> Option<LockId> {
     match lane.subject {
         Subject::Lock(lock) => Some(lock),

@@ -1,4 +1,4 @@
-//! How far a peer is with its log.
+//! Generates the labels and tooltips for the lines that plot a Raft peer's log length, commit index and applied index.
 
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::{EventId, PeerId};

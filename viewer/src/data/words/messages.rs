@@ -1,4 +1,5 @@
-//! Messages in words: an arrow, and an RPC as one object.
+//! Generates the text that describes messages: the tooltip of one arrow on the timeline, and the summary of a whole
+//! RPC.
 
 use peerscope_analyzer::facts::{Facts, Rpc};
 use peerscope_analyzer::model::{EventId, MessageId, PeerId, RpcId, Trace};
@@ -14,7 +15,7 @@ const MAX_COPIES: usize = 4;
 /// So begins the line on how long an RPC took its caller.
 pub(super) const TOOK: &str = "took ";
 
-/// What an arrow is, for whoever points at it: a few lines.
+/// Returns the lines of an arrow's tooltip.
 pub fn leg_story(facts: &Facts<'_>, times: Times<'_>, leg: Leg) -> Vec<String> {
     let id = match leg.message {
         Message::Rpc(id) => id,

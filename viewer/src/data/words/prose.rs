@@ -1,4 +1,5 @@
-//! Running text in which names and code stand between backticks, as detectors write it.
+//! Splits the text of a finding into prose and code, so that the viewer can style them differently. Detectors put names
+//! and code between backticks.
 
 /// The parts of `text`, each with whether it is code. An odd backtick begins code that goes on to the end.
 pub fn prose(text: &str) -> impl Iterator<Item = (&str, bool)> {

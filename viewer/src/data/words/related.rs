@@ -1,4 +1,5 @@
-//! Which other events an event has to do with.
+//! Finds the events that are related to a given event, such as the release that matches a lock acquisition, or the
+//! other steps of an RPC. The details panel lists them.
 
 use peerscope_analyzer::facts::{Facts, Hold, WaitOn};
 use peerscope_analyzer::model::{Event, EventId};
@@ -17,8 +18,8 @@ const MAX_HOLDERS: usize = 4;
 /// The next to take a lock is sought among so many holds, the role before among so many roles.
 const MAX_LOOK: usize = 2_000;
 
-/// Events and things that an event has to do with, each with what it is to it: "its release", "the reply". The event itself
-/// is not among them, and no event stands twice.
+/// Returns the events related to `event`, each with a label for the relation, such as "its release". The list has no
+/// duplicates and excludes `event` itself.
 pub fn related(facts: &Facts<'_>, event: EventId) -> Vec<(String, EventId)> {
     let trace = facts.trace();
     let mut found: Vec<(String, EventId)> = Vec::new();

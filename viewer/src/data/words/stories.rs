@@ -1,4 +1,5 @@
-//! What a block is, in a few lines: its title, how long it lasted, who held, who queued.
+//! Generates the description, or "story", of a block on the timeline, for tooltips and the details panel. It gives a
+//! title, the duration and, for a lock, the tasks that held it and waited for it.
 
 use peerscope_analyzer::facts::{Blocker, Certainty, Facts, Hold, Mode, Outlook, Root, Stuck, Wait, WaitOn};
 use peerscope_analyzer::model::{EventId, LockId, TaskId, Trace};
@@ -21,8 +22,8 @@ const MAX_LOOK_AHEAD: usize = 2_000;
 /// Chains of waits are told so far.
 const MAX_CHAIN: usize = 6;
 
-/// What a block is, for whoever points at it: a few lines. The first is its title; one says how long it lasted, or that it
-/// never ended; others who holds, who queues, for what is waited.
+/// Returns the lines of a block's tooltip. The first is the title. Another gives the duration, or states that the block
+/// never ended. The rest name holders, waiters, or what is being waited for.
 pub fn block_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
     let trace = facts.trace();
     match block.look {
@@ -238,7 +239,7 @@ fn hold_story(facts: &Facts<'_>, times: Times<'_>, hold: &Hold) -> Vec<String> {
     lines
 }
 
-/// Who have a lock at once that excludes all others, and what there is to say of each.
+/// Describes a period in which several tasks hold an exclusive lock at once.
 fn clash_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
     /// So many holds before are looked at, and so many holders told in full.
     const MOST_HOLDS: usize = 1_000;

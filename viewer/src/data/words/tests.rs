@@ -1,4 +1,4 @@
-//! Stories and the words for them.
+//! Tests the labels, tooltips and event descriptions that the viewer generates for small example traces.
 
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::{Dense, EventId, LockId, PeerId, RpcId, TaskId, Trace};

@@ -1,4 +1,4 @@
-//! What goes on in things that tasks share besides locks: channels, variables; and what clients ask of the system under test.
+//! Generates the labels and tooltips for the timeline lanes of channels, shared variables and client operations.
 
 use peerscope_analyzer::facts::{Facts, WaitOn};
 use peerscope_analyzer::model::{ChannelId, Event, EventId};

@@ -1,4 +1,4 @@
-//! Times and lengths of time in words.
+//! Formats timestamps and durations for display, in the same style as the analyzer's reports.
 
 use crate::time::clock::Clock;
 
@@ -22,9 +22,9 @@ pub fn on_clock(clock: Clock, ts: u64, sim: Option<u64>) -> String {
     }
 }
 
-/// A moment since the trace's start, with as many digits as tell apart what is `ns_per_point` ns apart: "1.2 ms" in a wide
-/// view, "1.204331 ms" in a narrow one. Always in ms, as in reports, the table and on the axis, but for views of minutes and
-/// hours: then in seconds.
+/// Formats a time since the start of the trace, with enough digits to resolve `ns_per_point`: "1.2 ms" in a wide view,
+/// and "1.204331 ms" in a narrow one. The unit is ms, as in reports, except in views of minutes or hours, which use
+/// seconds.
 pub fn moment(ns: i64, ns_per_point: f64) -> String {
     let sign = if ns < 0 { "-" } else { "" };
     let ns = ns.unsigned_abs();

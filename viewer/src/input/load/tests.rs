@@ -1,4 +1,4 @@
-//! Loads of whole files, of none, and of what goes wrong on the way.
+//! Tests background loading: the order of its steps, unreadable files, panics and cancellation.
 
 use std::fs;
 use std::sync::Mutex;

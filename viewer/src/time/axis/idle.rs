@@ -1,8 +1,8 @@
-//! A clock that stands nearly still while nothing happens: what is left out becomes a break, the same width for each.
+//! The compressed time axis, which replaces each long idle period of a trace with a break of fixed width.
 //!
-//! How long "idle" is follows from the run itself. Of all lengths from which on a stretch could be left out, that one is taken
-//! which makes the run much shorter and still leaves many events in one piece: heartbeats of a Raft come near each other, and
-//! what belongs to one heartbeat stays together.
+//! The threshold for "idle" is derived from the trace. It is the pause length that makes the run much shorter while
+//! still leaving many events between two breaks. In a Raft trace, this moves the heartbeats close together and keeps
+//! the events of each heartbeat in one piece.
 
 use super::Times;
 use crate::time::quiet::Quiet;
@@ -17,7 +17,7 @@ pub struct Break {
     pub at: i64,
 }
 
-/// The stretches of a trace that are left out.
+/// The idle periods that the compressed axis skips.
 #[derive(Clone, Debug)]
 pub struct Idle {
     /// In the order of time; there is at least one.
@@ -25,13 +25,14 @@ pub struct Idle {
     width: i64,
 }
 
-/// More events in one piece than this are as good as any number; of fewer than [`FEWEST`] nothing would be left but breaks.
+/// When thresholds are compared, more events between breaks than this earn no extra credit. With fewer than [`FEWEST`],
+/// the axis would consist mostly of breaks.
 const ENOUGH: f64 = 200.0;
 const FEWEST: f64 = 3.0;
-/// What is left out is so many times as long as the other pauses, each on the average: else it is but the way in which the
-/// program works.
+/// On average, a skipped pause must be this many times as long as the other pauses. Shorter ones are the program's
+/// normal rhythm.
 const LONG: f64 = 10.0;
-/// It is worth while if at least so much of the time is left out: one part in so many.
+/// Compression is used only if it skips at least one part in this many of the total time.
 const WORTH: i64 = 3;
 /// A break is one part in so many of what is left of the time, at most; and all together are no more than one in
 /// [`ALL_BREAKS`].
@@ -101,8 +102,8 @@ impl Idle {
     }
 }
 
-/// The pauses between events, by their length: how many have 2 to the power of their place ns and less than twice as much, and
-/// how long they are together.
+/// A histogram of the pauses between events. Bucket `i` has the count and total length of the pauses from `2^i` ns up
+/// to twice that.
 struct Pauses {
     of: [(u64, i64); 64],
     events: u64,

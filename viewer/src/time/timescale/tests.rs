@@ -1,4 +1,5 @@
-//! Tests of time and pixels.
+//! Tests the conversion between time and screen positions, the limits on zooming and panning, and the labels of axis
+//! ticks.
 
 use proptest::prelude::*;
 

@@ -1,4 +1,5 @@
-//! The lines of the time axis, and what stands at them.
+//! Chooses the positions and labels of the tick marks on the time axis. Labeled ticks are 1, 2 or 5 times a power of
+//! ten nanoseconds apart, and far enough apart that labels do not overlap.
 
 use super::{Tick, TimeScale};
 
@@ -38,8 +39,8 @@ impl TimeScale {
 }
 
 impl TimeScale {
-    /// The lines of an axis that is not to scale, evenly spaced. `says` gives for a place the nearest one behind it where
-    /// a line can stand, and what the clock says there, in ns.
+    /// Returns evenly spaced ticks for an axis that is not to scale. `says` maps a position to the nearest one at or
+    /// after it where a tick can be, and to the clock time there, in ns.
     pub fn ticks_that_say(&self, says: impl Fn(i64) -> (i64, i64)) -> Vec<Tick> {
         let points_per_ns = 1.0 / self.ns_per_point();
         let Some(step) = steps().find(|step| step.ns as f64 * points_per_ns >= WIDE) else { return Vec::new() };

@@ -1,11 +1,13 @@
-//! During which holds somebody waited for the lock.
+//! Determines which lock holds were contended, meaning that a task waited for the lock while it was held. The timeline
+//! draws those holds differently.
 
 use peerscope_analyzer::facts::{Hold, Wait};
 use peerscope_analyzer::model::{EventId, Grouped, Trace};
 
 use super::{Known, NEVER};
 
-/// By hold: whether somebody waited for its lock while it was `known` to go on. Holds and waits come with their places by lock.
+/// Returns, for each hold, whether a task waited for the lock during the part of the hold that is `known`. Holds and
+/// waits are passed with their indexes grouped by lock.
 pub(super) fn contended(
     trace: &Trace,
     known: &Known,

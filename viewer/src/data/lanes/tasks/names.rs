@@ -1,4 +1,5 @@
-//! What tasks are called, and which of them may share a lane.
+//! Labels the timeline's task lanes, and decides which tasks may share a lane. Tasks may share one if they have the
+//! same spawn site and their names differ only in numbers.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Which tasks share a lane.
+//! Packs tasks into as few timeline lanes as possible. This is greedy interval partitioning: each task takes the first
+//! lane that is free when it starts.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};

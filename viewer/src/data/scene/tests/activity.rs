@@ -1,4 +1,4 @@
-//! How much happens when, and what of it is shown as the whole.
+//! Tests the histogram of events over time, and the time range that "fit" shows for a program that hung.
 
 use super::*;
 

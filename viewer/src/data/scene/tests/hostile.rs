@@ -1,4 +1,5 @@
-//! Traces that make no sense: no panic, and what holds of every scene holds of theirs.
+//! Tests that building a timeline from a nonsensical trace does not panic, and that the result still satisfies the
+//! invariants of a scene.
 
 use proptest::prelude::*;
 

@@ -1,4 +1,5 @@
-//! Which tasks share a lane and whose it is, what a lock's lane says, and which faults last.
+//! Tests how tasks are assigned to lanes and peers, what a lock's lane shows, and which injected faults are drawn as
+//! intervals.
 
 use super::*;
 

@@ -1,4 +1,5 @@
-//! How far peers are with their logs: lines that step, and end where nobody knows more.
+//! Tests the step lines that plot a peer's log length, commit index and applied index, including where they end because
+//! the value is unknown.
 
 use super::*;
 use crate::data::lane::{Look, Place};

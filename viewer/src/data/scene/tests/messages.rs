@@ -1,4 +1,4 @@
-//! What becomes of messages.
+//! Tests how the timeline classifies messages: arrived, dropped, duplicated, late, stale or unanswered.
 
 use super::*;
 

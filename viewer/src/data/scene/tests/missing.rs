@@ -1,4 +1,5 @@
-//! What is missing: whose, where, or that nobody knows where; and what of the rest is not known for that reason.
+//! Tests how the timeline shows lost events and damaged files: where the gaps are, and which roles, holds and waits
+//! become uncertain.
 
 use peerscope_analyzer::model::SourceId;
 use peerscope_analyzer::read::{Problem, ProblemKind};

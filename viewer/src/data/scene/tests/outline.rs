@@ -1,4 +1,5 @@
-//! The scene of an outline: tests and roles as in the whole, and a row for what is still being read.
+//! Tests the outline, the preview shown while a large trace loads. It has the same test and role lanes as the full
+//! timeline, and a placeholder row for the rest.
 
 use super::*;
 

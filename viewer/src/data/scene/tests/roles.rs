@@ -1,4 +1,4 @@
-//! Roles and terms: what a peer is known to be, from when to when.
+//! Tests the lane that shows a Raft peer's role and term over time, including restarts and lost events.
 
 use super::*;
 use crate::data::lane::Look;

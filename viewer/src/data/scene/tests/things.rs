@@ -1,4 +1,5 @@
-//! What tasks share besides locks: how full channels are, and who waits at their ends; who accesses variables. And what clients ask.
+//! Tests the timeline lanes of channels (buffered values and waiters), shared variables (accesses and values) and
+//! clients (operations).
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What tasks do for each other.
+//! Tests that the timeline links tasks at spawns, joins and contended lock handoffs.
 
 use super::*;
 use crate::data::scene::Tie;
