@@ -1,11 +1,11 @@
-//! Tessellated shapes to pixels, by the processor: no window, no display and no graphics driver, so that the same shapes
-//! give the same bytes.
+//! A software rasterizer that turns egui's tessellated shapes into pixels, for PNG screenshots. It needs no window,
+//! display or graphics driver, and the same shapes always give the same bytes.
 //!
-//! It does what `egui_glow` has the graphics card do: textured, vertex-coloured triangles, colours premultiplied and blended
-//! as they are stored (in gamma space), but no dithering. Edges are decided in whole numbers (1/256 of a pixel), with the
-//! top-left rule: a pixel on an edge that two triangles share belongs to exactly one of them.
+//! It does what `egui_glow` does on the GPU, except for dithering: it draws textured, vertex-colored triangles, and
+//! blends premultiplied colors in gamma space. Edges are computed in fixed point (1/256 of a pixel) with the top-left
+//! rule, so a pixel on an edge that two triangles share belongs to exactly one of them.
 //!
-//! There is a crate for this, `egui_software_backend`; it is bound to egui 0.34.
+//! The crate `egui_software_backend` does the same job, but it is tied to egui 0.34.
 
 mod texture;
 mod triangle;
@@ -48,7 +48,7 @@ struct Clip {
 }
 
 impl Raster {
-    /// Takes in new textures. The caller clears `delta` then, which must not be dropped otherwise.
+    /// Applies a frame's texture changes. The caller must then clear `delta`, which may not be dropped otherwise.
     pub fn update(&mut self, delta: &TexturesDelta) {
         for id in self.freed.drain(..) {
             self.textures.remove(&id);

@@ -1,7 +1,8 @@
-//! Shapes to a drawing that stays sharp at any size (SVG): lines and areas as they are, words as words that can be searched.
+//! Converts the shapes of an egui frame to an SVG screenshot. Lines and areas stay vectors, and text stays searchable
+//! text.
 //!
-//! Letters are those of whoever shows the drawing; each run of them is given the width that it has in the window. Shadows are
-//! left out.
+//! Fonts are not embedded, so the program that displays the file supplies them. Each run of text is given the width
+//! that it has in the window. Shadows are omitted.
 
 #[cfg(test)]
 mod tests;
@@ -14,7 +15,7 @@ use eframe::egui::epaint::tessellator::{TessellationOptions, Tessellator};
 use eframe::egui::epaint::{ClippedShape, ColorMode, PathStroke, RectShape, Vertex, WHITE_UV};
 use eframe::egui::{Color32, CornerRadius, Mesh, Pos2, Rect, Shape, Stroke, StrokeKind, TextureId, vec2};
 
-/// The drawing, of this size in points. `title` is what programs that read it aloud say of it.
+/// Returns the SVG document, with this size in points. `title` is the description for screen readers.
 pub fn drawing(shapes: &[ClippedShape], (width, height): (u32, u32), title: &str) -> String {
     let mut drawing = Drawing::default();
     let page = Rect::from_min_size(Pos2::ZERO, vec2(width as f32, height as f32));

@@ -1,4 +1,5 @@
-//! What the user made of the lanes: which are hidden, what those must say that remain, and in what order their groups stand.
+//! Stores how the user has arranged the timeline's lanes: which are hidden, the filter on their names, and the order of
+//! their groups.
 
 #[cfg(test)]
 mod tests;
@@ -55,14 +56,14 @@ impl FromIterator<usize> for Lanes {
     }
 }
 
-/// What is made of the lanes of a scene. Shared, since the way back keeps many of them.
+/// The user's arrangement of a scene's lanes. Fields are reference-counted, because the history keeps many copies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Arrangement {
     /// Lanes that were hidden by hand.
     pub hidden: Arc<Lanes>,
-    /// What was typed to find lanes.
+    /// The text of the lane filter.
     pub text: Arc<str>,
-    /// The lanes that say it, and those to which the user went since; `None` if nothing was typed.
+    /// The lanes that match the filter, and those that the user has visited since. `None` if there is no filter.
     pub found: Option<Arc<Lanes>>,
     /// The groups in their order; none if that is the scene's.
     pub order: Arc<Vec<usize>>,
@@ -81,7 +82,7 @@ impl Arrangement {
         self.test.zip(test).is_some_and(|(picked, test)| picked != test)
     }
 
-    /// Leaves only the lanes that say `text`.
+    /// Sets the lane filter to `text`.
     pub fn find(&mut self, scene: &Scene, text: &str) {
         (self.text, self.found) = (text.into(), found(scene, text).map(Arc::new));
     }
@@ -114,8 +115,8 @@ impl Arrangement {
     }
 }
 
-/// The lanes that say all words of `text` and none that begins there with a minus, in their names or that of their group; `None` if
-/// there is no word.
+/// Returns the lanes whose label or group label contains every word of `text`, and none of the words with a leading
+/// minus. Returns `None` if `text` has no words.
 fn found(scene: &Scene, text: &str) -> Option<Lanes> {
     let text = text.to_lowercase();
     // Behind a minus alone a word is to come.

@@ -1,8 +1,11 @@
-//! All colours and patterns, for light and for dark. Nothing else in the viewer names a colour.
+//! Defines all colors and fill patterns of the light and dark themes. No other part of the viewer names a color.
 //!
-//! Rules that the tests hold it to: what is written in a block has a contrast of at least 4.5 : 1 to all that lies under
-//! it, lines of the pattern included; a term has one hue on every peer, so that two leaders of one term look alike; roles
-//! differ by strength and pattern, not by hue; nothing is told by colour alone.
+//! Tests enforce these rules:
+//!
+//! - Text in a block has a contrast of at least 4.5:1 with everything under it, including the pattern's lines.
+//! - A Raft term has the same hue on every peer, so two leaders of one term look alike.
+//! - Roles differ in intensity and pattern, not in hue.
+//! - No information is conveyed by color alone.
 
 mod marks;
 mod style;
@@ -70,7 +73,8 @@ const fn rgb(hex: u32) -> Color32 {
     Color32::from_rgb((hex >> 16) as u8, (hex >> 8) as u8, hex as u8)
 }
 
-/// By term, cyclic; neighbours differ most, and the first, which most tests see, look like no wait for a lock. Each: as a leader in the dark, as a leader in the light.
+/// The colors of terms, used cyclically: a leader's color in the dark theme and in the light theme. Neighbors differ as
+/// much as possible. The first ones, which most tests use, do not resemble a lock wait.
 const TERMS: [(Color32, Color32); 8] = [
     (rgb(0x5CA9FF), rgb(0x1A66C9)), // blue
     (rgb(0xEE8BCB), rgb(0xAD2F82)), // pink

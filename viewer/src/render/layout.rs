@@ -1,7 +1,8 @@
-//! Which rows stand where, from top to bottom, in points.
+//! Computes the vertical layout of the timeline: which lanes get a row, and each row's position and height in points.
 //!
-//! A collapsed group is a heading that shows one lane, its band, followed by its pinned lanes. Bands get as much detail as fits.
-//! A lane without a row is represented by its site's summary or its group's heading, where its messages and witnesses appear.
+//! A collapsed group of lanes is drawn as a heading that shows one lane, called its band, followed by any lanes that
+//! the selection pins. Bands get as much detail as fits. A lane without a row is represented by its group's heading, or
+//! by the summary lane of its spawn site. Its messages and findings are drawn there.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -24,7 +25,7 @@ pub(crate) const ROLE_POINTS: f32 = 11.0;
 const LEVELS: f32 = 18.0;
 /// Deeper strips lie on the last one.
 const MOST_STRIPS: usize = 6;
-/// The most room below a folded peer, in points: messages to the next one are seen there, and what became of them.
+/// The maximum gap below a collapsed peer, in points. The gap leaves space for the message arrows to the next peer.
 const MOST_AIR: f64 = 39.0;
 /// At most this many lanes are checked for being empty, which bounds the cost of panning. Further lanes keep their rows.
 const MOST_CHECKED: usize = 500;
@@ -56,7 +57,7 @@ pub struct RowPlace {
 /// Collapsed groups.
 pub type Folded = Arc<BTreeSet<usize>>;
 
-/// What of a scene is to be seen: all that decides which row stands where.
+/// The inputs that determine the layout of a scene.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Shown {
     /// The collapsed groups.
@@ -69,7 +70,7 @@ pub struct Shown {
     pub only: Option<Lanes>,
     /// What the user made of them.
     pub arranged: Arrangement,
-    /// How high the strip is, in points: where the rows leave some of it, folded peers get air.
+    /// The available height, in points. Unused height becomes gaps between collapsed peers.
     pub room: f32,
 }
 

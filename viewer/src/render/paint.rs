@@ -1,5 +1,7 @@
-//! Pictures to shapes, as few as will do: tessellation is what a frame costs. Flat rectangles, patterns and marks of a layer
-//! go into one mesh; only lines that need smooth edges and words are shapes of their own.
+//! Converts a [`Picture`], the positioned contents of one timeline frame, into egui shapes.
+//!
+//! Tessellation dominates the cost of a frame, so this module emits as few shapes as possible. The flat rectangles,
+//! patterns and marks of a layer go into one mesh. Only text and anti-aliased lines are separate shapes.
 
 mod arrows;
 mod axis;
@@ -26,8 +28,8 @@ use crate::render::layout::RowOf;
 use crate::render::picture::{Break, Bundle, Focus, Hatch, Link, Marker, Picture, Placed, Row};
 use crate::time::timescale::Tick;
 
-/// Paints the strip of a picture: blocks, arrows, hatches, markers, lines of the axis. `labels` gives what stands in a
-/// block, longest first; it is only asked for blocks that are wide enough.
+/// Paints the blocks, arrows, hatches, markers and grid lines of `picture`. `labels` returns a block's labels, longest
+/// first, and is called only for blocks that are wide enough.
 pub fn picture(painter: &Painter, picture: &Picture, palette: Palette, labels: &dyn Fn(&Placed) -> Vec<String>) {
     let sane;
     let picture = if is_sane(picture) {
@@ -57,7 +59,7 @@ pub fn picture(painter: &Painter, picture: &Picture, palette: Palette, labels: &
     markers::paint(painter, &picture.markers, palette);
 }
 
-/// Whether all places are such that egui can draw them.
+/// Whether all coordinates are finite, so that egui can draw them.
 fn is_sane(picture: &Picture) -> bool {
     picture.rows.iter().all(has_row_place)
         && picture.blocks.iter().all(has_block_place)

@@ -1,5 +1,7 @@
-//! What one frame shows of the timeline, computed before anything is painted: plain data in points, testable without a
-//! window, its size bounded by the pixels and not by the events.
+//! Computes a [`Picture`]: everything that one frame of the timeline shows, with screen coordinates in points.
+//!
+//! A picture is plain data that is built before anything is painted, so it can be tested without a window. Its size is
+//! bounded by the number of pixels, not by the number of events.
 
 mod arrows;
 mod axis;
@@ -40,12 +42,12 @@ use crate::time::axis::Times;
 pub use crate::time::timescale::Tick;
 use crate::time::timescale::{Span, TimeScale};
 
-/// The most blocks and the most arrows of a picture and of the time right beside it. With words, patterns and heads of arrows they
-/// make less than 15,000 shapes.
+/// The maximum numbers of blocks and arrows in a picture, including the time just outside the view. With labels,
+/// patterns and arrowheads, they make fewer than 15,000 shapes.
 const MOST_BLOCKS: usize = 6_000;
 const MOST_ARROWS: usize = 2_400;
 
-/// What of the timeline is to be shown.
+/// The visible part of the timeline, and its position on the screen.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Viewport {
     /// Time to pixels; its strip is that of the blocks, without the labels at the left.
@@ -58,7 +60,7 @@ pub struct Viewport {
     pub scroll: f64,
 }
 
-/// A block, or a folded run of them, in its place.
+/// A block, or a merged run of blocks, with its screen position.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Placed {
     /// The lane.
@@ -81,10 +83,10 @@ pub struct Placed {
     pub open: bool,
     /// For roles: the term, which gives the colour. 0 = unknown.
     pub term: u64,
-    /// How many at once (queues, readers, values in a channel); 1 otherwise.
+    /// The number of simultaneous waiters, readers or buffered values; 1 for other blocks.
     pub depth: u8,
-    /// Which part of its height is filled, from below: less than 1 for a channel that once had more values, and for a peer that
-    /// is not as far with its log as others of its cluster are.
+    /// The share of its height that is filled, from the bottom. It is below 1 for a channel that is not at its peak,
+    /// and for a peer whose log lags behind others in its cluster.
     pub level: f32,
 }
 
@@ -95,7 +97,7 @@ impl Placed {
     }
 }
 
-/// A row in its place.
+/// A row, with its screen position.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Row {
     /// What it shows.
@@ -106,7 +108,7 @@ pub struct Row {
     pub height: f32,
 }
 
-/// A message, or a bundle of messages of one route, in its place.
+/// A message, or several merged messages of one route, with its screen position.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Arrow {
     /// The route, as a number for [`Scene::route`].
@@ -123,10 +125,10 @@ pub struct Arrow {
     pub to: (f32, f32),
     /// Whether it arrived at all.
     pub arrived: bool,
-    /// How many more messages it stands for that never arrived either, or are cut as well, and whose ends would lie on or beside
-    /// its own.
+    /// The number of other undelivered or cut messages that this arrow represents, because their ends would overlap its
+    /// own.
     pub others: u32,
-    /// If one end is on a lane that is not to be seen: which. Then only a short piece is drawn, at the other.
+    /// The end that is on a hidden lane, if any. Only a stub at the other end is then drawn.
     pub cut: Option<Cut>,
 }
 
@@ -139,7 +141,7 @@ pub struct Cut {
     pub is_sender: bool,
 }
 
-/// A stretch in which events are missing, or several that are too near to each other to be told apart.
+/// A hatched area that marks missing events: one gap, or several that are too close to draw separately.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Hatch {
     /// Which, or the first of several: a place in [`Scene::missing`].
@@ -152,7 +154,7 @@ pub struct Hatch {
     pub rect: [f32; 4],
 }
 
-/// A witness.
+/// The marker of a witness, an event that a finding cites.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Marker {
     /// The event.
@@ -170,7 +172,7 @@ pub struct Marker {
 /// The radius of the disc on which a witness' number stands, in points.
 pub const DISC: f32 = 9.0;
 
-/// Where a message leads on of which one end is visible, and the other earlier, later or on a hidden lane.
+/// The point where an arrow leaves the view, because its other end is earlier, later or on a hidden lane.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Exit {
     /// The message: a place in [`Picture::arrows`].
@@ -205,7 +207,7 @@ pub struct Quiet {
     pub length: i64,
 }
 
-/// Where the time axis leaves out that nothing happened.
+/// An idle period that the compressed axis skips.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Break {
     /// Left edge, in points, not left of the strip.
@@ -216,7 +218,7 @@ pub struct Break {
     pub length: i64,
 }
 
-/// What one frame shows.
+/// The contents of one frame of the timeline.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Picture {
     /// The visible rows, from top to bottom.
@@ -225,9 +227,9 @@ pub struct Picture {
     pub blocks: Vec<Placed>,
     /// The messages.
     pub arrows: Vec<Arrow>,
-    /// Those that are too many to be told apart: they are no arrows.
+    /// The messages that are too dense to draw as arrows.
     pub bundles: Vec<Bundle>,
-    /// What tasks did for each other: that of what is selected, and all where there is room.
+    /// The lines between tasks: those of the selection, and all others if there is room.
     pub ties: Vec<TieLine>,
     /// Where some messages lead on.
     pub exits: Vec<Exit>,
@@ -241,9 +243,9 @@ pub struct Picture {
     pub beyond: Vec<Beyond>,
     /// What the selected finding shows of itself.
     pub focus: Focus,
-    /// The way by which it came to the selected event, from that back.
+    /// The causal chain of the selected event, starting at that event.
     pub way: Vec<Stop>,
-    /// What of it happened before the selected event, if all else steps back.
+    /// The parts that are in the selected event's causal past, if everything else is dimmed.
     pub past: Option<Past>,
     /// The time axis.
     pub ticks: Vec<Tick>,
@@ -257,7 +259,7 @@ pub struct Picture {
     pub stops_early: bool,
 }
 
-/// What one task did for another, in its place.
+/// A line between two tasks for a spawn, a wakeup or a handoff, with its screen position.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TieLine {
     /// The two events.
@@ -270,14 +272,14 @@ pub struct TieLine {
     pub is_own: bool,
 }
 
-/// What is selected and so stands out.
+/// The selection and the display options, which decide what a picture highlights, dims and hides.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Emphasis<'a> {
     /// The witnesses of the selected finding, in the order of its proof.
     pub witnesses: &'a [EventId],
-    /// The witnesses of what follows from it: their lanes do not step back.
+    /// The witnesses of its consequences, whose lanes are not dimmed.
     pub related: &'a [EventId],
-    /// From witnesses that wait to what began that which they wait for.
+    /// Pairs of a witness that waits for a lock, and the acquisition by the lock's holder.
     pub links: &'a [(EventId, EventId)],
     /// The witnesses of what the finding led to next, and their links: they stand out as well, but less.
     pub effects: &'a [EventId],
@@ -287,22 +289,23 @@ pub struct Emphasis<'a> {
     pub event: Option<EventId>,
     /// What happened before it.
     pub past: Option<&'a crate::analysis::past::Past>,
-    /// Whether all else steps back.
+    /// Whether everything outside that past is dimmed.
     pub only_past: bool,
-    /// How bad the selected finding is: an event may bear witness to worse ones too, but its number is that of this one.
+    /// The selected finding's severity. Its numbered markers use it, even if a worse finding cites the same event.
     pub severity: Option<Severity>,
     /// Whether no message is to be seen.
     pub hides_messages: bool,
     /// Whether routine heartbeats are left out.
     pub hides_heartbeats: bool,
-    /// Whether it is not to be seen what tasks do for each other.
+    /// Whether the lines between tasks are hidden.
     pub hides_ties: bool,
     /// Whether the trace stops before the program did: what is open at its end may have ended.
     pub stops_early: bool,
 }
 
 impl Picture {
-    /// What `viewport` shows of `scene`. It is made faster of what pictures before it `kept`, and the same without.
+    /// Computes the part of `scene` that is visible in `viewport`. `kept` is a cache from earlier frames, which affects
+    /// only the speed.
     pub fn new(
         trace: &Trace,
         scene: &Scene,
@@ -356,7 +359,7 @@ impl Picture {
 }
 
 impl Picture {
-    /// Whether the block at that place steps back: the selected finding, or event, has nothing to do with it.
+    /// Whether the block at this index is dimmed, because it is unrelated to the selected finding or event.
     pub fn steps_back(&self, block: usize) -> bool {
         let is_later = self.past.as_ref().is_some_and(|past| past.later.contains(&block));
         is_later || self.blocks.get(block).is_some_and(|block| self.focus.steps_back(block.lane))
@@ -408,7 +411,7 @@ impl View<'_> {
     }
 }
 
-/// Folded history of a whole trace for the overview: by column, the events and the worst severity.
+/// The data of the overview bar: the activity and the worst severity in each column of the whole trace.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Overview {
     /// By column from left to right: how many blocks and messages began there.

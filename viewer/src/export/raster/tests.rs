@@ -1,4 +1,4 @@
-//! Tests of the raster: triangles by hand, and the pixels that come of them.
+//! Tests the software rasterizer by drawing small meshes and checking the resulting pixels.
 
 use eframe::egui::epaint::{ImageDelta, Vertex};
 use eframe::egui::{Color32, ColorImage, Pos2, TextureOptions, pos2, vec2};

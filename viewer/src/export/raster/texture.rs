@@ -1,4 +1,4 @@
-//! Textures: fonts mostly.
+//! Stores and samples textures for the software rasterizer. The main texture is egui's font atlas.
 
 use eframe::egui::epaint::ImageDelta;
 use eframe::egui::{Color32, ImageData, TextureFilter};

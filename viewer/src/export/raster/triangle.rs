@@ -1,11 +1,12 @@
-//! One triangle.
+//! Rasterizes one textured triangle for the software renderer. Fixed-point edge functions give the covered pixels of
+//! each row, which are then shaded and blended into the image.
 
 use eframe::egui::epaint::Vertex;
 
 use super::texture::Texture;
 use super::{Clip, Image};
 
-/// Parts of a pixel that edges are decided in.
+/// The number of fixed-point units per pixel.
 const PARTS: i64 = 256;
 /// No corner lies farther out, in pixels: so that products of distances fit into 64 bits.
 const FARTHEST: f32 = (1 << 20) as f32;

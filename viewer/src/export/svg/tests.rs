@@ -1,4 +1,4 @@
-//! What a drawing is made of, read back by somebody else's reader of XML.
+//! Tests the SVG export by parsing its output with an independent XML parser.
 
 use eframe::egui::{Align2, Context, CornerRadius, FontId, RawInput, pos2, vec2};
 use roxmltree::{Document, Node};

@@ -1,4 +1,4 @@
-//! Words of a drawing.
+//! Converts egui's laid-out text to SVG text elements, one for each run of characters with the same style.
 
 use std::fmt::Write as _;
 

@@ -1,4 +1,4 @@
-//! Lanes as sets, what is typed to find them, and groups that change their places.
+//! Tests sets of lanes, the filter on lane names, and the reordering of groups.
 
 use std::collections::BTreeSet;
 

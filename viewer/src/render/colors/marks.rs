@@ -1,4 +1,4 @@
-//! The colours of peers in their log, and that of what was looked for.
+//! Defines the color of each peer in the log panel, and the color that highlights search matches.
 
 use eframe::egui::Color32;
 

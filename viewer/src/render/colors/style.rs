@@ -1,4 +1,4 @@
-//! The look of the whole window: egui's widgets in the colours of a [`Palette`], sizes of text, spacing.
+//! Builds the egui style of the whole window from a [`Palette`]: widget colors, text sizes and spacing.
 
 use eframe::egui::style::{HandleShape, ScrollStyle, Selection, WidgetVisuals};
 use eframe::egui::{

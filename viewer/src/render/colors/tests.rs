@@ -1,4 +1,5 @@
-//! What colours and patterns are held to.
+//! Tests the color rules in both themes: text is legible, blocks stand out from the background, and roles can be
+//! distinguished without color.
 
 use super::*;
 

@@ -1,5 +1,7 @@
-//! Messages: straight lines with small heads, coloured by fate. A dropped one ends in a cross, one that was never answered
-//! in a question mark, a reply that nobody took at a bar. Where an end is on a hidden lane, there is a ring instead.
+//! Paints messages as straight arrows on the timeline, colored by their outcome.
+//!
+//! A dropped message ends in a cross, an unanswered request in a question mark, and a reply that the caller did not
+//! accept in a bar. An end that is on a hidden lane is drawn as a ring.
 
 use eframe::egui::Align2;
 use eframe::egui::{Color32, FontId, Painter, Pos2, Rect, Shape, Stroke, Vec2, pos2, vec2};
@@ -12,8 +14,8 @@ use crate::render::colors::Palette;
 use crate::render::layout::RowOf;
 use crate::render::picture::{Arrow, Picture};
 
-/// With more ordinary arrows than this they are but a haze below the blocks: lines without gaps and heads. So are those that
-/// went wrong, of which fewer would hide as much.
+/// Above these counts, delivered messages and failed messages are drawn as haze: faint lines below the blocks, without
+/// dashes or heads. The limit for failed messages is lower, because each hides more.
 const MANY: usize = 300;
 const MANY_WRONG: usize = 120;
 /// Up to so many are as strong as can be; of more each is fainter, down to [`FAINTEST`].
@@ -23,8 +25,8 @@ const FAINTEST_WRONG: f32 = 0.3;
 /// How strong messages remain with which the selected finding has nothing to do; and of those the ones that went wrong.
 const BACK: f32 = 0.3;
 const BACK_WRONG: f32 = 0.6;
-/// Between collapsed peers messages lie over the roles, of which more is to be seen than of them: how strong ordinary ones
-/// are there, and those that went wrong; and how large the ends are of those that never arrived.
+/// Between collapsed peers, arrows cover the role bands, which matter more. These are the opacities there of delivered
+/// and failed messages, and the scale of the end mark of a message that never arrived.
 const OVER_ROLES: f32 = 0.3;
 const OVER_ROLES_WRONG: f32 = 0.85;
 const SMALL: f32 = 0.5;
@@ -37,7 +39,7 @@ const COUNTED: f32 = 60.0;
 const HEAD: f32 = 7.0;
 const DASH: (f32, f32) = (5.0, 3.0);
 
-/// Which messages are so many that they lie below the blocks: roles and waits are to be seen through them.
+/// Which kinds of messages are so numerous that they are drawn below the blocks, so that roles and waits stay visible.
 #[derive(Clone, Copy)]
 struct Haze {
     ordinary: bool,

@@ -1,4 +1,5 @@
-//! The time axis, and the line where the trace ends.
+//! Paints the time axis above the timeline, with its ticks and labels, and the dashed line that marks the end of the
+//! trace.
 
 use eframe::egui::{Align2, FontId, Painter, Rect, pos2};
 

@@ -1,4 +1,5 @@
-//! Blocks, folded runs of blocks, marks of events: all in one mesh.
+//! Paints the blocks of the timeline (roles, waits, lock holds and so on), merged runs of small blocks, and the marks
+//! of single events. They all go into one mesh, which is cheaper than separate shapes.
 
 use eframe::egui::{Color32, Painter, Rect, pos2};
 
@@ -87,7 +88,7 @@ fn level(canvas: &mut Canvas, block: &Placed, fill: Fill) {
     canvas.horizontal(rect.x_range(), top, 1.5, mix(fill.color, fill.text, 0.55));
 }
 
-/// Bites into the right edge: it does not end here, it was not seen to end.
+/// Draws a jagged right edge, which shows that the block's end was not recorded.
 fn teeth(canvas: &mut Canvas, rect: Rect, ground: Color32) {
     let count = (rect.height() / TOOTH.1).round().clamp(1.0, 12.0);
     let height = rect.height() / count;

@@ -1,4 +1,5 @@
-//! Breaks in the time axis: a torn strip through all lanes, and how much idle time it stands for.
+//! Paints the breaks where the compressed time axis skips an idle period. Each is a band with torn edges across all
+//! lanes, labeled with the length of the skipped time.
 
 use eframe::egui::{Align2, FontId, Painter, Rect, Shape, Stroke, pos2, vec2};
 

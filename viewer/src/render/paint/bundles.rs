@@ -1,5 +1,8 @@
-//! Bundles of messages: a line from peer to peer, broader the more there are, with how many they are a second. The share that
-//! went wrong is dashed, has a cross, and is told by its number.
+//! Paints message bundles, which replace individual arrows where the traffic between two peers is too dense to draw.
+//!
+//! A bundle is a vertical line between the peers. Its width grows with the number of messages, and its label gives
+//! their rate per second. If some messages failed, a proportional part of the line is dashed, and it gets a cross and
+//! their count.
 
 use eframe::egui::{Align2, Color32, FontId, Painter, Pos2, Rect, Stroke, pos2, vec2};
 
@@ -120,8 +123,9 @@ fn write(painter: &Painter, picture: &Picture, bundle: &Bundle, taken: &[Rect], 
     Some(rect)
 }
 
-/// Blocks that may have words, and witnesses, in a column of the strip. A bundle has dozens of places for its words, all in one
-/// column, and the strip has thousands of blocks.
+/// The blocks and witness markers in one column of the timeline, which a bundle's label must not cover. They are
+/// collected once, because a label has dozens of candidate positions in that column and a frame has thousands of
+/// blocks.
 struct Near {
     blocks: Vec<Rect>,
     witnesses: Vec<Pos2>,

@@ -1,4 +1,5 @@
-//! One mesh of flat shapes whose edges lie on pixels.
+//! A helper that batches flat-colored rectangles and polygons into one egui mesh. Rectangles are snapped to the pixel
+//! grid, so their edges are sharp.
 
 use eframe::egui::{Color32, Mesh, Painter, Pos2, Rangef, Rect, Shape, pos2};
 

@@ -1,4 +1,5 @@
-//! The selected finding: what it is about stands out, what it is not about steps back.
+//! Paints the highlighting of the selected finding. Unrelated rows are dimmed, the finding's blocks get frames, and
+//! lines connect each waiter to the lock's holder, or the two accesses of a data race.
 
 use eframe::egui::{Color32, Painter, Pos2, Rect, Shape, Stroke, pos2, vec2};
 
@@ -85,8 +86,8 @@ pub(super) fn glow(painter: &Painter, arrow: &Arrow, color: Color32, is_own: boo
     painter.line_segment(ends, Stroke::new(width, color.gamma_multiply(strength)));
 }
 
-/// A line with a head from a disc that waits to a disc that holds: back through the row of what waits, where it was before
-/// it waited, and then up or down. So it crosses no words, which stand behind the discs.
+/// Draws an arrow from a waiter's witness marker to the holder's. It runs back along the waiter's row and then up or
+/// down, so it avoids the labels to the right of the markers.
 fn link(painter: &Painter, from: (Pos2, f32), to: (Pos2, f32), (color, sort): (Color32, Sort), palette: Palette) {
     let ((from, from_radius), (to, to_radius)) = (from, to);
     if (to - from).length() <= from_radius + to_radius + 2.0 {

@@ -1,4 +1,5 @@
-//! What stands in blocks: the longest wording that fits.
+//! Draws the text labels inside the timeline's blocks. Each block offers several wordings, and the longest that fits
+//! its free space is drawn.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -83,8 +84,9 @@ fn marks(painter: &Painter, picture: &Picture, track: Range<usize>, palette: Pal
     }
 }
 
-/// Where a track ends, if the first of these blocks is its last role: a run often ends as soon as it has a second leader, who is
-/// then a mere line. That peers are stopped with their test is no more than the end.
+/// If the first of `blocks` is the last role on its track, returns the area from there to the track's end, so that a
+/// label can follow it. A run often ends as soon as a second leader is elected, which leaves that block too narrow for
+/// text. Blocks for peers that were stopped with their test are treated as the end.
 fn last_role(blocks: &[Placed]) -> Option<Rect> {
     let (role, later) = blocks.split_first()?;
     let right = later.last().map_or(role.right, |last| last.right);

@@ -1,5 +1,5 @@
-//! How far peers are with their logs: lines that step. Up to where the log reaches there is a pale area, up to where it is committed
-//! a strong one, and where it is applied a row of dots.
+//! Paints a Raft peer's log progress as step lines over time. The log length is a pale area, the commit index is a
+//! darker area, and the applied index is a dotted line.
 
 use eframe::egui::{Rect, pos2};
 

@@ -1,4 +1,5 @@
-//! Witnesses of findings: numbered discs for those of the selected one, rhombs for the others.
+//! Paints the markers of witnesses, the events that findings cite as evidence. The selected finding's witnesses are
+//! numbered discs, and those of other findings are diamonds.
 
 use eframe::egui::{Align2, FontId, Painter, Shape, Stroke, pos2, vec2};
 

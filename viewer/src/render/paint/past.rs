@@ -1,4 +1,5 @@
-//! The past of the selected event: a veil over what it cannot know of, and the way by which it came to it.
+//! Paints the causal past of the selected event. It dims everything that did not happen before the event, and draws the
+//! chain of steps between tasks that led to it.
 
 use eframe::egui::{Color32, Painter, Pos2, Rect, Shape, Stroke, pos2};
 

@@ -1,5 +1,5 @@
-//! Patterns, as polygons that end where their block ends. They are fixed to the screen, so that neighbours go on in each
-//! other.
+//! Paints the fill patterns of timeline blocks (stripes, hatching and dots) as polygons clipped to the block. Patterns
+//! are aligned to the screen, so they continue seamlessly across adjacent blocks.
 
 use eframe::egui::{Color32, Pos2, Rect, pos2, vec2};
 

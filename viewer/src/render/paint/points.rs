@@ -1,4 +1,5 @@
-//! Mere events: a rhombus each; where they are dense, a thin strip that is the stronger the more there are.
+//! Paints the marks of instantaneous events on the timeline. An isolated event is a diamond. Dense events become a thin
+//! bar whose intensity shows how many there are.
 
 use eframe::egui::{Color32, Rect, pos2};
 

@@ -1,4 +1,5 @@
-//! Outages: a gray wash over the peer's band, under a bar that is dashed for a partition.
+//! Paints the periods in which a peer was down or unreachable. Each is a translucent gray overlay on the peer's role
+//! row, with a bar on top that is dashed for a network partition.
 
 use eframe::egui::{FontId, Painter, Rangef, Rect, pos2, vec2};
 use peerscope_analyzer::facts::OutageKind;

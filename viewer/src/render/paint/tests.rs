@@ -1,4 +1,4 @@
-//! Tests of what is painted: pictures by hand, and the pixels that come of them.
+//! Tests the painting of the timeline, by rasterizing small example frames and checking their pixels.
 
 use std::cell::Cell;
 

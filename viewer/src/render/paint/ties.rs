@@ -1,4 +1,5 @@
-//! What tasks do for each other: dotted lines with small heads, so that nobody takes them for messages.
+//! Paints the lines between tasks for spawns, joins, wakeups and handoffs. They are dotted and have small heads, so
+//! that they are not mistaken for message arrows.
 
 use eframe::egui::{Color32, Painter, Rect, pos2, vec2};
 

@@ -1,4 +1,5 @@
-//! Messages in their places.
+//! Computes the screen positions of the message arrows in one frame of the timeline. Messages that are too close
+//! together are merged, and those that never arrived or end on a hidden lane become short stubs.
 
 use peerscope_analyzer::model::{Dense, EventId, PeerId};
 
@@ -15,7 +16,7 @@ const STUB: (f32, f32) = (14.0, 20.0);
 /// How far one goes whose other end is on a hidden lane: to the right or left, and up or down.
 const CUT: (f32, f32) = (9.0, 14.0);
 
-/// A piece and what its arrow shows: all of it that does not change while one moves.
+/// A piece with the data of its arrow that does not depend on the view, and so can be cached.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Dressed {
     piece: Piece,

@@ -1,4 +1,5 @@
-//! The lines of the axis, also where it is not to scale, and the breaks where idle time is left out.
+//! Computes the tick marks of the time axis for one frame, including for axes that are not to scale. Also positions the
+//! breaks where the compressed axis skips idle time.
 
 use super::{Break, View};
 use crate::time::timescale::Tick;

@@ -1,4 +1,5 @@
-//! Blocks in their places.
+//! Computes the screen rectangles of the blocks (roles, waits, lock holds and so on) in the visible rows of the
+//! timeline. Blocks that are too narrow to see are merged.
 
 use peerscope_analyzer::value::Term;
 
@@ -25,7 +26,7 @@ struct Shown<'a> {
     bottom: f32,
 }
 
-/// A piece and what stands for it: all of a block in its place that does not change while one moves.
+/// A piece with the data of its block that does not depend on the view, and so can be cached.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Dressed {
     piece: Piece,

@@ -1,8 +1,8 @@
-//! Messages between two peers that are too many to be told apart: one line for each stretch of the strip, with how many they
-//! are and how many of them went wrong.
+//! Replaces message arrows with bundles where the traffic between two peers is too dense to draw. A bundle is one line
+//! per time slice, with the number of messages and the number that failed.
 //!
-//! Stretches are cells of a grid that is fixed in time, so that nothing changes while one pans. Where few messages are in one,
-//! each is an arrow.
+//! The slices are cells of a grid that is fixed in time, so bundles do not change while the user pans. In a slice with
+//! few messages, each stays an arrow.
 
 use std::collections::BTreeMap;
 
@@ -17,8 +17,8 @@ use crate::time::timescale::Span;
 
 /// A stretch is at least so wide, in points, and less than twice as wide.
 const WIDE: f32 = 90.0;
-/// So many messages in one stretch are drawn each: more would be a haze. Where there are more, two peers with no more than
-/// [`FEW`] have no bundle.
+/// A slice with up to this many messages draws each as an arrow. In a busier slice, only pairs of peers with at most
+/// [`FEW`] messages keep their arrows.
 const CLEAR: u64 = 40;
 const FEW: u64 = 4;
 /// What is left of a stretch at the edge of the strip shows nothing if it is narrower than this, in points.
@@ -26,7 +26,7 @@ const NARROWEST: f32 = 12.0;
 /// The most pieces of which bundles are made.
 const MOST: usize = 3_000;
 
-/// What a bundle has of one route: legs that follow each other.
+/// The consecutive legs of one route that belong to a bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Strand {
     /// The route, as a number for [`crate::data::scene::Scene::route`].
@@ -37,7 +37,7 @@ pub struct Strand {
     pub count: u32,
 }
 
-/// The messages between two peers in one stretch of the strip, to and fro.
+/// The messages between two peers in one time slice, in both directions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Bundle {
     /// Whose they are; the peer with the smaller id first.
@@ -58,7 +58,7 @@ pub struct Bundle {
     pub y: (f32, f32),
 }
 
-/// The bundles. What they have is taken from `arrows`, but for what findings point at.
+/// Builds the bundles and removes their messages from `arrows`, except those that findings cite.
 pub(super) fn place(view: &View<'_>, kept: &mut Folded<Piece>, arrows: &mut Vec<Arrow>) -> Vec<Bundle> {
     let is_between = |route: &Route| route.from.is_some() && route.to.is_some() && route.from != route.to;
     // Where a peer has no row a line would lead nowhere: its messages are cut, and each is drawn.

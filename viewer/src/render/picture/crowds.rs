@@ -1,5 +1,5 @@
-//! Messages that never arrived, or whose other ends are hidden: where such ends crowd, one stands for all of them and says how many
-//! they are.
+//! Merges the stub arrows of messages that never arrived or that end on a hidden lane. Where several such stubs would
+//! overlap, one is kept and labeled with their count.
 
 use std::collections::BTreeMap;
 

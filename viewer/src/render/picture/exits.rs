@@ -1,5 +1,6 @@
-//! Messages of which one end is visible, and the other earlier, later or on a hidden lane: where they leave the strip or are cut,
-//! and where they lead.
+//! Finds the message arrows that have only one end in view, because the other is earlier, later or on a hidden lane.
+//! For each, it computes where the arrow leaves the view and which event it leads to, so that the UI can put a link
+//! there.
 
 use super::{Arrow, Exit, Focus, View};
 use crate::data::scene::Fate;

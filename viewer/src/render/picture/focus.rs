@@ -1,4 +1,5 @@
-//! What stands out while a finding is selected, and what steps back.
+//! Determines which lanes, blocks and arrows of a frame belong to the selected finding. The painter highlights those,
+//! and dims the other lanes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,11 +15,11 @@ pub(super) const MOST: usize = 500;
 /// Of a bundle of more messages it is not known which of them witnesses received: nobody could tell them apart.
 const MOST_RECEIVED: usize = 64;
 
-/// What stands out while a finding is selected; of everything else it is known that it steps back.
+/// The parts of a picture that belong to the selected finding. All other lanes are dimmed.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Focus {
-    /// The lanes of the finding and of what follows from it, as places in [`crate::data::scene::Scene::lanes`]. None: no lane
-    /// steps back.
+    /// The lanes of the finding and its consequences, as indexes into [`crate::data::scene::Scene::lanes`]. If it is
+    /// empty, no lane is dimmed.
     pub lanes: BTreeSet<u32>,
     /// What witnesses began: places in [`super::Picture::blocks`].
     pub blocks: BTreeSet<usize>,

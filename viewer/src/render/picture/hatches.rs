@@ -1,4 +1,5 @@
-//! Missing stretches in their places: however many there are, no more than can be told apart.
+//! Computes the hatched areas that mark periods with missing events in one frame of the timeline. Gaps that are too
+//! close to distinguish are merged, so the number of areas is bounded.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! What is at a place of the screen.
+//! Hit testing for the timeline: finds the block, arrow, marker or row at a screen position, for tooltips and clicks.
 
 use super::{Arrow, Bundle, Marker, Picture, Placed, Row, TieLine};
 use crate::data::lane::Look;

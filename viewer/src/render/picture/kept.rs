@@ -1,7 +1,8 @@
-//! What was folded for the frame before: whoever pans or zooms a little finds all pieces there, and no index is walked.
+//! Caches the merged blocks and arrows of the timeline between frames, so that a small pan or zoom does not traverse
+//! the level-of-detail trees again.
 //!
-//! Pieces are asked for in whole tiles of time, which are fixed; of a tile each frame takes what it shows. So a picture never
-//! depends on what was seen before it.
+//! The cache holds whole tiles of time with fixed boundaries, and each frame takes the visible part of them. A frame
+//! therefore never depends on where the user navigated before.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -19,7 +20,7 @@ use crate::time::timescale::Span;
 const MAX_TIMES: usize = 1 << 19;
 const MAX_LABELS: usize = 4_096;
 
-/// What pictures of one scene keep for the next one.
+/// The cache that successive pictures of one scene share.
 #[derive(Clone, Debug, Default)]
 pub struct Kept {
     /// [`Scene::version`] of the scene that it is from.
@@ -35,7 +36,7 @@ pub struct Kept {
 }
 
 impl Kept {
-    /// Forgets what is of another scene, or of before this one was marked.
+    /// Clears the cache if the scene was replaced, or if findings have been marked in it since.
     pub(super) fn renew(&mut self, scene: &Scene, trace: &Trace) {
         if self.version != scene.version() {
             *self = Kept { version: scene.version(), ..Kept::default() };

@@ -1,5 +1,5 @@
-//! The scale on which logs are shown: one for all peers of a cluster, from top to bottom of what is visible of them, so that one
-//! sees who falls behind.
+//! Chooses the vertical scale for the lines that plot each Raft peer's log progress. All peers of a cluster share one
+//! scale, fitted to the log indexes in the visible time range, so a lagging peer is easy to spot.
 
 use peerscope_analyzer::model::PeerScope;
 

@@ -1,4 +1,6 @@
-//! Witnesses in their places.
+//! Computes the screen positions of the markers for witnesses, the events that findings cite as evidence. The selected
+//! finding's markers are numbered and moved apart if they overlap. Those of other findings are thinned to one every few
+//! points.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;

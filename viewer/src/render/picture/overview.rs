@@ -1,4 +1,5 @@
-//! The whole trace in a few columns.
+//! Computes the data for the overview bar above the timeline. It divides the whole trace into columns, each with an
+//! event count and the worst severity of any finding there.
 
 use peerscope_analyzer::model::Trace;
 

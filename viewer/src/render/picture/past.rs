@@ -1,4 +1,5 @@
-//! The past of the selected event: what did not happen before it steps back, lane by lane.
+//! Determines, lane by lane, which parts of a frame are in the causal past of the selected event, meaning that they
+//! happened before it. The painter dims the rest.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,8 @@ const AROUND: f32 = 6.0;
 /// What of a picture belongs to the past of the selected event.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Past {
-    /// What steps back of lanes of which a part is known, and marks that do: edges in points, left, top, right, bottom.
+    /// The areas to dim on lanes that are partly in the causal past, and around marks: left, top, right, bottom, in
+    /// points.
     pub unknown: Vec<[f32; 4]>,
     /// Blocks that had not begun, or just so: places in [`super::Picture::blocks`].
     pub later: BTreeSet<usize>,

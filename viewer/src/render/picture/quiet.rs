@@ -1,4 +1,5 @@
-//! That nothing happens: a stretch without any event that fills much of what is visible.
+//! Finds a period without any events that fills more than a third of the visible time range, so that the timeline can
+//! label it as idle.
 
 use super::{Quiet, View};
 use crate::time::timescale::Span;

@@ -1,4 +1,5 @@
-//! Outages, placed over the heading and the role band of their peer.
+//! Computes the shaded areas that show when a peer was down or unreachable. Each covers the peer's heading and role row
+//! in the timeline. Outages that are too short to draw are merged.
 
 use peerscope_analyzer::facts::OutageKind;
 use peerscope_analyzer::model::EventId;

@@ -1,4 +1,8 @@
-//! Shares a budget of pieces among tracks, so that a frame has a bound however many tracks are dense.
+//! Divides a frame's budget of shapes among the tracks of the timeline, so that its cost is bounded however many tracks
+//! are dense.
+//!
+//! Sparse tracks are drawn in full detail. Dense tracks share the rest of the budget, and each is merged to a level of
+//! detail that fits its share.
 
 use std::ops::ControlFlow;
 

@@ -1,4 +1,5 @@
-//! Tests of pictures: stories with what of them is to be seen where. 1,000 ns are 1,000 points wide, from 100 on.
+//! Tests which blocks, arrows and markers a frame of the timeline contains for small example traces, and where they
+//! are. The test viewport maps 1,000 ns to 1,000 points, starting at x = 100.
 
 mod axis;
 mod bundles;

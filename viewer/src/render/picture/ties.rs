@@ -1,4 +1,5 @@
-//! Ties in their places: those of what is selected, and all if they are few.
+//! Chooses and positions the lines between tasks for spawns, joins, wakeups and handoffs in one frame. Those that
+//! involve the selection are drawn, and the others only if there are few.
 
 use std::collections::BTreeSet;
 

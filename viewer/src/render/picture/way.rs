@@ -1,4 +1,5 @@
-//! The way by which it came to the selected event: back from task to task, along messages, locks, wake-ups.
+//! Computes the screen positions of the causal chain that led to the selected event. The chain goes backwards from task
+//! to task, along messages, lock handoffs and wakeups.
 
 use peerscope_analyzer::model::EventId;
 
@@ -8,7 +9,7 @@ use crate::analysis::past::Past;
 /// A way that is narrower than this, in points, would be a mere clot.
 const NARROW: f32 = 16.0;
 
-/// An event on the way.
+/// An event on the causal chain.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Stop {
     /// Which.

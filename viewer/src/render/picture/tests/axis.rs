@@ -1,4 +1,5 @@
-//! What an axis that is not to scale shows, and what it says.
+//! Tests the positions and tick labels on the two time axes that are not to scale: the compressed axis and the causal
+//! axis.
 
 use super::*;
 use crate::render::picture::Break;

@@ -1,4 +1,4 @@
-//! Messages that are too many to be told apart.
+//! Tests that dense messages between two peers are drawn as one bundle, and which messages remain separate arrows.
 
 use super::*;
 use crate::render::arrangement::Arrangement;

@@ -1,4 +1,4 @@
-//! What stands at an edge, or is almost too small to be seen, is where it belongs, and found there.
+//! Tests the positions and hit testing of timeline items that are at the edge of the view or almost too small to see.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What stands out while a finding is selected.
+//! Tests which lanes, blocks and arrows are highlighted while a finding is selected.
 
 use super::*;
 use crate::render::picture::Focus;

@@ -1,4 +1,4 @@
-//! Messages to and from lanes that are hidden.
+//! Tests how message arrows are drawn when the lane of their sender or receiver is hidden.
 
 use super::*;
 use crate::render::arrangement::Arrangement;

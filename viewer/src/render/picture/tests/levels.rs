@@ -1,4 +1,4 @@
-//! How far peers are with their logs, beside each other.
+//! Tests the lines that plot each Raft peer's log progress, and the vertical scale that the peers share.
 
 use super::*;
 

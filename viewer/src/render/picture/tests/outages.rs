@@ -1,4 +1,4 @@
-//! Shaded outages and hidden heartbeats.
+//! Tests the shading of peers that are down or unreachable, and which heartbeats are hidden as routine.
 
 use peerscope_analyzer::facts::OutageKind::{Disconnected, Down, Partitioned};
 use peerscope_analyzer::read;

@@ -1,4 +1,5 @@
-//! What steps back that the selected event cannot know of, and the way by which it came to it.
+//! Tests the dimming of everything outside the selected event's causal past, and the chain of steps that leads to the
+//! event.
 
 use super::*;
 use crate::analysis::past::Past;

@@ -1,4 +1,5 @@
-//! What tasks do for each other: all of it where there is room, else that of what is selected.
+//! Tests the lines between tasks for spawns, wakeups and handoffs. All are drawn if there are few, and otherwise only
+//! those of the selection.
 
 use super::*;
 
