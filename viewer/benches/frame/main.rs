@@ -1,22 +1,29 @@
-//! What it costs to open a trace and to show a frame of it, at four sizes and three zooms:
+//! Benchmarks the viewer: how long it takes to open a trace and to build one frame, at four trace sizes and three zoom
+//! levels. It measures:
 //!
-//! - opening: the outline, and the whole in parts: reading, facts, scene, check; and how many bytes an event each of them keeps, by a counting allocator;
-//! - a search: how long until something is found, and until all is;
-//! - a [`Picture`]: how long, how many blocks and arrows;
-//! - a whole frame of a window of 1600 x 900 points, from the state to triangles, without a driver: how long, how many shapes;
-//! - the same while the cursor jumps to another event in every frame, with the cluster state panel open;
-//! - the same with 100,000 witnesses of findings;
-//! - 12, 1,000 and 50,000 lanes, scrolled through;
-//! - at the end all of it as a table, with the growth from the smallest trace to the largest, which should be none.
+//! - Opening: the outline (a quick preview), and the full load by stage: reading, facts, scene and check. A counting
+//!   allocator gives the bytes per event that each stage retains.
+//! - A search: the time to the first match and to the last.
+//! - A [`Picture`]: the time to build it, and its number of blocks and arrows.
+//! - A whole frame of a 1600 x 900 point window, from the state to triangles, without a graphics driver: the time, and
+//!   the number of shapes.
+//! - The same frame with the cluster state panel open, while the cursor jumps to another event in every frame.
+//! - The same frame with 100,000 witnesses (events that findings cite).
+//! - Scrolling through 12, 1,000 and 50,000 lanes.
 //!
-//! Zooms are the whole trace, and the spans in its middle that hold 10,000 and 300 events. Growth is stated for each with how much there
-//! was to draw: a cost grows with what is drawn, and only views that are equally full can be compared.
+//! A final table shows how each figure grows from the smallest trace to the largest. The cost of a frame should not
+//! grow.
 //!
-//! `cargo bench -p peerscope-viewer`; with a file, what it costs to open that; with a number, only a trace of that size (`-- 10000000`); with a second one, so many
-//! frames each, for a profiler. Figures are medians. The traces are [`synthetic::cluster`].
+//! The zoom levels are the whole trace, and the ranges in its middle that contain 10,000 and 300 events. Each growth
+//! figure is printed with the amount drawn. The cost depends on that amount, so only equally full views are comparable.
 //!
-//! A frame is measured while the view moves to and fro by a point, and while it zooms in and out by a twentieth: frames keep
-//! what they folded for the next ones. What those cost that find nothing there is said as well: one in ten, and a picture alone.
+//! Run it with `cargo bench -p peerscope-viewer`. Given a file, it measures opening that file. Given a number
+//! (`-- 10000000`), it uses only a trace of that size. A second number sets the frames per measurement, for profiling.
+//! Figures are medians. The traces come from [`synthetic::cluster`].
+//!
+//! Frames are measured while the view pans back and forth by one point, and while it zooms in and out by a twentieth,
+//! because each frame caches its merged blocks for the next ones. Two more figures show the cost of a cache miss: the
+//! 90th percentile, and a picture built with an empty cache.
 
 #[expect(dead_code, reason = "the peak is not measured here")]
 #[path = "../../../trace-macros/fuzz/src/counting.rs"]

@@ -1,4 +1,5 @@
-//! All that was measured as a table, with how much it grows from the smallest trace to the largest.
+//! Prints the results of the frame benchmark as a table, with the factor by which each figure grows from the smallest
+//! trace to the largest.
 
 use super::{Cost, LANES, Opening, SIZES, ZOOMS, ms};
 

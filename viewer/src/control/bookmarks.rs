@@ -1,5 +1,7 @@
-//! Places that somebody marked, each with a note. A bookmark on an event says what that was: so it is found again in a trace that was
-//! read again, and known to be gone if it is.
+//! Bookmarks: events or times that the user has marked on the timeline, each with a note.
+//!
+//! A bookmark on an event stores the event's time and a description of it. After the trace is reloaded, these are used
+//! to find the event again, or to detect that it is gone.
 
 pub mod file;
 #[cfg(test)]
@@ -16,17 +18,18 @@ use crate::time::clock::Clock;
 pub const MOST: usize = 1_000;
 /// Longer notes, and longer words on what was there, are cut, in characters.
 pub const MAX_NOTE: usize = 400;
-/// So many events around its time are looked at to find an event again: files that are read together have other times than alone.
+/// How many events on each side of a bookmark's time are searched for its event. A file's timestamps can shift when it
+/// is read together with other files.
 const NEAR: usize = 512;
 
-/// A place that somebody marked.
+/// An event or a time that the user has marked.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bookmark {
     /// When, in ns, by the program's clock.
     pub at: i64,
     /// What was there, if it is on an event: "peer 2, task 21: vote for=0".
     pub what: Option<String>,
-    /// What somebody wrote to it; harmless, in one line.
+    /// The user's note, escaped for display, on one line.
     pub note: String,
     /// That event in the run that is open, if it has it.
     pub event: Option<EventId>,
@@ -55,7 +58,7 @@ impl Bookmark {
         }
     }
 
-    /// Looks for its event in `trace`: the nearest in time that is the same.
+    /// Sets `event` to the event of `trace` that matches the description and is nearest in time.
     pub fn find(&mut self, trace: &Trace) {
         self.event = self.what.as_ref().and_then(|wanted| {
             let times = Times::new(trace, 0);
@@ -89,7 +92,8 @@ fn moved(trace: &Trace, (from, to): (Times<'_>, Times<'_>), at: i64) -> i64 {
     to.at(EventId::from_index(from.first_since(at).index().min(latest)))
 }
 
-/// What tells an event from others of its moment. Peers and tasks have the ids that the program gave them, not those of the trace.
+/// Describes an event, to distinguish it from others with the same timestamp. It uses the peer and task ids that the
+/// program recorded, not their indexes in the trace.
 fn what(trace: &Trace, event: EventId) -> String {
     let event = trace.event(event);
     let peer = event.peer().map(|peer| format!("peer {}", trace.peers().id(peer)));

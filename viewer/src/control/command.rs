@@ -1,4 +1,7 @@
-//! Commands: the only way in which the state changes. Keys, menus, the mouse, `--at` and tests all give them.
+//! Defines [`Command`], the user actions that change the viewer's state, with their menu titles and keyboard shortcuts.
+//!
+//! Keys, menus, the mouse, the `--at` option and tests all issue the same commands. The help is generated from the list
+//! here.
 
 use std::path::PathBuf;
 
@@ -28,7 +31,7 @@ pub enum Command {
     ZoomIn,
     /// Show more time.
     ZoomOut,
-    /// Show so many times as much time, and keep what is at this moment (ns) where it is.
+    /// Zoom by `factor`, keeping the time `at` at the same position on the screen.
     ZoomAt {
         /// The moment, in ns.
         at: i64,
@@ -55,24 +58,25 @@ pub enum Command {
     FitSelection,
     /// Select an event, and bring it into view if it is not.
     Select(EventId),
-    /// The same with an event that was reached on `lane`, a place in the scene: arrow keys go on there.
+    /// Select an event on `lane`, an index into the scene's lanes. The arrow keys then move along that lane.
     SelectOnLane {
         /// The event.
         event: EventId,
         /// The lane.
         lane: usize,
     },
-    /// What a click reached: select `event` on `lane` (a place in the scene), where arrow keys go on; nothing that is visible
-    /// moves. A click beside everything has no event: none is selected then, and a finding stays selected.
+    /// Select a clicked event without moving the view. The arrow keys then move along `lane`, an index into the scene's
+    /// lanes. A click on empty space deselects the event, but keeps the selected finding.
     Click {
         /// What is there.
         event: Option<EventId>,
         /// The lane on which it was reached, if that is known.
         lane: Option<usize>,
     },
-    /// Select the event of another task that the selected one followed last: a sending, a spawn, the release of a lock.
+    /// Select the latest event of another task that the selected event depends on, such as a send, a spawn or a lock
+    /// release.
     CameFrom,
-    /// Select the first event of another task that followed the selected one.
+    /// Select the first event of another task that depends on the selected event.
     LedTo,
     /// Select the event that is next in the selected one's lane.
     NextOnLane,
@@ -130,7 +134,7 @@ pub enum Command {
     GoToBookmark(usize),
     /// Let the user write the note of a bookmark.
     EditNote(usize),
-    /// This is the note of the bookmark that is being written; or what stood there stays.
+    /// Finish editing a bookmark's note: save this text, or cancel with `None`.
     WriteNote(Option<String>),
     /// Remove a bookmark.
     DropBookmark(usize),
@@ -146,13 +150,13 @@ pub enum Command {
     ShowAllLanes,
     /// Let the user type lane filter.
     AskForLanes,
-    /// Show only the lanes that say these words, and none of those behind a minus.
+    /// Show only the lanes whose names contain all these words. A word with a leading minus excludes lanes.
     FilterLanes(String),
-    /// Put a group (a place in the scene) before another one; without one, behind all.
+    /// Move a group (an index into the scene's groups) above another one, or to the bottom.
     PutGroup {
         /// What is moved.
         group: usize,
-        /// What stands below it then.
+        /// The group to place it above; `None` for the bottom.
         before: Option<usize>,
     },
     /// Move a group over the next one that is seen.
@@ -180,7 +184,7 @@ pub enum Command {
     ToggleDetails,
     /// Show or hide the table of events.
     ToggleEvents,
-    /// Show or hide who waits for whom.
+    /// Show or hide the wait-for graph.
     ToggleWaiting,
     /// Show or hide the log in a column for each peer.
     ToggleLog,
@@ -192,25 +196,25 @@ pub enum Command {
     PreviousChange,
     /// Show or hide how long calls, waits and holds last.
     ToggleStatistics,
-    /// Count only these of them.
+    /// Choose which calls, waits and holds the statistics count.
     Count(Counted),
     /// Show or hide the arrows of messages.
     ToggleArrows,
     /// Show or hide routine heartbeats.
     ToggleHeartbeats,
-    /// Go along with the end of a run that grows, or stay where one looks.
+    /// Start or stop keeping the end of a growing trace in view.
     ToggleFollow,
-    /// Have what the selected event cannot know of step back, or not.
+    /// Turn on or off the dimming of everything outside the selected event's causal past.
     TogglePast,
-    /// Show something else on the time axis: simulated time, only what is not idle, the order of causes, real time again.
+    /// Switch to the next time axis: simulated, compressed (without idle time), causal, and then real time again.
     NextAxis,
-    /// Show or hide what tasks do for each other: start, wake, hand over.
+    /// Show or hide the edges between tasks: spawns, wakeups and handoffs.
     ToggleEdges,
     /// Light, dark, as the system says.
     NextTheme,
-    /// Show or hide what the picture shows.
+    /// Show or hide the legend.
     ToggleLegend,
-    /// Show or hide the line in which one searches.
+    /// Show or hide the search bar.
     ToggleSearch,
     /// Select the next event that was found.
     NextHit,
@@ -222,7 +226,7 @@ pub enum Command {
     Copy,
     /// Open the line of the program that wrote the selected event in an editor.
     OpenSource,
-    /// Show or hide the line by which one goes anywhere.
+    /// Show or hide the command palette.
     TogglePalette,
     /// Show or hide the keys.
     ToggleHelp,
@@ -328,8 +332,8 @@ pub const NAMED: &[Named] = named! {
     "toggle-help" "Keyboard shortcuts" ToggleHelp [key(Key::Questionmark), key(Key::F1)]
 };
 
-/// A key as it stands on a keyboard: `?`, `Shift+←`; the signs are in the window's fonts. `is_mac` names the modifiers as
-/// that system does.
+/// Formats a shortcut for display, such as `?` or `Shift+←`, using only symbols that the window's fonts have. `is_mac`
+/// selects the macOS names of the modifiers.
 pub fn sign(key: &KeyboardShortcut, is_mac: bool) -> String {
     let held = ModifierNames::NAMES.format(&key.modifiers, is_mac);
     let sign = match key.logical_key {

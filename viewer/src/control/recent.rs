@@ -1,4 +1,4 @@
-//! What was opened last, to be opened again. It is remembered with the settings.
+//! The list of recently opened traces, from which the user can reopen one. It is saved with the viewer's settings.
 
 use std::path::{Path, PathBuf};
 
@@ -47,7 +47,8 @@ impl Recent {
 }
 
 impl Settings {
-    /// Puts `paths` first, which were just opened. What has no name in Unicode is not remembered: settings are text.
+    /// Moves `paths` to the top of the recent list. Paths that are not valid Unicode are skipped, because settings are
+    /// stored as text.
     pub fn remember(&mut self, paths: &[PathBuf]) {
         let whole = |path: &PathBuf| std::path::absolute(path).ok()?.to_str().map(str::to_owned);
         let paths = paths.iter().map(whole).collect::<Option<Vec<String>>>();
@@ -57,7 +58,7 @@ impl Settings {
         self.recent.truncate(MOST);
     }
 
-    /// Takes note of what is gone of those that somebody `looked` for.
+    /// Updates which recent entries are missing on disk, from the results in `looked`.
     pub fn has_looked(&mut self, looked: &[Recent]) {
         for one in &mut self.recent {
             one.is_gone = looked.iter().any(|other| other.paths == one.paths && other.is_gone);

@@ -1,4 +1,7 @@
-//! What is visible and selected. [`State::apply`] is the only way to change it.
+//! The view state of the viewer: the visible time range, the selection, the open panels and the saved settings.
+//!
+//! User input changes it only through commands, which [`State::apply`] executes. A command that needs more than a state
+//! change, such as a file dialog, returns an [`Effect`] for the application to perform.
 
 mod again;
 mod arranging;
@@ -55,7 +58,7 @@ pub enum Theme {
     Dark,
 }
 
-/// What is remembered from one window to the next.
+/// The settings that are saved between sessions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
@@ -67,11 +70,11 @@ pub struct Settings {
     pub details: bool,
     /// Whether the table of events is shown.
     pub events: bool,
-    /// Whether it is shown who waits for whom.
+    /// Whether the wait-for graph is shown.
     pub waiting: bool,
-    /// Whether it is shown how long calls, waits and holds last.
+    /// Whether the statistics on the durations of calls, waits and holds are shown.
     pub statistics: bool,
-    /// Whether the log is shown in a column for each peer.
+    /// Whether the log is shown, with one column per peer.
     pub log: bool,
     /// Whether the arrows of messages are shown.
     pub arrows: bool,
@@ -79,9 +82,9 @@ pub struct Settings {
     pub heartbeats: bool,
     /// What was opened last, the latest first.
     pub recent: Vec<Recent>,
-    /// Whether what the selected event cannot know of steps back.
+    /// Whether everything outside the selected event's causal past is dimmed.
     pub past: bool,
-    /// Whether it is shown what tasks do for each other.
+    /// Whether the edges between tasks (spawns, wakeups and handoffs) are shown.
     pub edges: bool,
     /// By what findings are grouped.
     pub grouping: Grouping,
@@ -107,7 +110,7 @@ impl Default for Settings {
     }
 }
 
-/// What is visible and selected.
+/// The view state: what is visible, selected and open.
 #[derive(Clone, Debug)]
 pub struct State {
     /// What is remembered.
@@ -116,12 +119,12 @@ pub struct State {
     pub view: Span,
     /// How far the lanes are scrolled down, in points.
     pub scroll: f64,
-    /// The size of the timeline's strip on the screen, in points; told by the last frame.
+    /// The size of the strip, the area in which lanes are drawn, in points, as measured in the last frame.
     pub strip: (f32, f32),
     /// The selected event.
     pub event: Option<EventId>,
-    /// The lane on which the selected event was reached, as a place in the scene: arrows go on there. A lock's lane shows
-    /// events that stand on the lanes of tasks, so that it does not follow from the event.
+    /// The index of the lane on which the event was selected. The arrow keys move along it. The event alone does not
+    /// determine it, because a lock event appears on both its task's lane and the lock's.
     pub lane: Option<usize>,
     /// The selected finding, as a place in the report.
     pub finding: Option<usize>,
@@ -131,7 +134,8 @@ pub struct State {
     pub moment: Option<i64>,
     /// The time that is marked, to be measured and looked at on its own.
     pub range: Option<Span>,
-    /// Of a marked time between two events: where that is on the axis, and when it was. The order of causes does not tell.
+    /// For a range measured between two events: its extent on the axis, and its extent in clock time. On the causal
+    /// axis, the second cannot be derived from the first.
     pub between: Option<(Span, Span)>,
     /// What the user marked, in the order of time; `None` until it has been read.
     pub bookmarks: Option<Arc<Vec<Bookmark>>>,
@@ -149,19 +153,19 @@ pub struct State {
     pub layout: Layout,
     /// Whether only the lanes of the selected finding are shown.
     pub alone: bool,
-    /// Whether the run grows while it is shown.
+    /// Whether the trace is still being written.
     pub live: bool,
-    /// Whether the view goes along with its end.
+    /// Whether the view follows the end of the growing trace.
     pub at_end: bool,
-    /// Whether the line is shown by which one goes anywhere.
+    /// Whether the command palette is shown.
     pub palette: bool,
     /// Whether the user has opened or closed the cluster state; until then, the selected finding decides.
     pub cluster: Option<bool>,
     /// Whether the keys are shown.
     pub help: bool,
-    /// Whether it is shown what the picture shows.
+    /// Whether the legend is shown.
     pub legend: bool,
-    /// Where the pointer was when a key was last pressed, in points: while it rests there, nothing is told of what it is on.
+    /// The pointer's position at the last key press, in points. No tooltip is shown until the pointer moves away.
     pub resting: Option<(f32, f32)>,
     /// Whether the user went anywhere, or selected something, since the run was opened.
     pub touched: bool,
@@ -172,17 +176,17 @@ pub struct State {
     is_range_last: bool,
     folding: Folding,
     history: History,
-    /// From where one went back to the event from which it came, step by step, and where that led.
+    /// The steps taken with [`Command::CameFrom`], as pairs of origin and destination, so that they can be retraced.
     trail: Vec<(EventId, EventId)>,
     /// What the time axis of `view` shows.
     axis: Axis,
-    /// What is to be visible once the run is drawn on that axis: one is on the way back there.
+    /// The view to restore once the scene for its axis is ready, after history navigation to another axis.
     coming: Option<Around>,
-    /// Where one was on each axis, if one has not gone elsewhere since: whoever goes round them comes back there.
+    /// The view on each axis since the user last navigated, so that cycling through the axes returns to the same view.
     around: Vec<Around>,
 }
 
-/// What a command asks of the program around the state.
+/// An action that a command asks the application to perform, because it is more than a change of [`State`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
     /// Ask for files.
@@ -265,8 +269,8 @@ impl State {
         }
     }
 
-    /// Shows a run that was just opened: all of its time, nothing selected. If its rows are higher than the strip, peers are
-    /// folded as soon as that is known.
+    /// Resets the state for a newly opened run: the whole time range is visible and nothing is selected. If the rows do
+    /// not fit the strip, the peers are collapsed as soon as its height is known.
     pub fn opened(&mut self, loaded: &Loaded) {
         let (settings, strip, help, legend) = (self.settings.clone(), self.strip, self.help, self.legend);
         let (live, at_end, palette, shows_source) = (self.live, self.at_end, self.palette, self.shows_source);
@@ -294,12 +298,12 @@ impl State {
         before.1 != strip.1 && self.update_rows(loaded)
     }
 
-    /// Whether one is on the way back to what was visible on another axis.
+    /// Whether history navigation is waiting for the scene of another axis.
     pub fn is_coming(&self) -> bool {
         self.coming.is_some()
     }
 
-    /// Takes note that the user goes on by keys while the pointer rests there, in points.
+    /// Records the pointer's position, in points, when the user navigates with the keyboard.
     pub fn led_by_keys(&mut self, pointer: Option<(f32, f32)>) {
         self.resting = pointer;
     }

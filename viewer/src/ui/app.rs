@@ -1,4 +1,7 @@
-//! The window's content: a run, its state, and the panels around the timeline.
+//! Defines [`App`], the whole content of the viewer's window: the open trace, the view state, the timeline and the
+//! panels.
+//!
+//! In each frame, it collects the results of background work, draws the UI, and applies the user's commands.
 
 mod axes;
 mod below;
@@ -52,7 +55,7 @@ use crate::time::axis::Axis;
 use crate::ui::panels::{bar, details, findings, focus, help, legend, palette, search};
 use crate::ui::{latest, timeline};
 
-/// What is to be loaded.
+/// A request to load a run, and its progress.
 #[derive(Clone, Default)]
 struct Attempt {
     paths: Vec<PathBuf>,
@@ -70,7 +73,7 @@ struct Attempt {
     axis: Axis,
 }
 
-/// All that a window shows. It knows no window: tests and pictures drive it without one.
+/// The viewer application. It is independent of any native window, so tests and screenshots can drive it.
 pub struct App {
     /// What is visible and selected.
     pub state: State,
@@ -84,7 +87,7 @@ pub struct App {
     redrawing: Option<Loading>,
     /// What it is to load; after the load, what it was.
     attempt: Attempt,
-    /// What could not be loaded, until the user has done with that; if he tries again it is shown at once, though it grew.
+    /// The last load that failed, until the user dismisses it. A retry is shown at once, even if the run has grown.
     failed: Option<Attempt>,
     /// The finding that was selected before the run was read again, by its id.
     reselect: Option<String>,
@@ -107,12 +110,12 @@ pub struct App {
     saving: Saving,
     wants_dialog: bool,
     dressed: bool,
-    /// Whether nothing is shown of a run before all of it is there.
+    /// Whether to wait for background work instead of showing partial results, as screenshots must.
     is_patient: bool,
 }
 
 impl App {
-    /// A window that shows nothing of a run before all of it is there, for pictures.
+    /// Creates an app for screenshots, which shows nothing of a run until it has fully loaded.
     pub fn patient(settings: Settings) -> App {
         App { is_patient: true, ..App::new(settings) }
     }
@@ -153,7 +156,8 @@ impl App {
         self.load(context, Attempt { paths, at, ..Attempt::default() });
     }
 
-    /// Whether nothing is on its way: the run is open and judged, or failed, and the view is where it was sent.
+    /// Whether all background work is done: the run is loaded and checked, or has failed, and the requested view is
+    /// shown.
     pub fn is_settled(&self) -> bool {
         let is_up_to_date = self.following.as_ref().is_none_or(Following::is_up_to_date);
         let is_loaded = self.loading.is_none() && self.redrawing.is_none();
@@ -172,8 +176,8 @@ impl App {
         self.message.as_ref().filter(|message| message.is_failure()).map(|message| message.text.as_str())
     }
 
-    /// Whether the user asked for the system's dialog for files since this was last called. Whoever has a window shows it
-    /// and gives [`App::chose`] the answer.
+    /// Whether the user has requested the native file dialog since the last call. The caller then shows it, and passes
+    /// the result to [`App::chose`].
     pub fn takes_dialog(&mut self) -> bool {
         std::mem::take(&mut self.wants_dialog)
     }
@@ -192,7 +196,7 @@ impl App {
         }
     }
 
-    /// Shows it all in `ui`, takes in what the user does, and changes the state accordingly.
+    /// Draws one frame in `ui`, handles the user's input, and updates the state.
     pub fn show(&mut self, ui: &mut Ui) {
         let context = ui.ctx().clone();
         if !self.dressed {
@@ -253,7 +257,7 @@ impl App {
         }
     }
 
-    /// Carries out one command, and what it asks of the program around the state.
+    /// Executes one command, and any effect that it requests.
     pub fn apply(&mut self, context: &Context, command: &Command) {
         // Who is done with all that is selected is done with the message too: keys alone suffice.
         if *command == Command::ClearSelection {
@@ -320,7 +324,7 @@ impl App {
         }
     }
 
-    /// Waits for the load that goes on, for pictures: what they show must not depend on how long it takes.
+    /// Blocks until the current load has finished, so that a screenshot does not depend on timing.
     pub fn finish_loading(&mut self) {
         while let Some(step) = self.loading.as_mut().and_then(Loading::wait) {
             self.take_in(step);
@@ -397,8 +401,8 @@ impl App {
         }
     }
 
-    /// Goes where `--at` says, once the run is there and (for a finding) it is judged; else to what a check found. Both
-    /// only when the strip has been measured: before, nobody knows what fits on the screen.
+    /// Goes to the `--at` position once the run has loaded (and, for a finding, been checked), or else to the initial
+    /// view. Both wait until the timeline has been measured, because they depend on what fits on the screen.
     fn go_to_place(&mut self) -> bool {
         let Some(loaded) = self.loaded.as_ref().filter(|_| self.state.strip.1 > 0.0) else { return false };
         // What is not in an outline may be in the whole.

@@ -1,4 +1,5 @@
-//! What would take longer than a frame has, worked out in a thread of its own: the last result stays until the next is there.
+//! Runs a panel's slow computation on a background thread, so that it does not delay a frame. The panel keeps showing
+//! the previous result until the new one is ready.
 
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Weak};
@@ -9,10 +10,10 @@ use peerscope_analyzer::facts::Facts;
 
 use crate::data::run::Run;
 
-/// Of a run with so few events it takes less than a thread does: the result is there at once, and nothing flickers.
+/// For a run with this few events, computing is faster than starting a thread, so the result is available at once.
 const AT_ONCE: usize = 20_000;
 
-/// The last that was worked out of a run, and what it was worked out for.
+/// The latest result computed for a run, and the key that it was computed for.
 pub(crate) struct Latest<K, T> {
     /// As long as this is here, no other run can have its place in memory.
     run: Weak<Run>,
@@ -27,8 +28,8 @@ impl<K, T> Default for Latest<K, T> {
 }
 
 impl<K: Clone + PartialEq, T: Send + 'static> Latest<K, T> {
-    /// What `work` makes of the run for `key`; until that is known, what was made for the key before, and which that was. One
-    /// thread works at a time: whoever asks for something else in each frame gets what there was time for.
+    /// Returns the result of `work` for `key`, or the previous result and its key until that is ready. Only one
+    /// computation runs at a time, so keys that are requested in the meantime may be skipped.
     pub(crate) fn of(
         &mut self,
         context: &Context,
@@ -64,7 +65,7 @@ impl<K: Clone + PartialEq, T: Send + 'static> Latest<K, T> {
     }
 }
 
-/// Makes all that is shown there wait for its results: a picture must not depend on how fast a thread is.
+/// Makes all panels in this context wait for their results, so that a screenshot does not depend on timing.
 pub(crate) fn be_patient(context: &Context) {
     context.data_mut(|data| data.insert_temp(Id::unique("patient"), true));
 }

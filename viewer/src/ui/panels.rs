@@ -1,4 +1,5 @@
-//! The panels around the timeline, one file each. A panel sees state and run, and gives commands.
+//! The panels around the timeline, one per submodule. A panel reads the view state and the open trace, and returns
+//! commands instead of changing them.
 
 pub mod bar;
 pub mod cluster;

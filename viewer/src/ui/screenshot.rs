@@ -1,4 +1,5 @@
-//! A picture of the viewer as a file (PNG, SVG), drawn without a window: the same bytes for the same trace and arguments.
+//! Renders the viewer to a PNG or SVG file without opening a window. The same trace and arguments always give the same
+//! bytes.
 
 mod target;
 
@@ -23,7 +24,7 @@ const MOST_TEXTURE: usize = 16_384;
 /// So many frames before the one that is drawn: panels take their sizes, and the view its place, from the frame before.
 const PASSES: usize = 8;
 
-/// Opens the traces, goes where the wish says, and writes the picture into each of the files.
+/// Opens the traces, goes to the position in `wish`, and writes the screenshot to each of the files.
 ///
 /// # Errors
 /// If the traces cannot be read, there is nothing at that place, or a file cannot be written: one line that says so.
@@ -108,7 +109,7 @@ fn draw(wish: Wish, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape
     Ok((studio, shapes))
 }
 
-/// A window's worth of egui, without a window.
+/// A headless egui context, with the rasterizer for its output.
 struct Studio {
     context: Context,
     raster: Raster,

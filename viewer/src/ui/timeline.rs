@@ -1,4 +1,7 @@
-//! The timeline: names of lanes at the left, overview and axis above, the strip with blocks and arrows; and the mouse on it.
+//! The timeline widget, the main view of the viewer.
+//!
+//! It consists of the lane names on the left (the gutter), an overview bar and the time axis at the top, and the area
+//! with the blocks and arrows (the strip). It also turns mouse input on those parts into commands.
 
 mod bundle;
 mod corner;
@@ -40,7 +43,8 @@ use crate::time::timescale::TimeScale;
 const OVERVIEW: f32 = 36.0;
 const AXIS: f32 = 22.0;
 const SCROLL_BAR: f32 = 10.0;
-/// Of a finding with more witnesses than this the others do not stand out. Of so many holders of a lock that somebody waits for it is shown where they took it.
+/// The maximum number of a finding's witnesses that are highlighted, and of a lock's holders that a waiter is linked
+/// to.
 const MOST_WITNESSES: usize = 500;
 const MOST_HOLDERS: usize = 4;
 /// The most letters that are looked at to find out what of a label fits.
@@ -75,7 +79,7 @@ impl Parts {
     }
 }
 
-/// What all parts of the timeline look at.
+/// The read-only context that all parts of the timeline share for one frame.
 struct Timeline<'a> {
     state: &'a State,
     loaded: &'a Loaded,
@@ -84,8 +88,8 @@ struct Timeline<'a> {
     scale: TimeScale,
 }
 
-/// Shows the timeline in what is left of `ui`; what the mouse asks for goes into `commands`. Gives the size of the strip in
-/// points.
+/// Shows the timeline in the remaining space of `ui`, and pushes the commands from mouse input to `commands`. Returns
+/// the size of the strip, in points.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) -> (f32, f32) {
     let all = ui.available_rect_before_wrap();
     ui.advance_cursor_after_rect(all);

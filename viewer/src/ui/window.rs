@@ -1,4 +1,5 @@
-//! The window of the system: where it stands, what is remembered of it, and the system's dialog for files.
+//! Runs the viewer in a native window, using eframe. It also saves and restores the settings, and shows the native file
+//! dialog.
 
 use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver, TryRecvError};
@@ -75,7 +76,8 @@ struct Window {
     /// The system's dialog, while it is shown.
     dialog: Option<Receiver<Option<Vec<PathBuf>>>>,
     title: String,
-    /// Whether who waits for whom, and the past, are shown only since the command line asked for it.
+    /// Whether the wait-for graph and the causal past are on only because of command-line flags. If so, they are not
+    /// saved as on.
     asked: [bool; 2],
 }
 

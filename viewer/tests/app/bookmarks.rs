@@ -1,4 +1,5 @@
-//! Bookmarks, from the key to the file and back.
+//! End-to-end tests of bookmarks: adding them with the keyboard, saving them to a file, and loading them in another
+//! window.
 
 use std::fs;
 use std::path::PathBuf;

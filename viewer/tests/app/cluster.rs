@@ -1,4 +1,4 @@
-//! The cluster state panel.
+//! End-to-end tests of the cluster state panel, which shows each Raft peer's variables and log.
 
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;

@@ -1,4 +1,5 @@
-//! The real program: what it says, how it ends, and that pictures need no display.
+//! Runs the `peerscope-viewer` executable, and tests its help, its error messages, its exit status, and that
+//! screenshots need no display.
 
 use std::ffi::OsStr;
 use std::fs;

@@ -1,4 +1,5 @@
-//! What tests of the viewer share: traces, a folder for them, and a window's content without a window.
+//! Shared helpers for the viewer's end-to-end tests: example traces, a temporary folder for them, and a harness that
+//! runs the UI without a window.
 
 use std::fs;
 use std::path::{Path, PathBuf};

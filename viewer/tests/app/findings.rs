@@ -1,4 +1,5 @@
-//! How findings are presented: repeated occurrences, failed tests and unconfirmed cycles.
+//! End-to-end tests of how findings are presented: repeated occurrences of a bug, failed tests and unconfirmed deadlock
+//! cycles.
 
 use eframe::egui::accesskit::Role;
 use eframe::egui::{Key, Modifiers};

@@ -1,4 +1,4 @@
-//! A run that grows while it is shown.
+//! End-to-end tests of following a trace that is still being written.
 
 use std::fs::OpenOptions;
 use std::io::Write;

@@ -1,4 +1,5 @@
-//! Files that are torn, empty, hostile or not there: a message, never a panic, and what can be shown is shown.
+//! Tests the viewer on truncated, empty, malformed and missing files. It must show a message instead of panicking, and
+//! still display whatever it can read.
 
 use std::collections::HashSet;
 use std::path::Path;

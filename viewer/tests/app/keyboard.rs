@@ -1,4 +1,5 @@
-//! From file to finding without a mouse, without a window, and without a manual.
+//! End-to-end tests of using the viewer mainly by keyboard, from opening a file to inspecting a finding. They run
+//! without a window.
 
 use super::common::{CLEAN, Folder, TWO_LEADERS, TWO_LEADERS_PSCOPE, Viewer};
 use eframe::egui::accesskit::Role;

@@ -1,4 +1,4 @@
-//! What a user makes of the lanes, by mouse and by keys.
+//! End-to-end tests of hiding, filtering and reordering the timeline's lanes with the mouse and the keyboard.
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
 use eframe::egui::accesskit::Role;

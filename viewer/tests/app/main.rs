@@ -1,5 +1,5 @@
-//! The viewer from end to end: its content driven as by a user but without a window, the real program on the command
-//! line, and (on request) a real window.
+//! The viewer's end-to-end tests. Most drive the UI with simulated input and no window. Others run the executable from
+//! the command line, and one, which is ignored by default, opens a real window.
 
 mod bookmarks;
 mod cluster;

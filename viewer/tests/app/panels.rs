@@ -1,4 +1,5 @@
-//! The panels below the timeline, and what leaves the viewer, as users see them.
+//! End-to-end tests of the statistics and log panels, searching, copying to the clipboard, and opening a source line in
+//! an editor.
 
 use eframe::egui::{Event, Key, OutputCommand, Shape};
 use egui_kittest::kittest::Queryable;

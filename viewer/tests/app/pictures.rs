@@ -1,4 +1,4 @@
-//! What the window shows is saved as a picture.
+//! End-to-end tests of saving a screenshot from the open window.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! What was opened before is opened again by its name.
+//! Tests that a new window offers the recently opened traces, and marks those that no longer exist.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! Small windows: the timeline keeps its room, nothing that was asked for is missing, and the bug is still seen.
+//! Tests the layout in small windows: the timeline keeps most of the space, requested panels are still shown, and the
+//! finding stays visible.
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
 use eframe::egui::Key;

@@ -1,6 +1,7 @@
-//! A real window on a real (virtual) display: it comes up, it draws, it answers keys. `.ci/run` runs this under Xvfb:
-//! `xvfb-run -s "-screen 0 1600x900x24 -noreset" cargo test --workspace --test app -- --ignored`. Needs xdotool and
-//! ImageMagick's `import`.
+//! Tests the viewer in a real window on a virtual display: the window opens, draws, and responds to keys.
+//!
+//! It needs xdotool and ImageMagick's `import`. `.ci/run` runs it under Xvfb:
+//! `xvfb-run -s "-screen 0 1600x900x24 -noreset" cargo test --workspace --test app -- --ignored`.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};

@@ -1,5 +1,7 @@
-//! Bookmarks are kept beside their trace, in a file that people can read and write: `run.pscope` has `run.pscope.marks.toml`, the
-//! folder `runs/17` has `runs/17.marks.toml`. Of several traces the first has it.
+//! Reads and writes the bookmarks file, a TOML file next to the trace that users can also edit by hand.
+//!
+//! The bookmarks of `run.pscope` are in `run.pscope.marks.toml`, and those of the folder `runs/17` are in
+//! `runs/17.marks.toml`. If several traces are opened together, the file is named after the first.
 //!
 //! ```toml
 //! [[bookmark]]

@@ -1,4 +1,5 @@
-//! Bookmarks find their events again, and files of any sort do no harm.
+//! Tests that bookmarks find their events again after a reload, that invalid bookmark files are rejected, and that
+//! concurrent saves lose no notes.
 
 use std::fs;
 use std::path::{Path, PathBuf};

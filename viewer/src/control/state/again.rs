@@ -1,5 +1,8 @@
-//! What was visible and selected, in a run that takes the place of another: it was read again, the whole comes after its
-//! outline, or it is shown on another axis. Nothing moves that is there in both.
+//! Carries the view, the selection and the lane arrangement over when the displayed trace is replaced.
+//!
+//! This happens on a reload, when a fully loaded trace replaces its outline (a quick preview), and when the time axis
+//! changes. Events and lanes can have different indexes afterwards, so they are matched by content and by name.
+//! Anything that exists in both versions keeps its position on the screen.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -16,7 +19,7 @@ use crate::time::axis::{Axis, Times};
 use crate::time::clock;
 use crate::time::timescale::Span;
 
-/// Where one was on an axis.
+/// The visible range and the marked times on one axis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Around {
     pub(super) axis: Axis,
@@ -27,8 +30,8 @@ pub(super) struct Around {
 }
 
 impl State {
-    /// Shows a run in the place of `before`: what was visible and selected stays so if the run still has it. The report may
-    /// be another one: nothing of it is selected until [`State::judged`].
+    /// Switches from `before` to its replacement `loaded`, keeping the view and the selection where the new run still
+    /// has them. The report may differ, so no finding is selected until [`State::judged`].
     pub fn reopened(&mut self, before: &Loaded, loaded: &Loaded) {
         let (old, new) = (before.run.trace(), loaded.run.trace());
         let anchor = self.top_row(before);
@@ -94,13 +97,13 @@ impl State {
             folding.visited.and(self.event).and_then(|event| loaded.scene.lane_of(loaded.run.trace(), event));
     }
 
-    /// Takes note that one is on the way to another axis no more.
+    /// Cancels a pending return to a view on another axis.
     pub fn stays(&mut self) {
         self.coming = None;
     }
 
-    /// Takes note that the same run is shown on another axis than in `before`: what was in sight stays so. The way back leads
-    /// to the axis before.
+    /// Updates the state after the scene was rebuilt for another axis, keeping the same events in view. Going back in
+    /// the history returns to the previous axis.
     pub fn redrawn(&mut self, before: &Scene, loaded: &Loaded) {
         let place = self.place();
         let here = Around { axis: before.axis(), view: self.view, moment: self.moment, range: self.range };
@@ -162,7 +165,7 @@ fn moved(here: Around, before: &Scene, loaded: &Loaded) -> Around {
     Around { axis: now.axis(), view, moment, range }
 }
 
-/// Where the groups of one scene are in another.
+/// Maps the groups of one scene to those of its replacement.
 struct Groups<'a> {
     scenes: (&'a Scene, &'a Scene),
     /// The last arrangement that was asked for, and what is made of it: most places on the way back have the same one.
@@ -172,7 +175,7 @@ struct Groups<'a> {
 }
 
 impl<'a> Groups<'a> {
-    /// Groups are told by their names: a peer more, or a test, moves the places of the others.
+    /// Matches groups by label, because an added peer or test shifts the indexes of the others.
     fn new(before: &'a Scene, now: &'a Scene) -> Groups<'a> {
         let names = now.groups.iter().enumerate().rev().map(|(place, group)| (group.label.as_str(), place));
         let places: BTreeMap<&str, usize> = names.collect();
@@ -189,8 +192,8 @@ impl<'a> Groups<'a> {
         now.groups[self.now(place)?].peer
     }
 
-    /// What the user made of the lanes: the same lanes are hidden, and what was typed is looked for anew. Lanes to which he went
-    /// since then stay.
+    /// Maps an arrangement to the new scene. The same lanes stay hidden, and the lane filter is evaluated again. Lanes
+    /// that the user visited after typing the filter stay visible.
     fn arranged(&self, before: &Arrangement) -> Arrangement {
         let mut last = self.arranged.borrow_mut();
         if last.0 != *before {
@@ -209,8 +212,8 @@ impl<'a> Groups<'a> {
         last.1.clone()
     }
 
-    /// Lanes are told by their names in their groups, and those of one name by their order. Of a group that was hidden
-    /// whole, what is new is hidden too.
+    /// Maps a set of lanes to the new scene. Lanes are matched by name within their group, and by order if their names
+    /// are equal. If the set has a whole group, it also gets that group's new lanes.
     fn hidden(&self, before: &Lanes) -> Lanes {
         let (old, new) = self.scenes;
         let mut hidden = Lanes::default();
@@ -263,7 +266,7 @@ fn named(scene: &Scene, lanes: Range<usize>) -> impl Iterator<Item = ((&str, usi
 /// So many events around its time are looked at: the trace's order is nearly that of times.
 const NEAR: usize = 4096;
 
-/// The event of `new` that is the same as `event` of `old`, as far as anybody can tell.
+/// Finds the event of `new` that has the same timestamp and content as `event` of `old`.
 pub(super) fn again(old: &Trace, new: &Trace, event: EventId) -> Option<EventId> {
     let wanted = (event.index() < old.len()).then(|| told(old, event))?;
     let is_it = |other: &EventId| new.event(*other).ts() == old.event(event).ts() && told(new, *other) == wanted;

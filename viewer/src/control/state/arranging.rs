@@ -1,5 +1,7 @@
-//! What the user makes of the lanes: hides them, leaves only those that say something, moves their groups. Nothing of it stands in the
-//! way of whoever goes to a lane: it comes back.
+//! Executes the commands that arrange the timeline's lanes: hiding lanes, filtering them by name, and reordering their
+//! groups.
+//!
+//! Hiding never blocks navigation: a hidden lane reappears when the user goes to it.
 
 use super::{Loaded, State};
 use crate::control::command::Command;
@@ -76,8 +78,8 @@ impl State {
         self.layout.row_of_lane(lane).map(|row| row.of)
     }
 
-    /// Hides the row of the selected event. The next one is selected, so that the same key hides that too. Where nothing is,
-    /// something is first: so one sees what the key will hide.
+    /// Hides the row of the selected event and selects an event in the next row, so that the key can be pressed
+    /// repeatedly. If nothing is selected, it only selects an event, which shows what the next press will hide.
     fn hide_selected(&mut self, loaded: &Loaded) {
         let Some(row) = self.selected_row(loaded) else { return self.select_first(loaded) };
         let times = loaded.scene.times(loaded.run.trace());

@@ -1,5 +1,7 @@
-//! Bookmarks are set, get their notes, are walked from one to the next, and dropped. The way back knows nothing of them: who goes
-//! back to where he was must not lose what he wrote.
+//! Executes the bookmark commands: adding a bookmark, editing its note, going to the next or previous one, and removing
+//! it.
+//!
+//! Bookmarks are not part of the navigation history, so going back never discards a note.
 
 use std::sync::Arc;
 
@@ -14,7 +16,7 @@ use crate::data::words::names;
 pub struct Noting {
     /// Its place among all.
     pub place: usize,
-    /// Whether it was just set: who does not want to write then, does not want it.
+    /// Whether the bookmark was just added. If so, canceling the note also removes the bookmark.
     pub is_new: bool,
 }
 
@@ -61,7 +63,8 @@ impl State {
         None
     }
 
-    /// Marks the selected event or the moment that was gone to, if that is in sight; else the program knows what is pointed at.
+    /// Bookmarks the selected event or the marked time, if it is visible. Otherwise asks the application to bookmark
+    /// the time under the pointer.
     fn bookmark_here(&mut self, loaded: &Loaded) -> Option<Effect> {
         let trace = loaded.run.trace();
         let times = loaded.scene.times(trace);

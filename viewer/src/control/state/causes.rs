@@ -1,15 +1,17 @@
-//! The order in which findings are told: first causes, and below each what follows from it. List, keys and chips share it.
+//! Orders the findings of a report by cause: each root cause comes first, followed by the findings that it led to.
+//!
+//! The findings list, the keyboard navigation and the severity chips all use this order.
 
 use std::collections::{BTreeSet, HashMap};
 
 use peerscope_analyzer::report::{Group, Report};
 
-/// A finding in its place among the others.
+/// A finding's entry in the cause-ordered list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Told {
-    /// Which: a place in the report.
+    /// The finding's index in the report.
     pub finding: usize,
-    /// How many causes stand above it; 0 for a first cause.
+    /// Its depth in the tree of causes; 0 for a root cause.
     pub depth: usize,
 }
 
@@ -28,7 +30,7 @@ pub struct Chains {
 }
 
 impl Chains {
-    /// The chains of `report`. What names itself, or a cause that is not there, names nothing.
+    /// Indexes the causes in `report`. A finding's references to itself or to a missing finding are ignored.
     pub fn new(report: &Report) -> Chains {
         let findings = &report.findings;
         let places: HashMap<&str, usize> =

@@ -1,4 +1,5 @@
-//! The event that panels show the run at, and the commands of the cluster state panel.
+//! Determines the cursor, the event at which panels such as the wait-for graph show the program's state. Also executes
+//! the commands of the cluster state panel, which shows each Raft peer's state at the cursor.
 
 use peerscope_analyzer::cluster::ClusterState;
 use peerscope_analyzer::model::EventId;

@@ -1,5 +1,8 @@
-//! Which lanes have rows. A run that is taller than the strip has its groups collapsed and its spawn sites folded, so
-//! that all peers are in view. The selection pins its lanes under their headings; it never expands a group.
+//! Decides which lanes of the timeline get a row on the screen.
+//!
+//! If the lanes are too tall for the window, each peer's group of lanes is collapsed to a heading, and tasks with the
+//! same spawn site are folded into a summary lane. This keeps all peers in view. A selection never expands a group.
+//! Instead, the lanes that it involves are pinned below their headings.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

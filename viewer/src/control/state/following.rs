@@ -1,4 +1,7 @@
-//! A run that grows: the view goes along with its end, or stays where one looks.
+//! Controls the view while a trace is still being written. The view either scrolls with the end of the trace, or stays
+//! where the user left it.
+//!
+//! Each reload can add rows, so this module also keeps the top visible row at the same position on the screen.
 
 use peerscope_analyzer::model::EventId;
 
@@ -29,7 +32,7 @@ impl State {
         }
     }
 
-    /// Takes note that the user went somewhere: who leaves the end does not want to be led back.
+    /// Updates the state after the user navigated. Moving the end of the trace out of view stops following it.
     pub(super) fn went(&mut self, loaded: &Loaded) {
         self.at_end &= self.view.contains(loaded.scene.span.end);
         self.stepped.take_if(|stepped| stepped.event != self.event);
@@ -47,7 +50,7 @@ impl State {
         }
     }
 
-    /// What tells the uppermost visible row when other rows have come, and how far it is scrolled.
+    /// Returns an anchor for the top visible row, by which the row can be found again after a reload.
     pub(super) fn top_row(&self, before: &Loaded) -> Option<Anchor> {
         let row = self.layout.visible(self.scroll, self.scroll + 1.0).first()?;
         let (lane, is_heading) = match row.of {
@@ -76,7 +79,7 @@ impl State {
     }
 }
 
-/// A row, told by what first happened there.
+/// Identifies a row across reloads by its first event.
 pub(super) struct Anchor {
     first: EventId,
     subject: std::mem::Discriminant<crate::data::lane::Subject>,

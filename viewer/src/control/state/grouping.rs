@@ -1,4 +1,7 @@
-//! By what findings are grouped in their list, and the lines that follow from that. The list and the keys that walk it share them.
+//! Groups the findings list by cause, detector, severity, test phase or peer, and computes the list's headings and
+//! lines.
+//!
+//! The findings panel and the keyboard navigation share the result, so they agree on the order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,17 +12,17 @@ use serde::{Deserialize, Serialize};
 
 use super::{Loaded, State, Told};
 
-/// What the findings below one heading have in common.
+/// The property by which findings are grouped.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Grouping {
-    /// Their first cause; it stands above them, and takes the place of a heading.
+    /// Their root cause, which is listed above them instead of a heading.
     #[default]
     Cause,
     /// The detector that found them.
     Detector,
-    /// How loud they are.
+    /// Their severity.
     Severity,
-    /// What the test did then.
+    /// The test phase in which they occurred.
     Phase,
     /// The peers that they concern.
     Peer,
@@ -69,9 +72,9 @@ impl Grouping {
 pub struct FindingGroup {
     /// The heading, as the trace has it; empty if there is none.
     pub title: String,
-    /// How loud the loudest of them is.
+    /// The worst severity in the group.
     pub worst: Severity,
-    /// They, in the order in which they are told.
+    /// The findings, in display order.
     pub members: Vec<Told>,
 }
 
@@ -84,7 +87,7 @@ pub enum Line {
     Finding(Told),
 }
 
-/// The groups of `told`, the findings of `report`. Phases stand in the order of time, else the loudest first.
+/// Groups the findings in `told`. Phases are sorted by time, and other groups by their worst severity.
 pub(super) fn groups(report: &Report, told: &[Told], by: Grouping) -> Vec<FindingGroup> {
     if by == Grouping::Cause {
         let worst = report.worst().unwrap_or(Severity::Info);
@@ -157,8 +160,8 @@ impl State {
         }
     }
 
-    /// The finding that follows the selected one in the list, or stands before it; behind the last comes the first again, so
-    /// that the key always shows something. What is folded is passed over, unless all is.
+    /// Returns the next or previous finding in the list, wrapping around. Collapsed groups are skipped, unless all are
+    /// collapsed.
     pub(super) fn next_finding(&self, loaded: &Loaded, forward: bool) -> Option<usize> {
         let groups = loaded.finding_groups(self.settings.grouping);
         let is_shown = |group: &FindingGroup| !self.folded_findings.contains(&group.title);

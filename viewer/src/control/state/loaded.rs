@@ -1,4 +1,5 @@
-//! A run that is open, and what a check found in it.
+//! Defines [`Loaded`], which holds everything about the currently open trace: its events, its timeline data and, once
+//! the detectors have finished, their report.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -17,7 +18,7 @@ use crate::data::scene::Scene;
 use crate::input::source::Sources;
 use crate::time::axis::Axis;
 
-/// A run that is open.
+/// The open run, with its scene and its report.
 pub struct Loaded {
     /// The files, as they were given.
     pub paths: Vec<PathBuf>,
@@ -25,7 +26,7 @@ pub struct Loaded {
     pub run: Arc<Run>,
     /// What can be shown of it.
     pub scene: Scene,
-    /// What a check found; `None` while that goes on.
+    /// The detectors' report; `None` until the check has finished.
     pub report: Option<Report>,
     pub(super) told: Vec<Told>,
     pub(super) chains: Chains,
@@ -44,7 +45,7 @@ pub struct Loaded {
 }
 
 impl Loaded {
-    /// A run that is not judged yet.
+    /// Creates a run that has no report yet.
     pub fn new(paths: Vec<PathBuf>, run: Arc<Run>, scene: Scene) -> Loaded {
         let failed = failed(run.trace(), &scene);
         let (told, chains) = (Vec::new(), Chains::default());
@@ -100,7 +101,7 @@ impl Loaded {
         self.outline_of.unwrap_or_else(|| self.run.trace().len())
     }
 
-    /// Takes in the scene of the same run on another axis, and gives the one before.
+    /// Replaces the scene with one of the same run on another axis, and returns the old scene.
     pub fn redraw(&mut self, mut scene: Scene) -> Scene {
         if let Some(report) = &self.report {
             scene.mark(self.run.trace(), report);
@@ -108,7 +109,7 @@ impl Loaded {
         std::mem::replace(&mut self.scene, scene)
     }
 
-    /// Takes in what a check found: the scene shows it, and its findings are told.
+    /// Stores the report, marks its witnesses in the scene, and orders its findings for display.
     pub fn judge(&mut self, report: Report) {
         self.scene.mark(self.run.trace(), &report);
         self.tests = verdicts::of_tests(self.run.trace(), &report);
@@ -123,7 +124,7 @@ impl Loaded {
         &self.chains
     }
 
-    /// Takes note that the check came to no end, and that there will be no report.
+    /// Records that the check failed, so there will be no report.
     pub fn give_up(&mut self) {
         self.gave_up = true;
     }
@@ -133,7 +134,7 @@ impl Loaded {
         self.gave_up
     }
 
-    /// What stands where the report is not there: that it is on its way, or that there will be none.
+    /// The status text to show while there is no report.
     pub fn unjudged(&self) -> &'static str {
         match (self.gave_up, self.is_outline()) {
             (true, _) => "could not be checked",

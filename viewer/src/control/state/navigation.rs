@@ -1,4 +1,7 @@
-//! Where the view goes: zoom, pan, scroll, fit, and the way back.
+//! Executes the commands that move the timeline's view (zoom, pan, scroll and fit), and keeps the history for Back and
+//! Forward.
+//!
+//! Consecutive small steps of the same kind share one history entry, so Back returns to where a drag began.
 
 use std::collections::VecDeque;
 
@@ -20,7 +23,7 @@ const STEP: f64 = 0.25;
 /// How many places one can go back to.
 const HISTORY: usize = 200;
 
-/// What was visible and selected.
+/// A history entry: the view and the selection.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Place {
     pub(super) axis: Axis,
@@ -35,27 +38,27 @@ pub(super) struct Place {
     pub(super) range: Option<Span>,
 }
 
-/// The way that led here.
+/// The history for Back and Forward.
 #[derive(Clone, Debug, Default)]
 pub(super) struct History {
     past: VecDeque<Place>,
     future: Vec<Place>,
-    /// The last step: the next small one of its kind joins it, so that one goes back to where a drag began.
+    /// The kind of the last step. Further small steps of the same kind are merged into it.
     last: Step,
 }
 
 impl History {
-    /// The same way through a run that takes the place of another, or is drawn anew; `moved` says where each place is now.
+    /// Maps each entry with `moved`, after the run was reloaded or its axis changed.
     pub(super) fn moved(self, moved: impl Fn(Place) -> Place) -> History {
         let (past, future) = (self.past.into_iter().map(&moved), self.future.into_iter().map(&moved));
         History { past: past.collect(), future: future.collect(), last: self.last }
     }
 }
 
-/// What a step on the way was.
+/// The kind of a navigation step, which decides whether it is merged with the previous one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Step {
-    /// One that is gone back on its own.
+    /// A step that always gets its own history entry.
     #[default]
     Large,
     /// A small one through time or over the lanes.
@@ -198,7 +201,7 @@ impl State {
         }
     }
 
-    /// Enters `before` into the history, if all is not as it was; `step` is what led away from it.
+    /// Adds `before` to the history if the view or the selection has changed since. `step` is the kind of the change.
     pub(super) fn remember(&mut self, before: Place, step: Step) {
         if before == self.place() {
             return;
@@ -214,7 +217,7 @@ impl State {
         history.future.clear();
     }
 
-    /// Goes where one was before, or forward again; if that was on another axis, the run is to be drawn on that.
+    /// Goes back or forward in the history. If the entry is on another axis, returns the effect that switches to it.
     fn travel(&mut self, loaded: &Loaded, back: bool) -> Option<Effect> {
         let here = self.place();
         let history = &mut self.history;

@@ -1,4 +1,5 @@
-//! The first view of a run, and the choice among its tests.
+//! Chooses the initial view of a newly opened trace, such as its first failed test. Also lets the user narrow the
+//! timeline to one of the trace's tests.
 
 use std::collections::BTreeMap;
 

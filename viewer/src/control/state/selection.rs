@@ -1,4 +1,7 @@
-//! What is selected: events along a lane, from lane to lane and along the trace; findings and their witnesses.
+//! Executes the commands that select events and findings, and moves the view to show the selection.
+//!
+//! The user can step through events along one lane, across lanes or in trace order. Selecting a finding zooms to its
+//! witnesses, the events that it cites as evidence.
 
 use std::cmp::Reverse;
 
@@ -115,8 +118,8 @@ impl State {
         }
     }
 
-    /// Has what the selected event cannot know of step back, or not. If none is selected, the last witness of the finding is:
-    /// the key always shows something.
+    /// Toggles the dimming of everything outside the selected event's causal past. If no event is selected, it selects
+    /// the finding's last witness, so that the key always has a visible effect.
     pub(super) fn toggle_past(&mut self, loaded: Option<&Loaded>) {
         self.settings.past ^= true;
         let Some(loaded) = loaded.filter(|_| self.settings.past && self.event.is_none()) else { return };
@@ -144,7 +147,8 @@ impl State {
         }
     }
 
-    /// Whoever went back goes on to where he was; else to the first event of another task to which it led.
+    /// Retraces the last step back along the causal chain, if there was one. Otherwise selects the first event of
+    /// another task that depends on the selected event.
     fn follow_on(&mut self, loaded: &Loaded) {
         match self.trail.pop().filter(|(_, now)| self.event == Some(*now)) {
             Some((before, _)) => self.select(loaded, before, None),
@@ -335,8 +339,8 @@ fn spanned(times: Times<'_>, events: &[EventId]) -> Option<Span> {
     Some(Span::new(moments.clone().min()?, moments.max()?))
 }
 
-/// `own`, the time of a finding's witnesses, and that of all that it led to, if that is not so much longer that the cause
-/// could no longer be seen. Witnesses that began a wait or a hold are seen as long as that lasts.
+/// Extends `own`, the time range of a finding's witnesses, to cover the finding's consequences, unless that would make
+/// the cause too small to see. A witness that begins a wait or a hold is covered until that ends.
 fn with_effects(loaded: &Loaded, finding: usize, own: Span) -> Span {
     let times = loaded.scene.times(loaded.run.trace());
     let effects = loaded.chains().descendants(finding).into_iter();

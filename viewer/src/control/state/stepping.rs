@@ -1,4 +1,6 @@
-//! The selected source line, and stepping through the statements of a detailed replay.
+//! Tracks the source line that the source pane shows, and steps through the statements of a detailed replay.
+//!
+//! A detailed replay is a rerun of a failed simulated test that records each executed statement and its values.
 
 use peerscope_analyzer::model::{Dense, EventId};
 use peerscope_analyzer::values::{Replay, StepId};

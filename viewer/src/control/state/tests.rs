@@ -1,4 +1,4 @@
-//! Stories of what keys and mouse do to what is visible and selected.
+//! Tests how sequences of keyboard and mouse commands change the view and the selection.
 
 mod arranging;
 mod bookmarking;

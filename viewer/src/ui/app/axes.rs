@@ -1,4 +1,5 @@
-//! What the time axis shows: the same run is drawn anew on another one, in a thread, and the view is where it was.
+//! Switches the timeline to another time axis: real, simulated, compressed or causal. The timeline data is rebuilt on a
+//! background thread, and the same events stay in view.
 
 use std::sync::Arc;
 

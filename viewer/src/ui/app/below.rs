@@ -1,4 +1,5 @@
-//! What stands below the timeline: tables and drawings beside each other, as many as are switched on.
+//! Lays out the panels below the timeline: the event table, the log, the wait-for graph and the statistics, side by
+//! side, as well as the source pane and the cluster state. Only enabled panels take space.
 
 use eframe::egui::{Frame, Margin, Panel, Ui};
 

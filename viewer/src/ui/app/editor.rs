@@ -1,7 +1,7 @@
-//! Opens a line of a program in the user's editor.
+//! Opens a source file at a given line in the user's editor.
 //!
-//! No shell has a part in it, and what the editor gets is the whole path of a file that exists below the folder where the viewer
-//! was started: whatever a trace calls its sources, it can neither name another program nor an option.
+//! No shell is involved, and the editor receives the absolute path of an existing file under the viewer's working
+//! directory. A file name in a trace therefore cannot inject a command or an option.
 
 use std::ffi::OsString;
 use std::path::Path;

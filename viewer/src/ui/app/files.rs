@@ -1,4 +1,4 @@
-//! How files come in: dropped, by their path, or by the system's dialog.
+//! Lets the user open traces by dropping files on the window, by typing a path, or with the native file dialog.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,5 @@
-//! A run that grows while it is shown: it is read again when there is more of it. What was visible and selected stays so.
+//! Follows a trace that is still being written, by reloading it whenever it has grown. The view and the selection are
+//! kept across reloads.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use crate::data::run::Run;
 use crate::data::scene::Scene;
 use crate::input::follow::Watch;
 
-/// After a reading it rests so many times as long: most of the machine is left to the program that is followed.
+/// The pause after a reload, as a multiple of the reload's duration. It leaves most of the CPU to the traced program.
 const REST: u32 = 2;
 
 /// A run that grows.
@@ -26,7 +27,7 @@ pub(super) struct Following {
     /// When the last reading began, and how long it took.
     begun: Instant,
     took: Duration,
-    /// What was read, and waits for its report: both are shown at once, so that nothing flickers.
+    /// A reloaded run that is waiting for its report. Both are shown together, to avoid flicker.
     unjudged: Option<(Arc<Run>, Box<Scene>)>,
 }
 
@@ -45,7 +46,7 @@ impl Following {
 }
 
 impl App {
-    /// Opens `paths` as one run, goes on with it while it grows, and stays at its end. No file need be there yet.
+    /// Opens `paths` as one run and follows its end as it grows. The files need not exist yet.
     pub fn follow(&mut self, context: &Context, paths: Vec<PathBuf>, at: Option<At>) {
         let following = Following::new(context, paths.clone());
         if following.read > 0 {

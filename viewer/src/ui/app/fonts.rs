@@ -1,4 +1,5 @@
-//! The letters: those that egui brings, with arrows and signs where running text needs them too.
+//! Sets up the fonts. The viewer uses those that egui bundles, and adds the monospace font as a fallback for symbols,
+//! such as arrows, that the proportional font lacks.
 
 use eframe::egui::{Context, FontDefinitions, FontFamily};
 

@@ -1,13 +1,13 @@
-//! Keys to commands, by the registry of named commands.
+//! Translates key presses into commands, using the shortcuts in the table of named commands.
 
 use eframe::egui::{Context, Event, Key, KeyboardShortcut, Popup};
 
 use crate::control::command::{Command, NAMED};
 use crate::control::source::{SOURCE_COMMANDS, SourceCommand};
 
-/// Takes the keys that were pressed and pushes their commands, in the order of the registry. A text field that has the
-/// focus keeps all keys, and so does an open menu; any other widget with the focus keeps those that work it. While the `help` is shown, only its own
-/// keys and the command keys work.
+/// Consumes the pressed keys and pushes their commands, in table order. A focused text field or an open menu keeps all
+/// keys, and any other focused widget keeps the keys that operate it. While the `help` is shown, only its own keys and
+/// shortcuts with the command modifier work.
 pub(super) fn pressed(context: &Context, help: bool, commands: &mut Vec<Command>) {
     // An open menu closes by the keys that would clear the selection.
     if context.text_edit_focused() || Popup::is_any_open(context) {

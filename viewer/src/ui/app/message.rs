@@ -1,4 +1,5 @@
-//! A message across the window: what went wrong, and what can be done about it.
+//! The banner that shows an error or a notice across the window, with buttons to dismiss it and, after a failed load,
+//! to try again.
 
 use eframe::egui::{RichText, Ui};
 use peerscope_analyzer::detect::finding::Severity;

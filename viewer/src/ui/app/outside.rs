@@ -1,4 +1,5 @@
-//! What leaves the viewer: text for the clipboard, and places in a program for an editor.
+//! Passes the selection to other programs. It copies the selected event or finding to the clipboard, and opens the
+//! selected source line in the user's editor.
 
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, channel};

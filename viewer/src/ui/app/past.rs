@@ -1,4 +1,5 @@
-//! Keeps the past of the selected event in step with the selection.
+//! Recomputes the causal past of the selected event (the events that happen before it) in the background whenever the
+//! selection changes.
 
 use std::sync::Arc;
 

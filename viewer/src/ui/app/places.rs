@@ -1,5 +1,7 @@
-//! The positions and sizes of the panels. The timeline comes first: findings and details share one column unless the window is
-//! very wide. Sizes that the user chose in a large window are restored with it.
+//! Chooses the positions and sizes of the panels from the size of the window.
+//!
+//! The timeline has priority, so the findings and the details share one column unless the window is very wide. Panel
+//! sizes that the user chose in a large window come back when the window is large again.
 
 use eframe::egui::{Frame, Id, Panel, Ui};
 

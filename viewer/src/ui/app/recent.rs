@@ -1,4 +1,5 @@
-//! Which of the files that were opened last are there: a thread looks, since a disk that does not answer must stop no frame.
+//! Checks which of the recently opened traces still exist. The check runs on a background thread, so that an
+//! unresponsive disk cannot block a frame.
 
 use std::path::Path;
 use std::sync::mpsc::{Receiver, TryRecvError, channel};

@@ -1,5 +1,5 @@
-//! The window as a picture in a file: its path is asked for, the next frame is caught, and a thread of its own draws and
-//! writes it.
+//! Saves a screenshot of the open window. It asks for a path, captures the shapes of the next frame, and then renders
+//! and writes them on a background thread.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
@@ -15,7 +15,7 @@ use super::files::at_home;
 use super::message::Message;
 use crate::ui::screenshot;
 
-/// Where a picture is on its way.
+/// The progress of saving a screenshot.
 #[derive(Default)]
 pub(super) enum Saving {
     /// None is wanted.
@@ -29,7 +29,8 @@ pub(super) enum Saving {
     Writing(Written),
 }
 
-/// What came of a picture, in a sentence, as soon as that is known. Whoever closes the window waits for it: else it would be lost.
+/// Receives the outcome of writing a screenshot. Dropping it waits for the write, so closing the window does not lose
+/// the file.
 pub(super) struct Written(Receiver<Result<String, String>>);
 
 impl Drop for Written {

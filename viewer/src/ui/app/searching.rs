@@ -1,4 +1,5 @@
-//! The search: what is typed, what is found, and going there.
+//! Connects the search bar to the background search. It starts a search when the query changes, shows the number of
+//! matches, and moves the selection from match to match.
 
 use std::sync::Arc;
 

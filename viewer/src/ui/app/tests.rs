@@ -1,4 +1,5 @@
-//! What a window shows of a long run: first the outline, then the whole in its place.
+//! Tests how the application replaces the outline (a quick preview) of a long trace with the full trace, and how it
+//! switches between time axes.
 
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::Harness;

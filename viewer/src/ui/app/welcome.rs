@@ -1,4 +1,4 @@
-//! What a window shows that has nothing open: how to open a trace, and how to come by one.
+//! The start screen, shown while no trace is open. It explains how to open a trace and how to record one.
 
 use eframe::egui::{ProgressBar, RichText, Ui};
 

@@ -1,4 +1,5 @@
-//! Where `--at` leads: a wish becomes commands, or a sentence that says what there is instead.
+//! Translates the `--at` option (a finding, an event or a time) into the commands that go there. If the trace has no
+//! such position, it returns an error message that lists what exists.
 
 use peerscope_analyzer::model::EventId;
 use peerscope_analyzer::report::Report;

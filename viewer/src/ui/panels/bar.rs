@@ -1,4 +1,5 @@
-//! The bar above: menus, the files, how far a load is, what the verdict is.
+//! The menu bar at the top of the window. Besides the menus, it shows the open file's name, the loading progress and a
+//! summary of the findings.
 
 use eframe::egui::containers::menu::MenuBar;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! The cluster state at the cursor: a row per peer, with its Raft variables beside its log.
+//! The cluster state panel, which shows the state of a Raft cluster at the selected event or time. Each peer has a row,
+//! with its Raft variables beside its log.
 
 mod logs;
 

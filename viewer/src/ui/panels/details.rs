@@ -1,5 +1,5 @@
-//! All that is known of what is selected: a finding with its proof, an event with all that it has to do with; if nothing is
-//! selected, the run.
+//! The details panel, which describes the selection. For a finding it shows the evidence, and for an event its fields
+//! and related events. If nothing is selected, it summarizes the whole trace.
 
 mod event;
 mod finding;

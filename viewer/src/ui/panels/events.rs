@@ -1,4 +1,5 @@
-//! The table of events, in step with the timeline.
+//! The event table, a panel that lists the trace's events one per row. It scrolls with the timeline's selection and
+//! visible range.
 
 mod columns;
 #[cfg(test)]

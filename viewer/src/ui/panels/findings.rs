@@ -1,5 +1,8 @@
-//! The findings, grouped as the user wants them: by first causes, with what follows from them below; or by detector, severity,
-//! phase or peer. Then where detectors were blind, and what is clean.
+//! The findings panel, which lists the bugs that the detectors reported.
+//!
+//! By default, each root cause is followed by its consequences. The user can instead group findings by detector,
+//! severity, test phase or peer. Below the list are the coverage gaps (what could not be checked) and the detectors
+//! that found nothing.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};

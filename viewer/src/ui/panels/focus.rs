@@ -1,4 +1,4 @@
-//! Whoever works by keys alone sees where they are: the widget that has the focus has a ring, and is scrolled into sight.
+//! Supports keyboard navigation by drawing a ring around the focused widget and scrolling it into view.
 
 use eframe::egui::{Color32, Context, Stroke, StrokeKind, Ui, vec2};
 

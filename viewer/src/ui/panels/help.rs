@@ -1,4 +1,4 @@
-//! The keys and the mouse.
+//! The help dialog, which lists all keyboard shortcuts and mouse gestures.
 
 use eframe::egui::{Context, Grid, Id, Modal, RichText, ScrollArea};
 

@@ -1,4 +1,5 @@
-//! What the picture shows: each thing drawn as the timeline draws it, and what it means.
+//! The legend dialog, which explains each symbol of the timeline. Its samples are drawn by the timeline's own painting
+//! code.
 
 use eframe::egui::{Context, Grid, Id, Modal, Rect, RichText, ScrollArea, Sense, Ui, vec2};
 use peerscope_analyzer::detect::finding::Severity;

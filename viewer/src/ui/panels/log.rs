@@ -1,6 +1,8 @@
-//! The log with a column for each peer, as `peerscope log --columns` writes it: the same words in the same order and colours,
-//! a line an event, in step with the timeline. Where there are more peers than columns have room, those are shown beside which
-//! the selected event stands; Shift and the wheel lead to the others.
+//! The log panel, which shows one line per event, in one column per peer. It has the same text, order and colors as
+//! `peerscope log --columns`, and scrolls with the timeline.
+//!
+//! If not all peers fit, it shows the columns around the selected event's peer. Shift and the mouse wheel scroll to the
+//! others.
 
 use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};

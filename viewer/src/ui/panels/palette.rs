@@ -1,4 +1,5 @@
-//! One line to go anywhere: commands, findings, bookmarks, peers and tasks by their names, terms, moments, events.
+//! The command palette, a text field that runs a command or jumps to a position by name. It matches commands, findings,
+//! bookmarks, peers, tasks, Raft terms, times and event numbers.
 
 use std::sync::Arc;
 
@@ -21,7 +22,7 @@ const MOST: usize = 40;
 /// The height of an offer, in points.
 const ROW: f32 = 22.0;
 
-/// Something to go to, or to do.
+/// An entry in the palette's list of matches.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Offer {
     /// What it is called.
@@ -135,7 +136,7 @@ fn row(ui: &mut Ui, offer: &Offer, is_chosen: bool, has_moved: bool) -> Response
     response
 }
 
-/// What `text` may mean, the likeliest first. Without a run, only commands.
+/// Returns the entries that match `text`, best first. Without an open run, it offers only commands.
 pub fn offers(text: &str, state: &State, loaded: Option<&Loaded>, is_mac: bool) -> Vec<Offer> {
     let text = text.trim().to_lowercase();
     let words: Vec<&str> = text.split_whitespace().collect();

@@ -1,4 +1,4 @@
-//! Running text whose names and lines of code stand in a font of their own.
+//! Lays out text in which the parts between backticks, such as names and code, use a monospace font.
 
 use eframe::egui::text::{LayoutJob, TextFormat};
 use eframe::egui::{Color32, FontId, Label, Ui};

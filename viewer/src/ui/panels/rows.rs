@@ -1,8 +1,7 @@
-//! Rows of different heights below each other, of which only the visible ones are laid out, however many there are.
+//! A virtualized list for rows of varying height. Only the rows in or near the view are laid out.
 //!
-//! How high a row is, only its layout tells. Until it has been seen, a guess stands for its height. Where a row above the
-//! visible ones turns out to be of another height, the list is scrolled by the difference, so that nothing moves that is
-//! being read.
+//! A row's height is known only after layout, so an estimate is used until the row has been shown. If a row above the
+//! view turns out to have another height, the list scrolls by the difference, so the visible text does not move.
 
 use eframe::egui::style::ScrollAnimation;
 use eframe::egui::{Align, Rect, Ui, UiBuilder, pos2, vec2};
@@ -22,8 +21,9 @@ pub(super) struct Heights {
 }
 
 impl Heights {
-    /// Shows `count` rows in `ui`, by `row`. `guess` says how high one is about, without a layout. Row `wanted` is brought
-    /// into sight. The scroll area around must not be animated: the wheel would end a movement that keeps in place what is read.
+    /// Shows `count` rows in `ui`, drawing each with `row`. `guess` estimates a row's height without laying it out. Row
+    /// `wanted` is scrolled into view. The enclosing scroll area must not be animated, or the wheel would cancel the
+    /// scrolling that keeps the visible text in place.
     pub(super) fn show(
         &mut self,
         ui: &mut Ui,

@@ -1,4 +1,4 @@
-//! The line in which one searches, above the timeline.
+//! The search bar above the timeline: a query field, and the number of matches or the reason why the query is invalid.
 
 use eframe::egui::{Button, EventFilter, Key, Modifiers, TextEdit, Ui, WidgetInfo, accesskit::Role};
 
@@ -15,7 +15,7 @@ pub struct Line {
     pub is_new: bool,
 }
 
-/// Shows it in `ui`; whether something else is sought now.
+/// Shows the search bar in `ui`, and returns whether the query has changed.
 pub fn show(ui: &mut Ui, line: &mut Line, commands: &mut Vec<Command>) -> bool {
     ui.horizontal(|ui| {
         let [back, on, close] =

@@ -1,4 +1,7 @@
-//! The source file at the selected line. After a detailed replay, it shows values beside the lines and steps through statements.
+//! The source pane, which shows the source file at the line of the selected event.
+//!
+//! If the trace is a detailed replay, which records every executed statement, the pane also shows values beside the
+//! lines and can step through the statements.
 
 mod lines;
 #[cfg(test)]

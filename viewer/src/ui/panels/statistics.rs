@@ -1,5 +1,7 @@
-//! How long calls last, how long locks are waited for and held, and which locks keep tasks waiting. Whoever clicks a bar walks
-//! through what it counts, the longest first; whoever clicks a lock goes to its longest wait.
+//! The statistics panel. It shows histograms of the durations of RPCs, lock waits and lock holds, and lists the most
+//! contended locks.
+//!
+//! Clicking a bar steps through the events that it counts, longest first. Clicking a lock goes to its longest wait.
 
 use std::sync::{Arc, Mutex, PoisonError};
 

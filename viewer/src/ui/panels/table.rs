@@ -1,10 +1,12 @@
-//! Rows of events, one each, in step with the timeline.
+//! A virtualized list with one row per event, on which the event table and the log panel are built.
 //!
-//! They are virtual: what is kept is the number of the first row, and only the rows that fit are laid out, so that ten million
-//! events cost what twenty do. (A scroll area would be 180 million points high, and its f32 would jump by 16 points.)
-//! They follow the moment that was asked for, else the selected event, else the selected finding's first witness, and where
-//! neither can be seen, the beginning of the visible time; the wheel and the bar at the right move them freely until one of
-//! these changes.
+//! It stores only the index of the first visible row and lays out only the rows that fit, so ten million events cost as
+//! much as twenty. An egui scroll area would be 180 million points high, and its `f32` offset would move in steps of 16
+//! points.
+//!
+//! The list scrolls to the marked time, or else the selected event, or else the first event that the selected finding
+//! cites. If these are out of view on the timeline, it scrolls to the start of the visible range. The wheel and the
+//! scroll bar move it freely until one of these changes.
 
 use std::ops::Range;
 

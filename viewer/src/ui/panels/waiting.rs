@@ -1,4 +1,5 @@
-//! Who waits for whom at the moment of what is selected: boxes and arrows; a click on a box leads to where that wait began.
+//! The wait-for graph panel. It draws tasks as boxes and their waits as arrows, as of the selected event. Clicking a
+//! box goes to the event at which that wait began.
 
 use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,4 +1,5 @@
-//! Where a picture may be written: never over what was read, never over what is no ordinary file.
+//! Checks the output path of a screenshot. It refuses to overwrite one of the input traces, or anything that is not a
+//! regular file.
 
 use std::fs::{self, Metadata};
 use std::io;

@@ -1,4 +1,5 @@
-//! What a bundle of messages says to whoever points at it.
+//! Builds the tooltip of a message bundle, the single line that replaces dense arrows between two peers. The tooltip
+//! gives the number of messages, their rate and their outcomes.
 
 use eframe::egui::{Context, Id};
 
@@ -10,8 +11,8 @@ use crate::render::picture::{Bundle, Strand};
 /// A story, and of what it is: which scene, which messages, in how much time.
 type Told = ((u64, Vec<Strand>, i64), Vec<String>);
 
-/// How many there are, how often, how they fared, and how one sees each. That takes a look at each message, of which there may be
-/// a million: the last story is kept.
+/// Returns the tooltip's lines. They take a scan of all the bundle's messages, possibly a million, so the last result
+/// is cached.
 pub(super) fn story(timeline: &Timeline<'_>, context: &Context, bundle: &Bundle) -> Vec<String> {
     let id = Id::unique("story of a bundle");
     let of = (timeline.loaded.scene.version(), bundle.strands.clone(), bundle.lasts);

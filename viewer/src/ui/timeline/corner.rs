@@ -1,4 +1,5 @@
-//! The corner above the names of the lanes: lane filter to be seen, and how many are not.
+//! The top left corner of the timeline, above the lane names. It has the field that filters lanes by name, and shows
+//! how many lanes are hidden.
 
 use eframe::egui::{
     Align, Button, Context, EventFilter, FontId, Id, Key, Layout, Modifiers, Rect, RichText, TextEdit, Ui, UiBuilder,

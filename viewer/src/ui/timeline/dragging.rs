@@ -1,4 +1,4 @@
-//! A group is dragged by its heading to another place among the others.
+//! Lets the user reorder the timeline's groups of lanes by dragging a group's heading.
 
 use eframe::egui::{CursorIcon, Id, LayerId, Order, Rect, Response, Ui, pos2};
 

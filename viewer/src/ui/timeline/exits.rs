@@ -1,5 +1,6 @@
-//! What leads to where one does not look is said, and a click goes there: messages whose other end is earlier, later or on a
-//! hidden lane, and witnesses on lanes to which one has to scroll.
+//! Draws clickable labels for things that are out of view on the timeline. These are messages whose other end is
+//! earlier, later or on a hidden lane, and events of the selected finding whose lanes are scrolled out of view.
+//! Clicking a label goes there.
 
 use eframe::egui::{Align2, Color32, CursorIcon, FontId, Painter, Rect, Role, Sense, Ui, Vec2, WidgetInfo, pos2, vec2};
 use peerscope_analyzer::model::EventId;

@@ -1,4 +1,4 @@
-//! Bookmarks: a flag on the axis for each, what it says when it is pointed at, and the field in which its note is written.
+//! Draws bookmarks as flags on the time axis, with their tooltips and the text field in which a note is edited.
 
 use eframe::egui::{
     Area, CursorIcon, EventFilter, Frame, Id, Key, Modifiers, Order, Pos2, Rangef, Rect, Role, Sense, TextEdit, Ui,

@@ -1,4 +1,5 @@
-//! What was looked for, where it is: in the overview, on the axis, and on its lanes where there are few enough to be told apart.
+//! Marks search matches in the overview bar and on the time axis. If few enough are in view, they are also marked on
+//! their lanes.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! The names of the lanes, at the left: each is a node for whoever cannot see it, and tells more to whoever points at it.
+//! Draws the gutter, the column of lane names on the left of the timeline. Each name has a tooltip, and an
+//! accessibility node that describes the lane to screen readers.
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{

@@ -1,4 +1,4 @@
-//! What the thing under the pointer is.
+//! Shows the tooltip for the block, arrow, marker or other item under the mouse pointer in the timeline.
 
 use std::collections::BTreeMap;
 use std::iter;

@@ -1,4 +1,4 @@
-//! What a right click at the name of a lane or of a group offers.
+//! The context menu of a lane's or a group's name in the timeline, with commands to hide lanes and to move groups.
 
 use eframe::egui::Response;
 

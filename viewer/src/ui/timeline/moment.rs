@@ -1,4 +1,5 @@
-//! What time it is at a place of the axis, in words; also where the axis is not to scale.
+//! Formats the clock time at a position on the time axis, with a precision that suits the zoom level. It also handles
+//! axes that are not to scale.
 
 use super::Timeline;
 use crate::data::words;

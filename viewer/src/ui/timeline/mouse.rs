@@ -1,6 +1,7 @@
-//! The mouse on the strip. As in other viewers of traces: the wheel scrolls lanes (and zooms where all of them are visible),
-//! with Ctrl it zooms at the pointer, with Shift it goes through time; dragging moves everything; dragging with Shift marks
-//! a time.
+//! Turns mouse input on the timeline's lanes into commands, with the same gestures as other trace viewers.
+//!
+//! A click selects, and dragging pans the view. Dragging with Shift marks a time range. The wheel scrolls the lanes, or
+//! zooms if they all fit. With Ctrl it zooms at the pointer, and with Shift it pans through time.
 
 use eframe::egui::{Pos2, Response, Ui};
 use peerscope_analyzer::model::EventId;

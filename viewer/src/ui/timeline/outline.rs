@@ -1,4 +1,5 @@
-//! That the picture is but an outline: what is not in it has not been read yet, and is not absent.
+//! Shows a notice on the timeline while only the outline (a quick preview) of a large trace is loaded. It tells the
+//! user that tasks, locks and messages have not been read yet, so that they are not assumed to be absent.
 
 use eframe::egui::{FontId, Painter, Rect, Role, Sense, Ui, WidgetInfo, pos2, vec2};
 

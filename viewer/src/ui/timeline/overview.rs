@@ -1,4 +1,5 @@
-//! The whole trace in one strip: how much happens when, where findings are, what of it is visible.
+//! The overview bar above the timeline. It shows the whole trace: the density of events over time, the positions of
+//! findings, and the range that is currently visible. Clicking or dragging moves the view.
 
 use std::sync::Arc;
 

@@ -1,5 +1,6 @@
-//! What the strip shows of where the pointer is: its time on the axis, and what belongs to the thing under it: the message,
-//! or all blocks of the lock that is held or waited for there.
+//! Draws the feedback for the mouse pointer on the timeline. It shows the pointer's time on the axis, and highlights
+//! the message under the pointer. Over a lock hold or wait, it highlights the concurrent holds and waits of the same
+//! lock.
 
 use eframe::egui::{Align2, Context, FontId, Id, Painter, Pos2, Rect, Response, Stroke, Ui, pos2, vec2};
 use peerscope_analyzer::facts::{Facts, WaitOn};

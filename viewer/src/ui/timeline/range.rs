@@ -1,4 +1,5 @@
-//! The time that is marked: how long it is, how many events it has, and how often one comes.
+//! Draws the time range that the user has marked on the timeline, labeled with its duration, its number of events and
+//! their rate.
 
 use eframe::egui::{Align2, FontId, Rect, Role, Sense, Ui, WidgetInfo, pos2, vec2};
 

@@ -1,4 +1,4 @@
-//! The bar beside the strip if the rows are higher than it.
+//! The timeline's vertical scroll bar, shown when the lanes do not all fit.
 
 use eframe::egui::{Rect, Role, Sense, Ui, WidgetInfo, pos2};
 

@@ -1,4 +1,5 @@
-//! The selected event: a line through all lanes, and a frame around its block; or the moment that was asked for: a line.
+//! Draws the selection on the timeline. The selected event gets a vertical line through all lanes and a frame around
+//! its block. A marked time gets only the line.
 
 use eframe::egui::{Painter, Rect, pos2};
 

@@ -1,4 +1,4 @@
-//! Tests of the timeline: a trace by hand in a window by hand, and the commands that the mouse gives.
+//! Tests the timeline widget with small example traces and simulated mouse input, and checks the commands that result.
 
 mod arranging;
 mod bundles;

@@ -1,4 +1,4 @@
-//! What the user makes of the lanes, and how it comes back.
+//! Tests hiding, filtering and reordering lanes, and that a hidden lane reappears when the user navigates to it.
 
 use super::*;
 

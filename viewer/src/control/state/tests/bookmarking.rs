@@ -1,4 +1,4 @@
-//! Bookmarks are set where one looks, walked in the order of time, and never lost by going back.
+//! Tests that bookmarks are added at the selection, are visited in time order, and survive going back in the history.
 
 use super::*;
 use crate::control::bookmarks::Bookmark;

@@ -1,4 +1,4 @@
-//! The first view of runs shaped like a Raft lab: many short tasks, idle threads, several tests.
+//! Tests the initial view of traces that resemble a Raft lab's: many short tasks, idle threads and several tests.
 
 use peerscope_analyzer::detect::finding::Severity;
 

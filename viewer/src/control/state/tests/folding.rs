@@ -1,4 +1,4 @@
-//! Which groups are folded, and when.
+//! Tests when the viewer collapses a peer's group of lanes, automatically or at the user's request.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What is marked, and what is counted.
+//! Tests that the highlighted events and the choice of statistics survive a reload of the trace.
 
 use super::*;
 use crate::analysis::found::Found;

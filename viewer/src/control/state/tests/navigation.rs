@@ -1,4 +1,4 @@
-//! Where the view goes, how far the way back leads, and what is switched on and off.
+//! Tests zooming and panning, the Back and Forward history, time measurements, and the commands that toggle a setting.
 
 use super::*;
 

@@ -1,4 +1,5 @@
-//! The selected event.
+//! Shows the selected event in the details panel: its fields, source line, related events and causal chain, and the
+//! findings that cite it.
 
 use eframe::egui::{Align, Id, Label, Layout, RichText, Ui};
 use peerscope_analyzer::facts::Facts;

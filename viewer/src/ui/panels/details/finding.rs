@@ -1,4 +1,5 @@
-//! The selected finding: what it says, its proof, what caused it and what it led to, what to change.
+//! Shows the selected finding in the details panel: its description, the events that it cites as evidence, its causes
+//! and consequences, and the suggested fix.
 
 use eframe::egui::{CollapsingHeader, Label, RichText, Ui};
 use peerscope_analyzer::detect::finding::Class;

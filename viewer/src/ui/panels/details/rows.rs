@@ -1,4 +1,5 @@
-//! The rows of the details: fields with their values, events to go to, headings.
+//! The widgets from which the details panel is built: headings, text, fields with their values, and clickable rows that
+//! lead to an event or a finding.
 
 use eframe::egui::text::{LayoutJob, TextFormat};
 use eframe::egui::{

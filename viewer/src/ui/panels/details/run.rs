@@ -1,4 +1,5 @@
-//! The run as a whole: what it is, what is missing, what a check covered.
+//! Shows a summary of the whole trace in the details panel when nothing is selected: its size, any problems found while
+//! reading it, and what the detectors could and could not check.
 
 use eframe::egui::{Label, RichText, Ui};
 use peerscope_analyzer::report::Report;

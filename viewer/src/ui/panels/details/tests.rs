@@ -1,4 +1,4 @@
-//! The details, seen as their users see them.
+//! Tests the details panel through its UI, by reading and clicking its widgets as a user would.
 
 use std::path::PathBuf;
 use std::sync::Arc;

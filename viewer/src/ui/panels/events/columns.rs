@@ -1,4 +1,5 @@
-//! The columns of the table: as many as its width has room for.
+//! Defines the columns of the event table, and chooses those that fit its width. The least important columns are
+//! dropped first.
 
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::{EventId, Trace};

@@ -1,4 +1,4 @@
-//! The table, seen as its users see it.
+//! Tests the event table through its UI: selecting rows, scrolling, and which columns fit.
 
 use eframe::egui::{Event, Modifiers, MouseWheelSource, MouseWheelUnit, TouchPhase, pos2, vec2};
 use egui_kittest::Harness;

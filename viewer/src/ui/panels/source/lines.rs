@@ -1,4 +1,5 @@
-//! The visible lines of a source file, with witness numbers in the margin and values on the right.
+//! Draws the visible lines of a file in the source pane. The margin numbers the lines that the selected finding cites,
+//! and any recorded values appear to the right of their lines.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,4 +1,4 @@
-//! The source pane, driven by its labels.
+//! Tests the source pane through its UI, finding widgets by their accessibility labels.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! The mouse on the names of groups, and on the strip to measure.
+//! Tests mouse gestures on the timeline: dragging a group's heading to reorder it, dragging with Shift to measure time,
+//! and clicking a message that leads to a hidden peer.
 
 use super::*;
 

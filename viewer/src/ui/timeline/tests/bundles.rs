@@ -1,4 +1,4 @@
-//! Bundles of messages under the mouse.
+//! Tests hovering over and clicking a bundle, the single line that replaces dense message arrows between two peers.
 
 use super::*;
 
