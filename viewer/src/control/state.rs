@@ -280,8 +280,8 @@ impl State {
         self.lay_out(loaded);
     }
 
-    /// Takes note that the report is there, and opens the first view unless the user has already navigated. `again` names
-    /// the finding that was selected before the run was read again.
+    /// Updates the state when the report arrives, and opens the initial view unless the user has already navigated.
+    /// `again` is the id of the finding that was selected before a reload.
     pub fn judged(&mut self, loaded: &Loaded, again: Option<&str>) {
         let Some(report) = &loaded.report else { return };
         if let Some(id) = again {
@@ -292,7 +292,7 @@ impl State {
         self.update_rows(loaded);
     }
 
-    /// Takes note of the size of the timeline's strip, in points. Returns whether the rows changed.
+    /// Records the size of the timeline's strip, in points. Returns whether the rows changed.
     pub fn measured(&mut self, strip: (f32, f32), loaded: &Loaded) -> bool {
         let before = std::mem::replace(&mut self.strip, strip);
         before.1 != strip.1 && self.update_rows(loaded)

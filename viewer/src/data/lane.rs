@@ -42,7 +42,7 @@ impl Block {
         Block { begin, end, look, depth: 1 }
     }
 
-    /// A mere event.
+    /// A block for a single event, without a duration.
     pub fn point(event: EventId, look: Look) -> Block {
         Block::new(event, Some(event), look)
     }
@@ -319,7 +319,7 @@ pub struct Lane {
 }
 
 impl Lane {
-    /// The term of a role, a block of this lane: the last that the peer said; of a mere event its own.
+    /// The term of `block`, if this is a role lane: the last term that the peer recorded, or a single event's own term.
     pub fn term(&self, trace: &Trace, block: Block) -> Option<Term> {
         if !matches!(self.subject, Subject::Role(_)) {
             return None;

@@ -42,7 +42,7 @@ pub enum Whose {
 }
 
 impl Whose {
-    /// The peer, if it is one's; `None` beyond the tests' group stands for nobody.
+    /// The peer that owns the group; `None` for the tests' group and for the group without a peer.
     pub fn peer(self) -> Option<PeerId> {
         match self {
             Whose::Peer(peer) => Some(peer),

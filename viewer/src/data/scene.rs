@@ -78,7 +78,7 @@ pub struct Leg {
     pub to: Option<EventId>,
     /// What travels.
     pub message: Message,
-    /// Whether it is the way back.
+    /// Whether it is a reply.
     pub is_reply: bool,
     /// What became of it.
     pub fate: Fate,
@@ -336,7 +336,7 @@ impl Scene {
         before.last().copied().filter(|site| self.members(*site).contains(&lane))
     }
 
-    /// The lane of `lock`; `None` if nobody ever took it or waited for it.
+    /// The lane of `lock`; `None` if it was never acquired or waited for.
     pub fn lane_of_lock(&self, lock: LockId) -> Option<usize> {
         self.index.lock(lock)
     }

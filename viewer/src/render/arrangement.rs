@@ -105,7 +105,7 @@ impl Arrangement {
         (0..groups).map(move |place| if is_moved { self.order[place] } else { place })
     }
 
-    /// Puts a group before another one; without one, behind all.
+    /// Moves a group above `before`, or to the bottom if that is `None`.
     pub fn put(&mut self, groups: usize, group: usize, before: Option<usize>) {
         let mut order: Vec<usize> = self.groups(groups).filter(|other| *other != group).collect();
         let place = before.and_then(|before| order.iter().position(|other| *other == before));

@@ -21,7 +21,7 @@ pub struct Noting {
 }
 
 impl State {
-    /// Takes note that these are all bookmarks of the run, in the order of time, and where they are in it.
+    /// Replaces the bookmarks with `all`, which must be in time order and already located in the open run.
     pub fn has_bookmarks(&mut self, all: Vec<Bookmark>) {
         // Whoever writes a note goes on with it.
         let noted = self.noting.and_then(|noting| Some((noting, self.bookmarks.as_ref()?.get(noting.place)?)));

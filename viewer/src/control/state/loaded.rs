@@ -153,7 +153,7 @@ impl Loaded {
         &self.failed
     }
 
-    /// The findings in the order in which they are told; none while the check goes on.
+    /// The findings in display order; empty until the check has finished.
     pub fn told(&self) -> &[Told] {
         &self.told
     }

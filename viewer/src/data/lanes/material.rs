@@ -168,7 +168,7 @@ impl<'f, 't> Material<'f, 't> {
         }
     }
 
-    /// The groups in the order in which they are shown: tests, peers by test and cluster, nobody.
+    /// The groups in display order: the tests, then the peers by test and cluster, then everything without a peer.
     pub fn groups(&self) -> Vec<Whose> {
         let peers = self.trace.peers();
         let mut ids: Vec<PeerId> = peers.ids().collect();
@@ -190,7 +190,7 @@ impl<'f, 't> Material<'f, 't> {
         }
     }
 
-    /// The event that made `lock`, if it was told.
+    /// The event that created `lock`, if it was recorded.
     pub fn made(&self, lock: LockId) -> Option<EventId> {
         self.made[lock.index()]
     }
@@ -236,12 +236,12 @@ impl<'f, 't> Material<'f, 't> {
         life.end.is_none() && life.last == Some(job.last) && life.begin.is_some_and(is_whole)
     }
 
-    /// Events of the peer, or of nobody, that name no task.
+    /// The events without a task that belong to `peer`, or to no peer if it is `None`.
     pub fn untasked(&self, peer: Option<PeerId>) -> &[EventId] {
         self.untasked.of(group(peer))
     }
 
-    /// Holds of the peer, or of nobody, that name no task.
+    /// The holds without a task that belong to `peer`, or to no peer if it is `None`.
     pub fn untasked_holds(&self, peer: Option<PeerId>) -> impl Iterator<Item = (Hold, bool)> {
         self.holds(self.untasked_holds.of(group(peer)))
     }
@@ -251,17 +251,17 @@ impl<'f, 't> Material<'f, 't> {
         self.jobs.of(group(peer))
     }
 
-    /// The locks of the peer, or of nobody, that anybody took or waited for, in the order of their ids.
+    /// The locks of `peer` (or of no peer) that were ever acquired or waited for, sorted by id.
     pub fn locks(&self, peer: Option<PeerId>) -> &[LockId] {
         self.locks.of(group(peer))
     }
 
-    /// What `job` held, in the order of the acquires; and whether somebody waited for that meanwhile.
+    /// The holds of `job` in order of acquisition, each with whether it was contended.
     pub fn holds_of_job(&self, job: Job) -> impl Iterator<Item = (Hold, bool)> {
         self.holds(self.job_holds.of(job.id))
     }
 
-    /// Who held `lock`, in the order of the acquires; and whether somebody waited for it meanwhile.
+    /// The holds of `lock` in order of acquisition, each with whether it was contended.
     pub fn holds_of_lock(&self, lock: LockId) -> impl Iterator<Item = (Hold, bool)> {
         self.holds(self.lock_holds.of(lock.index()))
     }

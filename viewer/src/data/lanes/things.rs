@@ -61,7 +61,7 @@ impl<I: Dense> Things<I> {
         }
     }
 
-    /// Lane by lane, those of the peer, or of nobody; in the order in which they begin.
+    /// The things on each lane of `peer` (or of no peer), with the lanes in order of their first events.
     pub fn of(&self, peer: Option<PeerId>) -> impl Iterator<Item = &[I]> {
         self.owned.of(group(peer)).iter().map(|row| self.rows[*row as usize].as_slice())
     }

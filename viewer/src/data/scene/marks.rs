@@ -17,7 +17,7 @@ pub struct Mark {
     pub event: EventId,
     /// Its lane, as a place in [`super::Scene::lanes`].
     pub lane: u32,
-    /// The worst severity of the findings to which it bears witness.
+    /// The worst severity of the findings that cite it.
     pub severity: Severity,
 }
 

@@ -69,7 +69,7 @@ impl Focus {
         }
     }
 
-    /// Whether the blocks of a lane step back.
+    /// Whether the blocks of `lane` are dimmed.
     pub fn steps_back(&self, lane: u32) -> bool {
         !self.lanes.is_empty() && !self.lanes.contains(&lane)
     }

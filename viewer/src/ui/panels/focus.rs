@@ -18,7 +18,7 @@ pub fn ring(context: &Context, color: Color32) {
     }
 }
 
-/// Scrolls to the widget in `ui` that has just got the focus; to be called within the scrolled area, behind its content.
+/// Scrolls to the widget in `ui` that has just gained focus. Call it inside the scroll area, after adding the content.
 pub fn follow(ui: &Ui) {
     let new = ui.memory(|memory| memory.focused().filter(|id| !memory.had_focus_last_frame(*id)));
     let Some(widget) = new.and_then(|id| ui.read_response(id)) else { return };
