@@ -1,23 +1,23 @@
-//! Whether threads sleep, as the system says it: so a program can make the moment happen in which another one waits.
+//! Detects blocked threads through Linux's `/proc`, so that a sample can force an interleaving or recognize a hang.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// A thread of this process, as others see it.
+/// A handle with which other threads can observe a thread of this process.
 #[derive(Clone, Debug)]
 pub struct Sleeper {
-    /// Where the system says what it does; `None` if it does not.
+    /// The thread's `stat` file in `/proc`; `None` if the system has none.
     state: Option<PathBuf>,
 }
 
 impl Sleeper {
-    /// The thread that asks.
+    /// Returns the handle of the calling thread.
     pub fn this_thread() -> Self {
         let thread = fs::read_link("/proc/thread-self").ok();
         Sleeper { state: thread.map(|thread| Path::new("/proc").join(thread).join("stat")) }
     }
 
-    /// Comes back when the thread sleeps, or has ended; at once where the system does not say what threads do.
+    /// Waits until the thread is blocked or has ended. Returns at once if the system does not report thread states.
     pub fn until_asleep(&self) {
         let Some(state) = &self.state else { return };
         // `4711 (its name) S ...`
@@ -31,10 +31,10 @@ impl Sleeper {
     }
 }
 
-/// How often each thread of a process has gone to sleep, if all of them sleep now.
-///
-/// Two such answers that are the same show that in between nobody ran: each had gone to sleep before the first look, and had
-/// not been woken at the second.
+/// If all threads of a process are blocked, returns
+/// how often each has blocked so far. Two equal
+/// results prove that no thread ran between the two
+/// calls.
 pub fn all_asleep(process: u32) -> Option<Vec<(String, String)>> {
     let threads = fs::read_dir(format!("/proc/{process}/task")).ok()?;
     let mut all = Vec::new();

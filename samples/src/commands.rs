@@ -1,4 +1,4 @@
-//! The commands, one file each. An error is a sentence for the user.
+//! The subcommands of `peerscope-samples`, one per file. Each returns its error as a message for the user.
 
 pub(crate) mod demo;
 #[cfg_attr(not(feature = "kernels"), path = "commands/kernel_off.rs")]

@@ -1,9 +1,9 @@
-//! A regression suite of published concurrency bugs, each minimized and paired with its fix.
+//! A regression suite of "kernels": published concurrency bugs, each minimized and paired with its fix.
 //!
-//! They are the 103 bugs, 68 blocking and 35 others, that GoBench (Yuan et al., CGO 2021) chose from the histories of nine open-source
-//! programs in Go; its categories go back to Tu et al., "Understanding Real-World Concurrency Bugs in Go" (ASPLOS 2019). Four more,
-//! blocking ones, are of programs in Rust, from Qin et al., "Understanding Memory and Thread Safety Practices and Issues in Real-World
-//! Rust Programs" (PLDI 2020). Here stands what went wrong in each, told anew. `samples/tests/recall.rs` runs and judges them all:
+//! GoBench (Yuan et al., CGO 2021) took 103 of them (68 blocking, 35 not) from nine open-source Go projects. Its
+//! categories follow Tu et al., "Understanding Real-World Concurrency Bugs in Go" (ASPLOS 2019). Four more blocking
+//! bugs are from Qin et al., "Understanding Memory and Thread Safety Practices and Issues in Real-World Rust
+//! Programs" (PLDI 2020). Each bug is rewritten here in Rust. `samples/tests/recall.rs` runs and checks them all:
 //!
 //! ```text
 //! cargo test -p peerscope-samples --test recall -- --nocapture                         the figures
@@ -30,32 +30,32 @@ use self::Category::{
 };
 pub use self::luck::LUCK;
 
-/// What sort of mistake it is.
+/// The kind of bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Category {
-    /// A task wants a lock that it has, or that somebody never released.
+    /// A task acquires a lock that it already holds, or that another task never released.
     DoubleLock,
     /// Two tasks take two locks in opposite orders.
     AbBa,
-    /// A task reads a lock twice at once, and a writer comes in between.
+    /// A task takes a read lock twice, and a writer starts to wait in between.
     ReadWriteRead,
-    /// A task waits on a channel for somebody who has gone, or never came.
+    /// A task blocks on a channel whose other end has exited or never started.
     Channel,
-    /// Somebody was told to stop, and somebody else was not.
+    /// One task was told to stop, and another was not.
     Cancellation,
-    /// A task sleeps on a condition variable, and nobody wakes it.
+    /// A task waits on a condition variable, and is never woken.
     Condition,
-    /// A task waits on a channel with the lock that its partner needs.
+    /// A task blocks on a channel while holding a lock that its partner needs.
     ChannelAndLock,
-    /// A task waits for a group of which somebody is never done.
+    /// A task waits for a wait group whose counter never reaches zero.
     WaitGroup,
     /// Two tasks access a variable, and nothing orders them.
     DataRace,
     /// Tasks that a loop starts share its variable.
     Captured,
-    /// A channel, a group or a test is used that is closed, counted out or over.
+    /// A closed channel, an exhausted wait group or a finished test is used.
     Misuse,
-    /// All goes well, and need not have.
+    /// The run succeeds, but another interleaving could fail.
     Luck,
 }
 
@@ -75,7 +75,7 @@ impl Category {
         Misuse,
     ];
 
-    /// Whether tasks wait for ever by it; else all end, and something is wrong.
+    /// Whether bugs of this kind block tasks forever. With the other kinds, all tasks end.
     pub fn hangs(self) -> bool {
         !matches!(self, DataRace | Captured | Misuse | Luck)
     }
@@ -99,24 +99,24 @@ impl Category {
     }
 }
 
-/// A bug of a published program.
+/// A minimal version of a bug in a published program.
 #[derive(Debug)]
 pub struct Kernel {
     /// Its name on the command line, and in the literature.
     pub name: &'static str,
-    /// Where it was found: the project, and the number of the issue or pull request. Of [`LUCK`], what makes it right.
+    /// The project, and the number of the issue or pull request. For [`LUCK`], why the correct twin is safe.
     pub source: &'static str,
     /// What sort of mistake it is.
     pub category: Category,
-    /// The detectors whose findings must come of its mistake, of severity error or warning, and that no other finding causes:
-    /// exactly these. Repaired, it must be clean.
+    /// The detectors that must report the root causes among the buggy variant's errors and warnings, and no others. The
+    /// fixed variant must be clean.
     pub expect: &'static [&'static str],
     run: fn(bool),
 }
 
 impl Kernel {
-    /// Runs it in this process, with or without its `mistake`; with it, some of its threads wait for ever, and so does whoever
-    /// calls this.
+    /// Runs the kernel in this process, with its bug if `mistake` is set. If the bug blocks threads forever, this call
+    /// never returns.
     ///
     /// # Errors
     /// If a thread panicked.

@@ -1,5 +1,5 @@
-//! The lab: [`raft`] and what is below it is what the student writes, then [`service`] and [`store`] on top of it; all others are what
-//! the course hands out.
+//! A Raft lab in the style of MIT 6.824, used by the samples. [`raft`] and its submodules, [`service`] and [`store`]
+//! are what a student would write. The other modules are what the course would provide, such as the network and tester.
 
 pub mod applied;
 pub mod cluster;

@@ -1,4 +1,4 @@
-//! The samples' command line: `demo`, `list`, `run`, `kernel`.
+//! The `peerscope-samples` command, which records sample programs with known bugs: `demo`, `list`, `run` and `kernel`.
 
 mod commands;
 

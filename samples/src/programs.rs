@@ -1,4 +1,4 @@
-//! The programs of the lecture, and mistakes that the paper on Raft warns of: each right and, where it shows a mistake, wrong.
+//! The sample programs, correct or with a known bug. They follow lecture 5 of MIT 6.824 (2020) and the Raft paper.
 
 pub mod bank_split_lock;
 pub mod buffered_channel;

@@ -1,5 +1,5 @@
-//! All programs with their variants, and what must be found in each: the one list that the command line and the tests
-//! read.
+//! The list of all sample programs, with their variants (such as `buggy` and `fixed`) and the findings that each must
+//! produce. Both the command line and the tests read this list.
 
 use crate::lab::mistake::Mistake;
 use crate::programs::{
@@ -12,12 +12,12 @@ use crate::programs::{
     wait_group, wait_group_add_inside, wait_without_loop,
 };
 
-/// A program of the lecture, or a mistake that the paper warns of.
+/// A sample program from the 6.824 lecture, or one that shows a bug that the Raft paper warns of.
 #[derive(Debug)]
 pub struct Sample {
     /// Its name on the command line.
     pub name: &'static str,
-    /// When the lecture shows it, minutes and seconds; or where the paper on Raft speaks of it.
+    /// Its time in the lecture, as minutes and seconds, or its section or figure in the Raft paper.
     pub lecture: &'static str,
     /// What it is about, in one line.
     pub summary: &'static str,
@@ -30,12 +30,12 @@ pub struct Sample {
 pub struct Variant {
     /// `buggy`, `fixed`, or what else there is.
     pub name: &'static str,
-    /// The program. An error is the verdict of its own tester; after one that begins with "hung: ", threads are stuck.
+    /// Runs the program with a seed. An error means that its own test failed; after "hung: ...", threads are stuck.
     pub run: fn(u64) -> Result<(), String>,
-    /// The detectors whose findings must come, of severity error or warning, and that no other finding causes: exactly
-    /// these.
+    /// The detectors that must report the root causes among the errors and warnings. No other detector may report a
+    /// root cause.
     pub expect: &'static [&'static str],
-    /// Those that must come as consequences or as suspicions; further ones may, if any is named here or above.
+    /// Detectors that must report a consequence or an `info` finding. Others may too, unless both lists are empty.
     pub also: &'static [&'static str],
 }
 

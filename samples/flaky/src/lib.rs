@@ -1,4 +1,4 @@
-//! An account that two threads can overdraw, about once in a few thousand runs.
+//! A test subject for the simulator: a bank account that two threads overdraw about once in a few thousand runs.
 
 use std::sync::Mutex;
 

@@ -1,4 +1,4 @@
-//! Withdraws the amount in its argument once a day, until the account is empty.
+//! A test program for the simulator. It withdraws the amount in its argument once a day, until the account is empty.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Tests that hang or fail. A comment marks the line that each report must show.
+//! Tests that hang or fail on purpose, as input for the simulator. A comment marks the line that each report must show.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
 use std::sync::{Arc, Condvar, Mutex, mpsc};

@@ -1,4 +1,4 @@
-//! Tests of tokio and parking_lot, as they are.
+//! Tests that use unmodified tokio and parking_lot, as input for the simulator. Some are correct, and some have bugs.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
@@ -36,7 +36,7 @@ async fn correct_echo_on_workers() {
     echo().await;
 }
 
-/// Only a delay can fail it, and that must not count.
+/// Only an injected delay can make this test fail, which must not count as a failure.
 #[tokio::test(flavor = "multi_thread")]
 async fn correct_if_the_task_is_quick() {
     let state = Arc::new(parking_lot::Mutex::new(0));

@@ -1,4 +1,4 @@
-//! Correct tests that cannot be simulated. None of them sends anything beyond loopback.
+//! Correct tests that cannot be simulated, because they use outside resources. None sends anything beyond loopback.
 
 use std::fs::File;
 use std::net::{TcpStream, UdpSocket};

@@ -1,4 +1,4 @@
-//! A test binary without Rust's harness. It must be simulated as a whole, and never be asked for a list.
+//! A test binary without Rust's test harness. The simulator must run it as a whole, and never pass it `--list`.
 
 fn main() {
     assert!(std::env::args().all(|word| word != "--list"));

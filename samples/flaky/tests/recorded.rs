@@ -1,4 +1,4 @@
-//! Tests that use the `peerscope` crate beside untracked locks and threads.
+//! Tests for the simulator that record events with the `peerscope` crate and also use untracked locks and threads.
 
 use std::sync::Mutex;
 use std::thread::{scope, sleep};

@@ -1,4 +1,4 @@
-//! What a program can tell about its system. These pass both on the kernel and in a simulation.
+//! Tests of how sockets, files and threads behave. They must pass both on the real kernel and in the simulator.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream, UdpSocket};

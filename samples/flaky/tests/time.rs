@@ -1,4 +1,4 @@
-//! Correct tests that need a simulation: they are slow, or they print what the seed decides.
+//! Correct tests that need the simulator: they are slow in real time, or print values that depend on its seed.
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -56,7 +56,7 @@ fn choices() {
     println!("choices: {order:?} {:?} {:?} {ticks}", HashSet::<u8>::from_iter(0..20), SystemTime::now());
 }
 
-/// Only a delay can fail it, and that must not count.
+/// Only an injected delay can make this test fail, which must not count as a failure.
 #[test]
 fn a_reply_comes_in_time() {
     let (state, (sender, receiver)) = (Mutex::new(1), mpsc::channel());

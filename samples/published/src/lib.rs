@@ -1,4 +1,4 @@
-//! What the programs have in common: their command line, and where they record.
+//! Shared setup for the examples that trace third-party crates: parses their command line and starts recording.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -7,15 +7,15 @@ use std::process::exit;
 use lexopt::prelude::*;
 use peerscope::Builder;
 
-/// Reads the command line, `[--fault] [-o FILE]`, and begins to record: into that file, else where the environment says, else into
-/// `NAME.pscope`. Gives whether the program is to make its mistake.
+/// Parses the command line, `[--fault] [-o FILE]`, and starts recording to that file, or else to the file that the
+/// environment names, or else to `NAME.pscope`. Returns whether the program should run with its bug.
 ///
-/// Ends the process if the command line is wrong, or if nothing can be recorded.
+/// Exits the process if the command line is invalid, or if recording cannot start.
 pub fn begin(name: &str) -> bool {
     begin_with(name, &["fault"]).is_some()
 }
 
-/// As [`begin`], for a program that can go wrong in several ways. Gives the one that is asked for.
+/// Like [`begin`], for a program with several bugs. Returns the one that the command line selects.
 pub fn begin_with<'m>(name: &str, mistakes: &[&'m str]) -> Option<&'m str> {
     let begun = parse(mistakes).map_err(|error| error.to_string()).and_then(|(mistake, output)| {
         let path = match output {

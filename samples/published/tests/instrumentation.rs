@@ -1,8 +1,8 @@
-//! What it costs to instrument somebody else's crate: the lines of each program that are there for the trace only. `use` lines
-//! are not counted, as for the Raft of the workspace.
+//! Counts the lines that each third-party example needs only for tracing, and checks the counts in the benchmarks page.
+//! `use` lines are not counted, just as for the workspace's own Raft.
 //!
-//! Counted is each statement, field or function whose first line names something of ours, a `peer`, a `layer`, or what is called `trace` or
-//! `Tracked`, down to its last bracket.
+//! A statement, field or function counts, up to its closing bracket, if its first line names a Peerscope item, `peer`,
+//! `layer`, `Tracked`, or a name that starts with `trace`.
 
 use std::fs;
 use std::path::{Path, PathBuf};

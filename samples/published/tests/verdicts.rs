@@ -1,5 +1,5 @@
-//! Each program, run as a user would run it, without its mistake and with it, and judged: the findings of severity error and
-//! warning that no other finding causes must be exactly those named here.
+//! Runs each third-party example with and without its bug, and checks the trace. The root causes among the errors and
+//! warnings (the findings that no other finding causes) must be exactly those listed here.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! `demo`: records a Raft cluster with two leaders and prints the report.
+//! The `demo` subcommand, which records a Raft cluster that elects two leaders and prints the report on it.
 
 use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! `kernel`: a published bug, recorded in a process of its own, which is ended when it hangs; without a name, all of
-//! them.
+//! The `kernel` subcommand, which records a kernel: a minimal version of a published concurrency bug. The kernel runs
+//! in a child process, which is killed if it hangs. Without a name, the subcommand lists all kernels.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use super::run::Options;
 /// A kernel as it was written, and repaired; `unpromised` is another name for `buggy`.
 const VARIANTS: [&str; 3] = ["buggy", "fixed", "unpromised"];
 
-/// What a user asks for.
+/// Records the named kernel, or lists all kernels.
 pub(crate) fn kernel(name: Option<&str>, options: &Options) -> Result<(), String> {
     let Some(name) = name else {
         // A reader that has seen enough and closed the pipe is no error.
@@ -69,7 +69,7 @@ fn record(kernel: &Kernel, variant: &str, path: &Path) -> Result<bool, String> {
     if hangs || panicked || status.success() { Ok(hangs) } else { Err(format!("{} failed: {status}", kernel.name)) }
 }
 
-/// Waits until the process has ended, or nothing in it can move any more: whether it hangs.
+/// Waits until the process exits or all its threads are blocked for good. Returns whether it hangs.
 fn until_still(child: &mut Child, trace: &Path) -> std::io::Result<bool> {
     /// How often it is looked. What is seen decides, not how long it takes.
     const PACE: Duration = Duration::from_millis(1);

@@ -1,4 +1,4 @@
-//! `kernel` in a build without the feature `kernels`, for which channels of crossbeam would have to be built.
+//! A stub of the `kernel` subcommand for builds without the `kernels` feature, which would need crossbeam's channels.
 
 use super::run::Options;
 

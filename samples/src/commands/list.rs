@@ -1,4 +1,4 @@
-//! `list`: the registry as a table for people, or as JSON for programs (the form is a contract).
+//! The `list` subcommand, which prints all samples as a table or as JSON. The JSON format is a stable interface.
 
 use std::io::Write as _;
 

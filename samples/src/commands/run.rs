@@ -1,4 +1,4 @@
-//! `run`: one variant of one sample, recorded.
+//! The `run` subcommand, which runs one variant (such as `buggy` or `fixed`) of a sample program and records its trace.
 
 use std::path::PathBuf;
 
@@ -28,7 +28,7 @@ impl Options {
     }
 }
 
-/// Runs the sample in this process. That its own tester is not content is what a buggy sample is for, and no error here.
+/// Runs the sample in this process. A failure of the sample's own test is expected of a bug, and is not an error.
 pub(crate) fn run(name: &str, options: &Options) -> Result<(), String> {
     let (sample, variant) = choose(name, options)?;
     start_recorder(options, sample, variant)?;
@@ -58,7 +58,7 @@ fn choose(name: &str, options: &Options) -> Result<(&'static Sample, &'static Va
     Ok((sample, variant))
 }
 
-/// Records where the command line says; else where the environment says; else into the working directory.
+/// Starts recording to the `--output` file, or else to the one in the environment, or else in the working directory.
 fn start_recorder(options: &Options, sample: &Sample, variant: &Variant) -> Result<(), String> {
     let path = match &options.output {
         Some(path) => path.clone(),

@@ -1,4 +1,4 @@
-//! AB-BA: two tasks take two locks, each in its own order.
+//! Minimal versions of published AB-BA deadlocks, in which two tasks acquire the same two locks in opposite orders.
 
 use peerscope::sync::{Mutex, RwLock};
 
@@ -21,7 +21,7 @@ pub(super) fn cockroach_7504(mistake: bool) {
     *lease.lock().unwrap() += 1;
 }
 
-/// Heartbeats are sent under the store's lock, and tell each replica; a replica that ticks adds to the heartbeats.
+/// Heartbeats are sent under the queue's lock and lock each replica. A ticking replica locks itself and then the queue.
 pub(super) fn cockroach_10214(mistake: bool) {
     let (heartbeats, raft) = (shared(Mutex::named("heartbeats", 0)), shared(Mutex::named("raft", 0)));
     let queued = heartbeats.lock().unwrap();
@@ -32,8 +32,8 @@ pub(super) fn cockroach_10214(mistake: bool) {
     *raft.lock().unwrap() += 1;
 }
 
-/// Each URL has a lock of its own, in a map that has one, too. Who waits for the URL keeps the map, in which the one who
-/// wants to release the URL has to look it up.
+/// Each URL has a lock, stored in a map that has its own lock. A task holds the map's lock while it waits for a URL.
+/// The URL's holder needs the map to release it.
 pub(super) fn hugo_3251(mistake: bool) {
     let (urls, url) = (shared(RwLock::named("URLs", 1)), shared(Mutex::named("URL", 0)));
     let fetched = url.lock().unwrap();
@@ -48,7 +48,7 @@ pub(super) fn hugo_3251(mistake: bool) {
     drop(fetched);
 }
 
-/// A cacher lists what there is under its lock and puts it into the cache; the cache tells its cacher of each event.
+/// A cacher fills the cache while holding its own lock. The cache calls the cacher back under the cache's lock.
 pub(super) fn kubernetes_13135(mistake: bool) {
     let (cacher, cache) = (shared(Mutex::named("cacher", 0)), shared(Mutex::named("watch cache", 0)));
     let listing = cacher.lock().unwrap();
@@ -62,8 +62,8 @@ pub(super) fn kubernetes_13135(mistake: bool) {
     *cache.lock().unwrap() += *listing;
 }
 
-/// An informer asks its queue, under its lock, whether it is in step. The queue calls the informer, under its own, for
-/// each thing that it hands out. And who wants to stop the informer waits, too.
+/// An informer holds its lock while it asks its queue whether it is synced. The queue holds its own lock while it calls
+/// the informer for each item. A task that tries to stop the informer blocks too.
 pub(super) fn kubernetes_30872(mistake: bool) {
     let (informer, queue) = (shared(Mutex::named("informer", 0)), shared(Mutex::named("queue", 0)));
     let _in_step = informer.lock().unwrap();

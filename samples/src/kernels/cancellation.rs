@@ -1,4 +1,4 @@
-//! Cancellation: a task waits to be told that all is over, or was told, and leaves somebody behind who was not.
+//! Minimal versions of published cancellation bugs: a task is never told to stop, or stops and leaves another waiting.
 
 use std::mem;
 
@@ -6,8 +6,8 @@ use peerscope::crossbeam::channel::{select, select_biased};
 
 use super::stage::{Channel, channel, start};
 
-/// Commands are waited for one by one. If that is cancelled, somebody else takes their answers; but who would send them has
-/// heard of it, too.
+/// Commands are awaited one by one. After cancellation, another task drains their replies, but the sender has also seen
+/// the cancellation and sends none.
 pub(super) fn cockroach_10790(mistake: bool) {
     let (answers, cancelled) =
         ([channel("first answer", 0), channel("second answer", 0)], channel::<()>("cancelled", 0));
@@ -52,7 +52,7 @@ pub(super) fn cockroach_13755(mistake: bool) {
     }
 }
 
-/// Who dials gives up; the half-made connection tries on.
+/// The dialer gives up, but the half-open connection keeps retrying.
 pub(super) fn grpc_862(mistake: bool) {
     let (closed, retry) = (channel::<()>("closed", 0), channel::<()>("retry", 0));
     start("connect", || {
@@ -82,7 +82,7 @@ pub(super) fn istio_18454(mistake: bool) {
     reset.close();
 }
 
-/// A watch that failed sends its error as a result. Who stops it gives it the error, and takes no result.
+/// A failed watch sends its error as a result. The task that stops the watch causes that error, and receives no result.
 pub(super) fn kubernetes_25331(mistake: bool) {
     let (errors, results, cancelled) = (channel("errors", 0), channel("results", 0), channel::<()>("cancelled", 0));
     start("watch", move || {

@@ -1,11 +1,11 @@
-//! Captured variables: threads that a loop starts share what each of them takes for its own.
+//! Minimal versions of published bugs in which threads started by a loop accidentally share a captured variable.
 
 use peerscope::sync::Shared;
 
 use super::stage::{shared, start};
 
-/// Starts a thread for each value. In Go (before 1.22) a loop has one variable for all its rounds, and a closure sees what is in it by
-/// the time that it looks. Three kernels are no more than this.
+/// Starts a thread for each value. Before Go 1.22, all iterations of a loop share one variable, and a closure sees the
+/// value that it has when the closure runs. Three kernels consist of only this.
 fn for_each(name: &'static str, values: [u32; 3], mistake: bool) {
     let variable = shared(Shared::named(name, 0));
     for value in values {
@@ -31,7 +31,7 @@ pub(super) fn moby_27037(mistake: bool) {
     for_each("version", [17, 18, 19], mistake);
 }
 
-/// Several nodes are rated at once. Who rates one writes the ratings of all.
+/// Several nodes are rated in parallel, but each thread writes the ratings of all nodes.
 pub(super) fn kubernetes_70892(mistake: bool) {
     let ratings = shared([Shared::named("first rating", 0), Shared::named("second rating", 0)]);
     for node in 0..ratings.len() {

@@ -1,10 +1,10 @@
-//! Channels: a task sends or receives, and its partner has gone, or never came.
+//! Minimal versions of published channel bugs: a send or receive blocks forever, as no task is at the other end.
 
 use peerscope::crossbeam::channel::{select, select_biased};
 
 use super::stage::{channel, start};
 
-/// Raft sends events to the store, which answers each by a callback; and Raft takes those only when all events are out.
+/// Raft sends events to the store, which replies to each with a callback. Raft receives those only after its last send.
 pub(super) fn cockroach_2448(mistake: bool) {
     let (events, callbacks) = (channel("events", if mistake { 0 } else { 2 }), channel("callbacks", 0)); // the mistake: no queue
     start("store", || (0..2).for_each(|_| callbacks.send(events.receive())));
@@ -12,7 +12,7 @@ pub(super) fn cockroach_2448(mistake: bool) {
     callbacks.take(2);
 }
 
-/// A compactor is woken through a channel with room for one; it is full when the compactor starts.
+/// A compactor is woken through a channel of capacity 1, which is already full when the compactor starts.
 pub(super) fn cockroach_24808(mistake: bool) {
     let suggestions = channel("suggestions", 1);
     suggestions.send("left from before");
@@ -64,7 +64,7 @@ pub(super) fn cockroach_35931(mistake: bool) {
     }
 }
 
-/// Spans are split and handed on until all are done; the one who takes them stops when he is cancelled.
+/// A producer sends spans until all are done, but the consumer stops receiving when it is canceled.
 pub(super) fn cockroach_18101(mistake: bool) {
     let (ready, cancelled) = (channel("ready for import", 1), channel::<()>("cancelled", 0));
     start("scatter", move || {
@@ -163,7 +163,7 @@ pub(super) fn istio_17860(mistake: bool) {
     });
 }
 
-/// A request has a time limit. When it is up, nobody wants to know any more how the request went.
+/// A request has a timeout. After it expires, no task receives the request's result.
 pub(super) fn kubernetes_5316(mistake: bool) {
     let room = if mistake { 0 } else { 1 }; // the mistake: room for none
     let (answered, failed, time_is_up) =
@@ -233,7 +233,7 @@ pub(super) fn moby_33293(mistake: bool) {
     wait().receive();
 }
 
-/// A function runs another one in the background and returns a channel for its result, which not everybody wants.
+/// A function runs work in the background and returns a channel for the result, which some callers never read.
 pub(super) fn moby_4395(mistake: bool) {
     let in_background = |work: fn() -> u32| {
         let result = channel("result", if mistake { 0 } else { 1 }); // the mistake: waits for somebody who wants it

@@ -1,11 +1,11 @@
-//! A channel and a lock: a task holds a lock while it waits on a channel, and its partner needs the lock to come there.
+//! Minimal versions of published deadlocks in which a task blocks on a channel while holding a lock its partner needs.
 
 use peerscope::crossbeam::channel::select;
 use peerscope::sync::{Mutex, RwLock};
 
 use super::stage::{channel, shared, start};
 
-/// Updates are merged by a task that takes the lock for each. Who stops it keeps the lock until it has ended.
+/// A task takes the lock to merge each update. The task that stops it holds the lock while it waits for it to end.
 pub(super) fn etcd_6873(mistake: bool) {
     let (updates, done) = (channel("updates", 1), channel::<()>("done", 0));
     let merged = shared(Mutex::named("broadcasts", 0));
@@ -24,8 +24,8 @@ pub(super) fn etcd_6873(mistake: bool) {
     done.receive();
 }
 
-/// A balancer announces addresses under its lock. Who hears of them tears connections down, which tells the balancer; and
-/// who closes the balancer waits as well.
+/// A balancer sends addresses under its lock. The receiver tears down connections, which needs the same lock. A task
+/// that closes the balancer blocks too.
 pub(super) fn etcd_7443(mistake: bool) {
     let (addresses, pinned) = (channel("addresses", 1), shared(Mutex::named("balancer", 0)));
     let balancer = pinned.lock().unwrap();
@@ -59,7 +59,7 @@ pub(super) fn etcd_7492(mistake: bool) {
     added.take(2);
 }
 
-/// Clients go from round to round; the leader opens the next one. A follower waits for that under the lock of all.
+/// Clients advance in rounds, and the leader opens each. A follower waits for that while holding the shared lock.
 pub(super) fn etcd_7902(mistake: bool) {
     let (next, round) = (channel::<()>("next round", 0), shared(Mutex::named("round", 1)));
     start("follower", move || {
@@ -73,7 +73,7 @@ pub(super) fn etcd_7902(mistake: bool) {
     next.close();
 }
 
-/// Addresses are sent under a lock. Who has received one takes the lock before he receives the next.
+/// Addresses are sent under a lock, which the receiver takes between two receives.
 pub(super) fn grpc_1353(mistake: bool) {
     let (addresses, balancer) = (channel("addresses", 0), shared(Mutex::named("round robin", 0)));
     let updates = start("updates", move || {
@@ -108,7 +108,7 @@ pub(super) fn grpc_1460(mistake: bool) {
     awaken.send("there is a stream");
 }
 
-/// A handler tells under a lock that it was called; who waits for that takes the lock first.
+/// A handler holds a lock while it signals that it was called. The task that waits for the signal takes the lock first.
 pub(super) fn istio_16224(mistake: bool) {
     let (called, handled) = (channel("called", 0), shared(Mutex::named("test", 0)));
     start("handler", || {
@@ -197,7 +197,7 @@ pub(super) fn kubernetes_10182(mistake: bool) {
     announced.receive();
 }
 
-/// Who has taken a notification waits, with the lock, until all is over; but first somebody wants to add another one.
+/// A task holds the lock while it waits for shutdown, but shutdown comes only after another task has taken that lock.
 pub(super) fn kubernetes_26980(mistake: bool) {
     let (stop, added) = (channel::<()>("stop", 0), channel::<()>("added", 0));
     let pending = shared(Mutex::named("notifications", 1));

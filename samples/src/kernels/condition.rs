@@ -1,10 +1,10 @@
-//! Condition variables: a task sleeps, and nobody wakes it, or not for what it waits for.
+//! Minimal versions of published condition variable bugs: a waiter is never notified, or its condition never holds.
 
 use peerscope::sync::{Condvar, Mutex, Shared};
 
 use super::stage::{channel, shared, start};
 
-/// Plugins are told that there is a new sort of them, so that each must be activated anew.
+/// Plugins are marked inactive when a new plugin type is registered, and are never activated again.
 pub(super) fn moby_29733(mistake: bool) {
     let (is_active, changed) = (shared(Mutex::named("plugin", true)), shared(Condvar::named("activated")));
     *is_active.lock().unwrap() = false;
@@ -15,7 +15,7 @@ pub(super) fn moby_29733(mistake: bool) {
     }
 }
 
-/// A plugin fails to start. All who wait for it are told, and look whether it has started.
+/// A plugin fails to start. Its waiters are notified, but check only whether it has started.
 pub(super) fn moby_30408(mistake: bool) {
     #[derive(Default)]
     struct Plugin {
@@ -50,7 +50,7 @@ pub(super) fn kubernetes_11298(mistake: bool) {
     woken.receive();
 }
 
-/// Who follows a file stops, and waits until its watch is gone; the events that lead to that are for him to take.
+/// A file's follower stops, and waits for its watch to be removed. That needs the events that it no longer receives.
 pub(super) fn moby_27782(mistake: bool) {
     let (is_watched, removed) = (shared(Mutex::named("watch", true)), shared(Condvar::named("removed")));
     let events = channel("events", 0);
@@ -65,7 +65,7 @@ pub(super) fn moby_27782(mistake: bool) {
     drop(removed.wait_while(is_watched.lock().unwrap(), |watched| *watched).unwrap());
 }
 
-/// A latch is set without the lock of those who wait for it: right after one has looked, and before it waits.
+/// A latch is set without the waiters' lock, just after a waiter has checked it and before that waiter blocks.
 pub(super) fn rayon_latch(mistake: bool) {
     let (lock, changed) = (shared(Mutex::named("latch", ())), shared(Condvar::named("latch is set")));
     let is_set = shared(Shared::named("set", false));

@@ -1,7 +1,7 @@
-//! Data races: two threads touch one plain variable, one of them writes, and nothing orders the two.
+//! Minimal versions of published data races: two threads access a variable without synchronization, and one writes.
 //!
-//! Go's variables are plain, and in Rust `Shared` stands for them. Each thread here has ended before the next one begins; still the
-//! trace shows that nothing in the program makes it so.
+//! `Shared` stands in for Go's plain variables. Each thread here happens to end before the next one starts, but the
+//! trace shows that nothing in the program enforces that order.
 
 use std::fmt::Debug;
 
@@ -84,7 +84,7 @@ pub(super) fn grpc_1748(mistake: bool) {
     time_out.set(20);
 }
 
-/// A resolver reports as soon as it is built, and is asked again at once: before whoever had it built has stored it.
+/// A resolver reports as soon as it is built, and is called again before its creator has stored it.
 pub(super) fn grpc_3090(mistake: bool) {
     let resolver = guarded("resolver", None::<u32>);
     start("resolve now", || {
@@ -95,7 +95,7 @@ pub(super) fn grpc_3090(mistake: bool) {
     resolver.value.set(Some(1));
 }
 
-/// The labels of a workload are replaced under the lock of all clients, which is only read for that; who pushes routes takes none.
+/// A workload's labels are replaced under a read lock only, and the task that pushes routes reads them with no lock.
 pub(super) fn istio_16742(mistake: bool) {
     let (clients, labels) = (shared(RwLock::named("clients", ())), shared(Shared::named("labels", "old")));
     start("push routes", move || {
@@ -120,8 +120,8 @@ pub(super) fn istio_8144(mistake: bool) {
     count.value.get();
 }
 
-/// A cache counts its writes by atomic operations, and hands its statistics out as plain memory. Rust has no such mixture: here
-/// only who counts takes the lock.
+/// A cache counts its writes atomically, but returns its statistics with plain reads. Rust cannot mix the two, so here
+/// only the increment takes the lock.
 pub(super) fn istio_8214(mistake: bool) {
     let writes = guarded("writes", 0);
     let check = move || {
@@ -171,7 +171,7 @@ pub(super) fn kubernetes_89164(mistake: bool) {
     dispatch(buffer, mistake);
 }
 
-/// A thread takes those from a queue who have waited long enough. A test looks one of them up.
+/// A thread removes the entries whose backoff has expired from a queue, while a test looks one of them up.
 pub(super) fn kubernetes_79631(mistake: bool) {
     let queue = guarded("backoff queue", vec!["pod"]);
     start("flush", || {
@@ -242,7 +242,7 @@ pub(super) fn kubernetes_82239(mistake: bool) {
     }
 }
 
-/// Whoever needs credentials first makes their provider; several do at once.
+/// The first task that needs credentials creates their provider, and several tasks do so at once.
 pub(super) fn kubernetes_82550(mistake: bool) {
     let (provider, made) = (shared(Shared::named("provider", None)), shared(Once::named("provider is made")));
     let make = || {
@@ -276,7 +276,7 @@ pub(super) fn serving_3148(mistake: bool) {
     }
 }
 
-/// Work is queued and then counted. Who has done it counts down, perhaps before that.
+/// Work is queued and then counted. The worker may decrement the count before it has been incremented.
 pub(super) fn serving_6472(mistake: bool) {
     let (queue, pending) = (shared(Mutex::named("queue", Vec::new())), shared(Shared::named("pending", 0)));
     let count = || pending.update(|pending| pending + 1);

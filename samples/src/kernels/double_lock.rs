@@ -1,4 +1,4 @@
-//! Double locks: a task asks for a lock that it has, or that somebody took with him when he ended.
+//! Minimal versions of published bugs in which a task acquires a lock that it already holds or that was leaked.
 
 use std::mem;
 
@@ -17,7 +17,7 @@ pub(super) fn cockroach_584(mistake: bool) {
     }
 }
 
-/// A logger cannot create its file, and wants to log that before it exits.
+/// A logger fails to create its file, and tries to log that failure while it holds its own lock.
 pub(super) fn cockroach_9935(mistake: bool) {
     let log = Mutex::named("log", Vec::new());
     let exit = |why| log.lock().unwrap().push(why);
@@ -29,8 +29,8 @@ pub(super) fn cockroach_9935(mistake: bool) {
     exit("cannot create the file");
 }
 
-/// A statement reads the system's configuration, and so does the cache that it asks; an update comes in between. The
-/// lock had two names, which hid that it is one.
+/// A statement read-locks the system configuration, and so does a cache that it calls. A writer arrives in between. The
+/// lock had two names, which hid that it was the same lock.
 pub(super) fn cockroach_16167(mistake: bool) {
     let config = shared(RwLock::named("system config", 0));
     let condition = config;
@@ -42,7 +42,7 @@ pub(super) fn cockroach_16167(mistake: bool) {
     drop(config.read().unwrap());
 }
 
-/// Who finds the client closed returns without releasing it.
+/// A caller that finds the client closed returns without unlocking it.
 pub(super) fn etcd_5509(mistake: bool) {
     let client = shared(RwLock::named("client", None::<u32>));
     start("get", move || {
@@ -54,7 +54,7 @@ pub(super) fn etcd_5509(mistake: bool) {
     *client.write().unwrap() = Some(1);
 }
 
-/// A client holds its lock to write the endpoints, and asks the leader for them through itself.
+/// A client holds its write lock to update the endpoints, and calls one of its own methods, which read-locks it.
 pub(super) fn etcd_6708(mistake: bool) {
     let endpoints = RwLock::named("endpoints", vec![1, 2]);
     let leader = || endpoints.read().unwrap().first().copied();
@@ -66,7 +66,7 @@ pub(super) fn etcd_6708(mistake: bool) {
     }
 }
 
-/// A lease is renewed under the lock, and so is the checkpoint written to which that leads.
+/// A lease is renewed under the lock, and the checkpoint that this triggers takes the same lock.
 pub(super) fn etcd_10492(mistake: bool) {
     struct Lessor {
         leases: Mutex<u32>,
@@ -82,7 +82,7 @@ pub(super) fn etcd_10492(mistake: bool) {
     (lessor.checkpoint)(&lessor);
 }
 
-/// A timer deletes a connection that is not used; if it is used again, there is nothing to do, not even to unlock.
+/// A timer deletes an unused connection. If the connection is in use again, the timer returns without unlocking.
 pub(super) fn grpc_3017(mistake: bool) {
     let is_used = shared(Mutex::named("connection cache", true));
     start("timer", move || {
@@ -110,7 +110,7 @@ pub(super) fn grpc_795(mistake: bool) {
     stop();
 }
 
-/// The words of a page are counted once. Who renders its short codes has the page's lock, and counts them, too.
+/// A page's words are counted once, under its lock. Rendering short codes holds that lock, and also counts the words.
 pub(super) fn hugo_5379(mistake: bool) {
     let content = shared(Mutex::named("content", ()));
     let counted = shared(Once::named("word count"));
@@ -122,7 +122,7 @@ pub(super) fn hugo_5379(mistake: bool) {
     count_words(true);
 }
 
-/// Where there is no deleted device, the search for them ends with the lock in its hands.
+/// If there is no deleted device, the cleanup returns while still holding the lock.
 pub(super) fn moby_17176(mistake: bool) {
     let deleted = shared(Mutex::named("devices", 0));
     let clean_up = || {
@@ -166,7 +166,7 @@ pub(super) fn moby_7559(mistake: bool) {
     });
 }
 
-/// Addresses are cleared under the lock, and those who are told of it read them.
+/// Addresses are cleared under the write lock, and the listeners that are notified then read-lock them.
 pub(super) fn syncthing_4829(mistake: bool) {
     let addresses = RwLock::named("mapping", vec!["external"]);
     let notify = || drop(addresses.read().unwrap());
@@ -178,7 +178,7 @@ pub(super) fn syncthing_4829(mistake: bool) {
     notify();
 }
 
-/// What stands between `match` and its arms lives as long as they do: here the guard of the client that is written in one.
+/// A temporary in the scrutinee of a `match` lives through all arms. Here it is a read guard, and an arm write-locks.
 pub(super) fn tikv_match(mistake: bool) {
     let client = RwLock::named("client", 2);
     let connect = |members: u32| if members > 1 { Ok(members) } else { Err("nobody to talk to") };
@@ -194,7 +194,7 @@ pub(super) fn tikv_match(mistake: bool) {
     }
 }
 
-/// A value that is made at its first use needs itself to be made.
+/// The initializer of a lazy value uses that same value.
 pub(super) fn lazy_static_once(mistake: bool) {
     let made = Once::named("value");
     made.call_once(|| {

@@ -1,8 +1,8 @@
-//! Programs in which all goes well: by luck, or because it must.
+//! Pairs of programs that test bug prediction. Both run correctly: one by lucky timing, and the other by design.
 //!
-//! Each mistake here stands beside a program that looks as guilty and is not. Whoever judges by a single rule (two orders of two locks, a
-//! variable without its lock) takes the one for the other. `--predict` must find all of the first, though nothing goes wrong in the
-//! run that it is shown, and say nothing of the second.
+//! Each buggy program has a correct twin that looks equally suspicious. A simple rule, such as "two locks in opposite
+//! orders" or "a variable accessed without its lock", cannot tell them apart. `--predict` must report every buggy
+//! program, although nothing goes wrong in the recorded run, and must report none of the correct ones.
 
 mod locks;
 mod variables;

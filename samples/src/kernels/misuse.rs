@@ -1,4 +1,4 @@
-//! Misuse: of a channel that is closed, of a group that is counted out, of a test that is over.
+//! Minimal versions of published bugs that misuse a closed channel, a wait group's counter, or a test that has ended.
 
 use peerscope::crossbeam::channel::named_bounded;
 use peerscope::sync::{Mutex, Shared, WaitGroup};
@@ -30,8 +30,8 @@ pub(super) fn istio_8967(mistake: bool) {
     }
 }
 
-/// The status is the last that is written to a stream, and closes it. The handler writes on. (Who sends on a closed channel falls
-/// in Go; in Rust it does if it takes for granted that somebody receives.)
+/// Writing the status closes a stream, but the handler keeps writing. In Go, a send on a closed channel panics. In
+/// Rust, it panics if the result is unwrapped.
 pub(super) fn grpc_1687(mistake: bool) {
     let (writes, stream) = named_bounded("writes", 1);
     start("handler", move || {
@@ -44,7 +44,7 @@ pub(super) fn grpc_1687(mistake: bool) {
     });
 }
 
-/// A pool of workers is told that there will be no more work. Somebody else has some.
+/// A worker pool is shut down while another task still submits work to it.
 pub(super) fn serving_3068(mistake: bool) {
     let (work, workers) = named_bounded("work", 5);
     let caller = move || {
@@ -59,7 +59,7 @@ pub(super) fn serving_3068(mistake: bool) {
     start("caller", caller);
 }
 
-/// Who watches a service closes the channel of its news when it ends, which may be at once. Its manager has news.
+/// A service's watcher closes its update channel when it ends, which may be at once. Its manager still sends an update.
 pub(super) fn serving_5865(mistake: bool) {
     let (news, watched) = named_bounded("destinations", 0);
     start("manager", move || {
@@ -105,7 +105,7 @@ pub(super) fn kubernetes_13058(mistake: bool) {
     start("controller", move || (0..3 + u32::from(mistake)).for_each(|_| deletions.done())); // the mistake: one too many
 }
 
-/// A command has had its time, and what it said so far is read. Who copies that still writes.
+/// A command times out and its output so far is read, while the task that copies the output is still writing.
 pub(super) fn moby_18412(mistake: bool) {
     let (output, copied) = (shared(Shared::named("output", "")), shared(WaitGroup::named("output is copied")));
     copied.add(1);
@@ -119,7 +119,7 @@ pub(super) fn moby_18412(mistake: bool) {
     output.get();
 }
 
-/// A test is over, and a thread that it has started logs by it.
+/// A thread logs through a test that has already ended.
 pub(super) fn serving_4908(mistake: bool) {
     let (is_over, watcher) = (shared(Shared::named("test is over", false)), shared(WaitGroup::named("watcher")));
     watcher.add(1);
@@ -133,7 +133,7 @@ pub(super) fn serving_4908(mistake: bool) {
     is_over.set(true);
 }
 
-/// The same, where the test has a lock for that and finds out who comes too late.
+/// The same, but the test guards that flag with a lock and detects the late call.
 pub(super) fn serving_6171(mistake: bool) {
     let is_over = shared(Mutex::named("test", false));
     let end = || *is_over.lock().unwrap() = true;

@@ -1,4 +1,4 @@
-//! Read-write-read: somebody who reads a lock reads it again, and in between somebody else has asked to write.
+//! Minimal versions of published `RwLock` deadlocks: a reader locks again after a writer has started to wait.
 
 use std::fmt;
 
@@ -20,7 +20,7 @@ pub(super) fn cockroach_3710(mistake: bool) {
     queue.extend((0..known).map(|_| raft_status()));
 }
 
-/// A lookup logs the cache that it reads; and to be shown, the cache reads itself.
+/// A lookup logs the cache while it holds the read lock, and formatting the cache takes the read lock again.
 pub(super) fn cockroach_6181(mistake: bool) {
     struct Cache(RwLock<u32>);
     impl fmt::Display for Cache {
@@ -37,8 +37,8 @@ pub(super) fn cockroach_6181(mistake: bool) {
     assert!(format!("looked up in {cache}").ends_with("ranges"));
 }
 
-/// Workers read the controller's lock while they wait for work. A reconfiguration wants to write it, and so the worker that
-/// would make work for the first gets it no more.
+/// Workers hold the controller's read lock while they wait for work. A reconfiguration then waits for the write lock,
+/// which blocks the task that would give them work.
 pub(super) fn kubernetes_58107(mistake: bool) {
     let controller = shared(RwLock::named("controller", 0));
     let (queue, filled) = (shared(Mutex::named("queue", 0)), shared(Condvar::named("filled")));

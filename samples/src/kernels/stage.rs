@@ -1,7 +1,7 @@
-//! What kernels are played on: threads that begin one after the other, and channels as Go has them.
+//! Helpers for the kernels (minimal versions of published bugs): threads that start in order, and Go-style channels.
 //!
-//! Each kernel needs its unlucky moment. [`start`] makes it happen: it comes back when the new thread waits (or has ended), so
-//! that whoever calls it knows how far that one has come. Nothing of this is in the trace, and no time is measured.
+//! Each kernel needs one particular interleaving. [`start`] forces it by returning only once the new thread has blocked
+//! or ended. This synchronization does not appear in the trace, and does not depend on timing.
 
 use std::sync::{Mutex, MutexGuard, PoisonError, mpsc};
 use std::thread::JoinHandle;
@@ -18,7 +18,7 @@ fn started() -> MutexGuard<'static, Vec<JoinHandle<()>>> {
     STARTED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Starts a thread, and comes back when it sleeps or has ended.
+/// Starts a thread, and returns once that thread has blocked or ended.
 #[track_caller]
 pub(super) fn start(name: &str, work: impl FnOnce() + Send + 'static) -> Sleeper {
     let (tell, told) = mpsc::channel();
@@ -52,15 +52,15 @@ pub(super) fn shared<T>(value: T) -> &'static T {
     Box::leak(Box::new(value))
 }
 
-/// A channel of which everybody has both ends, as in Go: nobody is gone before the whole program is, and only
-/// [`Channel::close`] closes it. In Rust it comes to that where both ends live in one struct.
+/// A Go-style channel: every user has both ends, so it never disconnects, and only [`Channel::close`] closes it. A Rust
+/// channel behaves like this when both of its ends live in one struct.
 pub(super) struct Channel<T: 'static> {
     sender: Mutex<Option<Sender<T>>>,
     /// What a `select!` receives from.
     pub(super) receiver: Receiver<T>,
 }
 
-/// A channel with room for so many values; with room for none, a send waits for whoever receives.
+/// Creates a channel with this capacity. With capacity 0, a send blocks until another thread receives.
 #[track_caller]
 pub(super) fn channel<T>(name: &'static str, capacity: usize) -> &'static Channel<T> {
     let (sender, receiver) = named_bounded(name, capacity);

@@ -1,4 +1,4 @@
-//! Wait groups: somebody waits for others who will never be done.
+//! Minimal versions of published wait group bugs, in which a task waits for a counter that never reaches zero.
 
 use peerscope::crossbeam::channel::select;
 use peerscope::sync::WaitGroup;
@@ -39,7 +39,7 @@ pub(super) fn cockroach_1055(mistake: bool) {
     workers.wait();
 }
 
-/// All workers are told to stop and waited for. One has just looked, and sends to another that has stopped.
+/// All workers are told to stop. One has just checked for that, and sends to another that has already stopped.
 pub(super) fn cockroach_1462(mistake: bool) {
     let (events, stop, workers) = (channel("events", 0), channel::<()>("stop", 0), shared(WaitGroup::named("workers")));
     workers.add(2);

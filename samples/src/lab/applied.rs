@@ -1,19 +1,19 @@
-//! What the peers' state machines were told to do, and whether they agree.
+//! Records the commands that each peer of the Raft lab applies to its state machine, and checks that the peers agree.
 
 use super::store::Store;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-/// Where a peer sends the commands that are committed.
+/// The state machine to which a peer applies committed commands.
 pub trait StateMachine: Send {
-    /// Does the command of this index. A peer calls it once per index, in order, with its lock held.
+    /// Applies the command at `index`. A peer calls this once per index, in order, with its lock held.
     fn apply(&mut self, index: u64, command: &str);
 
-    /// What all commands so far have come to.
+    /// Returns a snapshot of the current state.
     fn snapshot(&self) -> String;
 
-    /// Forgets all commands so far, and goes on from a snapshot that a machine of the same kind has taken after the command of this
-    /// index.
+    /// Replaces the state with a snapshot that a state machine of the same kind took after applying the command at
+    /// `last_index`.
     fn restore(&mut self, last_index: u64, state: &str);
 }
 

@@ -1,4 +1,4 @@
-//! Several peers on one network, and what a test may do to them.
+//! A test cluster of Raft peers on a simulated network. Tests use it to inject faults and to wait for agreement.
 
 use super::applied::Applied;
 use super::config::Config;
@@ -13,8 +13,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// How long a condition may take to come true. No working peer needs a hundredth of it; a verdict must not depend on a
-/// slow machine.
+/// The timeout for a condition. A working peer needs less than a hundredth of it, so that the verdict does not depend
+/// on the machine's speed.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// How often a condition is looked at.
@@ -103,14 +103,14 @@ impl Cluster {
         self.boot(peer);
     }
 
-    /// Pulls a peer's cable.
+    /// Disconnects a peer from the network.
     pub fn disconnect(&mut self, peer: usize) {
         self.fault("disconnect", &[peer]);
         self.connected[peer] = false;
         self.network.set_connected(peer, false);
     }
 
-    /// Plugs a peer's cable in again.
+    /// Reconnects a peer to the network.
     pub fn connect(&mut self, peer: usize) {
         self.fault("connect", &[peer]);
         self.connected[peer] = true;
@@ -147,8 +147,8 @@ impl Cluster {
         self.network.set_weather(Weather::SLOW);
     }
 
-    /// Fires a peer's timer, whether it is due or not: a leader sends heartbeats, everybody else stands for election. Does not
-    /// wait for what comes of it.
+    /// Fires a peer's timer, whether or not it is due: a leader sends heartbeats, and any other peer starts an
+    /// election. Does not wait for the outcome.
     pub fn fire_timer(&self, peer: usize) {
         self.peer(peer).fire_timer();
     }
@@ -173,8 +173,8 @@ impl Cluster {
         self.peer(peer).get_state()
     }
 
-    /// Asks some peers who leads. An error if a term has two leaders; else the leader of the latest term that any of
-    /// them knows of, if there is one.
+    /// Returns the leader of the latest term that any peer in `among` knows, if there is one. Returns an error if some
+    /// term has had two leaders.
     pub fn check_leaders(&mut self, among: &[usize]) -> Result<Option<usize>, String> {
         let mut latest_term = 0;
         let mut latest_leader = None;
@@ -247,7 +247,7 @@ impl Cluster {
         }
     }
 
-    /// Looks again and again until there is an answer. `what` is the end of the sentence "it did not happen that ...".
+    /// Polls `look` until it returns a value. `what` completes the error message "timed out waiting until ...".
     fn eventually<T>(
         &mut self,
         what: &str,

@@ -1,10 +1,10 @@
-//! All timing of the lab in one place, so that a run is quick and no constant hides in the code.
+//! The configuration of the Raft lab. All its timeouts are here, so that runs are quick and no constant is hidden.
 
 use super::mistake::Mistake;
 use std::ops::Range;
 use std::time::Duration;
 
-/// Who decides that an election is due.
+/// What triggers elections and heartbeats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Timers {
     /// Each peer's ticker does, by the clock.
@@ -38,8 +38,8 @@ pub struct Config {
 }
 
 impl Config {
-    /// Peers that run by the clock. The election timeout is several heartbeats, so that one late thread on a busy
-    /// machine does not cost the leader its office.
+    /// Peers whose timers run on the real clock. The election timeout is several heartbeats long, so that one delayed
+    /// thread on a busy machine does not depose the leader.
     pub fn automatic(mistake: Mistake) -> Config {
         Config {
             timers: Timers::Automatic,
@@ -54,8 +54,8 @@ impl Config {
         }
     }
 
-    /// Peers that do nothing unless the scenario fires their timer, and calls that never time out: what happens
-    /// depends on the scenario's gates alone, not on the machine's load. Their logs stay whole.
+    /// Peers that act only when the scenario fires their timers, with no RPC timeouts and no snapshots. The outcome
+    /// depends only on which messages the scenario holds back, and not on the machine's load.
     pub fn manual(mistake: Mistake) -> Config {
         Config { timers: Timers::Manual, rpc_timeout: None, most_applied: u64::MAX, ..Config::automatic(mistake) }
     }

@@ -1,8 +1,8 @@
-//! A log whose first entry has the index 1, as in the paper; and whose beginning may have become a snapshot.
+//! The Raft log of one peer. Indexes start at 1, as in the Raft paper, and a snapshot may replace a prefix of the log.
 
 use super::rpc::Entry;
 
-/// The entries of one peer behind its last snapshot.
+/// The entries of one peer after its last snapshot.
 #[derive(Clone, Debug)]
 pub struct Log {
     /// Up to which index the snapshot reaches; 0 if there is none.
@@ -48,7 +48,7 @@ impl Log {
         index < self.start || self.term_of(index) == Some(term)
     }
 
-    /// Copies of the entry at `first` and all behind it.
+    /// Returns copies of the entries from index `first` on.
     pub fn from(&self, first: u64) -> Vec<Entry> {
         self.entries[(first - self.start) as usize..].to_vec()
     }
@@ -58,7 +58,7 @@ impl Log {
         self.entries.extend(entries);
     }
 
-    /// Removes the entry at `from` and all behind it.
+    /// Removes the entries from index `from` on.
     pub fn truncate(&mut self, from: u64) {
         self.entries.truncate((from - self.start) as usize);
     }
@@ -73,8 +73,8 @@ impl Log {
         (first..).zip(entries).take_while(|(index, entry)| self.has(*index, entry.term)).count()
     }
 
-    /// Where a leader should try next if the entry at `conflict` is missing or of another term: behind this log, or
-    /// where the entries of that other term begin. One round per term is enough then, instead of one per entry.
+    /// Returns where a leader should retry if the entry at `conflict` is missing or has another term: after the end of
+    /// this log, or at the first entry of that other term. This takes one round per term instead of one per entry.
     pub fn retry_from(&self, conflict: u64) -> u64 {
         match self.term_of(conflict) {
             None => self.last_index() + 1,

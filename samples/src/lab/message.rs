@@ -1,4 +1,4 @@
-//! The messages of a call, and how far they come.
+//! Describes the requests and replies on the Raft lab's simulated network, and the stages of their delivery.
 
 use super::rpc::Method;
 
@@ -26,9 +26,9 @@ pub struct Message {
     pub method: Method,
     /// The term in which the caller sent the request.
     pub term: u64,
-    /// Which start of the caller sent the request.
+    /// The incarnation of the caller that sent the request. Each restart begins a new one.
     pub caller_incarnation: u64,
-    /// Which start of the callee the request was sent to.
+    /// The incarnation of the callee that the request was sent to.
     pub callee_incarnation: u64,
 }
 

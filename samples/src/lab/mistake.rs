@@ -1,6 +1,6 @@
-//! The mistakes of the lecture and of the paper's readers, each of which is one small switch, most of them in [`raft`](super::raft).
+//! The bugs that can be switched on in the lab's [`raft`](super::raft) and its service: typical errors of students.
 
-/// What the student got wrong. Each mistake is read at exactly one place of the lab, marked "the mistake:".
+/// A bug to switch on. Each is read in one place, marked "the mistake:". Times refer to lecture 5 of MIT 6.824 (2020).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mistake {
     /// Nothing: this peer follows the paper.
@@ -17,28 +17,28 @@ pub enum Mistake {
     VotesUnlocked,
     /// Figure 2, persistent state. A vote is given without being written to the disk.
     VoteNotPersisted,
-    /// Section 5.2. The election timer is set anew by any request for a vote, also by one that is refused.
+    /// Section 5.2. Every RequestVote resets the election timer, even one that is refused.
     TimerResetByAnyRequest,
     /// Section 5.4.1. A vote is given without a look at the candidate's log.
     LogNotCompared,
     /// Figure 8. A leader commits an entry of an older term since a majority has it.
     OlderTermCounted,
-    /// Figure 2, AppendEntries, step 3. The log is cut behind the new entries, though it does not contradict them.
+    /// Figure 2, AppendEntries, step 3. The log is truncated after the new entries, even without a conflict.
     LogCutBehindNewEntries,
-    /// Figure 2, AppendEntries, step 5. The commit index may move up to the end of the log, behind the new entries.
+    /// Figure 2, AppendEntries, step 5. The commit index may advance past the new entries, to the end of the log.
     CommitToEndOfLog,
-    /// Section 5.3. A leader takes a follower's log to be as long as its own is when the answer comes.
+    /// Section 5.3. A leader sets `matchIndex` to the length that its own log has when the reply arrives.
     MatchOfOwnLog,
-    /// Section 5.3. A leader believes the answer that came last, though that may be the older one.
+    /// Section 5.3. A leader sets `matchIndex` from the reply that arrived last, even if that is an older one.
     MatchOfLastAnswer,
-    /// Figure 2, volatile state. A new leader counts what it has applied from the beginning again.
+    /// Figure 2, volatile state. A new leader resets `lastApplied` to 0.
     AppliedAnew,
     /// Figure 2, rules for all servers. Of several entries that are committed at once, only the last one is applied.
     OnlyNewestApplied,
-    /// Section 7. A snapshot is installed though the peer has come farther meanwhile.
+    /// Section 7. A snapshot is installed even though the peer has already advanced past it.
     OldSnapshotInstalled,
-    /// Section 8. A server that takes itself for the leader answers reads from its memory.
+    /// Section 8. A server that believes it is the leader serves reads from memory, without the log.
     ReadFromMemory,
-    /// Section 8. A request that stands in the log twice is done twice.
+    /// Section 8. A request that appears in the log twice is executed twice.
     RequestDoneTwice,
 }

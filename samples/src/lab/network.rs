@@ -1,13 +1,13 @@
-//! A network in the manner of the course's `labrpc`: it loses, delays and reorders messages, can be cut into parts,
-//! and hands each request to its peer on a fresh thread.
+//! A simulated RPC network for the Raft lab, modeled on MIT 6.824's `labrpc`. It can lose, delay and reorder messages,
+//! and be partitioned. Each request is handled on a new thread. A test can hold chosen messages back at a "gate".
 //!
-//! A call is carried by the caller's own thread: it waits out the delays and the gates of the request, starts the
-//! handler's thread, waits for the answer and then out the delays and gates of the reply. The life of a call is thus
-//! readable from top to bottom in [`Client::call`] and `Network::carry`.
+//! The caller's own thread carries a call. It waits out the request's delay and gates, starts the handler's thread,
+//! waits for the result, and then waits out the reply's delay and gates. The whole life of a call can therefore be read
+//! from top to bottom in [`Client::call`] and `Network::carry`.
 //!
-//! It records each call in the name of the peer at each end: sent, handled, answered, returned with its outcome.
+//! Each step is recorded in the trace under the peer that takes it: send, receive, reply and return.
 //!
-//! One lock, one condition variable: each change wakes all who wait. It is never held while a handler runs.
+//! One lock and one condition variable guard all state, and every change wakes all waiters. Handlers run unlocked.
 
 use super::message::{Leg, Loss, Message, Stage};
 use super::random::Random;
@@ -27,12 +27,12 @@ use peerscope::{Current, Peer, fault, rpc_recv};
 /// How long a scenario waits for something that must happen. It is reached only when something is broken.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// After so many turns of so long in which nothing at all happens, the peers are taken to hang. Turns are counted, not
-/// only time: whoever could run had as many chances to do so as this thread, however busy the machine is.
+/// The peers count as hung after this many waits of this length without any activity. Counting waits, and not only
+/// time, gives every runnable thread as many chances to run as this one, however busy the machine is.
 const QUIET_TURNS: u32 = 40;
 const QUIET_TURN: Duration = Duration::from_millis(10);
 
-/// What answers the requests to a peer. The network calls it on a thread of its own for each request.
+/// A peer's RPC handlers. The network calls each on a new thread.
 pub trait Service: Send + Sync {
     /// Another peer asks for this one's vote.
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply;
@@ -90,9 +90,9 @@ impl Client {
         self.peer
     }
 
-    /// Calls another peer and waits for its answer. `None` tells nothing about whether the request has arrived.
+    /// Calls another peer and waits for its reply. After `None`, the request may or may not have arrived.
     ///
-    /// In the trace the call stands at the line that makes it.
+    /// The trace attributes the call to the caller's source line.
     #[track_caller]
     pub fn call(&self, callee: usize, request: Request) -> Option<Reply> {
         let (network, line) = (&self.network, Location::caller());
@@ -174,7 +174,7 @@ impl Network {
         self.state.lock().unwrap().weather = weather;
     }
 
-    /// Pulls or plugs a peer's cable.
+    /// Connects or disconnects a peer.
     pub fn set_connected(&self, peer: usize, connected: bool) {
         self.state.lock().unwrap().endpoints[peer].disconnected = !connected;
     }
@@ -215,8 +215,8 @@ impl Network {
         Ok(())
     }
 
-    /// Like [`Network::wait_until`], but returns false when the network has fallen silent: nobody will ever do
-    /// anything again, as far as one can tell without looking into the peers.
+    /// Like [`Network::wait_until`], but returns `false` once the network has been silent for so long that the peers
+    /// appear to be hung.
     pub fn happens(&self, stage: Stage, rule: impl Fn(&Message) -> bool) -> bool {
         let mut state = self.state.lock().unwrap();
         let mut known = state.history.len();

@@ -1,4 +1,4 @@
-//! What a peer keeps on its disk: it survives a crash of the peer.
+//! The simulated disk of a peer in the Raft lab. It holds Raft's persistent state, which survives a crash of the peer.
 
 use super::rpc::{Entry, Snapshot};
 use std::sync::Mutex;
@@ -10,9 +10,9 @@ pub struct Durable {
     pub current_term: u64,
     /// The candidate that got the peer's vote in that term.
     pub voted_for: Option<usize>,
-    /// What has taken the place of the log's beginning.
+    /// The snapshot that replaces the start of the log.
     pub snapshot: Snapshot,
-    /// The log behind the snapshot.
+    /// The log entries after the snapshot.
     pub entries: Vec<Entry>,
 }
 

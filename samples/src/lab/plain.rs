@@ -1,5 +1,5 @@
-//! The plain variable of other languages: any thread may read and write it, whether it has the lock or not.
+//! An unsynchronized variable, as in Go: any thread may read and write it, with or without holding a lock.
 //!
-//! Rust has none that is safe. This one is, and is recorded as a plain one, so that a student's race shows as it would in Go.
+//! Safe Rust has no such type. This one is memory-safe but is traced as unsynchronized, so that races show as in Go.
 
 pub use peerscope::sync::Shared as Plain;

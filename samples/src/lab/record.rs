@@ -1,4 +1,4 @@
-//! How the network tells the trace of a call: at the line of the peer that makes it, with what the messages carry.
+//! Records the Raft lab's RPCs in the trace, with their Raft fields. A call is attributed to the line that made it.
 
 use super::message::{Loss, Message};
 use super::rpc::{Reply, Request};

@@ -1,4 +1,4 @@
-//! The calls of Raft, as the paper's Figures 2 and 13 name their fields.
+//! The request and reply types of Raft's three RPCs, with fields named as in Figures 2 and 13 of the Raft paper.
 
 /// One command in the log, with the term of the leader that accepted it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! The key/value service: servers, each beside its peer, and the clients that look for the one that leads.
+//! A key/value service on top of the Raft lab: one server per Raft peer, and clients that search for the leader.
 
 use super::config::{Config, Timers};
 use super::mistake::Mistake;
@@ -28,7 +28,7 @@ impl Server {
         Server { raft, store, config }
     }
 
-    /// Does what a client asks for. Who has no answer knows nothing: the peer does not lead, or the request may be done later.
+    /// Executes a request. `None` means that this peer is not the leader, or that the request may be executed later.
     pub fn serve(&self, request: &Request) -> Option<String> {
         // the mistake: another may lead by now, and have changed what this peer remembers. What is read goes through the log as well.
         if self.config.mistake == Mistake::ReadFromMemory && !request.command.contains('=') {
@@ -75,7 +75,7 @@ impl Servers {
     }
 }
 
-/// A client. What it asks for and what it is told is recorded, as it sees it: however often it had to ask, it is one operation.
+/// A client of the service. Each call is recorded as one operation with its result, however many retries it took.
 pub struct Client {
     id: u64,
     requests: u64,

@@ -1,8 +1,8 @@
-//! A key/value store: what the commands in the log are about, and the state machine of each peer.
+//! The key/value store that each peer of the Raft lab uses as its state machine.
 //!
-//! A command is `x=1` (x is 1 from now on), `x+=1` (a 1 more at its end) or `x` (a read). A client that has heard nothing asks
-//! again, perhaps somebody else, so that its command may stand in the log twice. Hence it gives each request a number, and the
-//! store does nothing twice (section 8 of the paper).
+//! A command is `x=1` (put), `x+=1` (append) or `x` (get). A client that gets no reply retries, perhaps with another
+//! server, so its command may appear in the log twice. Each request therefore has a sequence number, and the store
+//! skips duplicates (section 8 of the Raft paper).
 
 use super::mistake::Mistake;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 pub struct Request {
     /// Who asks.
     pub client: u64,
-    /// The how-manieth request of this client it is. One that is sent again keeps its number.
+    /// The client's sequence number for this request. A retry keeps the same number.
     pub number: u64,
     /// What is to be done.
     pub command: String,
@@ -73,7 +73,7 @@ impl Store {
         self.changed.notify_all();
     }
 
-    /// What a command finds at once, in this copy as it is now.
+    /// Reads a key directly from this copy of the store, without going through the log.
     pub fn look(&self, key: &str) -> String {
         self.contents.lock().unwrap().values.get(key).cloned().unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! What the stories about single mistakes have in common: a few peers that do nothing unless the story says so.
+//! Helpers for scripted Raft scenarios ("stories") that show one bug each. The peers act only when the script says so.
 
 use super::cluster::Cluster;
 use super::config::Config;
@@ -6,8 +6,8 @@ use super::message::Message;
 use super::mistake::Mistake;
 use super::rpc::Method;
 
-/// Tells a story of so many peers that all make this mistake. What is said of them is up to the story; in the end they are
-/// stopped.
+/// Runs `story` on a cluster whose peers all have this bug, and then stops the cluster. Returns the result of
+/// `story`.
 pub fn tell(
     peers: usize,
     mistake: Mistake,
@@ -30,7 +30,7 @@ pub fn tell_with(
     verdict
 }
 
-/// A peer stands for election, and all who hear of it have answered. Whether it has won is told.
+/// Makes a peer start an election, and waits for the replies. Returns whether it won.
 pub fn stand(cluster: &Cluster, peer: usize) -> bool {
     cluster.fire_timer(peer);
     cluster.settle(peer);

@@ -1,6 +1,6 @@
-//! The tester of the lab: one cluster, through all phases.
+//! The tester of the Raft lab. It takes one cluster through phases of crashes, partitions and message loss.
 //!
-//! Nothing here is timed: each phase goes on as soon as what it waits for has come true.
+//! No phase has a fixed duration. Each continues as soon as the condition that it waits for holds.
 
 use super::cluster::Cluster;
 use super::config::Config;

@@ -1,11 +1,11 @@
-//! What the network does to messages on their way.
+//! The "weather" of the Raft lab's simulated network: how often it loses messages, and how long it delays them.
 
 use super::message::Leg;
 use super::random::Random;
 use std::ops::Range;
 use std::time::Duration;
 
-/// What the network does to messages.
+/// The loss rate and the delays of the network.
 #[derive(Clone, Debug)]
 pub struct Weather {
     /// So many percent of the requests, and again of the replies, are lost.

@@ -1,8 +1,8 @@
-//! A lock that is released in the midst of a change (lecture 18:43).
+//! Sample: a lock is released in the middle of an update, which breaks an invariant (MIT 6.824 lecture 5, 18:43).
 //!
-//! Alice and Bob have 200 coins together. A transfer takes one from Alice and gives one to Bob, and touches neither account without
-//! the lock. But between the two it releases the lock, and the audit that takes it at this moment misses a coin. The repaired
-//! transfer keeps the lock until nothing is missing: locks protect invariants, not variables. `Shared` stands for the plain
+//! Alice and Bob have 200 coins in total. A transfer moves one coin from Alice to Bob, and holds the lock for each
+//! access. But it releases the lock between the two, so an audit at that moment finds a coin missing. The fixed
+//! transfer holds the lock throughout: locks protect invariants, not variables. `Shared` stands in for the plain Go
 //! variables of the lecture.
 
 use std::sync::{Arc, Barrier, PoisonError};

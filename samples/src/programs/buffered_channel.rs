@@ -1,6 +1,6 @@
-//! A channel with room for one value (lecture 38:53).
+//! Sample: a correct use of a channel with capacity 1 (MIT 6.824 lecture 5, 38:53).
 //!
-//! Who sends the first value goes on at once, and may even receive it himself. Only a second one would have to wait.
+//! The first send does not block, so one thread can send a value and then receive it. A second send would block.
 
 use peerscope::sync::mpsc;
 

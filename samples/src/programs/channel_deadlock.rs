@@ -1,8 +1,8 @@
-//! One thread sends and receives (lecture 36:55).
+//! Sample: a thread deadlocks by sending to itself on an unbuffered channel (MIT 6.824 lecture 5, 36:55).
 //!
-//! The channel has no room, so that a send waits until somebody receives. But the one who would receive is the sender
-//! himself, a line further on. In the lecture the runtime sees that all goroutines sleep, and ends the program. The
-//! repaired one lets another thread receive.
+//! The send blocks until some thread receives, but the only receive is the sender's own next line. In the lecture, the
+//! Go runtime detects that all goroutines are blocked and ends the program. In the fixed variant, another thread
+//! receives.
 
 use peerscope::sync::mpsc;
 use peerscope::thread;

@@ -1,8 +1,8 @@
-//! One thread sends and receives, and another one spins (lecture 37:25).
+//! Sample: a channel deadlock that a busy thread hides (MIT 6.824 lecture 5, 37:25).
 //!
-//! The thread hangs just as in [`channel_deadlock`](super::channel_deadlock). But now a runtime that looks for
-//! deadlocks is blind: as long as one thread runs, it may yet receive, for all that the runtime knows. So the program
-//! hangs and says nothing. The repaired one lets the busy thread be, and another one receive.
+//! One thread hangs just as in [`channel_deadlock`](super::channel_deadlock), while another spins. A runtime's deadlock
+//! detector misses this, because the running thread might still receive, so the program hangs silently. The fixed
+//! variant keeps the busy thread, and lets another thread receive.
 
 use peerscope::thread;
 use std::sync::Arc;

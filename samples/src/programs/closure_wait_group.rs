@@ -1,8 +1,8 @@
-//! A closure that changes a variable of its surroundings, and a wait group (lecture 02:37).
+//! Sample: a closure writes a captured variable, synchronized by a wait group (MIT 6.824 lecture 5, 02:37).
 //!
-//! The first program of the lecture, and a correct one: the task writes the variable and says that it is done; whoever
-//! waits for that reads what was written. `Shared` stands for the plain variable, which safe Rust would not let two
-//! threads have.
+//! This is the lecture's first program, and it is correct. A task writes the variable and marks itself as done, and the
+//! main thread waits for that before it reads. `Shared` stands in for a plain Go variable, which safe Rust would not
+//! let two threads share.
 
 use std::sync::Arc;
 

@@ -1,9 +1,9 @@
-//! A loop that starts tasks, and its variable (lecture 03:41).
+//! Sample: tasks capture the variable of the loop that spawns them (MIT 6.824 lecture 5, 03:41).
 //!
-//! Peer 0 asks all others for their votes, each in a task of its own. In the lecture's Go the tasks capture the loop's variable `i` itself:
-//! when they come to use it the loop has gone on, and all ask the last peer. Rust captures a copy, unless the variable is shared on
-//! purpose; `Shared` stands for it. That the tasks come late is no luck here: the loop runs with the peer's lock in hand, and each task
-//! takes that first, as those of a Raft do. The repaired program gives each task its own value.
+//! Peer 0 requests votes, with one task per peer. In the lecture's Go, the tasks share the loop variable `i`, so by the
+//! time they read it they all ask the last peer. Rust would capture a copy, so `Shared` stands in for the variable. The
+//! tasks always run late, because the loop holds the peer's lock and each task acquires it first, as in a Raft. The
+//! fixed variant gives each task its own value.
 
 use std::sync::{Arc, mpsc};
 

@@ -1,8 +1,8 @@
-//! A counter that many tasks increment without a lock (lecture 15:21).
+//! Sample: tasks increment a counter without a lock, and updates are lost (MIT 6.824 lecture 5, 15:21).
 //!
-//! A hundred tasks add 1 each. That is one line of code, and two steps: two tasks read the same number, both add 1 to it, and both
-//! write the same sum. The lecture's thousand came to 947; here they go in pairs, so that in each pair one update is
-//! lost for certain. The repaired task has the lock from the read to the write. `Shared` stands for the plain variable.
+//! A hundred tasks add 1 each. An increment is a read and then a write, so two tasks can read the same value and write
+//! the same sum. The lecture's thousand tasks counted to 947. Here they run in pairs, and each pair always loses one
+//! update. The fixed variant holds the lock from read to write. `Shared` stands in for a plain Go variable.
 
 use std::sync::{Arc, Barrier, PoisonError};
 

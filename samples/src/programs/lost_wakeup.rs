@@ -1,9 +1,9 @@
-//! A notify that comes before the wait (lecture 32:16).
+//! Sample: a lost wakeup, where the notification comes before the wait (MIT 6.824 lecture 5, 32:16).
 //!
-//! A task looks whether the election is over, without the lock. It is not, so the task is about to wait. In this moment
-//! the election ends, and all who wait are told: nobody does yet. Then the task waits, for something that has already
-//! come. In the repaired program both look and change happen under the lock, so that nothing fits in between. `Shared`
-//! stands for the plain variable of the lecture; to look at it without the lock is a race besides.
+//! A task checks, without the lock, whether an election is over. It is not, so the task prepares to wait. Just then the
+//! election ends and notifies all waiters, but there are none yet. The task then waits forever. The fixed variant both
+//! checks and changes the flag under the lock, so nothing can happen in between. `Shared` stands in for a plain Go
+//! variable, and reading it without the lock is also a data race.
 
 use std::sync::{Arc, Barrier, PoisonError, mpsc};
 

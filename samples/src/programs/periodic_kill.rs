@@ -1,7 +1,7 @@
-//! A periodic task and the flag that shall end it (lecture 06:13).
+//! Sample: a periodic task ignores the flag that should stop it (MIT 6.824 lecture 5, 06:13).
 //!
-//! A thread of peer 0, a follower, ticks for ever. `kill` sets a flag; but nobody can end a thread from outside, so it has to look
-//! at the flag in each turn. The buggy one does not, and ticks on in the name of a peer that is dead.
+//! A thread of peer 0, a Raft follower, ticks forever. A thread cannot be stopped from outside, so `kill` sets a flag
+//! that the thread must check in each round. The buggy thread does not, and keeps running after its peer was killed.
 
 use peerscope::sync::Mutex;
 use peerscope::{Peer, dprintf, role, term, thread};

@@ -1,7 +1,7 @@
-//! Several producers and one consumer, over a channel (lecture 40:16).
+//! Sample: a correct program with several producers and one consumer on a channel (MIT 6.824 lecture 5, 40:16).
 //!
-//! Each value is handed from a producer to the consumer; nobody needs a lock. The lecture's producers go on for ever,
-//! these send some values each. When the last one has ended the channel is closed, and the consumer ends as well.
+//! The channel hands each value to the consumer, so no lock is needed. The lecture's producers run forever, but these
+//! send a few values each. When the last producer ends, the channel closes and the consumer ends too.
 
 use peerscope::sync::mpsc;
 use peerscope::thread;

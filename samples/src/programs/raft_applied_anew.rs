@@ -1,11 +1,11 @@
-//! Commands that are done twice, or not at all (Figure 2 of the paper: volatile state, rules for all servers).
+//! Sample: a Raft peer applies a command twice, or skips one (Raft paper, Figure 2: volatile state, all servers).
 //!
-//! Peer 1 has applied entry 1, and becomes the leader. The buggy one has read that some indexes begin anew after an
-//! election, and sets all of them back: with entry 2 it applies entry 1 once more. The repaired one begins anew only
-//! with what it knows of the others.
+//! Peer 1 has applied entry 1, and becomes the leader. Some indexes are reinitialized after an election, but the buggy
+//! peer also resets `lastApplied`, so it applies entry 1 again together with entry 2. The fixed peer resets only
+//! `nextIndex` and `matchIndex`.
 //!
-//! In the second story peer 2 was away for two entries, and learns at once that both are committed. The buggy one applies
-//! the entry at its commit index, and has left out the one before.
+//! In the second scenario, peer 2 misses two entries and then learns at once that both are committed. The buggy peer
+//! applies only the entry at its commit index, and skips the one before it.
 
 use crate::lab::mistake::Mistake;
 use crate::lab::story::{command, elect, heartbeat, tell};

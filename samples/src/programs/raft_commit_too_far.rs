@@ -1,9 +1,9 @@
-//! A follower that commits what the leader has never seen (Figure 2 of the paper: AppendEntries, step 5).
+//! Sample: a Raft follower commits an entry that the leader never had (Raft paper, Figure 2: AppendEntries, step 5).
 //!
-//! Peer 0 was cut off as a leader, and has an entry 2 that nobody else has. The others have committed another entry 2
-//! meanwhile. Peer 0 is back, and the new leader finds the place where their logs part: it sends entry 1, and says that 2
-//! entries are committed. The buggy peer 0 has 2 entries, and commits both, its own one included. The repaired one commits no
-//! more than the message has brought, and gets the right entry 2 with the next.
+//! Peer 0 was disconnected as leader, and is the only peer with its entry 2. The others have committed a different
+//! entry 2. When peer 0 returns, the new leader sends it entry 1 with a commit index of 2. The buggy peer 0 commits
+//! both of its entries, including its stale one. The fixed peer commits only up to the last entry in the message, and
+//! receives the correct entry 2 with the next one.
 
 use crate::lab::config::Config;
 use crate::lab::mistake::Mistake;

@@ -1,9 +1,9 @@
-//! A read from the memory of a leader that was (section 8 of the paper).
+//! Sample: a deposed Raft leader serves a stale read from its memory (Raft paper, section 8).
 //!
-//! Peer 0 leads, and a client writes x. Peer 0 is cut off from the others, but not from the clients; peer 1 leads, and x is
-//! written again. Now a client asks peer 0 for x. The buggy one takes itself for the leader and answers from its memory: what
-//! was true before. The repaired one reads as it writes, through the log. It cannot commit anything, so that the client has no
-//! answer, and asks peer 1.
+//! Peer 0 is the leader, and a client writes x. Peer 0 is then partitioned from the other peers, but not from clients.
+//! Peer 1 becomes the leader, and x is written again. A client now asks peer 0 for x. The buggy peer still believes
+//! that it leads, and returns the old value. The fixed peer sends reads through the log. It cannot commit, so the
+//! client gets no reply and asks peer 1.
 
 use crate::lab::mistake::Mistake;
 use crate::lab::service::Client;

@@ -1,9 +1,9 @@
-//! An entry that a majority has, and that is lost all the same (Figure 8 of the paper).
+//! Sample: a Raft entry is stored on a majority and is still lost (Raft paper, Figure 8).
 //!
-//! Peer 0 leads term 1, and its entry reaches peer 1 only. Peer 4 leads term 2, and its entry reaches nobody. Peer 0 leads
-//! again, in term 3, and brings its old entry to peer 2 as well: three of five have it. The buggy leader counts them and
-//! commits it. But the last entry of peer 4 is of a later term: it is elected by peers 2 and 3, and overwrites what was
-//! committed. The repaired leader waits until an entry of its own term is on a majority, which rules peer 4 out.
+//! Peer 0 leads term 1, and its entry reaches only peer 1. Peer 4 leads term 2, and its entry reaches no other peer.
+//! Peer 0 leads term 3 and copies its old entry to peer 2, so three of five have it. The buggy leader commits it. But
+//! the last entry of peer 4 has a later term, so peers 2 and 3 elect it, and it overwrites the committed entry. The
+//! fixed leader commits only once a majority has an entry of its own term, which rules out peer 4.
 
 use crate::lab::cluster::Cluster;
 use crate::lab::mistake::Mistake;

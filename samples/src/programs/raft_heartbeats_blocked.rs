@@ -1,8 +1,8 @@
-//! Heartbeats that arrive and that nobody handles (lecture 74:30).
+//! Sample: a Raft peer cannot handle heartbeats, because its lock is held during an RPC (MIT 6.824 lecture 5, 74:30).
 //!
-//! Peer 1 leads. Peer 0 was away, comes back and starts an election, while the network is slow. The buggy one holds its
-//! lock until the votes are there, so that each message of the leader waits for that lock in its handler: the peer is
-//! there and answers nobody. The repaired one asks without a lock, and answers the leader at once.
+//! Peer 1 is the leader. Peer 0 reconnects and starts an election over a slow network. The buggy peer holds its lock
+//! until the votes arrive, so the handler of each message from the leader blocks on that lock. The peer is reachable
+//! but does not respond. The fixed peer requests votes without the lock, and replies to the leader at once.
 
 use crate::lab::cluster::Cluster;
 use crate::lab::config::Config;

@@ -1,10 +1,10 @@
-//! The whole lab (lecture 72:42 to 80:53): five peers that run by the clock, and a tester that is unkind to them.
+//! Sample: a whole Raft lab, with five peers on real timers and a tester (MIT 6.824 lecture 5, 72:42 to 80:53).
 //!
-//! The peers elect a leader and agree on commands. The leader's cable is pulled and plugged in again, a follower
-//! crashes, another misses what is in a snapshot by then, everybody crashes, the network loses and reorders messages, the
-//! old leader is cut off with a minority, and clients write and read while leaders come and go. Through all of this a term must
-//! have one leader at most, no two peers may apply different commands at one index, and no client may be told what is not so.
-//! Each phase has a name, so that a failure says what the tester was doing at that time.
+//! The peers elect a leader and agree on commands. The tester then disconnects and reconnects the leader, crashes a
+//! follower, makes another miss a snapshot, and crashes all peers. It loses and reorders messages, isolates the leader
+//! with a minority, and runs clients while leaders change. Throughout, a term must have at most one leader, no two
+//! peers may apply different commands at one index, and no client may get a wrong result. Each phase has a name, so a
+//! failure shows what the tester was doing.
 
 use crate::lab::mistake::Mistake;
 use crate::lab::tester::Tester;

@@ -1,9 +1,9 @@
-//! A late message that cuts the log (Figure 2 of the paper: AppendEntries, step 3).
+//! Sample: a delayed AppendEntries truncates a follower's log (Raft paper, Figure 2: AppendEntries, step 3).
 //!
-//! The leader sends entry 1 to peer 1, which is long on its way, and then entries 1 and 2, which arrive at once. Both are on
-//! a majority, and committed. Now the first message arrives. The buggy peer 1 takes it for the whole truth and cuts its log
-//! behind entry 1, so that a leader can be elected that has no entry 2. The repaired one has entry 1 already, sees nothing
-//! that contradicts it, and leaves its log as it is.
+//! The leader sends entry 1 to peer 1, and that message is delayed. A second message, with entries 1 and 2, arrives at
+//! once, and both are committed. Then the first message arrives. The buggy peer 1 truncates its log after entry 1, so a
+//! leader without entry 2 can be elected. The fixed peer already has entry 1, finds no conflict, and leaves its log
+//! unchanged.
 
 use crate::lab::message::{Leg, Message, Stage};
 use crate::lab::mistake::Mistake;

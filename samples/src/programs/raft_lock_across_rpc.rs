@@ -1,9 +1,9 @@
-//! Two candidates that hold their own locks while they ask each other (lecture 46:24).
+//! Sample: two Raft candidates deadlock by holding their locks during RPCs (MIT 6.824 lecture 5, 46:24).
 //!
-//! The timers of peers 0 and 1 fire at the same time, while peer 2 is not there. Each of the two takes its lock and
-//! asks the other for its vote. Each handler wants the lock of its peer, which is held by a thread that waits for the
-//! other handler: nobody ever moves again. The repaired peers ask without a lock: both are refused, and when peer 2 is
-//! there, the next election has a winner.
+//! The timers of peers 0 and 1 fire together while peer 2 is disconnected. Each takes its own lock and requests the
+//! other's vote. Each handler needs its peer's lock, which is held by a thread that waits for the other handler, so all
+//! four threads hang. The fixed peers send requests without the lock. Both are refused, and once peer 2 is back, the
+//! next election has a winner.
 
 use crate::lab::cluster::Cluster;
 use crate::lab::config::Config;

@@ -1,9 +1,9 @@
-//! A lock that is held for as long as the network takes (lecture 52:58).
+//! Sample: a Raft peer is slow because it holds its lock during RPCs (MIT 6.824 lecture 5, 52:58).
 //!
-//! Nobody hangs here: each message takes 50 ms, and that is all. Peer 0 stands for election, and the buggy one keeps its lock
-//! until an answer is there. A client brings a command meanwhile. It waits for the lock, as the peer's other threads do, and
-//! everything on the peer takes as long as the calls of its election, one after the other. The repaired peer asks
-//! without a lock, and answers the client at once: it does not lead yet.
+//! Nothing hangs here, but each message takes 50 ms. Peer 0 starts an election, and the buggy peer holds its lock until
+//! each reply arrives. Meanwhile a client submits a command. It has to wait for the lock, like the peer's other
+//! threads, while the election's calls run one after another. The fixed peer sends requests without the lock, and tells
+//! the client at once that it is not the leader yet.
 
 use crate::lab::message::Stage;
 use crate::lab::mistake::Mistake;

@@ -1,9 +1,9 @@
-//! A leader that lacks what is committed (section 5.4.1 of the paper).
+//! Sample: a Raft peer that lacks a committed entry is elected leader (Raft paper, section 5.4.1).
 //!
-//! Peers 0 and 1 have an entry, which is thereby committed. Peer 2 was away. Now peer 0 is away, and peer 2 stands for
-//! election. The buggy peer 1 gives its vote to anybody who asks first, so that peer 2 leads with an empty log; its first
-//! command takes the place of the entry, which peer 0 has applied already. The repaired peer 1 compares the logs, refuses,
-//! and is elected itself.
+//! Peers 0 and 1 commit an entry while peer 2 is disconnected. Then peer 0 is disconnected, and peer 2 starts an
+//! election. The buggy peer 1 votes without comparing logs, so peer 2 becomes the leader with an empty log. Its first
+//! command overwrites the entry that peer 0 has already applied. The fixed peer 1 compares the logs, refuses, and is
+//! elected itself.
 
 use crate::lab::mistake::Mistake;
 use crate::lab::story::{command, elect, stand, tell};

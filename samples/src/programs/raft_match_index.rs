@@ -1,11 +1,11 @@
-//! A leader that takes an answer for newer than it is (section 5.3 of the paper).
+//! Sample: a Raft leader updates `matchIndex` wrongly from a delayed reply (Raft paper, section 5.3).
 //!
-//! Peers 1 and 2 have stored entry 1, and their answers are on their way when entry 2 comes into the leader's log. The answers
-//! arrive. The buggy leader looks how long its own log is, takes it that theirs are as long, and commits entry 2, which nobody
-//! else has: it is lost with the leader. The repaired one goes by what it had sent when it asked.
+//! Peers 1 and 2 store entry 1. While their replies are in flight, the leader appends entry 2. The buggy leader then
+//! sets `matchIndex` to its own log's length and commits entry 2, which no other peer has, so it is lost with the
+//! leader. The fixed leader uses the last index that it sent in the request.
 //!
-//! The second story is about an answer that is overtaken by a later one. Who simply believes the last that comes takes back
-//! what it knew: peer 1 has both entries, and is to be sent the second one again.
+//! In the second scenario, a later reply overtakes an earlier one. A leader that trusts the last reply to arrive lowers
+//! `matchIndex`: peer 1 has both entries, but would be sent the second one again.
 
 use crate::lab::message::{Leg, Message, Stage};
 use crate::lab::mistake::Mistake;

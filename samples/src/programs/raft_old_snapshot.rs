@@ -1,9 +1,9 @@
-//! A snapshot that takes a peer back (section 7 of the paper).
+//! Sample: a delayed snapshot rolls a Raft peer back (Raft paper, section 7).
 //!
-//! Peer 2 was away, and the leader's log begins later than that of peer 2 ends: it sends a snapshot, which is long on its way.
-//! It sends another one, and peer 2 is up to date soon. Two commands later the first snapshot arrives. The buggy peer 2 puts
-//! it in the place of all that it has: it has answered for commands that it no longer knows. The repaired one looks whether the
-//! snapshot brings anything new.
+//! Peer 2 was disconnected, and the leader has compacted the entries that it lacks. The leader sends a snapshot, which
+//! is delayed, and then another, with which peer 2 catches up. Two commands later, the first snapshot arrives. The
+//! buggy peer 2 installs it, and so forgets commands that it has acknowledged. The fixed peer first checks whether the
+//! snapshot is newer than its own state.
 
 use crate::lab::config::Config;
 use crate::lab::message::{Leg, Message, Stage};

@@ -1,8 +1,8 @@
-//! A race on the votes of a candidate (lecture 68:51).
+//! Sample: a data race on a Raft candidate's vote count (MIT 6.824 lecture 5, 68:51).
 //!
-//! Peers 1 and 2 vote for peer 0, and their answers arrive together; a thread of peer 0 deals with each. It reads how many votes there
-//! are, takes the peer's lock, and writes one more. The write is protected and the read is not: one of the threads may
-//! write while the other reads. The election is won all the same, as nearly always. The repaired peer takes the lock first.
+//! The votes of peers 1 and 2 reach peer 0 together, and a separate thread handles each. A thread reads the count,
+//! takes the peer's lock, and writes the count plus one. The read is unprotected, so it races with the other thread's
+//! write. The election is still won, as it nearly always is. The fixed peer takes the lock before it reads.
 
 use crate::lab::cluster::Cluster;
 use crate::lab::config::Config;

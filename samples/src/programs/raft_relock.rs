@@ -1,9 +1,9 @@
-//! A peer that waits for itself (lecture 59:34).
+//! Sample: a Raft peer deadlocks by acquiring its own lock twice (MIT 6.824 lecture 5, 59:34).
 //!
-//! The election timer of peer 0 fires. The election takes the peer's lock and calls a function that makes the peer a
-//! candidate; that function takes the lock as well. A mutex does not know that it is the same thread that asks again,
-//! so the thread waits for itself for ever, before it has sent a single request. In the repaired peer the function
-//! expects that the lock is held, and peer 0 becomes the leader.
+//! The election timer of peer 0 fires. The election code takes the peer's lock and calls a function that makes the
+//! peer a candidate, which takes the lock again. The mutex is not reentrant, so the thread blocks forever before it
+//! has sent any request. In the fixed peer, the function expects its caller to hold the lock, and peer 0 becomes the
+//! leader.
 
 use crate::lab::cluster::Cluster;
 use crate::lab::config::Config;

@@ -1,8 +1,8 @@
-//! A request that is done twice (section 8 of the paper).
+//! Sample: a key/value store on Raft executes a retried request twice (Raft paper, section 8).
 //!
-//! A client appends a word to a text. The leader has it done, and crashes before its answer is out. The client cannot know, and
-//! sends the request again, to the new leader: it stands in the log twice now. The buggy store does what the log says, and the text
-//! has the word twice. The repaired one looks at the number of the request, and answers without doing it again.
+//! A client appends a word. The leader executes the request, but crashes before it replies. The client retries with the
+//! new leader, so the request is in the log twice. The buggy store executes both, and the word appears twice. The fixed
+//! store recognizes the request's sequence number, and replies without executing it again.
 
 use crate::lab::mistake::Mistake;
 use crate::lab::service::Client;

@@ -1,12 +1,12 @@
-//! Votes that come too late (lecture 53:41, and 57:32 for the half-hearted repair).
+//! Sample: a Raft candidate counts votes from an earlier term (MIT 6.824 lecture 5, 53:41; a partial fix at 57:32).
 //!
-//! Peer 0 starts the election of term 1. Peers 1 and 2 grant their votes, but these are long on their way.
-//! Meanwhile peer 1's timer fires: peers 0 and 2 vote for it, and it becomes the leader of term 2.
-//! Now the votes of term 1 arrive. Peer 0 counts two of three, and makes itself a leader: of term 2, for that is its
-//! current term by now. The repaired peer 0 sees that it is neither a candidate nor in term 1 any more.
+//! Peer 0 starts an election for term 1. Peers 1 and 2 grant their votes, but the replies are delayed. Meanwhile the
+//! timer of peer 1 fires, and peers 0 and 2 elect it as the leader of term 2. Then the votes for term 1 arrive. Peer 0
+//! counts a majority and becomes a second leader of term 2, which is now its current term. The fixed peer 0 sees that
+//! it is no longer a candidate in term 1.
 //!
-//! To ask only for the role is not enough. In the second story peer 0 has started another election when the votes of
-//! the first one arrive, so it is a candidate again, but in another term.
+//! Checking only the role is not enough. In the second scenario, peer 0 has started another election by the time the
+//! old votes arrive, so it is a candidate again, but in a later term.
 
 use crate::lab::cluster::Cluster;
 use crate::lab::message::{Leg, Message, Stage};

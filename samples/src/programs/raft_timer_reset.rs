@@ -1,9 +1,9 @@
-//! A candidate that cannot win, and keeps the others from trying (section 5.2 of the paper).
+//! Sample: a Raft candidate that cannot win keeps the others from starting elections (Raft paper, section 5.2).
 //!
-//! The leader is gone, and only peer 1 has its last entry. Peer 2 stands for election first: it is refused, since its log is
-//! behind. But the buggy peer 1 has set its own election timer anew before it looked at the request, and so it goes on: each
-//! time it hears of peer 2 before its timer is due. There is no leader, and nobody does anything that looks wrong. The
-//! repaired peer 1 leaves its timer alone when it refuses, and is the next to stand.
+//! The leader crashes, and only peer 1 has its last entry. Peer 2 starts an election first, and is refused because its
+//! log is out of date. But the buggy peer 1 resets its election timer on every request, and the next request always
+//! comes before the timer expires. No leader is elected, although no single step looks wrong. The fixed peer 1 does not
+//! reset its timer when it refuses a vote, and starts the next election.
 
 use crate::lab::mistake::Mistake;
 use crate::lab::story::{command, elect, stand, tell};

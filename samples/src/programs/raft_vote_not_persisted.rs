@@ -1,9 +1,9 @@
-//! A vote that a crash wipes out (Figure 2 of the paper: persistent state).
+//! Sample: a Raft peer votes twice in one term, because a crash erased its first vote (Raft paper, Figure 2).
 //!
-//! Peer 2 votes for peer 0, which becomes the leader of term 1. Peer 2 crashes, and is there again. Now peer 1, which was
-//! away, asks for votes of the same term. The buggy peer 2 has answered before its vote was on the disk: it knows that it
-//! is in term 1, but not that its vote of this term is given, and gives it once more. Term 1 has two leaders. The repaired
-//! one remembers, and refuses.
+//! Peer 2 votes for peer 0, which becomes the leader of term 1. Peer 2 then crashes and restarts. Peer 1, which was
+//! disconnected, requests votes for the same term. The buggy peer 2 replied without persisting its vote, so it
+//! remembers term 1 but not the vote, and votes again. Term 1 now has two leaders. The fixed peer remembers its vote,
+//! and refuses.
 
 use crate::lab::mistake::Mistake;
 use crate::lab::story::{elect, stand, tell};

@@ -1,7 +1,7 @@
-//! One is told where several wait (lecture 34:15).
+//! Sample: only one of several waiters on a condition variable is woken (MIT 6.824 lecture 5, 34:15).
 //!
-//! Two tasks wait until the results are there. They come, and `notify_one` wakes one of the two; the other could go on
-//! as well, and nobody tells it. The repaired program tells all. `Shared` stands for the plain variable of the lecture.
+//! Two tasks wait for results. When these arrive, `notify_one` wakes one task, and the other waits forever. The fixed
+//! variant uses `notify_all`. `Shared` stands in for a plain Go variable.
 
 use std::sync::{Arc, mpsc};
 

@@ -1,7 +1,7 @@
-//! A send on a channel without room waits for a receiver (lecture 35:06).
+//! Sample: a correct program in which a send on an unbuffered channel blocks (MIT 6.824 lecture 5, 35:06).
 //!
-//! The main thread sends; the other one receives only after a while. That is right, and no queue: the two meet, and the
-//! sender stands still until then. In the picture its wait is as long as the other one's sleep.
+//! The main thread sends, and the other thread sleeps before it receives. The channel is a rendezvous, not a queue, so
+//! the sender blocks until then. In the viewer, its wait is as long as the receiver's sleep.
 
 use peerscope::sync::mpsc;
 use peerscope::thread;

@@ -1,8 +1,8 @@
-//! A flag that is read without the lock (lecture 08:21, and 13:27 why that matters).
+//! Sample: a data race on a flag that is read without its lock (MIT 6.824 lecture 5, 08:21; explained at 13:27).
 //!
-//! A thread ticks until a flag says that it is done. The flag is set under the lock, and read without it: nothing orders the two, and
-//! a compiler may read the flag once and never again. `Shared` stands for the plain variable of the lecture; safe Rust has
-//! none, so here the thread does end.
+//! A thread ticks until a flag is set. The flag is written under the lock but read without it, so nothing orders the
+//! two accesses, and a compiler may read the flag only once. `Shared` stands in for a plain Go variable. Safe Rust has
+//! no such variable, so here the thread does stop.
 
 use std::sync::{Arc, PoisonError, mpsc};
 use std::time::Duration;

@@ -1,7 +1,7 @@
-//! Counting votes with a condition variable (lecture 29:33).
+//! Sample: the correct way to count votes, with a condition variable (MIT 6.824 lecture 5, 29:33).
 //!
-//! The correct way: whoever changes what others wait for does it under the lock and tells all of them; whoever waits
-//! holds the lock, and looks again each time it wakes.
+//! A thread that changes the count does so under the lock, and notifies all waiters. The waiter holds the lock, and
+//! checks its condition again each time it wakes.
 
 use std::sync::Arc;
 

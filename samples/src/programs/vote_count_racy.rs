@@ -1,8 +1,8 @@
-//! Counting votes without a lock (lecture 23:26).
+//! Sample: a data race from counting votes without a lock (MIT 6.824 lecture 5, 23:26).
 //!
-//! Ten threads ask for a vote each, and each enters the answer that it gets: nothing orders what they do to the two counters. In
-//! the repaired program they take the lock for it. How to wait until enough have answered is what the lecture comes to
-//! next; here the candidate waits for all.
+//! Ten threads each request a vote and add the reply to two shared counters, without synchronization. In the fixed
+//! variant, they hold a lock while they do so. The candidate simply waits for all replies. The lecture goes on to show
+//! how to wait only for a majority.
 
 use super::votes::{Votes, result};
 

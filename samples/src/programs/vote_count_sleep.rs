@@ -1,8 +1,8 @@
-//! Waiting for votes with a magic constant (lecture 28:12).
+//! Sample: waiting for votes by polling with an arbitrary sleep (MIT 6.824 lecture 5, 28:12).
 //!
-//! As [`vote_count_spin`](super::vote_count_spin), but the loop sleeps 50 ms between its looks. That spares the core,
-//! and costs time instead: the vote is decided right after the loop has gone to sleep, and nobody notices until it
-//! wakes. The repaired one waits for a condition variable (29:33).
+//! This is like [`vote_count_spin`](super::vote_count_spin), but the loop sleeps 50 ms between checks. That saves CPU
+//! time but adds latency: the election is decided just after the loop goes to sleep, and it notices only when it wakes.
+//! The fixed variant waits on a condition variable (29:33).
 
 use super::votes::{Votes, result};
 use peerscope::thread;

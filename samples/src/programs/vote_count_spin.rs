@@ -1,9 +1,9 @@
-//! Waiting for votes in a loop that never sleeps (lecture 26:21).
+//! Sample: waiting for votes by busy-waiting (MIT 6.824 lecture 5, 26:21).
 //!
-//! Ten threads ask for a vote each. The main thread takes the lock, looks whether the vote is decided, releases the
-//! lock and begins anew, as fast as it can: it burns a core, and keeps the voters from the lock that they need. The
-//! repaired one waits for a condition variable (29:33). So that the loop has time to spin, the answers arrive when it
-//! has looked often.
+//! Ten threads each request a vote. The main thread repeatedly takes the lock, checks whether the election is decided,
+//! and releases the lock. This wastes a core, and keeps the voters from the lock that they need. The fixed variant
+//! waits on a condition variable (29:33). The replies arrive only after many checks, so that the loop has time to
+//! spin.
 
 use super::votes::{Votes, result};
 

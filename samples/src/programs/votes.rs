@@ -1,5 +1,5 @@
-//! What the lecture's programs that count votes have in common (from 23:26 on): ten threads ask for a vote each, and
-//! one waits until it is decided.
+//! Code shared by the vote-counting samples (MIT 6.824 lecture 5, from 23:26). Ten threads each request a vote, and
+//! another thread waits until the election is decided.
 
 use peerscope::sync::{Condvar, Mutex, Shared};
 use peerscope::thread;
@@ -20,8 +20,8 @@ pub(super) struct Votes {
 }
 
 impl Votes {
-    /// Asks for all votes. The answers are on their way until [`Votes::arrive`]; `takes_lock` says whether whoever enters one
-    /// takes the lock, as he should.
+    /// Starts a thread per vote. The replies are held back until [`Votes::arrive`]. `takes_lock` sets whether each
+    /// thread holds the lock while it counts its reply, as it should.
     pub(super) fn ask(takes_lock: bool) -> (Arc<Votes>, Vec<thread::JoinHandle<()>>) {
         let votes = Arc::new(Votes {
             lock: Mutex::named("votes", ()),

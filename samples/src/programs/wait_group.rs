@@ -1,8 +1,8 @@
-//! Waiting for several tasks, by channel and by wait group (lecture 40:47 and 42:08).
+//! Sample: two correct ways to wait for several tasks (MIT 6.824 lecture 5, 40:47 and 42:08).
 //!
-//! Both ways are correct. By channel, each task sends when it has done its part, and as many values are received. By
-//! wait group,
-//! `add` comes before the task is started: so it has been counted, whoever is faster.
+//! With a channel, each task sends a value when it is done, and the main thread receives one value per task. With a
+//! wait group, `add` is called before each task is spawned, so the task is counted no matter which thread runs
+//! first.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
-//! Tasks that add themselves to the wait group (lecture 43:01).
+//! Sample: tasks add themselves to a wait group, which is too late (MIT 6.824 lecture 5, 43:01).
 //!
-//! `add` stands inside the task. When the one who started them waits, none may have come that far: there is nobody to
-//! wait for, and it goes on without a single answer. In the repaired program `add` comes before the task is started.
+//! Each task calls `add` itself. The parent may call `wait` before any task has done so, and then continues without a
+//! single reply. The fixed variant calls `add` before it spawns each task.
 
 use std::sync::{Arc, Barrier};
 

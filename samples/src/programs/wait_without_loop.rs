@@ -1,8 +1,8 @@
-//! A wait that is not in a loop (lecture 33:24).
+//! Sample: a wait on a condition variable that is not in a loop (MIT 6.824 lecture 5, 33:24).
 //!
-//! A candidate waits for two votes, by `if`. The first answer is a refusal, by which it is woken: it does not look
-//! again, and leads without a vote. The repaired candidate waits by `while`, and goes on when the votes are there.
-//! `Shared` stands for the plain variables of the lecture.
+//! A candidate waits for two votes, using `if`. The first reply, a refusal, wakes it. It does not check the condition
+//! again, and becomes the leader without any vote. The fixed candidate uses `while`, and continues only once it has the
+//! votes. `Shared` stands in for plain Go variables.
 
 use std::sync::{Arc, PoisonError, mpsc};
 

@@ -1,5 +1,5 @@
-//! How a peer comes to lead (sections 5.2 and 5.4.1 of the paper): it stands for election, and with the votes of a majority
-//! it is the leader of its term.
+//! Raft leader election (sections 5.2 and 5.4.1 of the Raft paper). A candidate requests votes from the other peers,
+//! and becomes the leader of its term once a majority has granted them.
 
 use super::super::rpc::{Reply, Request, RequestVoteArgs, RequestVoteReply};
 use super::{Mistake, Raft, Role, State};
@@ -71,7 +71,7 @@ impl Raft {
         }
     }
 
-    /// Gives this peer's vote to a candidate, if nobody else has it in this term and the candidate's log is not behind.
+    /// Handles RequestVote. Grants the vote if it is still free in this term and the candidate's log is up to date.
     pub(super) fn answer_candidate(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut state = self.state.lock().unwrap();
         if args.term > state.current_term {

@@ -1,11 +1,11 @@
-//! One Raft peer, after the extended paper's Figure 2: what it consists of, how it starts and ends, what its disk keeps.
+//! One Raft peer, following Figure 2 of the extended Raft paper: its state, startup, shutdown and persistence.
 //!
-//! How it comes to lead stands in `election`, how commands get from its log into those of all others in `replication`,
-//! and how the log stays short in `snapshot`.
+//! Leader election is in the submodule `election`, log replication is in `replication`, and log compaction is in
+//! `snapshot`.
 //!
-//! All of a peer's state stands behind one big lock, and no call is made while that lock is held: every other thread
-//! of the peer would have to wait for a stranger. The price is that the world may have changed when the answer is
-//! there. Hence each answer is used only if the peer still is in the role and in the term that asked.
+//! One mutex protects all of a peer's state. It is never held during an RPC, because every other thread of the peer
+//! would then have to wait for a remote peer. The state may therefore have changed by the time a reply arrives, so a
+//! reply is used only if the peer still has the role and the term in which it sent the request.
 
 mod election;
 mod replication;
@@ -43,12 +43,12 @@ pub struct Raft {
     client: Client,
     config: Config,
     state: Mutex<State>,
-    /// As a candidate: how many votes it has in the election that it started last, its own included. Beside the lock, as
-    /// Go has it, and protected by it.
+    /// The votes received in this peer's latest election, including its own. As in Go, the field is next to the lock
+    /// that protects it, and not inside it.
     votes: Plain<usize>,
 }
 
-/// Everything about a peer that changes, all of it behind the peer's one lock.
+/// The mutable state of a peer, protected by its one lock.
 struct State {
     me: usize,
     role: Role,
@@ -164,8 +164,8 @@ impl Raft {
         self.spawn(&mut state, format!("timer {}", self.me), Raft::act_on_timer);
     }
 
-    /// Has a thread of its own work for this peer. Its handle is kept for [`Raft::join`]; those of threads that have ended are
-    /// forgotten.
+    /// Spawns a thread for this peer, and keeps its handle for [`Raft::join`]. The handles of finished threads are
+    /// dropped.
     #[track_caller]
     fn spawn(self: &Arc<Self>, state: &mut State, name: String, work: impl FnOnce(&Arc<Raft>) + Send + 'static) {
         let raft = Arc::clone(self);
@@ -189,7 +189,7 @@ impl Raft {
         }
     }
 
-    /// A leader sends heartbeats, everybody else stands for election.
+    /// A leader sends heartbeats, and any other peer starts an election.
     fn act_on_timer(self: &Arc<Self>) {
         let mut state = self.state.lock().unwrap();
         if state.role == Role::Leader {
@@ -224,7 +224,7 @@ impl State {
         self.log.truncate(from);
     }
 
-    /// Term, vote and log go to the disk before anybody can learn of them by an answer or a request.
+    /// Persists the term, the vote and the log. This must happen before any request or reply reveals them.
     fn persist(&mut self) {
         self.persister.save(Durable {
             current_term: self.current_term,

@@ -1,5 +1,5 @@
-//! How commands get from the leader's log into those of all others, and from there into the state machines (sections 5.3
-//! and 5.4.2 of the paper).
+//! Raft log replication (sections 5.3 and 5.4.2 of the Raft paper). The leader copies its entries to the followers and
+//! commits those that a majority has. Each peer applies the committed entries to its state machine.
 
 use super::super::rpc::{AppendEntriesArgs, AppendEntriesReply, Entry, InstallSnapshotArgs, Reply, Request};
 use super::{Mistake, Raft, Role, State};
@@ -47,7 +47,7 @@ impl Raft {
         state.commit_what_a_majority_has();
     }
 
-    /// Takes over what the leader of this term sends, if the log has the entry before it.
+    /// Handles AppendEntries. Accepts the leader's entries if the log contains the entry that precedes them.
     pub(super) fn answer_leader(&self, args: AppendEntriesArgs) -> AppendEntriesReply {
         let mut state = self.state.lock().unwrap();
         if !state.listen_to_leader_of(args.term) {
@@ -70,7 +70,7 @@ impl Raft {
 }
 
 impl State {
-    /// Whether the term is still that of a leader. If so, the peer is its follower, and waits for its next sign of life.
+    /// Returns whether `term` is current. If so, the peer follows its leader and resets the election timer.
     pub(super) fn listen_to_leader_of(&mut self, term: u64) -> bool {
         if term < self.current_term {
             return false;
@@ -82,8 +82,8 @@ impl State {
         true
     }
 
-    /// Writes a leader's entries at `first` and behind. Those that are there already stay, together with all that
-    /// follows them: a delayed message must not cut off what a later one has brought.
+    /// Writes a leader's entries from index `first` on. Entries that already match are kept, with all that follow them,
+    /// because a delayed message must not truncate what a later message has added.
     fn take_over(&mut self, first: u64, mut entries: Vec<Entry>) {
         let mut known = self.log.count_known(first, &entries);
         // the mistake: what stands behind the new entries is cut off, though a later message may have brought it.

@@ -1,12 +1,12 @@
-//! How a log stays short (section 7 of the paper): a snapshot takes the place of what is applied, also for those who have
-//! missed it.
+//! Raft log compaction (section 7 of the Raft paper). A snapshot replaces the entries that have been applied, and a
+//! follower that lacks those entries installs the leader's snapshot.
 
 use super::super::log::Log;
 use super::super::rpc::{InstallSnapshotArgs, InstallSnapshotReply, Snapshot};
 use super::{Mistake, Raft, State};
 
 impl Raft {
-    /// Takes over the state of the leader's state machine, if that is ahead of this peer's.
+    /// Handles InstallSnapshot. Installs the leader's snapshot if it is ahead of this peer's state.
     pub(super) fn answer_leader_with_snapshot(&self, args: InstallSnapshotArgs) -> InstallSnapshotReply {
         let mut state = self.state.lock().unwrap();
         if state.listen_to_leader_of(args.term) {

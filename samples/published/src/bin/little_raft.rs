@@ -1,15 +1,15 @@
-//! `little_raft`: three replicas in threads, which agree on a sum.
+//! An example of tracing the third-party crate `little_raft`. Three replicas run in threads and agree on a sum.
 //!
-//! Instrumented are the two traits that the crate wants of its user, the cluster and the state machine: each message says its
-//! sender's term, and who asks for a vote or gives one.
+//! The instrumentation is in the two traits that the crate's user implements, the cluster and the state machine. Each
+//! message reveals its sender's term, and whether the sender requests or grants a vote.
 //!
-//! The crate keeps terms and votes in memory only. So a replica that has crashed must not come back under its number: it would
-//! vote a second time in the same term. With `--fault` a supervisor does just that. Replica 0 leads term 1 by the vote of replica 1
-//! when that crashes and the network cuts replica 0 off. Replica 2, which was late, calls the election of term 1 as well. Nobody is
-//! left to vote for it, unless replica 1 has been started again.
+//! The crate keeps terms and votes only in memory, so a crashed replica that restarts under its old id can vote twice
+//! in one term. `--fault` causes this. Replica 0 wins term 1 with the vote of replica 1. Then replica 1 crashes, and
+//! replica 0 is partitioned away. Replica 2 starts late and also holds an election for term 1. It can win only if
+//! replica 1 has been restarted.
 //!
-//! `--late-votes` shows a mistake of the crate itself (0.2.0), which takes no more than a slow network: a candidate counts the votes of
-//! an earlier term, and leads one for which nobody but itself has voted.
+//! `--late-votes` shows a bug in the crate itself (0.2.0) that needs only a slow network. A candidate counts votes from
+//! an earlier term, and becomes the leader of a term in which no other replica voted for it.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -42,7 +42,7 @@ struct Letter {
     text: Message<Add, ()>,
 }
 
-/// What the supervisor waits for.
+/// A notification from a replica, which the supervisor waits for.
 #[derive(Debug, PartialEq)]
 enum News {
     /// This replica has called the election of this term.
@@ -55,7 +55,7 @@ enum News {
     Sum(usize, i64),
 }
 
-/// The ways to the replicas that run: for letters, and for a bell that says that there are some.
+/// The channels to each running replica: one for messages, and one that signals their arrival.
 #[derive(Default)]
 struct Network {
     doors: [Option<(Sender<Letter>, Sender<()>)>; REPLICAS],
@@ -201,7 +201,7 @@ impl StateMachine<Add, ()> for Machine {
     fn set_snapshot(&mut self, _: Snapshot<()>) {}
 }
 
-/// What a replica does first: who finds no mail calls an election at once.
+/// How a replica starts. One that finds no messages starts an election at once.
 #[derive(Clone, Copy, PartialEq)]
 enum Start {
     Calls,

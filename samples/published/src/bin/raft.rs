@@ -1,11 +1,11 @@
-//! `raft`, the crate of TiKV: three nodes in one thread, which agree on a list of words.
+//! An example of tracing TiKV's `raft` crate. Three nodes run in one thread and replicate a list of words.
 //!
-//! The crate leaves disk and network to its user. It hands out what is to be stored and sent as a `Ready`: that is instrumented,
-//! with the disk and the messages. What the crate itself has to say through `slog` stands in the trace as well.
+//! The crate leaves storage and networking to its user, and returns what to persist and send as a `Ready`. The example
+//! instruments the `Ready`, the disk and the messages. The crate's own `slog` output is recorded as well.
 //!
-//! A `Ready` may have messages that promise something, and must not leave before all of it is stored. With `--fault` they do. The
-//! power of node 2 fails between the two: node 1 has its vote of term 1, and node 2 knows nothing of it when it comes back. The crate
-//! does what it can, and the words of one client are lost all the same.
+//! Some messages in a `Ready`, such as votes, must not be sent before it is persisted. With `--fault` they are, and
+//! node 2 loses power between the two steps. Node 1 has its vote for term 1, but node 2 has forgotten that vote when it
+//! restarts. As a result, one client's words are lost, through no fault of the crate.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
@@ -46,7 +46,7 @@ impl Node {
         Node { peer: Observed::follower(peer, state.term), disk: disk.clone(), raft, words: Vec::new() }
     }
 
-    /// Does what the crate asks for. Gives whether the node still has power, which fails, if it does, before the second of two steps.
+    /// Processes each `Ready`. Returns `false` if the node lost power between persisting and sending, in either order.
     fn work(&mut self, mail: &mut Mail, answers_first: bool, power_fails: bool) -> bool {
         while self.raft.has_ready() {
             let mut ready = self.raft.ready();
@@ -113,7 +113,7 @@ impl Node {
     }
 }
 
-/// What a `Ready` says of its node.
+/// Records the term, vote, commit index and role that a `Ready` reports.
 fn trace(peer: &mut Observed, ready: &Ready) {
     if let Some(state) = ready.hs() {
         peer.term(state.term);
@@ -127,7 +127,7 @@ fn trace(peer: &mut Observed, ready: &Ready) {
     }
 }
 
-/// A message leaves, with what it promises.
+/// Records that a message was sent, and whether it grants a vote or acknowledges entries.
 fn trace_sent(peer: &Observed, message: &Message) -> rpc::Id {
     let id = rpc::Id::new();
     let kind = message.get_msg_type();

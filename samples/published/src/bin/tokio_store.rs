@@ -1,12 +1,12 @@
-//! `tokio`: a small store of texts with topics to subscribe to, in the way of mini-redis: a task for each connection, one lock of `std`
-//! around what they share, a channel to each subscriber, a broadcast that ends them all.
+//! An example of tracing a tokio program: a small key/value server with publish/subscribe, like mini-redis. It has a
+//! task per connection, a `std` mutex around the shared state, a channel per subscriber, and a shutdown broadcast.
 //!
-//! Instrumented are two `use` lines: the tracked tasks, locks and channels stand in for the originals. A handle says that all of the
-//! server's tasks are one peer's.
+//! The instrumentation is two `use` lines, which swap in the tracked tasks, locks and channels. A peer handle assigns
+//! all of the server's tasks to one peer.
 //!
-//! Who publishes sends to each subscriber's channel, which has little room. With `--fault` it keeps the lock meanwhile. In this run all
-//! goes well, since the subscriber is only slow. Had its client subscribed to another topic in that moment, its task would wait for the
-//! lock, and block the only thread: nobody would ever send or receive anything again.
+//! A publisher sends to each subscriber's small bounded channel. With `--fault`, it holds the mutex while it does so.
+//! This run still succeeds, because the subscriber is only slow. Had the subscriber's client subscribed to another
+//! topic just then, its task would have blocked the only thread on the mutex, and the server would have deadlocked.
 
 use std::collections::HashMap;
 use std::io;
@@ -35,7 +35,7 @@ struct Connection {
     door: mpsc::Sender<String>,
     /// As with Redis, a subscriber does nothing else: so no two of them ever wait for each other's channels.
     subscribes: bool,
-    /// The mistake: who publishes keeps the lock while it sends.
+    /// The bug: a publisher holds the lock while it sends.
     keeps_lock: bool,
 }
 

@@ -1,11 +1,11 @@
-//! `turmoil`: a store of texts and its client, on a simulated network that loses an answer.
+//! An example of tracing a `turmoil` simulation: a key/value store and its client, on a network that loses a reply.
 //!
-//! Instrumented is what the client asks for and is told, in two lines. The messages are turmoil's own `tracing` events, which name their
-//! hosts as well.
+//! Two lines record the client's operations and their results. The messages come from turmoil's own `tracing` events,
+//! which also name their hosts.
 //!
-//! Who gets no answer asks again, for nobody knows whether the request or the answer was lost. So the store must know a request that it
-//! has done already. With `--fault` it does not, and appends the same text twice. No log of the store shows anything wrong; what the client
-//! was told does.
+//! A client that gets no reply retries, because it cannot know whether the request or the reply was lost. The store
+//! must therefore recognize duplicate requests. With `--fault` it does not, and appends the same text twice. Nothing in
+//! the store's own logs looks wrong. Only the results that the client saw reveal the bug.
 
 use std::collections::HashMap;
 use std::io;

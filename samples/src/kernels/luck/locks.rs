@@ -1,4 +1,4 @@
-//! Tasks that could wait for each other, if they met.
+//! Programs that could deadlock or hang in another interleaving, each with a safe twin. They test bug prediction.
 
 use peerscope::sync::atomic::{AtomicBool, Ordering};
 use peerscope::sync::{Condvar, Mutex, RwLock};
@@ -39,7 +39,7 @@ pub(super) fn philosophers(mistake: bool) {
     }
 }
 
-/// A worker is started by whoever takes the same locks.
+/// A task starts a worker that takes the same two locks in the opposite order.
 pub(super) fn begin(mistake: bool) {
     let [queue, log] = locks(["queue", "log"]);
     if mistake {
@@ -106,7 +106,7 @@ pub(super) fn alone(mistake: bool) {
     }
 }
 
-/// A task wants a second lock, but not at any price.
+/// A task needs a second lock. The safe twin uses `try_lock`.
 pub(super) fn try_second(mistake: bool) {
     let [own, victim] = locks(["own queue", "victim's queue"]);
     start("work", move || take([victim, own]));
@@ -135,7 +135,7 @@ pub(super) fn message(mistake: bool) {
     });
 }
 
-/// Whoever puts his token into a channel that has room for one is alone.
+/// A channel of capacity 1 serves as a mutex.
 pub(super) fn token(mistake: bool) {
     let ([left, right], room) = (locks(["left", "right"]), channel("room", 1));
     start("there", move || {
@@ -154,7 +154,7 @@ pub(super) fn token(mistake: bool) {
     });
 }
 
-/// A state machine tells of its changes; whoever hears of them looks at it before.
+/// A state machine sends its changes on a channel, and the receiver locks the state before it receives.
 pub(super) fn events(mistake: bool) {
     let ([state], events, ready) = (locks(["state"]), channel("events", 0), channel("ready", 0));
     start("watch", move || {

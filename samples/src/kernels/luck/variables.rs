@@ -1,4 +1,4 @@
-//! Tasks that could access a variable at once, if they met.
+//! Programs that could have a data race in another interleaving, each with a safe twin. They test bug prediction.
 
 use peerscope::sync::atomic::{AtomicBool, Ordering};
 use peerscope::sync::{Barrier, Mutex, RwLock, Shared};
@@ -49,7 +49,7 @@ pub(super) fn early(mistake: bool) {
     start("deposit more", move || deposit(20));
 }
 
-/// Whoever comes first makes a table; all others find it, and need no lock for that.
+/// Double-checked locking: the first task creates a table, and later ones use it without the lock.
 pub(super) fn lazy(mistake: bool) {
     let (making, table) = (lock("making"), variable("table"));
     let (is_made, flag) = (shared(AtomicBool::new(false)), shared(Shared::named("is made", false)));
@@ -94,7 +94,7 @@ pub(super) fn result(mistake: bool) {
     sum.get();
 }
 
-/// Those who only read a table count how often it is used.
+/// Readers of a table also increment its use count.
 pub(super) fn shared_lock(mistake: bool) {
     let (table, uses) = (shared(RwLock::named("table", ())), variable("uses"));
     for name in ["first", "second"] {

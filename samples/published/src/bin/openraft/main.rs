@@ -1,11 +1,11 @@
-//! `openraft`: five nodes that agree on a list of words, though never more than three of them can reach each other.
+//! An example of tracing the third-party crate `openraft`. Five nodes, at most three connected, replicate a word list.
 //!
-//! Instrumented are the storage and the network, which the crate wants of its user, and the runtime that it may be given. What it says itself
-//! through `tracing` stands in the trace as well, each line in the name of the node whose span it is in.
+//! The storage, the network and the async runtime, which the crate's user supplies, are instrumented. The crate's own
+//! `tracing` events are recorded too, under the node whose span they are in.
 //!
-//! The crate asks its user to make sure that a connection leads to the right node. With `--fault` the list of addresses is out of date: at
-//! that of node 3 node 2 answers. So two nodes elect a leader and commit a word, since one of them counts twice. When the others come back,
-//! they are a majority that has never heard of it.
+//! The crate requires its user to ensure that a connection reaches the right node. With `--fault`, the address list is
+//! stale and node 2 answers at the address of node 3. Node 2 then counts twice, so two nodes elect a leader and commit
+//! a word. When the other three return, they form a majority that has never seen that word.
 
 mod store;
 mod tracked;
@@ -62,7 +62,7 @@ impl RaftNetworkFactory<Types> for Network {
 }
 
 impl Connection {
-    /// Has whoever answers at the address do something.
+    /// Runs `act` on the node that answers at this address, and records it as an RPC.
     async fn ask<T, E, F>(&self, name: &'static str, act: impl FnOnce(Raft<Types>) -> F) -> Answer<T, E>
     where
         T: Send + 'static,

@@ -1,4 +1,4 @@
-//! What `openraft` wants stored: the vote, the log, and what the entries make of a list of words. All of it in memory.
+//! In-memory storage for the `openraft` example: the vote, the log, and a state machine that holds a list of words.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -63,7 +63,7 @@ impl RaftLogStorage<Types> for Log {
         self.clone()
     }
 
-    /// The vote says more than that: who is elected has a committed vote for itself.
+    /// Also records the role, which the vote implies: a leader has a committed vote for itself.
     async fn save_vote(&mut self, vote: &Vote<u64>) -> Result<()> {
         let mut stored = self.stored();
         let (me, candidate) = (stored.me, vote.leader_id.node_id);
@@ -112,7 +112,7 @@ impl RaftLogStorage<Types> for Log {
     }
 }
 
-/// The place of an entry as the trace has it: there the first one is 1, and here 0.
+/// Converts a log index to the trace's numbering, which starts at 1 instead of 0.
 fn traced(id: &LogId<u64>) -> u64 {
     id.index + 1
 }
@@ -126,7 +126,7 @@ fn digest(entry: &Entry) -> LogEntry<String> {
     LogEntry { term: entry.log_id.leader_id.term, digest }
 }
 
-/// What the entries make of a list of words.
+/// The state machine: the list of words from the applied entries.
 #[derive(Clone)]
 pub(crate) struct Words(Arc<Mutex<Applied>>);
 

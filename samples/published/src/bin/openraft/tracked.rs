@@ -1,4 +1,4 @@
-//! The runtime that `openraft` is given: tokio's, but that its tasks are tasks of the trace, each in the name of its node.
+//! An async runtime for the `openraft` example. It wraps tokio, so that each task is traced under its node.
 
 use std::future::Future;
 use std::time::Duration;
