@@ -1,17 +1,17 @@
-//! What it costs a Raft to be recorded: processor time for each command that three peers agree on, over a network that
-//! delays nothing.
+//! Measures the CPU overhead of recording a Raft: the CPU time per command that three peers commit, over a network
+//! without delays.
 //!
 //! ```text
 //! cargo bench -p peerscope-samples --bench raft [-- --pairs N]
 //! ```
 //!
-//! A process records or it does not; so this program starts itself again and again, in pairs: once with `PEERSCOPE_TRACE`
-//! and once without, in turns the one and the other first. What the machine does beside us hits both of a pair about
-//! alike, and each pair gives one ratio. Printed are their mean and its 95 % interval.
+//! Recording is on or off for a whole process, so the benchmark runs itself repeatedly, in pairs: once with
+//! `PEERSCOPE_TRACE` and once without, alternating which goes first. Background load affects both runs of a pair about
+//! equally, and each pair gives one ratio. The output is the mean ratio and its 95% confidence interval.
 //!
-//! Nothing runs by the clock: the peers' timers are fired by hand, and a command is done when all threads that it started
-//! have ended. Processor time is that of the whole process, its kernel's part included, from the first command on; no
-//! cluster lives long, for a peer writes its whole log with each command.
+//! Nothing depends on the wall clock. The benchmark fires the peers' timers itself, and a command is done when all the
+//! threads that it started have ended. CPU time is that of the whole process, including the kernel, from the first
+//! command on. Each cluster is short-lived, because a peer persists its whole log for every command.
 
 use std::error::Error;
 use std::process::{Command, Stdio};
@@ -20,11 +20,11 @@ use peerscope_samples::lab::cluster::Cluster;
 use peerscope_samples::lab::config::Config;
 use peerscope_samples::lab::mistake::Mistake;
 
-/// What the project allows, in percent.
+/// The project's limit for the overhead, in percent.
 const MOST: f64 = 3.0;
 
-/// Clusters that a process runs one after the other, and commands that each agrees on. The first cluster is not counted:
-/// with it, all code has run once. Few, so that the two of a pair run close to each other, and many pairs can be had.
+/// The number of clusters that a process runs in sequence, and of commands per cluster. One more cluster runs first, as
+/// a warm-up. The numbers are small, so that the two runs of a pair are close in time and many pairs can be run.
 const CLUSTERS: u64 = 10;
 const COMMANDS: u64 = 50;
 

@@ -1,5 +1,6 @@
-//! What it costs to instrument a Raft: the lines in which `raft.rs` and the files below it differ from their uninstrumented
-//! twins, `use` lines not counted. The network and the tester, which a course hands out, are not counted either.
+//! Checks how many lines it takes to instrument a Raft implementation. It counts the lines in which `raft.rs` and its
+//! submodules differ from uninstrumented copies in `twin/`. It excludes `use` lines, and the network and the tester,
+//! which a course would provide.
 
 use similar::{ChangeTag, TextDiff};
 

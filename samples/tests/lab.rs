@@ -1,4 +1,5 @@
-//! What is right passes, judged by what it did and not only by its own testers: the Raft of the lab, and all repaired programs.
+//! Tests that the bug-free Raft lab and all fixed sample programs are correct. It checks their recorded traces, and not
+//! only the verdicts of their own tests.
 
 use peerscope_analyzer::testing::{Checks, checked};
 use peerscope_samples::lab::mistake::Mistake;

@@ -1,8 +1,9 @@
-//! A regression suite of bugs from the literature: each kernel is run once as it was written, and once repaired.
+//! Measures how many published concurrency bugs Peerscope finds. Each kernel (a minimal version of one bug) runs once
+//! with the bug and once with its fix.
 //!
-//! One is found if the first causes among the findings of severity error or warning are those that its row expects; and, where
-//! tasks hang by it, if such findings name each of these and no other. Repaired, it must be clean: a false alarm is as bad as a
-//! miss.
+//! A bug counts as found if the root causes among the errors and warnings are those listed for its kernel. If the bug
+//! blocks tasks, those findings must also name exactly the blocked tasks. The fixed variant must be clean, because a
+//! false positive is as bad as a miss.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,8 @@
-//! A program against the released API. It stops compiling if a public path or a method of a non-generic type disappears, or if a
-//! struct or enum that users can build or match exhaustively gains a member. Add to the lists; never change an entry.
-//! `.ci/api/check` compares the full signatures.
+//! Guards the released API against breaking changes, by using all of it. This file stops compiling if a public path or
+//! a method of a non-generic type disappears, or if a struct or enum that users can build or match exhaustively gains a
+//! member.
+//!
+//! Add to the lists, but never change an entry. `.ci/api/check` compares the full signatures.
 #![allow(unused_imports, deprecated)]
 
 /// A module with its items, the fields of its structs, the variants of its enums and the methods of its types.

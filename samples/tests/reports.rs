@@ -1,20 +1,21 @@
-//! The whole text that `check` writes of each sample, as a person has read it.
+//! Snapshot tests of the full text that `peerscope check` prints for each sample program.
 //!
-//! In a live run threads take turns as they like, so that no two texts are the same: another voter is first, another vote is
-//! late. What would make them so would hide what a reader sees. So one run of each variant that has findings is kept as a
-//! trace, `reports/NAME.VARIANT.jsonl`, and beside it what is said of it. That each new run has the same findings is the
-//! matter of `verdicts.rs`. Source lines are not quoted, as those of today need not be those of the trace.
+//! Live runs differ in their thread interleaving, so their reports differ too, and normalizing them would hide what a
+//! reader sees. One trace of each variant with findings is therefore stored as `reports/NAME.VARIANT.jsonl`, next to
+//! its expected report. `verdicts.rs` checks that new runs give the same findings. The reports quote no source lines,
+//! because the sources may have changed since the trace was recorded.
 //!
-//! After a change of the words, read what it makes of them:
+//! After changing the wording of reports, update the snapshots and review the difference:
 //!
 //! ```text
 //! PEERSCOPE_REPORTS=update cargo test -p peerscope-samples --test reports; git diff samples/tests/reports
 //! ```
 //!
-//! To keep another run of a variant, put it in the old one's place, and do the same:
+//! To store another run of a variant, replace its trace, and then update the snapshots:
 //!
 //! ```text
-//! peerscope-samples run NAME --variant VARIANT -o run.pscope; peerscope convert run.pscope samples/tests/reports/NAME.VARIANT.jsonl
+//! peerscope-samples run NAME --variant VARIANT -o run.pscope
+//! peerscope convert run.pscope samples/tests/reports/NAME.VARIANT.jsonl
 //! ```
 
 use std::fs;

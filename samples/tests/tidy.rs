@@ -1,4 +1,5 @@
-//! The invariants of ARCHITECTURE.md that a test can see.
+//! Scans the repository's source files to enforce those rules of ARCHITECTURE.md that a text search can check, such as
+//! which modules may import which, and how long a file may be.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

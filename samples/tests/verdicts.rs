@@ -1,5 +1,6 @@
-//! Every variant of every sample, run as a user would run it, and judged: the findings of severity error and warning that no
-//! other finding causes must be exactly those that the registry names. A miss and a false alarm both fail.
+//! Runs every variant of every sample program through the command line, and checks its trace. The root causes among the
+//! errors and warnings (the findings that no other finding causes) must be exactly those that the sample registry
+//! lists. A missed bug and a false positive both fail the test.
 
 use std::fs;
 use std::ops::Range;

@@ -1,5 +1,6 @@
-//! The guard of `peerscope_analyzer::testing`, as its users meet it: small test suites, each run by the harness in a process of its own,
-//! and what they print, how they end, and which files they leave.
+//! End-to-end tests of the `checked()` guard in `peerscope_analyzer::testing`, which records a test and fails it if the
+//! trace has findings. Each runs a small test suite in a child process, and checks its output, its exit status and the
+//! files that it leaves.
 
 #[path = "../../../analyzer/tests/live/scenarios.rs"]
 mod scenarios;

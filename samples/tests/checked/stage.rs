@@ -1,4 +1,5 @@
-//! Runs a part of the suites as cargo would, in a build folder of its own.
+//! A helper for the tests of the `checked()` guard. It runs some of the example suites in a child process, as cargo
+//! would, with a separate build folder.
 
 use std::fmt;
 use std::fs;

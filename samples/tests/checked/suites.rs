@@ -1,4 +1,4 @@
-//! Small suites, each as somebody would write it. They are run by the tests beside them; for everybody else they are empty.
+//! Example test suites that use the `checked()` guard. They do nothing unless the guard's own tests start them.
 
 use peerscope::{Peer, role, term};
 

@@ -1,4 +1,4 @@
-//! A correct program: a chat room in which members come and go, are late, give up and are thrown out.
+//! A correct tokio program, to test for false positives: a chat room whose members join, leave, lag and are evicted.
 
 use std::sync::Arc;
 use std::time::Duration;

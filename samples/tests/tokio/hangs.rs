@@ -1,4 +1,4 @@
-//! Programs that hang, each by one mistake.
+//! Small tokio programs that each hang because of one bug. The tests check that Peerscope names that bug.
 
 use std::future::pending;
 use std::sync::Arc;

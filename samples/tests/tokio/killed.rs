@@ -1,7 +1,7 @@
-//! Correct programs that are killed at a random moment give no error.
+//! Tests for false positives: a correct program that is killed at a random moment must produce no error finding.
 //!
 //! A seed picks one to three endless workloads, their sizes, how they pause, and the moment of the kill.
-//! `PEERSCOPE_KILLED_RUNS` sets the number of programs, `PEERSCOPE_KILLED_SEED` the first seed.
+//! `PEERSCOPE_KILLED_RUNS` sets the number of programs, and `PEERSCOPE_KILLED_SEED` the first seed.
 
 mod tasks;
 mod threads;

@@ -1,7 +1,7 @@
-//! Programs on tokio, run and judged as their user would: correct ones give no more than suspicions, and of each that hangs the
-//! mistake is named.
+//! End-to-end tests on tokio programs. A correct program must get at most `info` findings. For a program that hangs,
+//! the report must name the bug.
 //!
-//! Each plays in a process of its own, this test binary once more. One that hangs is ended when all its threads sleep for good.
+//! Each program runs in a child process of this test binary. One that hangs is killed once all its threads are blocked.
 
 mod chat;
 mod hangs;

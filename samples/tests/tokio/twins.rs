@@ -1,4 +1,4 @@
-//! Hangs of tokio services, each with a fixed twin. Barriers and channels force the interleaving.
+//! Test programs: tokio services that hang, each with a fixed version. Barriers and channels force the interleaving.
 
 use std::sync::{Arc, Barrier};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Programs that hang on the multi-thread runtime, without any promise about their tasks.
+//! Test programs that hang on tokio's multi-thread runtime, and do not declare that all their tasks are tracked.
 
 use std::sync::Arc;
 use std::time::Duration;

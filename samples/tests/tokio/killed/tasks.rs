@@ -1,4 +1,4 @@
-//! Correct, endless workloads on tokio.
+//! Correct tokio workloads that run forever. A test kills them at a random moment, and expects no error findings.
 
 use std::sync::Arc;
 

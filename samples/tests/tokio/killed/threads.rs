@@ -1,4 +1,4 @@
-//! Correct, endless workloads on threads.
+//! Correct threaded workloads that run forever. A test kills them at a random moment, and expects no error findings.
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
