@@ -91,7 +91,7 @@ fn indexes(material: &Material<'_, '_>, peer: PeerId) -> [Line; 2] {
 }
 
 fn step(event: Event<'_>, applied: &mut Line, committed: &mut Line) {
-    // Most deeds of a peer say nothing of it, and need not be read.
+    // Most events of a peer do not change these indexes, and need not be decoded.
     if !matches!(event.kind(), Some(Kind::Commit | Kind::Apply | Kind::Snapshot)) {
         return;
     }

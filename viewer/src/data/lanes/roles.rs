@@ -115,7 +115,7 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
                 self.begin(event, role_look(&role.role), Some(role));
             }
             _ if begins_life => self.begin(event, Look::OtherRole, None),
-            _ => self.deed(event, before),
+            _ => self.other_event(event, before),
         }
     }
 
@@ -143,7 +143,7 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
     }
 
     /// An event that names no role: it may end one, and it may say that the term has changed.
-    fn deed(&mut self, event: Event<'_>, before: Option<(Term, EventId)>) {
+    fn other_event(&mut self, event: Event<'_>, before: Option<(Term, EventId)>) {
         let look = match self.blocks.last().map(|block| block.look) {
             None => return self.begin(event, Look::OtherRole, None),
             // Whatever a task that outlives its peer writes, the peer is down.

@@ -398,16 +398,16 @@ fn what_there_is_one_of_needs_no_name() {
 }
 
 #[test]
-fn every_deed_of_a_lock_is_seen_on_its_lane_and_on_the_tasks() {
-    let deeds = ["wait", "acquire", "upgrade", "downgrade", "release"];
-    let line = |(ts, deed): (usize, &str)| {
-        format!("{{\"ts\":{ts},\"peer\":0,\"task\":\"a\",\"kind\":\"lock.{deed}\",\"lock\":\"mu\"}}\n")
+fn every_event_of_a_lock_is_seen_on_its_lane_and_on_the_tasks() {
+    let operations = ["wait", "acquire", "upgrade", "downgrade", "release"];
+    let line = |(ts, operation): (usize, &str)| {
+        format!("{{\"ts\":{ts},\"peer\":0,\"task\":\"a\",\"kind\":\"lock.{operation}\",\"lock\":\"mu\"}}\n")
     };
-    let trace = trace_from_jsonl(&deeds.into_iter().enumerate().map(line).collect::<String>());
+    let trace = trace_from_jsonl(&operations.into_iter().enumerate().map(line).collect::<String>());
     let scene = Scene::new(&Facts::new(&trace, &[]));
     let both = [lane(&scene, "a").0, lane(&scene, "mu").0];
-    for (event, deed) in (0..).map(EventId).zip(deeds) {
-        assert_eq!(scene.lanes_of(&trace, event), both, "{deed}");
+    for (event, operation) in (0..).map(EventId).zip(operations) {
+        assert_eq!(scene.lanes_of(&trace, event), both, "{operation}");
     }
 }
 

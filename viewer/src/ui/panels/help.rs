@@ -65,5 +65,5 @@ fn lines(is_mac: bool) -> Vec<(String, &'static str)> {
         let keys: Vec<String> = keys.iter().map(|key| sign(key, is_mac)).collect();
         (keys.join("   "), title)
     });
-    keys.chain(MOUSE.iter().map(|(deed, what)| ((*deed).to_owned(), *what))).collect()
+    keys.chain(MOUSE.iter().map(|(gesture, what)| ((*gesture).to_owned(), *what))).collect()
 }
