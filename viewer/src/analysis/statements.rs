@@ -1,4 +1,7 @@
-//! Queries over a detailed replay: the values beside the lines of a function, and the event of a statement.
+//! Queries over a detailed replay, a rerun of a failed test that records each executed statement and its values.
+//!
+//! They find the values to show beside the lines of a function in the source pane, and map between statements and trace
+//! events.
 
 use std::collections::BTreeMap;
 use std::iter::successors;

@@ -1,4 +1,5 @@
-//! Blocks keep what they were made of, and witnesses find theirs.
+//! Tests that a timeline track returns the blocks that it was built from, and that an event cited by a finding marks
+//! the blocks that it began or ended.
 
 use peerscope_analyzer::testing::trace_from_jsonl;
 

@@ -1,4 +1,5 @@
-//! Carries out the commands of the source pane.
+//! Executes the commands of the source pane, the panel that shows source code, and displays the reason if one has no
+//! effect.
 
 use eframe::egui::Context;
 

@@ -1,4 +1,5 @@
-//! The logs in the cluster state panel: entries, index marks and their legend.
+//! Draws each Raft peer's log in the cluster state panel: its entries, the marks for indexes such as the commit index,
+//! and their legend.
 
 use eframe::egui::{
     Align2, CursorIcon, FontId, Painter, Rangef, Rect, RichText, Sense, Shape, Stroke, StrokeKind, Ui, WidgetInfo,
