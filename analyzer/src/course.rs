@@ -62,7 +62,7 @@ pub(crate) fn wrong_state(event: Event<'_>) -> Option<(i64, bool)> {
 
 /// All events with a [`wrong_state`].
 pub(crate) fn wrong_states(trace: &Trace) -> impl Iterator<Item = (Event<'_>, i64, bool)> {
-    let events = trace.events_saying(&[Kind::Log], RETURNED_TERM);
+    let events = trace.events_with_field(&[Kind::Log], RETURNED_TERM);
     events.filter_map(|event| wrong_state(event).map(|(term, is_leader)| (event, term, is_leader)))
 }
 

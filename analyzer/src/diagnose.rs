@@ -41,7 +41,7 @@ pub struct Raised {
 /// Findings of one story.
 #[derive(Clone, Debug)]
 pub struct Linked {
-    /// `detector/1`: the detector's name and the place among its findings, by deed.
+    /// `detector/1`: the detector's name and the place among its findings, by key event.
     pub id: String,
     /// The detector's name.
     pub detector: &'static str,
@@ -62,8 +62,8 @@ pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -
         finding.peers.dedup();
     }
     // Findings are large: sort by a cached key first, which moves each only once.
-    raised.sort_by_cached_key(|raised| raised.finding.deed);
-    for tied in raised.chunk_by_mut(|one, other| one.finding.deed == other.finding.deed) {
+    raised.sort_by_cached_key(|raised| raised.finding.key_event());
+    for tied in raised.chunk_by_mut(|one, other| one.finding.key_event() == other.finding.key_event()) {
         tied.sort_by(|one, other| key(one).cmp(&key(other)));
     }
     let extents = Extents::new(facts, raised.len());
@@ -80,7 +80,7 @@ fn failures_first(trace: &Trace, linked: Vec<Linked>) -> Vec<Linked> {
     let tests: FxHashSet<_> = tests.map(Object::Task).collect();
     let is_failure = |Linked { detector, finding, .. }: &Linked| {
         *detector == TEST_FAILED
-            || finding.severity() == Severity::Error && finding.acts.iter().any(|it| tests.contains(it))
+            || finding.severity() == Severity::Error && finding.affects().iter().any(|it| tests.contains(it))
     };
     let failures: Vec<usize> = (0..linked.len()).filter(|place| is_failure(&linked[*place])).collect();
     if failures.is_empty() {
@@ -98,7 +98,7 @@ fn failures_first(trace: &Trace, linked: Vec<Linked>) -> Vec<Linked> {
 }
 
 fn key(raised: &Raised) -> (EventId, &'static str, &str) {
-    (raised.finding.deed, raised.detector, &raised.finding.title)
+    (raised.finding.key_event(), raised.detector, &raised.finding.title)
 }
 
 /// An order in which causes stand first; otherwise that of `starts`.
@@ -137,7 +137,7 @@ struct Group<'t> {
     test: Option<TestId>,
     cluster: Option<ClusterId>,
     peers: Vec<PeerId>,
-    story: Vec<Cow<'t, str>>,
+    signature: Vec<Cow<'t, str>>,
     caused_by: Vec<usize>,
 }
 
@@ -163,13 +163,13 @@ fn group(
         }
         let mut seen = FxHashSet::default();
         caused_by.retain(|cause| seen.insert(*cause));
-        let deed = trace.event(finding.deed);
+        let key_event = trace.event(finding.key_event());
         let group = Group {
             detector,
-            test: deed.test(),
-            cluster: deed.cluster(),
+            test: key_event.test(),
+            cluster: key_event.cluster(),
             peers: finding.peers.clone(),
-            story: story(trace, &finding),
+            signature: signature(trace, &finding),
             caused_by: caused_by.clone(),
         };
         let fresh = linked.len();
@@ -192,7 +192,7 @@ fn group(
 
 /// What makes two findings of a detector the same: the source lines of their witnesses. Where a line is unknown, the
 /// title, which has the real names, keeps different stories apart.
-fn story<'t>(trace: &'t Trace, finding: &Finding) -> Vec<Cow<'t, str>> {
+fn signature<'t>(trace: &'t Trace, finding: &Finding) -> Vec<Cow<'t, str>> {
     let mut lines = vec![finding.class.name().into()];
     let mut known = true;
     for witness in &finding.witnesses {
@@ -220,11 +220,11 @@ mod tests {
         {"ts":3,"task":1,"kind":"log","msg":"c","src":"a.rs:1"}
     "#;
 
-    fn raised(detector: &'static str, deed: u32, acts: &[u32], suffers: &[u32]) -> Raised {
-        let mut finding = Finding::new(Class::Happened, Nature::Violation, EventId(deed), detector, "fix");
-        finding.witness(EventId(deed), "seen");
+    fn raised(detector: &'static str, key_event: u32, acts: &[u32], suffers: &[u32]) -> Raised {
+        let mut finding = Finding::new(Class::Happened, Nature::Violation, EventId(key_event), detector, "fix");
+        finding.witness(EventId(key_event), "seen");
         finding.acts = acts.iter().map(|rpc| Object::Rpc(RpcId(*rpc))).collect();
-        finding.suffers = suffers.iter().map(|task| (Object::Rpc(RpcId(*task)), EventId(deed))).collect();
+        finding.suffers = suffers.iter().map(|task| (Object::Rpc(RpcId(*task)), EventId(key_event))).collect();
         Raised { detector, finding }
     }
 
@@ -265,13 +265,13 @@ mod tests {
     }
 
     #[test]
-    fn findings_of_one_deed_never_cause_each_other_in_a_circle() {
+    fn findings_of_one_event_never_cause_each_other_in_a_cycle() {
         let found = linked(vec![raised("b", 0, &[1], &[2]), raised("a", 0, &[2], &[1])]);
         assert_eq!(found, [row("a/1", 1, &[]), row("b/1", 1, &["a/1"])]);
     }
 
     #[test]
-    fn one_story_with_other_causes_is_another_finding() {
+    fn the_same_report_with_other_causes_is_another_finding() {
         let found = linked(vec![raised("x", 0, &[], &[]), raised("x", 2, &[], &[])]);
         assert_eq!(found, [row("x/1", 2, &[])], "the same line twice");
         let found = linked(vec![raised("x", 0, &[], &[]), raised("y", 1, &[5], &[]), raised("x", 2, &[], &[5])]);

@@ -351,8 +351,8 @@ impl<'t> Facts<'t> {
     /// Whether a term may have several leaders by design, as the trace's [`LEADER_ID`] says.
     #[doc(hidden)]
     pub fn has_many_leaders(&self) -> bool {
-        let mut said = self.trace.sources().iter().filter_map(|source| source.header.meta(LEADER_ID));
-        said.any(|said| matches!(said, Value::Text(text) if text.contains(',')))
+        let mut recorded = self.trace.sources().iter().filter_map(|source| source.header.meta(LEADER_ID));
+        recorded.any(|recorded| matches!(recorded, Value::Text(text) if text.contains(',')))
     }
 }
 

@@ -216,10 +216,16 @@ impl Trace {
         EventsOf::new(self, self.shapes.iter().map(is_wanted).collect())
     }
 
-    /// The events of these kinds that can say `field`: of a lock's acquisitions, say, only those that may have failed say an
-    /// `outcome`. Hardly any event of the others is looked at.
+    /// The released name of [`Trace::events_with_field`].
     #[doc(hidden)]
     pub fn events_saying(&self, kinds: &[Kind], field: &str) -> EventsOf<'_> {
+        self.events_with_field(kinds, field)
+    }
+
+    /// The events of these kinds whose layout has `field`. For example, only lock acquisitions that can fail have an
+    /// `outcome`. Almost all other events are skipped without being read.
+    #[doc(hidden)]
+    pub fn events_with_field(&self, kinds: &[Kind], field: &str) -> EventsOf<'_> {
         self.events_by_field(kinds, field, true)
     }
 
@@ -244,9 +250,15 @@ impl Trace {
         wanted.map(|(_, count)| *count as usize).sum()
     }
 
-    /// Whether an event of this kind may say `field`: its emitter knows of it.
+    /// The released name of [`Trace::may_have_field`].
     #[doc(hidden)]
     pub fn can_say(&self, kind: Kind, field: &str) -> bool {
+        self.may_have_field(kind, field)
+    }
+
+    /// Whether an event of this kind may have `field`, because its recorder supports the field.
+    #[doc(hidden)]
+    pub fn may_have_field(&self, kind: Kind, field: &str) -> bool {
         let mut of_kind = self.shapes.iter().filter(|shape| shape.resolved.kind == Some(kind));
         of_kind.any(|shape| shape.resolved.shape.fields.iter().any(|one| &*one.name == field))
     }

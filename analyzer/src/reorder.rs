@@ -103,10 +103,10 @@ impl<'f, 't> Reorder<'f, 't> {
             // Whoever must have gone past the event may stand before a later one.
             let mut is_still = true;
             for (events, place) in candidates.iter().zip(&mut places) {
-                let behind = *place + events[*place..].partition_point(|event| cut.keeps(*event));
-                is_still &= behind == *place;
-                *place = behind;
-                if behind == events.len() {
+                let past_end = *place + events[*place..].partition_point(|event| cut.keeps(*event));
+                is_still &= past_end == *place;
+                *place = past_end;
+                if past_end == events.len() {
                     return Meeting::Impossible;
                 }
             }

@@ -367,7 +367,7 @@ impl Report {
     /// # Errors
     /// If writing fails.
     pub fn write_story(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
-        text::story(self, out, style)
+        text::without_coverage(self, out, style)
     }
 
     /// Writes one finding, given by its index in [`Report::findings`], with its witnesses and fix but without its consequences.

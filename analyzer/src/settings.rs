@@ -382,8 +382,8 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_understands_is_told_with_its_line() {
-        for (text, told) in [
+    fn an_invalid_setting_is_reported_with_its_line() {
+        for (text, expected) in [
             (
                 "\nskipp = []",
                 "2: unknown setting `skipp`: expected predict, skip, deny, [thresholds], [raft], [go] or [[rule]]",
@@ -404,7 +404,7 @@ mod tests {
             ("[go]\nrpc_values = \"yes\"", "2: invalid `rpc_values` in [go]: expected true or false"),
             ("[go]\nterm = 1", "2: invalid `term` in [go]: expected a quoted Go expression"),
         ] {
-            assert_eq!(error(text), format!("{FILE}:{told}"));
+            assert_eq!(error(text), format!("{FILE}:{expected}"));
         }
         // The words are those of the parser.
         assert!(error("skip = [\n\n").starts_with("peerscope.toml:"));
@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_asked_for_by_hand_goes_before_the_file() {
+    fn explicit_options_override_the_file() {
         let Ok(file) = parse("skip = [\"busy-wait\", \"data-race\"]\nthresholds.busy-wait.looks = 1") else {
             panic!("it is right")
         };
@@ -426,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_trace_says_of_itself_goes_before_the_settings() {
+    fn a_traces_own_metadata_overrides_the_settings() {
         let Ok(settings) = parse("[raft]\nleader-id = \"term,peer\"") else { panic!("it is right") };
         for (meta, has_many) in [("", true), (r#","meta":{"leader-id":"term"}"#, false)] {
             let mut trace = trace_from_jsonl(&format!(r#"{{"peerscope":1,"unit":"ns"{meta}}}"#));

@@ -134,7 +134,7 @@ impl Statistics {
         let counter = Counter { facts, wish, query: &Query::default() };
         let (waits, locks) = counter.waits();
         let other_locks = locks.len().saturating_sub(MOST_LOCKS);
-        let locks = locks.into_iter().take(MOST_LOCKS).map(|lock| counter.told(lock)).collect();
+        let locks = locks.into_iter().take(MOST_LOCKS).map(|lock| counter.summarize(lock)).collect();
         let terms = facts.trace().terms().into_iter().collect();
         Statistics {
             calls: histogram(counter.calls()),
@@ -326,7 +326,7 @@ impl Counter<'_, '_> {
         self.length(wait.begin, Some(wait.lost.unwrap_or(EventId(last as u32)))).unwrap_or(0)
     }
 
-    fn told(&self, lock: Waited) -> Contended {
+    fn summarize(&self, lock: Waited) -> Contended {
         let Waited { lock, all: waited, waits, endless, longest: (longest, event) } = lock;
         let holder = self.facts.holds().holders_at(lock, event).next();
         let holder = holder.map(|hold| names::author(self.facts.trace(), hold.acquire));
@@ -342,7 +342,7 @@ mod tests {
     use super::*;
 
     /// Task 2 waits 3 µs for what task 1 of peer 0 holds, task 3 for ever; a call takes 40 µs, another never returns.
-    const STORY: &str = r#"
+    const TRACE: &str = r#"
         {"ts":1000,"peer":0,"task":1,"term":1,"kind":"lock.acquire","lock":"a","seq":1}
         {"ts":2000,"peer":0,"task":2,"term":1,"kind":"lock.wait","lock":"a"}
         {"ts":5000,"peer":0,"task":1,"term":1,"kind":"lock.release","lock":"a","seq":1}
@@ -354,7 +354,7 @@ mod tests {
     "#;
 
     fn counted(wish: &Wish) -> Statistics {
-        let trace = trace_from_jsonl(STORY);
+        let trace = trace_from_jsonl(TRACE);
         Statistics::new(&Facts::new(&trace, &[]), wish)
     }
 

@@ -39,12 +39,12 @@ pub fn trace_from_jsonl(jsonl: &str) -> Trace {
     let (trace, problems) = trace_and_problems(&[jsonl]);
     use read::ProblemKind::{CutOff, Lost, Unexpected};
     // What `lost` events say has no place in the file.
-    let told = |problem: &&Problem| match problem.kind {
+    let is_expected = |problem: &&Problem| match problem.kind {
         CutOff | Lost => true,
         Unexpected => problem.offset.is_none(),
         _ => false,
     };
-    let wrong: Vec<_> = problems.iter().filter(|problem| !told(problem)).collect();
+    let wrong: Vec<_> = problems.iter().filter(|problem| !is_expected(problem)).collect();
     assert!(wrong.is_empty(), "invalid fixture: {wrong:?}");
     trace
 }
@@ -59,8 +59,8 @@ pub fn trace_and_problems(files: &[&str]) -> (Trace, Vec<Problem>) {
         let lines = file.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("//"));
         let body: String = lines.flat_map(|line| [line, "\n"]).collect();
         let text = if body.contains("\"peerscope\"") { body } else { format!("{HEADER}{body}") };
-        let (image, said) = json::read(&mut text.as_bytes()).expect("the fixture should be a valid trace");
-        problems.extend(said.into_iter().map(|problem| Problem {
+        let (image, notes) = json::read(&mut text.as_bytes()).expect("the fixture should be a valid trace");
+        problems.extend(notes.into_iter().map(|problem| Problem {
             source: None,
             kind: problem.kind.into(),
             offset: Some(problem.offset),

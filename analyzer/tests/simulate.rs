@@ -175,7 +175,7 @@ fn a_program_runs_in_the_foreground_and_leaves_a_trace() {
 }
 
 #[test]
-fn without_atomics_it_still_simulates_and_says_so() {
+fn without_atomics_it_still_simulates_and_reports_that() {
     let line = "peerscope test -o \"$OUT\" --simulate -- cargo test --test time a_day";
     shell(line, &[("PEERSCOPE_ATOMICS", "off")]).expect(0, &["a search is much weaker", "1 passed in 1 d"]);
 }

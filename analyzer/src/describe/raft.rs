@@ -8,7 +8,7 @@ use crate::facts::{Entry, Facts, Mark, Voted};
 use crate::model::{EventId, PeerId, Trace};
 
 /// The change in words: `peer 0 becomes follower in term 2`.
-pub(crate) fn tell(trace: &Trace, event: EventId) -> String {
+pub(crate) fn change_text(trace: &Trace, event: EventId) -> String {
     let words = Words(trace);
     let view = trace.event(event);
     let who = words.actor(event);

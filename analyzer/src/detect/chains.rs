@@ -79,7 +79,7 @@ pub(crate) fn chain(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> Strin
     let words = Words(facts.trace());
     let Some((last, waits)) = graph.end(task) else { return String::new() };
     let mut text = String::new();
-    let tell = |text: &mut String, stuck: &Stuck| {
+    let append_wait = |text: &mut String, stuck: &Stuck| {
         text.push_str(if text.is_empty() { "waits " } else { ", which waits " });
         let what = words.wait(facts, stuck.wait.on, facts.trace().event(stuck.wait.begin).peer());
         text.push_str(special_wait(facts, graph, &stuck.wait).unwrap_or(&what));
@@ -90,7 +90,7 @@ pub(crate) fn chain(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> Strin
     let mut hop = graph.of(task);
     for _ in 0..first {
         let Some(stuck) = hop else { break };
-        tell(&mut text, stuck);
+        append_wait(&mut text, stuck);
         hop = next(stuck).and_then(|next| graph.of(next));
     }
     let skipped = waits.saturating_sub(MAX_HOPS);
@@ -98,10 +98,10 @@ pub(crate) fn chain(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> Strin
         let s = if skipped == 1 { "" } else { "s" };
         text.push_str(&format!(", which waits, through {skipped} more task{s}, for {}", words.waiter(&last.wait)));
     }
-    tell(&mut text, last);
+    append_wait(&mut text, last);
     match last.root {
-        Root::Cycle(place) if next(last).is_some_and(|next| graph.is_in_circle(next)) => {
-            text.push_str(&circle(facts, graph, &graph.cycles()[place], last, task));
+        Root::Cycle(place) if next(last).is_some_and(|next| graph.is_task_in_cycle(next)) => {
+            text.push_str(&cycle_text(facts, graph, &graph.cycles()[place], last, task));
         }
         _ => text.push_str(root(facts, last)),
     }
@@ -113,16 +113,16 @@ fn next(stuck: &Stuck) -> Option<TaskId> {
 }
 
 /// Whether the task is one of a circle, as is the one for whom it waits.
-pub(crate) fn in_same_circle(graph: &WaitGraph, stuck: &Stuck) -> bool {
-    graph.is_in_circle(stuck.wait.task)
+pub(crate) fn in_same_cycle(graph: &WaitGraph, stuck: &Stuck) -> bool {
+    graph.is_task_in_cycle(stuck.wait.task)
 }
 
 /// Of the circle that the chain from `first` enters behind `last`.
-fn circle(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle, last: &Stuck, first: TaskId) -> String {
+fn cycle_text(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle, last: &Stuck, first: TaskId) -> String {
     match &cycle.steps[..] {
         [one] if one.wait.task == last.wait.task => String::new(),
         [_] => ", which waits for itself".into(),
-        _ if graph.is_in_circle(first) => ", in the same cycle".into(),
+        _ if graph.is_task_in_cycle(first) => ", in the same cycle".into(),
         _ => {
             let tasks = cycle.steps.iter().map(|step| step.wait.task);
             format!(", which is part of the cycle of {}", Words(facts.trace()).many_tasks(tasks, cycle.steps.len()))
@@ -235,10 +235,10 @@ fn root(facts: &Facts<'_>, last: &Stuck) -> &'static str {
 }
 
 /// How many waits of a circle or a standstill are told.
-pub(crate) const LONGEST_STORY: usize = 5;
+pub(crate) const MAX_WAITS_SHOWN: usize = 5;
 
 /// The wait, and what brought the one who could end it into that place.
-pub(crate) fn tell(facts: &Facts<'_>, wait: &Wait, blocker: Option<Blocker>, finding: &mut Finding) {
+pub(crate) fn add_wait_witnesses(facts: &Facts<'_>, wait: &Wait, blocker: Option<Blocker>, finding: &mut Finding) {
     let words = Words(facts.trace());
     match blocker {
         Some(Blocker::Holder { acquire, .. }) => finding.witness(acquire, words.taking(facts, acquire)),
@@ -256,7 +256,7 @@ pub(crate) fn tell(facts: &Facts<'_>, wait: &Wait, blocker: Option<Blocker>, fin
 /// Puts the story into order, and says of whom and of which term it is.
 pub(crate) fn finish(facts: &Facts<'_>, finding: &mut Finding) {
     finding.order_witnesses();
-    finding.term = facts.trace().event(finding.deed).term();
+    finding.term = facts.trace().event(finding.key_event()).term();
     finding.peers = finding.witnesses.iter().filter_map(|witness| facts.trace().event(witness.event).peer()).collect();
     finding.peers.sort();
     finding.peers.dedup();

@@ -16,7 +16,7 @@ pub struct Detector {
     /// The facts that it reads; they are computed before it runs.
     #[doc(hidden)]
     pub needs: &'static [Need],
-    /// The kinds of events that it judges by: where the recorder's filter left some out, it is blind.
+    /// The kinds of events that it depends on. If the recorder's filter left any out, it has a coverage gap.
     #[doc(hidden)]
     pub judges_by: &'static [Kind],
     /// The detector's thresholds.

@@ -68,18 +68,18 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     gaps
 }
 
-/// A gap for `peers` (in any order, with doubles), if there are some: `peers 0 and 1` and what `say` makes of whether it is
+/// A gap for `peers` (in any order, with doubles), if there are some: `peers 0 and 1` and what `describe` makes of whether it is
 /// one peer.
-pub(crate) fn of_peers(facts: &Facts<'_>, peers: Vec<PeerId>, say: impl Fn(bool) -> String) -> Option<Gap> {
-    of_any_peers(facts, peers, &say)
+pub(crate) fn of_peers(facts: &Facts<'_>, peers: Vec<PeerId>, describe: impl Fn(bool) -> String) -> Option<Gap> {
+    of_any_peers(facts, peers, &describe)
 }
 
-fn of_any_peers(facts: &Facts<'_>, mut peers: Vec<PeerId>, say: &dyn Fn(bool) -> String) -> Option<Gap> {
+fn of_any_peers(facts: &Facts<'_>, mut peers: Vec<PeerId>, describe: &dyn Fn(bool) -> String) -> Option<Gap> {
     peers.sort();
     peers.dedup();
     let one = peers.len() == 1;
     (!peers.is_empty()).then(|| {
-        let why = format!("{} {}", peer_list(facts, &peers), say(one));
+        let why = format!("{} {}", peer_list(facts, &peers), describe(one));
         Gap::of(peers, why)
     })
 }
@@ -202,8 +202,8 @@ pub(crate) fn unpaired_rpcs(facts: &Facts<'_>) -> Vec<Gap> {
         })
         .map(|gap| gap.advise("`peerscope log` matches them heuristically")),
     );
-    if let Some(&of_nobody) = nameless.get(&None) {
-        gaps.push(Gap::everywhere(format!("{} without peer and id", events(of_nobody, "`rpc.*`"))));
+    if let Some(&without_peer) = nameless.get(&None) {
+        gaps.push(Gap::everywhere(format!("{} without peer and id", events(without_peer, "`rpc.*`"))));
     }
     gaps
 }
@@ -262,8 +262,8 @@ pub(crate) fn taskless(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
         let kinds: Vec<_> = kinds.iter().filter(|kind| kind.name().starts_with(prefix)).collect();
         let blind = |peer: &PeerId| kinds.iter().any(|kind| coverage.peer(*peer).writes_without_task(**kind));
         let peers: Vec<_> = facts.trace().peers().ids().filter(blind).collect();
-        let somebody = kinds.iter().any(|kind| coverage.writes_without_task(**kind));
-        if peers.is_empty() && somebody {
+        let has_taskless = kinds.iter().any(|kind| coverage.writes_without_task(**kind));
+        if peers.is_empty() && has_taskless {
             gaps.push(Gap::everywhere(format!("`{name}` without a peer or task: the events cannot be attributed")));
         }
         gaps.extend(of_peers(facts, peers, |one| {

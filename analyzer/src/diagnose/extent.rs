@@ -40,7 +40,7 @@ impl<'f, 't> Extents<'f, 't> {
 
     pub(super) fn of(&self, place: usize, finding: &Finding) -> &Extent {
         self.known[place].get_or_init(|| {
-            let events = finding.witnesses.iter().map(|witness| witness.event).chain([finding.deed]);
+            let events = finding.witnesses.iter().map(|witness| witness.event).chain([finding.key_event()]);
             let events = events.map(|event| self.facts.trace().event(event));
             let indexes = events.clone().filter_map(|event| self.indexes(event));
             let terms = events.filter_map(Event::term).chain(finding.term).map(|term| term.0);

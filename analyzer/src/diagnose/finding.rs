@@ -134,7 +134,10 @@ impl Witness {
     }
 }
 
-/// One thing that is wrong, with its proof. Test, phase and time of a finding are those of its deed.
+/// One bug, with the events that prove it. Its test, phase and time are those of its [key event](Finding::key_event).
+///
+/// Diagnosis links findings through shared [`Object`]s: a finding that affects an object is a possible cause of a finding
+/// that is affected by the same object.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Finding {
@@ -152,11 +155,13 @@ pub struct Finding {
     pub witnesses: Vec<Witness>,
     /// What to change.
     pub fix: String,
-    /// What it does harm with, at its deed.
+    /// The objects that this bug affects from its key event on, such as a lock hold that it never releases. Read it with
+    /// [`Finding::affects`].
     pub acts: Vec<Object>,
-    /// What it suffers from, each with the event that stands on it.
+    /// The objects through which another bug may have caused this one, each with the event that depends on the object,
+    /// such as a lock hold and the wait for it. Read it with [`Finding::affected_by`].
     pub suffers: Vec<(Object, EventId)>,
-    /// The event at which it came true; the first of them.
+    /// The event at which the bug occurred, or first occurred. Read it with [`Finding::key_event`].
     pub deed: EventId,
     /// How often it came true, where the detector itself gathered several cases into one story.
     pub count: usize,
@@ -167,7 +172,13 @@ pub struct Finding {
 
 impl Finding {
     /// A finding that is still to be given its witnesses, peers and objects.
-    pub fn new(class: Class, nature: Nature, deed: EventId, title: impl Into<String>, fix: impl Into<String>) -> Self {
+    pub fn new(
+        class: Class,
+        nature: Nature,
+        key_event: EventId,
+        title: impl Into<String>,
+        fix: impl Into<String>,
+    ) -> Self {
         Finding {
             class,
             nature,
@@ -178,10 +189,26 @@ impl Finding {
             fix: fix.into(),
             acts: Vec::new(),
             suffers: Vec::new(),
-            deed,
+            deed: key_event,
             count: 1,
             schedule: Vec::new(),
         }
+    }
+
+    /// The event at which the bug occurred, or first occurred. An alias of the field `deed`.
+    pub fn key_event(&self) -> EventId {
+        self.deed
+    }
+
+    /// The objects through which this bug may cause others. An alias of the field `acts`.
+    pub fn affects(&self) -> &[Object] {
+        &self.acts
+    }
+
+    /// The objects through which another bug may have caused this one, each with the event that depends on it. An alias of
+    /// the field `suffers`.
+    pub fn affected_by(&self) -> &[(Object, EventId)] {
+        &self.suffers
     }
 
     /// How loud it is.
@@ -245,7 +272,7 @@ pub struct Outcome {
     pub findings: Vec<Finding>,
     /// Where it was blind.
     pub gaps: Vec<Gap>,
-    /// Whether it saw what is another detector's to tell: then it is not clean, even if it has nothing to add.
+    /// Whether it saw a bug that another detector reports. It is then not clean, even without findings of its own.
     pub told_elsewhere: bool,
 }
 

@@ -141,17 +141,17 @@ pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
             Object::Task(task) => Some((*object, workers.get(tests.get(task)?)?)),
             _ => None,
         };
-        let Some((test, workers)) = finding.acts.iter().find_map(of_test) else { continue };
-        if finding.acts.contains(&Object::Task(workers[0].task)) {
+        let Some((test, workers)) = finding.affects().iter().find_map(of_test) else { continue };
+        if finding.affects().contains(&Object::Task(workers[0].task)) {
             let mut waits: Vec<_> = workers.iter().take(MAX_NAMED).map(|it| Words(trace).waiting(facts, it)).collect();
             waits
                 .extend((workers.len() > MAX_NAMED).then(|| format!("{} more are blocked", workers.len() - MAX_NAMED)));
             finding.title = format!("{}, and no recorded task can end the wait", enumerate(&waits));
             finding.deed = workers[0].begin;
             finding.suffers.retain(|(object, _)| *object != test);
-        } else if finding.acts.len() == 1 && finding.suffers.is_empty() {
+        } else if finding.affects().len() == 1 && finding.affected_by().is_empty() {
             finding.acts.clear();
-            finding.suffers.push((Object::Task(workers[0].task), finding.deed));
+            finding.suffers.push((Object::Task(workers[0].task), finding.key_event()));
         }
     }
 }

@@ -20,7 +20,7 @@ pub(super) const MAX_CAUSES: usize = 16;
 pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Raised]) -> Vec<Vec<usize>> {
     let mut actors: FxHashMap<Object, Vec<(&str, Vec<usize>)>> = FxHashMap::default();
     for (place, Raised { detector, finding }) in raised.iter().enumerate() {
-        for object in &finding.acts {
+        for object in finding.affects() {
             let by_detector = actors.entry(*object).or_default();
             match by_detector.iter_mut().find(|(name, _)| name == detector) {
                 Some((_, places)) => places.push(place),
@@ -36,12 +36,12 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
             let is_broad = matches!(object, Object::History(_) | Object::Progress(_));
             for (_, places) in actors.get(&object).into_iter().flatten() {
                 // Of a recurring bug, the latest occurrences are the most likely to concern the same entries.
-                let end = if is_broad { places.partition_point(|it| raised[*it].finding.deed <= at) } else { 0 };
+                let end = if is_broad { places.partition_point(|it| raised[*it].finding.key_event() <= at) } else { 0 };
                 for &actor in places[end.saturating_sub(MAX_CAUSES)..].iter().take(MAX_CAUSES) {
                     let is_cause = actor != place
-                        && !is_finished_sleep(facts, object, raised[actor].finding.deed, &effect.finding)
+                        && !is_finished_sleep(facts, object, raised[actor].finding.key_event(), &effect.finding)
                         && (!is_broad || share_entries(facts, extents, raised, object, actor, place))
-                        && comes_first(facts, object, raised[actor].finding.deed, at);
+                        && comes_first(facts, object, raised[actor].finding.key_event(), at);
                     let is_vote = matches!(object, Object::Election(..) | Object::Term(..) | Object::Ballot(..));
                     if is_cause && (is_vote || is_election(facts, &raised[actor])) {
                         elections.push(actor);
@@ -56,8 +56,8 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
         }
         // A step that wrote the entry wrongly explains it, however its leader was elected.
         let is_write = |cause: &usize| {
-            let kind = facts.trace().event(raised[*cause].finding.deed).kind();
-            matches!(kind, Some(Kind::LogAppend | Kind::LogTruncate)) && raised[*cause].finding.suffers.is_empty()
+            let kind = facts.trace().event(raised[*cause].finding.key_event()).kind();
+            matches!(kind, Some(Kind::LogAppend | Kind::LogTruncate)) && raised[*cause].finding.affected_by().is_empty()
         };
         if causes[place].iter().any(is_write) {
             causes[place].retain(|cause| !elections.contains(cause));
@@ -86,7 +86,7 @@ fn share_entries(
 ) -> bool {
     let (finding, other) = (&raised[actor].finding, &raised[effect].finding);
     let (changed, path) = (extents.of(actor, finding), extents.of(effect, other));
-    let event = facts.trace().event(finding.deed);
+    let event = facts.trace().event(finding.key_event());
     let term = finding.term.or(event.term());
     let shares_term = term.is_none_or(|term| path.terms.is_empty() || path.terms.contains(&term.0));
     match (changed.indexes, path.indexes) {
@@ -94,16 +94,17 @@ fn share_entries(
             path.overlaps((first.saturating_sub(1), last.saturating_add(1)))
         }
         _ if matches!(object, Object::Progress(_)) => {
-            event.incarnation() == facts.trace().event(other.deed).incarnation()
+            event.incarnation() == facts.trace().event(other.key_event()).incarnation()
         }
         // A stall acts on nothing, and any wrong step of the same term may have blocked the entries after it.
         (Some(indexes), Some(_)) if !is_election(facts, &raised[actor]) => {
-            path.overlaps(indexes) || shares_term && other.acts.is_empty() && is_stall(facts, other.deed)
+            path.overlaps(indexes) || shares_term && other.affects().is_empty() && is_stall(facts, other.key_event())
         }
         // A warning may explain a stall of its term, but a wrong entry needs a wrong step.
         _ => {
             shares_term
-                && (finding.severity() == Severity::Error || other.acts.is_empty() && is_stall(facts, other.deed))
+                && (finding.severity() == Severity::Error
+                    || other.affects().is_empty() && is_stall(facts, other.key_event()))
         }
     }
 }
@@ -115,11 +116,11 @@ fn is_finished_sleep(facts: &Facts<'_>, object: Object, event: EventId, effect: 
         && effect.severity() == Severity::Error
         && facts.holds().began_at(acquire).is_some_and(|hold| hold.is_open())
         && facts.waits().began_at(event).is_some_and(|sleep| sleep.end.is_some())
-        && facts.trace().event(acquire).task().is_some_and(|task| facts.wait_graph().is_in_circle(task))
+        && facts.trace().event(acquire).task().is_some_and(|task| facts.wait_graph().is_task_in_cycle(task))
 }
 
 fn is_election(facts: &Facts<'_>, raised: &Raised) -> bool {
-    matches!(facts.trace().event(raised.finding.deed).kind(), Some(Kind::Vote | Kind::Role))
+    matches!(facts.trace().event(raised.finding.key_event()).kind(), Some(Kind::Vote | Kind::Role))
 }
 
 fn is_stall(facts: &Facts<'_>, event: EventId) -> bool {

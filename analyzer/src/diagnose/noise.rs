@@ -26,23 +26,23 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
     let is_lab = course::is_lab(trace);
     let is_course = |event| is_lab && trace.event(event).src().is_some_and(course::is_tester_file);
     raised.retain(|Raised { detector, finding }| {
-        let event = trace.event(finding.deed);
+        let event = trace.event(finding.key_event());
         if *detector == TEST_FAILED || !trace.source(event.source()).is_go() {
             return true;
         }
         if *detector == TASK_PANICKED {
             // The tester reports some failed checks with log.Fatal.
-            return !(event.field::<u64>("status").is_some() && is_course(finding.deed));
+            return !(event.field::<u64>("status").is_some() && is_course(finding.key_event()));
         }
         if family(detector).starts_with("raft") {
             return !facts.stops().before(event).is_some_and(|stop| stop.by_force);
         }
         let mut placed = finding.witnesses.iter().map(|it| it.event).filter(|it| trace.event(*it).src().is_some());
         let holds_course_lock =
-            finding.acts.iter().any(|it| matches!(it, Object::Hold(acquire) if is_course(*acquire)));
-        let is_about_course = holds_course_lock || is_course(finding.deed) && placed.all(is_course);
+            finding.affects().iter().any(|it| matches!(it, Object::Hold(acquire) if is_course(*acquire)));
+        let is_about_course = holds_course_lock || is_course(finding.key_event()) && placed.all(is_course);
         // An error there is a hang or a race that the user's code takes part in.
         let is_noise = is_about_course && finding.severity() != Severity::Error;
-        !is_noise && !finding.suffers.iter().any(is_abandoned)
+        !is_noise && !finding.affected_by().iter().any(is_abandoned)
     });
 }

@@ -47,11 +47,11 @@ impl Suspect<'_> {
     }
 
     fn acts_on(&self, test: impl Fn(Object) -> bool) -> bool {
-        self.finding.acts.iter().copied().any(test)
+        self.finding.affects().iter().copied().any(test)
     }
 
     fn suffers_from(&self, test: impl Fn(Object) -> bool) -> bool {
-        self.finding.suffers.iter().any(|(object, _)| test(*object))
+        self.finding.affected_by().iter().any(|(object, _)| test(*object))
     }
 
     fn blocks(&self) -> bool {

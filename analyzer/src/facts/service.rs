@@ -60,10 +60,10 @@ impl<'t> Service<'t> {
 
 /// Whether the service's own steps are recorded.
 pub(crate) fn has_steps(trace: &Trace) -> bool {
-    trace.can_say(Kind::Log, steps::FIELD)
+    trace.may_have_field(Kind::Log, steps::FIELD)
 }
 
 /// Whether client operations can be followed to the servers.
 pub(crate) fn has_requests(trace: &Trace) -> bool {
-    trace.can_say(Kind::OpCall, "op") && trace.can_say(Kind::RpcRecv, "rpc")
+    trace.may_have_field(Kind::OpCall, "op") && trace.may_have_field(Kind::RpcRecv, "rpc")
 }

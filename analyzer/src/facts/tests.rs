@@ -8,8 +8,8 @@ use super::*;
 use crate::model::{Dense, EventId, LockId, RpcId, TaskId};
 use crate::testing::{trace_and_problems, trace_from_jsonl};
 
-fn check(story: &str, check: impl Fn(&Facts<'_>)) {
-    let trace = trace_from_jsonl(story);
+fn check(jsonl: &str, check: impl Fn(&Facts<'_>)) {
+    let trace = trace_from_jsonl(jsonl);
     check(&Facts::new(&trace, &[]));
 }
 
@@ -19,7 +19,7 @@ fn task(facts: &Facts<'_>, name: &str) -> TaskId {
 
 #[test]
 fn a_hold_lasts_from_acquire_to_release_by_anyone() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.new","lock":1,"name":"mu"}
         {"ts":2,"task":"a","kind":"lock.acquire","lock":1,"seq":1}
         {"ts":3,"task":"b","kind":"lock.wait","lock":1}
@@ -27,7 +27,7 @@ fn a_hold_lasts_from_acquire_to_release_by_anyone() {
         {"ts":5,"task":"b","kind":"lock.acquire","lock":1,"seq":2}
         {"ts":6,"task":"d","kind":"lock.acquire","lock":1,"outcome":"timeout"}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let spans = |hold: Hold| (hold.wait.map(|id| id.0), hold.acquire.0, hold.release.map(|id| id.0));
         let of_lock: Vec<_> = facts.holds().of_lock(LockId(0)).map(spans).collect();
         assert_eq!(of_lock, [(None, 1, Some(3)), (Some(2), 4, None)]);
@@ -39,7 +39,7 @@ fn a_hold_lasts_from_acquire_to_release_by_anyone() {
 
 #[test]
 fn a_tasks_next_event_ends_its_wait() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"sleep","for":50}
         {"ts":2,"task":"a","kind":"lock.wait","lock":1}
         {"ts":3,"task":"a","kind":"lock.acquire","lock":1}
@@ -48,7 +48,7 @@ fn a_tasks_next_event_ends_its_wait() {
         {"ts":6,"task":"a","kind":"rpc.return","rpc":"call"}
         {"ts":7,"task":"a","kind":"rpc.send","rpc":"never-answered","to":1}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let waits: Vec<_> = facts.waits().all().iter().map(|wait| (wait.begin.0, wait.end.map(|id| id.0))).collect();
         assert_eq!(waits, [(0, Some(1)), (1, Some(2)), (4, Some(5)), (6, None)]);
         assert_eq!(facts.waits().all().next().map(|wait| wait.on), Some(WaitOn::Sleep { for_ns: Some(50) }));
@@ -83,7 +83,7 @@ fn a_call_is_waited_for_if_only_talk_stands_before_its_return() {
         {"ts":3,"task":"a","kind":"timer.stop","timer":"time-out"}
         {"ts":3,"task":"a","kind":"span.exit","span":1}"#;
     assert!(waits("") && waits(talk));
-    for deed in [
+    for step in [
         r#""lock.acquire","lock":1"#,
         r#""rpc.send","rpc":2,"to":2"#,
         r#""timer.set","timer":"one case","select":1"#,
@@ -92,20 +92,20 @@ fn a_call_is_waited_for_if_only_talk_stands_before_its_return() {
         r#""lost","events":1"#,
         r#""of an unknown kind""#,
     ] {
-        assert!(!waits(&format!(r#"{{"ts":2,"task":"a","kind":{deed}}}"#)), "{deed}");
+        assert!(!waits(&format!(r#"{{"ts":2,"task":"a","kind":{step}}}"#)), "{step}");
     }
 }
 
 #[test]
 fn a_thread_may_wait_for_its_answer_on_a_channel() {
     let waits = |end: &str| {
-        let story = format!(
+        let jsonl = format!(
             r#"
             {{"ts":1,"task":"a","kind":"rpc.send","rpc":1,"to":1}}
             {{"ts":2,"task":"a","kind":"chan.recv","chan":1}}
             {end}"#
         );
-        let trace = trace_from_jsonl(&story);
+        let trace = trace_from_jsonl(&jsonl);
         let facts = Facts::new(&trace, &[]);
         facts.waits().all().iter().map(|wait| (wait.begin.0, wait.end.map(|id| id.0))).collect::<Vec<_>>()
     };
@@ -119,21 +119,21 @@ fn a_thread_may_wait_for_its_answer_on_a_channel() {
 }
 
 #[test]
-fn how_sure_an_open_call_is_the_other_calls_from_its_place_say() {
+fn other_calls_from_its_site_decide_the_certainty_of_an_open_call() {
     // Of the calls at `src`: whether they were waited for before; then one that the trace's end cuts short.
     let open = |before: &[bool]| {
-        let mut story = String::new();
+        let mut jsonl = String::new();
         for (rpc, waited) in before.iter().enumerate() {
-            let deed = if *waited { "log" } else { "term" };
-            story.push_str(&format!(
+            let step = if *waited { "log" } else { "term" };
+            jsonl.push_str(&format!(
                 "{{\"ts\":2,\"task\":\"a\",\"kind\":\"rpc.send\",\"rpc\":{rpc},\"src\":\"raft.rs:1\"}}\n\
-                 {{\"ts\":2,\"task\":\"a\",\"kind\":\"{deed}\"}}\n\
+                 {{\"ts\":2,\"task\":\"a\",\"kind\":\"{step}\"}}\n\
                  {{\"ts\":2,\"task\":\"a\",\"kind\":\"rpc.return\",\"rpc\":{rpc}}}\n"
             ));
         }
-        story.push_str(r#"{"ts":8,"task":"b","kind":"rpc.send","rpc":"open","src":"raft.rs:1"}"#);
-        story.push_str("\n{\"ts\":9,\"task\":\"b\",\"kind\":\"log\",\"msg\":\"sent\"}");
-        let trace = trace_from_jsonl(&story);
+        jsonl.push_str(r#"{"ts":8,"task":"b","kind":"rpc.send","rpc":"open","src":"raft.rs:1"}"#);
+        jsonl.push_str("\n{\"ts\":9,\"task\":\"b\",\"kind\":\"log\",\"msg\":\"sent\"}");
+        let trace = trace_from_jsonl(&jsonl);
         let facts = Facts::new(&trace, &[]);
         facts.waits().unfinished().map(|wait| facts.certainty(&wait)).collect::<Vec<_>>()
     };
@@ -145,14 +145,14 @@ fn how_sure_an_open_call_is_the_other_calls_from_its_place_say() {
 
 #[test]
 fn a_hold_changes_its_mode() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":1,"mode":"upgradable","seq":1}
         {"ts":2,"task":"a","kind":"lock.upgrade","lock":1,"mode":"exclusive","outcome":"timeout"}
         {"ts":3,"task":"a","kind":"lock.upgrade","lock":1,"mode":"exclusive","seq":2}
         {"ts":4,"task":"a","kind":"lock.downgrade","lock":1,"seq":3}
         {"ts":5,"task":"a","kind":"lock.release","lock":1,"seq":3}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let holds: Vec<_> = facts.holds().of_lock(LockId(0)).collect();
         assert_eq!(holds.iter().map(|hold| hold.release).collect::<Vec<_>>(), [Some(EventId(4))], "one hold");
         let modes = [0, 1, 2, 3].map(|event| facts.holds().mode_at(&holds[0], EventId(event)));
@@ -178,8 +178,8 @@ fn a_lock_belongs_to_the_peer_that_takes_it_most() {
 }
 
 #[test]
-fn locks_of_one_name_are_told_apart() {
-    let story = r#"
+fn locks_of_one_name_are_distinguished() {
+    let jsonl = r#"
         {"ts":1,"peer":0,"task":1,"kind":"lock.new","lock":1,"name":"state"}
         {"ts":1,"peer":1,"task":2,"kind":"lock.new","lock":2,"name":"state"}
         {"ts":1,"peer":1,"task":2,"kind":"lock.new","lock":3,"name":"state"}
@@ -187,7 +187,7 @@ fn locks_of_one_name_are_told_apart() {
         {"ts":2,"peer":1,"task":2,"kind":"lock.acquire","lock":2}
         {"ts":3,"peer":1,"task":2,"kind":"lock.acquire","lock":3}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let words = crate::describe::Words(facts.trace());
         let [zero, one] = [0, 1].map(|index| facts.holds().owner(LockId(index)));
         assert_eq!(words.lock(facts, LockId(0), zero), "lock `state`");
@@ -198,7 +198,7 @@ fn locks_of_one_name_are_told_apart() {
 
 #[test]
 fn a_condition_gives_up_its_lock_and_a_select_waits_for_all_its_cases() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":1}
         {"ts":2,"task":"a","kind":"cond.wait","cond":"c","lock":1}
         {"ts":3,"task":"a","kind":"lock.release","lock":1}
@@ -207,7 +207,7 @@ fn a_condition_gives_up_its_lock_and_a_select_waits_for_all_its_cases() {
         {"ts":6,"task":"b","kind":"task.pend"}
         {"ts":7,"task":"b","kind":"chan.received","chan":1,"select":7}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let waits: Vec<_> = facts.waits().all().iter().map(|wait| (wait.begin.0, wait.end.map(|id| id.0))).collect();
         assert_eq!(waits, [(1, None), (3, Some(6)), (4, Some(6))]);
         assert_eq!(facts.wait_graph().stuck().len(), 1);
@@ -260,8 +260,8 @@ fn a_cycle_runs_through_locks_and_rpcs_of_both_peers() {
 }
 
 #[test]
-fn a_chain_ends_where_nobody_waits_any_more() {
-    let story = r#"
+fn a_chain_ends_at_a_task_that_does_not_wait() {
+    let jsonl = r#"
         {"ts":1,"task":"gone","kind":"lock.acquire","lock":"left"}
         {"ts":2,"task":"gone","kind":"task.end","how":"panic: oops"}
         {"ts":3,"task":"one","kind":"lock.acquire","lock":"mu"}
@@ -273,7 +273,7 @@ fn a_chain_ends_where_nobody_waits_any_more() {
         {"ts":9,"task":"main","kind":"task.join","child":"sleeper"}
         {"ts":10,"task":"sleeper","kind":"sleep","for":5}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let root = |name| facts.wait_graph().of(task(facts, name)).map(|stuck| stuck.root);
         let ended = Root::HolderEnded { task: task(facts, "gone"), acquire: EventId(0) };
         assert_eq!((root("one"), root("two")), (Some(ended), Some(ended)));
@@ -287,7 +287,7 @@ fn a_chain_ends_where_nobody_waits_any_more() {
 
 #[test]
 fn a_leader_whose_term_rises_leads_no_longer_and_may_claim_the_next() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"peer":0,"term":1,"kind":"role","role":"leader"}
         {"ts":2,"peer":0,"term":2,"kind":"term"}
         {"ts":3,"peer":0,"term":2,"kind":"rpc.send","rpc":1,"method":"AppendEntries","to":1,"prev_index":4,"msg_term":1}
@@ -295,7 +295,7 @@ fn a_leader_whose_term_rises_leads_no_longer_and_may_claim_the_next() {
         {"ts":5,"peer":0,"term":2,"kind":"role","role":"follower"}
         {"ts":6,"peer":0,"term":3,"kind":"rpc.send","rpc":3,"method":"AppendEntries","to":1,"prev_index":4,"msg_term":3}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let spans: Vec<_> = facts.roles().all().iter().map(|role| (&*role.role, role.begin.0, role.end)).collect();
         assert_eq!(spans, [("leader", 0, Some(EventId(1))), ("follower", 4, None)]);
         let claims: Vec<_> = facts.roles().claims().iter().map(|claim| (claim.term.0, claim.event.0)).collect();
@@ -305,7 +305,7 @@ fn a_leader_whose_term_rises_leads_no_longer_and_may_claim_the_next() {
 
 #[test]
 fn an_rpc_is_one_object_with_its_fate() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"peer":0,"kind":"rpc.send","rpc":"a","method":"RequestVote","to":1,"msg_term":4}
         {"ts":2,"peer":1,"kind":"rpc.recv","rpc":"a","from":0}
         {"ts":3,"peer":1,"kind":"rpc.recv","rpc":"a","from":0}
@@ -314,7 +314,7 @@ fn an_rpc_is_one_object_with_its_fate() {
         {"ts":6,"peer":0,"kind":"reply.used","rpc":"a","purpose":"count vote"}
         {"ts":7,"peer":2,"kind":"rpc.recv","rpc":"b","method":"Apply","from":1}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let [a, b] = [0, 1].map(|index| facts.rpcs().get(RpcId(index)));
         let name = |peer| facts.trace().peers().name(peer).into_owned();
         assert_eq!((a.method, a.outcome, a.msg_term.map(|term| term.0)), (Some("RequestVote"), Some("ok"), Some(4)));
@@ -326,7 +326,7 @@ fn an_rpc_is_one_object_with_its_fate() {
 }
 
 #[test]
-fn coverage_says_what_was_never_written() {
+fn coverage_reports_what_was_never_written() {
     let (trace, problems) = trace_and_problems(&[r#"
         {"ts":1,"peer":0,"kind":"peer.start","how":"fresh"}
         {"ts":2,"peer":0,"term":1,"kind":"vote","for":0}

@@ -76,7 +76,7 @@ fn select(run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>]) -> BTreeSet<
     }
     // An injected delay is part of the cause, however long before the witnesses it began.
     if let Some(last) = lanes.witnesses.last() {
-        let delays = trace.events_saying(&[Kind::Fault], "point").take_while(|delay| delay.id() < last.id());
+        let delays = trace.events_with_field(&[Kind::Fault], "point").take_while(|delay| delay.id() < last.id());
         let delays: Vec<_> = delays.filter(|delay| delay.test() == last.test()).map(Event::id).collect();
         events.extend(delays.into_iter().rev().take(5));
     }

@@ -417,8 +417,8 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
                 continue;
             }
             for other in rank + 1..self.point[1 + clock] {
-                let behind = self.plan.returns[clock][other as usize];
-                let (word, bit) = self.bit(self.operation(behind).bit, 0);
+                let later = self.plan.returns[clock][other as usize];
+                let (word, bit) = self.bit(self.operation(later).bit, 0);
                 self.point[word] |= bit;
             }
             self.point[1 + clock] = rank;

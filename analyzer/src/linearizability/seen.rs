@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_point_is_new_unless_somebody_came_there_with_less() {
+    fn a_point_is_new_unless_it_was_reached_with_less() {
         let mut seen = Seen::new(2, 1);
         assert!(seen.insert(&[1, 2, 0b0110]));
         assert!(!seen.insert(&[1, 2, 0b0110]));

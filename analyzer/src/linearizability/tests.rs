@@ -140,29 +140,29 @@ proptest! {
     #![proptest_config(cases(1000))]
 
     #[test]
-    fn registers_are_judged_as_by_trying_all_orders(history in histories(register_operations(), 1)) {
+    fn register_verdicts_match_brute_force(history in histories(register_operations(), 1)) {
         agrees(&Register { initial: 0 }, &history)?;
     }
 
     #[test]
-    fn texts_are_judged_as_by_trying_all_orders(history in histories(key_value_operations(1), 1)) {
+    fn text_verdicts_match_brute_force(history in histories(key_value_operations(1), 1)) {
         agrees(&KeyValue { keys: 1 }, &history)?;
     }
 
     #[test]
-    fn transactions_are_judged_as_by_trying_all_orders(history in histories(key_value_operations(2), 1)) {
+    fn transaction_verdicts_match_brute_force(history in histories(key_value_operations(2), 1)) {
         agrees(&KeyValue { keys: 2 }, &history)?;
     }
 
     #[test]
-    fn locks_are_judged_as_by_trying_all_orders(
+    fn lock_verdicts_match_brute_force(
         history in histories(prop_oneof![Just(LockOperation::Lock), Just(LockOperation::Unlock)], 1),
     ) {
         agrees(&Lock, &history)?;
     }
 
     #[test]
-    fn queues_are_judged_as_by_trying_all_orders(history in histories(prop_oneof![
+    fn queue_verdicts_match_brute_force(history in histories(prop_oneof![
         4 => (0..3_u8).prop_map(|value| QueueOperation::Enqueue { value }),
         4 => proptest::option::weighted(0.8, 0..3_u8).prop_map(|value| QueueOperation::Dequeue { value }),
         1 => Just(QueueOperation::DequeueSomething),
@@ -171,7 +171,7 @@ proptest! {
     }
 
     #[test]
-    fn two_clocks_are_judged_as_by_trying_all_orders(history in histories(register_operations(), 2)) {
+    fn two_clock_verdicts_match_brute_force(history in histories(register_operations(), 2)) {
         agrees(&Register { initial: 0 }, &history)?;
     }
 }
@@ -220,7 +220,7 @@ fn lived<M: Model>(
 }
 
 /// What really happened has an order, however long it was; what nobody can have been told has none.
-fn is_told_from_a_lie<M: Model>(
+fn is_distinguished_from_a_lie<M: Model>(
     model: &M,
     mut history: Vec<Call<M::Operation>>,
     lie: M::Operation,
@@ -252,7 +252,7 @@ proptest! {
             1 => RegisterOperation::CompareAndSet { old: wish % 5, new: wish % 3, done: Some(*state == wish % 5) },
             _ => RegisterOperation::Read { value: Some(*state) },
         });
-        is_told_from_a_lie(&Register { initial: 0 }, register, RegisterOperation::Read { value: Some(9) })?;
+        is_distinguished_from_a_lie(&Register { initial: 0 }, register, RegisterOperation::Read { value: Some(9) })?;
 
         let key = 0;
         let read = |text: String| KeyValueOperation::Get { key, value: Some(text.into()) };
@@ -261,7 +261,7 @@ proptest! {
             1..4 => KeyValueOperation::Append { key, value: format!("{wish}").into() },
             _ => read(state[0].to_string()),
         });
-        is_told_from_a_lie(&KeyValue { keys: 1 }, text, read("a lie".to_owned()))?;
+        is_distinguished_from_a_lie(&KeyValue { keys: 1 }, text, read("a lie".to_owned()))?;
 
         // Only what comes out says in which order it went in: with more at once there soon are too many.
         let turns: Vec<_> = turns.iter().take(150).map(|(client, luck, value)| (client % 2, *luck, *value)).collect();
@@ -269,7 +269,7 @@ proptest! {
             0 => QueueOperation::Enqueue { value: u16::from(wish) },
             _ => QueueOperation::Dequeue { value: state.first().copied() },
         });
-        is_told_from_a_lie(&Queue::new(), queue, QueueOperation::Dequeue { value: Some(999) })?;
+        is_distinguished_from_a_lie(&Queue::new(), queue, QueueOperation::Dequeue { value: Some(999) })?;
     }
 }
 
@@ -290,7 +290,7 @@ fn locks_need_no_search() {
 }
 
 #[test]
-fn one_read_at_the_end_tells_the_order_of_a_thousand_appends() {
+fn one_read_at_the_end_fixes_the_order_of_a_thousand_appends() {
     let (clients, rounds) = (8, 125);
     // Of those who append at once, the last to ask is the first whose text arrives.
     let text = |round: u64, client: u64| format!("{round}.{client} ");

@@ -103,12 +103,12 @@ impl Draft {
         let test = id_of(context.test.as_ref()).map(|id| tables.tests.intern((), id));
         let cluster = id_of(context.cluster.as_ref()).map(|id| tables.clusters.intern((), id));
         let peer = id_of(context.peer.as_ref()).map(|id| tables.peers.intern(PeerScope { test, cluster }, id));
-        let said_incarnation = match id_of(context.incarnation.as_ref()) {
+        let recorded_incarnation = match id_of(context.incarnation.as_ref()) {
             Some(Id::Number(number)) => Some(number),
             _ => None,
         };
-        let incarnation = said_incarnation.unwrap_or(0);
-        let says_incarnation = said_incarnation.is_some();
+        let incarnation = recorded_incarnation.unwrap_or(0);
+        let says_incarnation = recorded_incarnation.is_some();
         let (task, term, line) = (None, None, None);
         self.scopes.root(Scope { source, test, cluster, peer, incarnation, says_incarnation, task, term, line })
     }
@@ -139,7 +139,7 @@ impl Draft {
     }
 
     /// How many more events can be numbered.
-    pub(crate) fn room(&self) -> usize {
+    pub(crate) fn remaining_capacity(&self) -> usize {
         MAX_EVENTS - self.len()
     }
 

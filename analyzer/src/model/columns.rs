@@ -196,7 +196,7 @@ pub(crate) struct Part {
 
 impl Part {
     /// A part with room for the events of a chunk of `bytes`.
-    pub(crate) fn with_room(bytes: usize) -> Part {
+    pub(crate) fn with_capacity(bytes: usize) -> Part {
         // Hardly a record is shorter than 8 bytes.
         let events = bytes / 8;
         Part {

@@ -5,7 +5,7 @@
 //! [`notifies`], [`groups`], the [`versions`] of atomic variables; locks, where one release frees many, have [`Locks`]
 //! and [`super::grants`]. The merge of files and [`crate::order`] both use the result.
 
-mod behind;
+mod after_last;
 mod groups;
 mod items;
 mod notifies;
@@ -16,7 +16,7 @@ use std::ops::RangeInclusive;
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind, RpcReturn, VarRead, VarWrite};
 
-use self::behind::{Behind, last_before};
+use self::after_last::{AfterLast, last_before};
 use self::groups::Groups;
 use self::items::{Items, Mark};
 use self::notifies::Notifies;
@@ -131,7 +131,7 @@ fn is_ok(outcome: Option<&str>) -> bool {
 
 const SIGNALS: usize = Signal::Closed as usize + 1;
 /// Nobody gave the signal.
-const NOBODY: u32 = u32::MAX;
+const NO_GIVER: u32 = u32::MAX;
 /// Several events gave it: whom a taker follows is not known.
 const SEVERAL: u32 = u32::MAX - 1;
 
@@ -145,7 +145,7 @@ pub(super) struct Collector {
     notifies: Notifies,
     groups: Groups,
     versions: Versions,
-    wakes: behind::Wakes,
+    wakes: after_last::Wakes,
 }
 
 /// Gathers the locks and their grants while the events that name locks pass by, in any order that keeps each line's. It
@@ -164,9 +164,9 @@ impl Locks {
 
     /// Notes which lock `event` names, and what it does to it.
     pub(super) fn take_in(&mut self, event: Event<'_>) {
-        let Some(said) = OfLock::of(event) else { return };
-        let lock = self.table.take_in_lock(event.source(), &said);
-        if let (Some(lock), Some(step)) = (lock, said.step) {
+        let Some(fields) = OfLock::of(event) else { return };
+        let lock = self.table.take_in_lock(event.source(), &fields);
+        if let (Some(lock), Some(step)) = (lock, fields.step) {
             self.grants.take_in(event, lock, step);
         }
     }
@@ -285,9 +285,9 @@ impl Collector {
         let Some(object) = object else { return };
         let givers = &mut self.given[signal as usize];
         if givers.len() <= object {
-            givers.resize(object + 1, NOBODY);
+            givers.resize(object + 1, NO_GIVER);
         }
-        givers[object] = if givers[object] == NOBODY { event.id().0 } else { SEVERAL };
+        givers[object] = if givers[object] == NO_GIVER { event.id().0 } else { SEVERAL };
     }
 
     fn take(&mut self, signal: Signal, object: Option<usize>, event: Event<'_>) {
@@ -310,7 +310,7 @@ impl Collector {
             // A request that was sent twice under one id has no answer of its own.
             let ambiguous = signal == Signal::Answer && giver(Signal::Request, object) == Some(SEVERAL);
             match giver(signal, object) {
-                None | Some(NOBODY | SEVERAL) => {}
+                None | Some(NO_GIVER | SEVERAL) => {}
                 Some(_) if ambiguous => {}
                 Some(giver) => {
                     add(EventId(giver), taker);
@@ -318,11 +318,11 @@ impl Collector {
             }
         }
         notifies.finish(&mut add);
-        let mut behind = versions.finish(&mut add);
+        let mut after_last = versions.finish(&mut add);
         groups.finish(&line_of, &mut add);
-        behind.extend(items.finish(&line_of, &mut add));
-        behind.extend(wakes.finish(trace));
-        last_before(trace, behind, |giver, taker| {
+        after_last.extend(items.finish(&line_of, &mut add));
+        after_last.extend(wakes.finish(trace));
+        last_before(trace, after_last, |giver, taker| {
             add(giver, taker);
         });
         sort(&mut pairs);

@@ -181,21 +181,21 @@ mod tests {
             let kind = |ts: usize| if ts * ts % 5 == 1 { "role" } else { "log" };
             let line = |ts| format!("{{\"ts\":{ts},\"task\":{},\"kind\":\"{}\"}}\n", ts % 3, kind(ts));
             let trace = trace_from_jsonl(&(0..count).map(line).collect::<String>());
-            let told = |event: super::Event<'_>| (event.id(), event.ts(), event.task(), event.kind());
-            let all: Vec<_> = (0..count as u32).map(|id| told(trace.event(super::EventId(id)))).collect();
-            assert!(trace.events().map(told).eq(all.iter().copied()));
-            assert!(trace.events().rev().map(told).eq(all.iter().rev().copied()));
+            let actual = |event: super::Event<'_>| (event.id(), event.ts(), event.task(), event.kind());
+            let all: Vec<_> = (0..count as u32).map(|id| actual(trace.event(super::EventId(id)))).collect();
+            assert!(trace.events().map(actual).eq(all.iter().copied()));
+            assert!(trace.events().rev().map(actual).eq(all.iter().rev().copied()));
             let mut ends = trace.events();
             let both: Vec<_> = std::iter::from_fn(|| Some([ends.next()?, ends.next_back()?])).flatten().collect();
             assert_eq!(both.len(), count / 2 * 2);
             let roles = all.iter().copied().filter(|(.., kind)| *kind == Some(Kind::Role));
-            assert!(trace.events_of(&[Kind::Role, Kind::Vote]).map(told).eq(roles));
+            assert!(trace.events_of(&[Kind::Role, Kind::Vote]).map(actual).eq(roles));
             assert_eq!(trace.events_of(&[Kind::Vote]).count(), 0);
         }
     }
 
     #[test]
-    fn events_come_by_what_they_say() {
+    fn events_are_selected_by_their_fields() {
         let trace = trace_from_jsonl(
             r#"
             {"ts":1,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
@@ -203,7 +203,8 @@ mod tests {
             {"ts":3,"task":2,"kind":"sem.acquire","sem":1,"outcome":"busy"}
             "#,
         );
-        let said: Vec<_> = trace.events_saying(&[Kind::LockAcquire], "outcome").map(|event| event.ts()).collect();
-        assert_eq!(said, [2]);
+        let recorded: Vec<_> =
+            trace.events_with_field(&[Kind::LockAcquire], "outcome").map(|event| event.ts()).collect();
+        assert_eq!(recorded, [2]);
     }
 }

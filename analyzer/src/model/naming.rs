@@ -197,9 +197,9 @@ impl<'t> OfLock<'t> {
 impl Table<LockId, SourceId> {
     /// Enters the lock that an event of `file` names, if it names one.
     #[inline]
-    pub(super) fn take_in_lock(&mut self, file: SourceId, said: &OfLock<'_>) -> Option<LockId> {
-        let lock = said.lock.map(|id| self.intern(file, id));
-        name(self, lock, said.name);
+    pub(super) fn take_in_lock(&mut self, file: SourceId, fields: &OfLock<'_>) -> Option<LockId> {
+        let lock = fields.lock.map(|id| self.intern(file, id));
+        name(self, lock, fields.name);
         lock
     }
 }

@@ -482,7 +482,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "there is no row 3 of 3")]
-    fn there_is_nothing_behind_the_last() {
+    fn there_is_nothing_after_the_last() {
         Packed::from_iter([[1], [2], [3]]).get(3, 0);
     }
 }

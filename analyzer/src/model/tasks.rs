@@ -60,7 +60,7 @@ impl Tasks {
                 }
             }
         }
-        for event in trace.events_saying(&[Kind::TaskBegin], "daemon") {
+        for event in trace.events_with_field(&[Kind::TaskBegin], "daemon") {
             if let (Some(task), Some(TaskBegin { daemon: Some(true), .. })) = (event.task(), event.typed()) {
                 mark_daemon(task);
             }

@@ -8,8 +8,8 @@ use super::*;
 use crate::test_support::program::{cases, programs, run_scheduled, schedules};
 use crate::testing::trace_from_jsonl;
 
-fn order_of(story: &str, pairs: &[(u32, u32, bool)]) {
-    let trace = trace_from_jsonl(story);
+fn order_of(jsonl: &str, pairs: &[(u32, u32, bool)]) {
+    let trace = trace_from_jsonl(jsonl);
     let order = Order::new(&trace);
     for &(a, b, expected) in pairs {
         assert_eq!(order.before(EventId(a), EventId(b)), expected, "event {a} before event {b}");
@@ -99,7 +99,7 @@ fn a_release_that_was_written_late_still_orders_what_came_before_it() {
 }
 
 #[test]
-fn who_had_a_lock_is_before_the_next_whoever_released_it() {
+fn a_lock_holder_precedes_the_next_whichever_task_released_it() {
     order_of(
         r#"
         {"ts":1,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
@@ -158,7 +158,7 @@ fn tasks_are_ordered_by_spawn_and_join() {
 
 #[test]
 fn who_was_woken_follows_the_notify_that_woke_it() {
-    let story = |notify: &str, other: &str, wake: &str| {
+    let jsonl = |notify: &str, other: &str, wake: &str| {
         format!(
             r#"
             {{"ts":1,"task":1,"kind":"cond.notify","cond":"c"{notify}}}
@@ -168,17 +168,17 @@ fn who_was_woken_follows_the_notify_that_woke_it() {
             "#
         )
     };
-    order_of(&story(r#","seq":1"#, r#","seq":2"#, r#","seq":2"#), &[(0, 1, false), (0, 3, true), (2, 3, true)]);
+    order_of(&jsonl(r#","seq":1"#, r#","seq":2"#, r#","seq":2"#), &[(0, 1, false), (0, 3, true), (2, 3, true)]);
     // Nobody counts them: the only one since the wait began is the one.
-    order_of(&story("", "", ""), &[(2, 3, true)]);
+    order_of(&jsonl("", "", ""), &[(2, 3, true)]);
     // They are counted, and yet the wake names none: nobody knows which it was. And time wakes without one.
-    order_of(&story(r#","seq":1"#, r#","seq":2"#, ""), &[(0, 3, false), (2, 3, false)]);
-    order_of(&story("", "", r#","outcome":"timeout""#), &[(2, 3, false)]);
+    order_of(&jsonl(r#","seq":1"#, r#","seq":2"#, ""), &[(0, 3, false), (2, 3, false)]);
+    order_of(&jsonl("", "", r#","outcome":"timeout""#), &[(2, 3, false)]);
 }
 
 #[test]
 fn who_passes_a_group_follows_all_who_were_done() {
-    let story = |numbers: [&str; 4]| {
+    let jsonl = |numbers: [&str; 4]| {
         let [add, one, other, pass] = numbers;
         format!(
             r#"
@@ -191,20 +191,20 @@ fn who_passes_a_group_follows_all_who_were_done() {
         )
     };
     let both = [(1, 3, true), (2, 3, true), (1, 2, false), (0, 1, false), (2, 4, false)];
-    order_of(&story([r#","seq":1"#, r#","seq":2"#, r#","seq":3"#, r#","seq":3"#]), &both);
-    order_of(&story(["", "", "", ""]), &both);
+    order_of(&jsonl([r#","seq":1"#, r#","seq":2"#, r#","seq":3"#, r#","seq":3"#]), &both);
+    order_of(&jsonl(["", "", "", ""]), &both);
     let one = [(1, 3, true), (2, 3, false)];
-    order_of(&story([r#","seq":1"#, r#","seq":2"#, r#","seq":3"#, r#","seq":2"#]), &one);
+    order_of(&jsonl([r#","seq":1"#, r#","seq":2"#, r#","seq":3"#, r#","seq":2"#]), &one);
 }
 
 #[test]
 fn a_barrier_of_many_has_few_edges_and_orders_them_all() {
     const PARTIES: usize = 200;
-    let says = |kind: &str, task: usize, seq: usize| {
+    let line_of = |kind: &str, task: usize, seq: usize| {
         format!("{{\"ts\":1,\"task\":{task},\"kind\":\"group.{kind}\",\"group\":\"b\",\"seq\":{seq}}}\n")
     };
-    let come = (0..PARTIES).map(|task| says("done", task, task + 1));
-    let go = (0..PARTIES).map(|task| says("pass", task, PARTIES));
+    let come = (0..PARTIES).map(|task| line_of("done", task, task + 1));
+    let go = (0..PARTIES).map(|task| line_of("pass", task, PARTIES));
     let trace = trace_from_jsonl(&come.chain(go).collect::<String>());
     let edges = trace.edges().iter().count();
     assert!(edges <= 2 * PARTIES, "{edges} edges");
@@ -215,8 +215,8 @@ fn a_barrier_of_many_has_few_edges_and_orders_them_all() {
 }
 
 #[test]
-fn a_full_channel_orders_its_sender_after_who_made_room() {
-    let story = |capacity: &str| {
+fn a_full_channel_orders_its_sender_after_the_receive_that_freed_a_slot() {
+    let jsonl = |capacity: &str| {
         format!(
             r#"
             {{"ts":0,"task":1,"kind":"chan.new","chan":"c"{capacity}}}
@@ -231,9 +231,9 @@ fn a_full_channel_orders_its_sender_after_who_made_room() {
         )
     };
     // The end of the receive was written late; what its task did before, it did before.
-    order_of(&story(r#","capacity":1"#), &[(2, 3, true), (4, 3, false), (6, 7, true)]);
+    order_of(&jsonl(r#","capacity":1"#), &[(2, 3, true), (4, 3, false), (6, 7, true)]);
     for capacity in [r#","capacity":2"#, r#","capacity":1,"flavor":"broadcast""#, ""] {
-        order_of(&story(capacity), &[(2, 3, false), (6, 7, true)]);
+        order_of(&jsonl(capacity), &[(2, 3, false), (6, 7, true)]);
     }
 }
 
@@ -251,7 +251,7 @@ fn what_was_initialised_once_is_known_to_all_who_find_it_done() {
 }
 
 #[test]
-fn an_atomic_read_follows_the_write_that_it_saw_if_both_say_so() {
+fn an_atomic_read_follows_the_write_that_it_saw_if_both_record_it() {
     for (write, read, ordered) in [
         (r#""version":1,"atomic":"release""#, r#""version":1,"atomic":"acquire""#, true),
         (r#""version":1,"atomic":"seqcst""#, r#""version":1,"atomic":"acqrel""#, true),
@@ -261,13 +261,13 @@ fn an_atomic_read_follows_the_write_that_it_saw_if_both_say_so() {
         (r#""version":1"#, r#""version":1"#, false),
         (r#""atomic":"release""#, r#""atomic":"acquire""#, false),
     ] {
-        let story = format!(
+        let jsonl = format!(
             r#"
             {{"ts":1,"task":1,"kind":"var.write","var":"x",{write}}}
             {{"ts":2,"task":2,"kind":"var.read","var":"x",{read}}}
             "#
         );
-        order_of(&story, &[(0, 1, ordered)]);
+        order_of(&jsonl, &[(0, 1, ordered)]);
     }
 }
 
@@ -276,26 +276,26 @@ fn where_writes_are_not_counted_an_atomic_read_follows_the_write_of_what_it_saw(
     let access = |ts: u32, task: u32, kind: &str, value: &str, atomic: &str| {
         format!(r#"{{"ts":{ts},"task":{task},"kind":"var.{kind}","var":"x","value":{value},"atomic":"{atomic}"}}"#)
     };
-    let story = |rest: &[String]| {
+    let jsonl = |rest: &[String]| {
         let first = r#"{"ts":1,"task":1,"kind":"log","msg":"prepares"}"#.to_owned();
         [&[first], rest].concat().join("\n")
     };
     let [release, relaxed] = ["release", "relaxed"].map(|atomic| access(2, 1, "write", "true", atomic));
     let acquire = access(3, 2, "read", "true", "acquire");
-    order_of(&story(&[release.clone(), acquire.clone()]), &[(0, 2, true), (1, 2, true)]);
-    order_of(&story(&[relaxed, acquire.clone()]), &[(0, 2, false)]);
-    order_of(&story(&[release.clone(), access(3, 2, "read", "true", "relaxed")]), &[(0, 2, false)]);
+    order_of(&jsonl(&[release.clone(), acquire.clone()]), &[(0, 2, true), (1, 2, true)]);
+    order_of(&jsonl(&[relaxed, acquire.clone()]), &[(0, 2, false)]);
+    order_of(&jsonl(&[release.clone(), access(3, 2, "read", "true", "relaxed")]), &[(0, 2, false)]);
     // It saw what was there before.
-    order_of(&story(&[release.clone(), access(3, 2, "read", "false", "acquire")]), &[(0, 2, false)]);
+    order_of(&jsonl(&[release.clone(), access(3, 2, "read", "false", "acquire")]), &[(0, 2, false)]);
     // Somebody has written something else since, and released nothing.
-    order_of(&story(&[release.clone(), access(3, 3, "write", "false", "relaxed"), acquire.clone()]), &[(0, 3, false)]);
+    order_of(&jsonl(&[release.clone(), access(3, 3, "write", "false", "relaxed"), acquire.clone()]), &[(0, 3, false)]);
     // The write was told after somebody had read it.
     let late = [access(2, 2, "read", "true", "acquire"), access(3, 1, "write", "true", "release")];
-    order_of(&story(&late), &[(0, 1, true), (1, 2, false)]);
+    order_of(&jsonl(&late), &[(0, 1, true), (1, 2, false)]);
     // A change that only acquires hands on what was released before it.
     let swap = [access(3, 3, "read", "true", "acquire"), access(4, 3, "write", "false", "acquire")];
     let rest = [&[access(2, 1, "write", "true", "release")], &swap[..], &[access(5, 2, "read", "false", "acquire")]];
-    order_of(&story(&rest.concat()), &[(0, 4, true), (2, 4, false)]);
+    order_of(&jsonl(&rest.concat()), &[(0, 4, true), (2, 4, false)]);
 }
 
 #[test]
@@ -317,12 +317,12 @@ fn a_woken_task_goes_on_after_what_led_to_its_waking() {
 fn where_several_wrote_only_numbers_order() {
     // The same story in the file of one writer and of several, with and without numbers.
     let before = |one_writer: bool, seq: &str| {
-        let story = format!(
+        let jsonl = format!(
             "{{\"peerscope\":1,\"unit\":\"ns\"}}\n\
              {{\"ts\":1,\"task\":1,\"kind\":\"group.done\",\"group\":\"g\"{seq}}}\n\
              {{\"ts\":2,\"task\":2,\"kind\":\"group.pass\",\"group\":\"g\"{seq}}}\n"
         );
-        let (mut image, _) = peerscope_format::json::read(&mut story.as_bytes()).expect("a trace");
+        let (mut image, _) = peerscope_format::json::read(&mut jsonl.as_bytes()).expect("a trace");
         image.header.one_writer = one_writer;
         let (trace, _) = crate::read::from_images(vec![("story".into(), image)]);
         Order::new(&trace).before(EventId(0), EventId(1))
@@ -333,7 +333,7 @@ fn where_several_wrote_only_numbers_order() {
 
 /// One step of a random program.
 #[derive(Clone, Debug)]
-enum Deed {
+enum Op {
     Log,
     Spawn(u8),
     Lock(u8),
@@ -341,43 +341,43 @@ enum Deed {
     Receive(u8),
 }
 
-fn deeds() -> impl Strategy<Value = Vec<(u8, Deed)>> {
-    let deed = prop_oneof![
-        Just(Deed::Log),
-        (0..40_u8).prop_map(Deed::Spawn),
-        (0..3_u8).prop_map(Deed::Lock),
-        (0..30_u8).prop_map(Deed::Send),
-        (0..30_u8).prop_map(Deed::Receive),
+fn ops() -> impl Strategy<Value = Vec<(u8, Op)>> {
+    let op = prop_oneof![
+        Just(Op::Log),
+        (0..40_u8).prop_map(Op::Spawn),
+        (0..3_u8).prop_map(Op::Lock),
+        (0..30_u8).prop_map(Op::Send),
+        (0..30_u8).prop_map(Op::Receive),
     ];
-    proptest::collection::vec((0..12_u8, deed), 0..120)
+    proptest::collection::vec((0..12_u8, op), 0..120)
 }
 
 /// The trace of a random program: tasks, some short-lived, that lock, spawn and send messages.
-fn story(deeds: &[(u8, Deed)]) -> String {
+fn jsonl(ops: &[(u8, Op)]) -> String {
     let mut lines = Vec::new();
     let mut began = [false; 256];
     let mut seqs = [0; 3];
-    for (task, deed) in deeds {
+    for (task, op) in ops {
         let ts = lines.len();
-        let mut say = |task: u8, rest: String| lines.push(format!("{{\"ts\":{ts},\"task\":{task},{rest}}}"));
-        match *deed {
-            Deed::Log => say(*task, r#""kind":"log","msg":"-""#.into()),
-            Deed::Spawn(child) => {
+        let mut emit = |task: u8, rest: String| lines.push(format!("{{\"ts\":{ts},\"task\":{task},{rest}}}"));
+        match *op {
+            Op::Log => emit(*task, r#""kind":"log","msg":"-""#.into()),
+            Op::Spawn(child) => {
                 let child = 100 + child;
-                say(*task, format!(r#""kind":"task.spawn","child":{child}"#));
+                emit(*task, format!(r#""kind":"task.spawn","child":{child}"#));
                 if !std::mem::replace(&mut began[usize::from(child)], true) {
-                    say(child, r#""kind":"task.begin""#.into());
-                    say(child, format!(r#""kind":"msg.send","msg":{}"#, ts % 30));
+                    emit(child, r#""kind":"task.begin""#.into());
+                    emit(child, format!(r#""kind":"msg.send","msg":{}"#, ts % 30));
                 }
             }
-            Deed::Lock(lock) => {
+            Op::Lock(lock) => {
                 seqs[usize::from(lock)] += 1;
                 let seq = seqs[usize::from(lock)];
-                say(*task, format!(r#""kind":"lock.acquire","lock":{lock},"seq":{seq}"#));
-                say(*task, format!(r#""kind":"lock.release","lock":{lock},"seq":{seq}"#));
+                emit(*task, format!(r#""kind":"lock.acquire","lock":{lock},"seq":{seq}"#));
+                emit(*task, format!(r#""kind":"lock.release","lock":{lock},"seq":{seq}"#));
             }
-            Deed::Send(message) => say(*task, format!(r#""kind":"msg.send","msg":{message}"#)),
-            Deed::Receive(message) => say(*task, format!(r#""kind":"msg.recv","msg":{message}"#)),
+            Op::Send(message) => emit(*task, format!(r#""kind":"msg.send","msg":{message}"#)),
+            Op::Receive(message) => emit(*task, format!(r#""kind":"msg.recv","msg":{message}"#)),
         }
     }
     lines.join("\n")
@@ -403,8 +403,8 @@ proptest! {
     #![proptest_config(cases(300))]
 
     #[test]
-    fn before_is_the_transitive_closure(deeds in deeds(), live in prop_oneof![Just(usize::MAX), 0..60_usize]) {
-        let trace = trace_from_jsonl(&story(&deeds));
+    fn before_is_the_transitive_closure(ops in ops(), live in prop_oneof![Just(usize::MAX), 0..60_usize]) {
+        let trace = trace_from_jsonl(&jsonl(&ops));
         let order = Sweep::new(&trace, trace.edges().iter().collect(), Bounds { live, ..Bounds::USUAL }).run();
         let edges: Vec<_> = trace.edges().iter().map(|edge| (edge.giver, edge.taker)).collect();
 let lazy = Order::lazy(&trace);
@@ -426,30 +426,30 @@ prop_assert_eq!([lazy.scan(a.id(), b.id()), lazy.before(a.id(), b.id())], [past.
         let run = run_scheduled(&program, &schedule);
         let follows: Vec<_> =
             run.follows.iter().map(|(giver, taker)| (EventId::from_index(*giver), EventId::from_index(*taker))).collect();
-        let trace = trace_from_jsonl(&run.story);
+        let trace = trace_from_jsonl(&run.jsonl);
         let past = closure(&trace, &follows);
         let order = Order::new(&trace);
         for (b, past) in trace.events().zip(&past) {
             for a in trace.events() {
                 let (a, b) = (a.id(), b.id());
-                prop_assert_eq!(order.before(a, b), past.contains(&a), "{} before {} in {}", a.0, b.0, run.story);
+                prop_assert_eq!(order.before(a, b), past.contains(&a), "{} before {} in {}", a.0, b.0, run.jsonl);
             }
         }
         // An emitter that counts nothing shows less of it, never more.
-        let uncounted = trace_from_jsonl(&without_numbers(&run.story));
+        let uncounted = trace_from_jsonl(&without_numbers(&run.jsonl));
         let order = Order::new(&uncounted);
         for (b, past) in uncounted.events().zip(&past) {
             for a in uncounted.events().filter(|a| order.before(a.id(), b.id())) {
                 let (a, b) = (a.id(), b.id());
-                prop_assert!(past.contains(&a), "{} before {} without numbers in {}", a.0, b.0, run.story);
+                prop_assert!(past.contains(&a), "{} before {} without numbers in {}", a.0, b.0, run.jsonl);
             }
         }
     }
 }
 
 /// The story without any `seq`.
-fn without_numbers(story: &str) -> String {
-    let mut parts = story.split(",\"seq\":");
+fn without_numbers(jsonl: &str) -> String {
+    let mut parts = jsonl.split(",\"seq\":");
     let mut text = parts.next().unwrap_or_default().to_owned();
     parts.for_each(|part| text.push_str(part.trim_start_matches(|digit: char| digit.is_ascii_digit())));
     text
@@ -477,7 +477,7 @@ fn one_walks_from_an_event_back_to_what_led_to_it_and_on_to_what_it_led_to() {
 
 #[test]
 fn a_lock_that_was_free_is_no_reason_unless_there_is_no_other() {
-    let story = |wait: u32, acquire: u32| {
+    let jsonl = |wait: u32, acquire: u32| {
         let mut lines = [
             (10, r#""task":1,"kind":"lock.acquire","lock":"mu","seq":1"#),
             (20, r#""task":1,"kind":"task.spawn","child":2"#),
@@ -492,8 +492,8 @@ fn a_lock_that_was_free_is_no_reason_unless_there_is_no_other() {
         let last = EventId::from_index(trace.len() - 1);
         (trace.learned_from(last).map(ts), trace.told_to(EventId(0)).map(ts))
     };
-    assert_eq!(story(50, 60), (Some((30, 20)), Some((20, 30))), "it was free");
-    assert_eq!(story(35, 60), (Some((60, 40)), Some((20, 30))), "it had to wait for it");
+    assert_eq!(jsonl(50, 60), (Some((30, 20)), Some((20, 30))), "it was free");
+    assert_eq!(jsonl(35, 60), (Some((60, 40)), Some((20, 30))), "it had to wait for it");
 }
 
 #[test]

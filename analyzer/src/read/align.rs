@@ -48,7 +48,7 @@ pub(super) fn align(draft: &mut Draft, runs: &[Range<u32>]) -> Vec<String> {
         let spans: Vec<Span> = numbers.keys().map(|clock| spans[*clock]).collect();
         let (all, unsteady) = fit(&spans, &links);
         let names: Vec<&str> = numbers.keys().map(|clock| name(draft.trace(), &clocks, *clock)).collect();
-        notes.extend(told(&names, &all, &unsteady));
+        notes.extend(alignment_notes(&names, &all, &unsteady));
         fitted = spans.iter().zip(&all).map(|(span, fitted)| correction(span, fitted)).collect();
         settle(&mut fitted, &spans, &all.iter().map(|fitted| fitted.group).collect::<Vec<_>>(), &links);
     }
@@ -117,7 +117,7 @@ fn name<'t>(trace: &'t Trace, clocks: &[usize], clock: usize) -> &'t str {
 }
 
 /// What whoever reads the times should know.
-fn told(names: &[&str], fitted: &[Fitted], unsteady: &[Unsteady]) -> Vec<String> {
+fn alignment_notes(names: &[&str], fitted: &[Fitted], unsteady: &[Unsteady]) -> Vec<String> {
     let (mut fits, mut unknown, mut error, mut reference) = (Vec::new(), Vec::new(), 0, "");
     for (name, Fitted { accuracy, .. }) in names.iter().zip(fitted) {
         match accuracy {

@@ -173,8 +173,8 @@ fn is_named_pipe(_path: &Path) -> bool {
 /// `begin` and all that follows it, unless both together are more than `limit` bytes.
 fn gather(begin: Vec<u8>, rest: impl Read, limit: u64) -> io::Result<Option<Vec<u8>>> {
     let mut bytes = begin;
-    let room = limit.saturating_sub(bytes.len() as u64);
-    rest.take(room.saturating_add(1)).read_to_end(&mut bytes)?;
+    let available = limit.saturating_sub(bytes.len() as u64);
+    rest.take(available.saturating_add(1)).read_to_end(&mut bytes)?;
     Ok((bytes.len() as u64 <= limit).then_some(bytes))
 }
 

@@ -24,7 +24,7 @@ pub(super) struct Decoder<'i> {
     /// Whether a chunk may become several batches. Chunks that overlap in time are merged whole.
     pub(super) splits: bool,
     /// How many more events the trace can number.
-    pub(super) room: usize,
+    pub(super) remaining_capacity: usize,
     /// The offsets at which the file is known to be truncated.
     pub(super) cuts: Vec<u64>,
 }
@@ -57,7 +57,7 @@ pub(super) struct Run {
 }
 
 /// What is said of a chunk whose further events the trace has no numbers for.
-const NO_ROOM: &str = "the trace has too many events or event layouts";
+const TOO_MANY_EVENTS: &str = "the trace has too many events or event layouts";
 
 impl Decoder<'_> {
     /// Passes the batches of `chunks` to `take` in order, each with the index of its chunk, until it returns `false`.
@@ -76,7 +76,7 @@ impl Decoder<'_> {
     /// Returns `false` as soon as `send` does. `ends` says by shape id whether it is a `process.end`.
     fn chunk(&mut self, chunk: &EventChunk, ends: &[bool], send: &dyn Fn(Decoded) -> bool) -> bool {
         let capacity = chunk.payload.len().min(8 * BATCH);
-        let empty = || Decoded { part: Part::with_room(capacity), ..Decoded::default() };
+        let empty = || Decoded { part: Part::with_capacity(capacity), ..Decoded::default() };
         let (mut batch, mut start) = (empty(), 0);
         let mut records = Records::new(&chunk.payload, chunk.base_ticks, self.tables);
         let broken = loop {
@@ -96,10 +96,10 @@ impl Decoder<'_> {
                 Some(Ok(record)) => record,
             };
             batch.ended |= ends.get(record.shape as usize) == Some(&true);
-            let (Some(Some(shape)), 1..) = (self.shapes.get(record.shape as usize), self.room) else {
-                break Some(corrupt(chunk, at, NO_ROOM));
+            let (Some(Some(shape)), 1..) = (self.shapes.get(record.shape as usize), self.remaining_capacity) else {
+                break Some(corrupt(chunk, at, TOO_MANY_EVENTS));
             };
-            self.room -= 1;
+            self.remaining_capacity -= 1;
             let values = &chunk.payload[record.values.clone()];
             batch.part.push(self.clock.ns(record.ticks), record.simulated, *shape, values);
             batch.note_head(&record);
@@ -133,10 +133,17 @@ mod tests {
     use crate::testing::synthetic::lab;
 
     /// The first `wanted` batches.
-    fn decode(image: &Image, splits: bool, room: usize, wanted: usize) -> Vec<(usize, Decoded)> {
+    fn decode(image: &Image, splits: bool, remaining_capacity: usize, wanted: usize) -> Vec<(usize, Decoded)> {
         let shapes = (0..image.tables.shapes.len() as u32).map(Some).collect();
         let mut batches = Vec::new();
-        let decoder = Decoder { clock: image.clock(), tables: &image.tables, shapes, splits, room, cuts: Vec::new() };
+        let decoder = Decoder {
+            clock: image.clock(),
+            tables: &image.tables,
+            shapes,
+            splits,
+            remaining_capacity,
+            cuts: Vec::new(),
+        };
         decoder.each(image.chunks.clone(), |index, batch| {
             batches.push((index, batch));
             batches.len() < wanted
@@ -174,6 +181,6 @@ mod tests {
         assert_eq!(decode(&image, true, image.records(chunk).count(), 1)[0].1.broken, None);
         let (_, batch) = decode(&image, true, 7, 1).remove(0);
         let end = image.records(chunk).nth(6).expect("a record").expect("a valid record").values.end;
-        assert_eq!((batch.part.len(), batch.broken), (7, Some(corrupt(chunk, end, NO_ROOM))));
+        assert_eq!((batch.part.len(), batch.broken), (7, Some(corrupt(chunk, end, TOO_MANY_EVENTS))));
     }
 }

@@ -8,7 +8,7 @@ use super::{Problem, ProblemKind};
 use crate::model::{SourceId, Trace};
 
 /// So many reasons or kinds are told one by one; the others are counted.
-const MAX_TOLD: usize = 20;
+const MAX_SHOWN: usize = 20;
 
 /// What `lost` events say is missing. One that says that 0 events are marks what was kept and is in doubt.
 pub(super) fn lost(trace: &Trace) -> Vec<Problem> {
@@ -20,7 +20,7 @@ pub(super) fn lost(trace: &Trace) -> Vec<Problem> {
         let known = reasons.iter().position(|(other, _)| *other == reason);
         let place = match known {
             Some(place) => place,
-            None if reasons.len() < MAX_TOLD => {
+            None if reasons.len() < MAX_SHOWN => {
                 reasons.push((reason, Loss::default()));
                 reasons.len() - 1
             }
@@ -83,10 +83,10 @@ pub(super) fn unknown_kinds(trace: &Trace) -> Vec<String> {
     for event in trace.events().filter(|event| event.kind().is_none()) {
         *kinds.entry(event.kind_name()).or_default() += 1;
     }
-    let told = kinds.iter().take(MAX_TOLD).map(|(kind, count)| {
+    let shown = kinds.iter().take(MAX_SHOWN).map(|(kind, count)| {
         let (events, them) = if *count == 1 { ("event", "it is") } else { ("events", "they are") };
         format!("unknown event kind `{kind}` ({count} {events}); {them} shown but not checked")
     });
-    let more = kinds.len().saturating_sub(MAX_TOLD);
-    told.chain((more > 0).then(|| format!("{more} more kinds are unknown"))).collect()
+    let more = kinds.len().saturating_sub(MAX_SHOWN);
+    shown.chain((more > 0).then(|| format!("{more} more kinds are unknown"))).collect()
 }

@@ -277,7 +277,7 @@ mod tests {
         #![proptest_config(crate::test_support::seeded())]
 
         #[test]
-        fn whoever_settles_moves_just_what_a_merge_would(
+        fn settling_moves_just_what_a_merge_would(
             pairs in prop::collection::vec((0..EVENTS, 1..EVENTS, any::<bool>()), 0..30)
         ) {
             let (trace, _) = from_images([("lab".to_owned(), recorded(EVENTS.into()))]);

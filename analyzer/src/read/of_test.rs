@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_did_is_left_out_and_what_nobody_did_stays() {
+    fn events_of_other_tests_are_left_out_and_unowned_ones_stay() {
         let (said, own) = left(&[
             (Some("raft"), "log", "one"),
             (Some("bank"), "log", "two"),

@@ -292,20 +292,20 @@ mod tests {
     }
 
     /// Who had which role in which term, from when to when.
-    type Told = (String, String, Option<Term>, u64, Option<u64>);
+    type RoleSpan = (String, String, Option<Term>, u64, Option<u64>);
 
-    fn roles(trace: &Trace) -> Vec<Told> {
+    fn roles(trace: &Trace) -> Vec<RoleSpan> {
         let ts = |event| trace.event(event).ts();
         let roles = Roles::new(trace);
-        let told = roles.all().iter().map(|role| {
+        let spans = roles.all().iter().map(|role| {
             let peer = trace.peers().name(role.peer).into_owned();
             (peer, role.role.to_string(), role.term, ts(role.begin), role.end.map(ts))
         });
-        told.collect()
+        spans.collect()
     }
 
     #[test]
-    fn a_few_events_tell_the_same_roles_as_all() {
+    fn a_few_events_give_the_same_roles_as_all() {
         let image = lab(400_000);
         assert!(image.chunks.len() > 2, "{} chunks", image.chunks.len());
         let outline = of(&[unread(image.clone())]).expect("it is worth it");
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_notices_a_new_term_first_ends_the_role_in_the_outline_too() {
+    fn the_first_event_of_a_new_term_ends_the_role_in_the_outline_too() {
         let files = side_by_side(2_000);
         let outline = of(&files).expect("it is worth it");
         let names: Vec<&str> = outline.reading.trace.sources().iter().map(|source| source.name.as_str()).collect();
@@ -384,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_said_as_in_the_whole() {
+    fn damage_is_reported_as_in_a_full_read() {
         let mut image = lab(20_000);
         let last = image.chunks.last_mut().expect("there are some");
         // A record of a shape that nobody defined.
@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_stops_the_read_gets_no_outline() {
+    fn a_stopped_read_gives_no_outline() {
         let progress = Progress::new();
         progress.stop();
         assert!(of_any(&[unread(lab(100_000))], &progress).is_none());

@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_that_is_stopped_fails_and_says_so() {
+    fn a_stopped_read_fails_with_a_message() {
         let (_folder, path) = file();
         let progress = Progress::new();
         progress.stop();

@@ -17,7 +17,7 @@ const MAX_NAMED: usize = 4;
 /// What speaks against it that the files of `trace` are one run, but for those that are `together` for sure.
 pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
     let starts = Starts::new(trace);
-    let mut told: BTreeSet<Vec<SourceId>> = BTreeSet::new();
+    let mut reported: BTreeSet<Vec<SourceId>> = BTreeSet::new();
     let mut problems = Vec::new();
     let mut afresh: BTreeMap<&BTreeSet<SourceId>, Vec<PeerId>> = BTreeMap::new();
     for (peer, files) in starts.fresh.iter().filter(|(_, files)| !together.by_messages.have(files.iter().copied())) {
@@ -39,11 +39,11 @@ pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
             "{who} {ids} {verb} from scratch in {files_named}: these look like {} runs; use --each",
             number(files.len())
         )));
-        told.insert(files.iter().copied().collect());
+        reported.insert(files.iter().copied().collect());
     }
     for (earlier, later, why) in far_apart(trace, &starts) {
         if together.by_mark.have([earlier, later])
-            || told.iter().any(|files| files.contains(&earlier) && files.contains(&later))
+            || reported.iter().any(|files| files.contains(&earlier) && files.contains(&later))
         {
             continue;
         }

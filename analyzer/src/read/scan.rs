@@ -87,8 +87,8 @@ impl Scan {
         let is_rare = |kind: Option<Kind>| matches!(kind, None | Some(Kind::Lost));
         self.has_rare |= tables.shapes.iter().any(|(_, shape)| is_rare(shape.kind));
         let mut rows = Rows { source, tables, bases: vec![None; tables.contexts.len() + 1], empty: Context::default() };
-        let (shapes, room) = (self.shapes(source, tables), self.draft.room());
-        let decoder = Decoder { clock, tables, shapes, splits: one_writer, room, cuts };
+        let (shapes, remaining_capacity) = (self.shapes(source, tables), self.draft.remaining_capacity());
+        let decoder = Decoder { clock, tables, shapes, splits: one_writer, remaining_capacity, cuts };
         let (first, mut ended, mut broken) = (self.draft.len() as u32, false, Vec::new());
         // One writer's chunks follow one another; those of several overlap, and are opened in the order of their begins.
         let mut numbered: Vec<(u32, EventChunk)> = (0..).zip(chunks).collect();

@@ -104,7 +104,7 @@ fn one_writers_order_stays_as_it_is() {
 }
 
 #[test]
-fn what_contradicts_itself_is_merged_and_said() {
+fn contradictory_input_is_merged_and_reported() {
     // Each task receives what the other sends only afterwards.
     let (trace, problems) = merged(native(&[
         vec![(1, "msg.recv", vec![("msg", 2)]), (2, "msg.send", vec![("msg", 1)]), (3, "log", vec![])],

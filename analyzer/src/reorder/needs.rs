@@ -146,27 +146,27 @@ impl Needs {
 /// Which locks have a value inside of which no event tells who reads or writes it.
 struct Hidden {
     /// Those that say so.
-    said: FxHashSet<LockId>,
+    declared: FxHashSet<LockId>,
     /// Whether the trace tells of shared variables. Then it tells of all, but for what locks say to have inside.
-    tells: bool,
+    tracks_variables: bool,
 }
 
 impl Hidden {
     fn of(trace: &Trace) -> Hidden {
         let mut accesses = trace.events_of(&[Kind::VarRead, Kind::VarWrite]);
-        let tells = accesses.any(|event| match event.body() {
+        let tracks_variables = accesses.any(|event| match event.body() {
             Body::VarRead(body) => body.atomic.is_none(),
             Body::VarWrite(body) => body.atomic.is_none(),
             _ => false,
         });
-        let new = trace.events_saying(&[Kind::LockNew], "data");
-        let said = new.filter(|event| matches!(event.body(), Body::LockNew(body) if body.data == Some(true)));
-        Hidden { said: said.filter_map(lock_of).collect(), tells }
+        let new = trace.events_with_field(&[Kind::LockNew], "data");
+        let declared = new.filter(|event| matches!(event.body(), Body::LockNew(body) if body.data == Some(true)));
+        Hidden { declared: declared.filter_map(lock_of).collect(), tracks_variables }
     }
 
     /// Whether the lock that `event` is about may have such a value.
     fn is_in(&self, event: Event<'_>) -> bool {
-        !self.tells || lock_of(event).is_none_or(|lock| self.said.contains(&lock))
+        !self.tracks_variables || lock_of(event).is_none_or(|lock| self.declared.contains(&lock))
     }
 }
 
@@ -238,7 +238,7 @@ fn of_locks(trace: &Trace, all: &mut Vec<Edge>) {
     let changes = trace.events_of(&[Kind::LockUpgrade, Kind::LockDowngrade]);
     let changing: FxHashSet<LockId> = changes.filter_map(lock_of).collect();
     let is_refused = |event: Event<'_>| event.typed::<LockAcquire<'_>>().is_some_and(|body| !granted(body.outcome));
-    if changing.is_empty() && !trace.events_saying(&[Kind::LockAcquire], "outcome").any(is_refused) {
+    if changing.is_empty() && !trace.events_with_field(&[Kind::LockAcquire], "outcome").any(is_refused) {
         return;
     }
     let mut last: FxHashMap<LockId, EventId> = FxHashMap::default();

@@ -1,6 +1,6 @@
 //! Each prediction about a random program is brought about: the machine runs the program by the finding's schedule.
 
-mod circles;
+mod cycles;
 mod races;
 mod reference;
 
@@ -26,7 +26,7 @@ fn task(event: Event<'_>) -> usize {
 }
 
 /// Whoever takes a step in the schedule, one after the other. The machine counts its events from 0 in their times.
-fn steps(trace: &Trace, run: &Run, schedule: &[EventId], circle: &BTreeSet<usize>) -> VecDeque<usize> {
+fn steps(trace: &Trace, run: &Run, schedule: &[EventId], cycle: &BTreeSet<usize>) -> VecDeque<usize> {
     let last = |wanted: usize| {
         let last = schedule.iter().map(|event| trace.event(*event)).find(|event| task(*event) == wanted);
         last.map_or(0, |event| event.ts() as usize + 1)
@@ -34,13 +34,13 @@ fn steps(trace: &Trace, run: &Run, schedule: &[EventId], circle: &BTreeSet<usize
     // The story begins with the header's line.
     let ends: Vec<usize> = run.steps.iter().map(|lines| lines - 1).collect();
     let begin = |step: usize| step.checked_sub(1).map_or(0, |before| ends[before]);
-    let lines: Vec<&str> = run.story.lines().collect();
+    let lines: Vec<&str> = run.jsonl.lines().collect();
     // Of a deed of several lines the last ones may stand behind the schedule, unless a lock is taken there. Those of the circle ask there
     // for the next lock.
     let is_kept = |step: usize| {
         let (by, writes) = (run.by[step], begin(step) < ends[step]);
         let takes = || (last(by)..ends[step]).any(|event| lines[event + 1].contains(r#""lock.acquire""#));
-        writes && if circle.contains(&by) { ends[step] <= last(by) } else { begin(step) < last(by) && !takes() }
+        writes && if cycle.contains(&by) { ends[step] <= last(by) } else { begin(step) < last(by) && !takes() }
     };
     // A step that writes nothing belongs to the next of its task that does.
     let goes_on = |step: usize| (step..run.by.len()).any(|later| run.by[later] == run.by[step] && is_kept(later));
@@ -56,13 +56,13 @@ fn steps(trace: &Trace, run: &Run, schedule: &[EventId], circle: &BTreeSet<usize
 }
 
 /// Runs the program by the schedule; then those of the circle go on, and only when they cannot, all others. Gives who hangs in the end.
-fn replay(program: &Program, mut steps: VecDeque<usize>, circle: &BTreeSet<usize>) -> (BTreeSet<usize>, String) {
+fn replay(program: &Program, mut steps: VecDeque<usize>, cycle: &BTreeSet<usize>) -> (BTreeSet<usize>, String) {
     let run = run_by(program, |ready| {
         let planned = steps.pop_front().filter(|task| ready.contains(task));
-        let of_circle = || ready.iter().copied().find(|task| circle.contains(task));
-        planned.or_else(of_circle).unwrap_or(ready[0])
+        let in_cycle = || ready.iter().copied().find(|task| cycle.contains(task));
+        planned.or_else(in_cycle).unwrap_or(ready[0])
     });
-    (run.blocked.into_iter().collect(), run.story)
+    (run.blocked.into_iter().collect(), run.jsonl)
 }
 
 fn predicted(detector: &str, trace: &Trace) -> Vec<Finding> {
@@ -79,13 +79,13 @@ fn is_brought_about(detector: &str, programs: &impl Strategy<Value = Program>) {
     for _ in 0..4_000 {
         let (program, schedule) = (programs, schedules()).new_tree(&mut runner).expect("there are programs").current();
         let run = run_scheduled(&program, &schedule);
-        let trace = trace_from_jsonl(&run.story);
+        let trace = trace_from_jsonl(&run.jsonl);
         for finding in predicted(detector, &trace) {
-            let circle: BTreeSet<usize> =
+            let cycle: BTreeSet<usize> =
                 finding.witnesses.iter().map(|witness| task(trace.event(witness.event))).collect();
-            let (hang, replayed) = replay(&program, steps(&trace, &run, &finding.schedule, &circle), &circle);
-            let stories = || format!("{:#?}\n{}\nreplayed:\n{replayed}", finding.witnesses, run.story);
-            assert!(hang.is_superset(&circle), "{}: {hang:?} hang\n{}", finding.title, stories());
+            let (hang, replayed) = replay(&program, steps(&trace, &run, &finding.schedule, &cycle), &cycle);
+            let traces = || format!("{:#?}\n{}\nreplayed:\n{replayed}", finding.witnesses, run.jsonl);
+            assert!(hang.is_superset(&cycle), "{}: {hang:?} hang\n{}", finding.title, traces());
             brought_about += 1;
         }
     }
@@ -99,6 +99,6 @@ fn tasks_that_take_locks_in_opposite_orders_can_hang() {
 }
 
 #[test]
-fn tasks_that_talk_with_a_lock_in_hand_can_hang() {
+fn tasks_that_communicate_while_holding_a_lock_can_hang() {
     is_brought_about("lock-held-across-channel", &talking_programs());
 }

@@ -13,8 +13,8 @@ pub(crate) fn windows<'e>(rows: &[&'e [EventId]]) -> impl Iterator<Item = (Event
     std::iter::from_fn(move || {
         loop {
             let begin = EventId::from_index(since);
-            let behind = |row: &&'e [EventId]| &row[row.partition_point(|event| *event < begin)..];
-            let rest: Vec<&[EventId]> = rows.iter().map(behind).collect();
+            let from_begin = |row: &&'e [EventId]| &row[row.partition_point(|event| *event < begin)..];
+            let rest: Vec<&[EventId]> = rows.iter().map(from_begin).collect();
             let firsts: Option<Vec<EventId>> = rest.iter().map(|row| row.first().copied()).collect();
             let last = firsts?.into_iter().max()?.index();
             if last >= since + NEAR {

@@ -79,11 +79,11 @@ fn finding(
     linked: Linked,
 ) -> FindingNote {
     let Linked { id, detector, finding, count, caused_by } = linked;
-    let deed = trace.event(finding.deed);
+    let key_event = trace.event(finding.key_event());
     let severity = finding.severity();
-    let begun = phases.partition_point(|(begin, ..)| *begin <= finding.deed);
+    let begun = phases.partition_point(|(begin, ..)| *begin <= finding.key_event());
     // A peer's own events may name no test where only one runs.
-    let ours = |test: Option<TestId>| test.is_none() || deed.test().is_none() || test == deed.test();
+    let ours = |test: Option<TestId>| test.is_none() || key_event.test().is_none() || test == key_event.test();
     let phase = phases[..begun].iter().rev().find(|(_, test, _)| ours(*test)).map(|(.., name)| (*name).to_owned());
     FindingNote {
         id,
@@ -92,14 +92,14 @@ fn finding(
         severity,
         title: finding.title,
         count,
-        test: deed.test().map(|test| trace.tests().name(test).into_owned()),
-        cluster: deed.cluster().map(|cluster| trace.clusters().id(cluster).to_string()),
+        test: key_event.test().map(|test| trace.tests().name(test).into_owned()),
+        cluster: key_event.cluster().map(|cluster| trace.clusters().id(cluster).to_string()),
         peers: ids(trace, &finding.peers),
         term: finding.term.map(|term| term.0),
         phase,
-        ts: deed.ts(),
-        sim: deed.sim(),
-        witnesses: finding.witnesses.into_iter().map(|seen| witness(trace, excerpts, seen, finding.deed)).collect(),
+        ts: key_event.ts(),
+        sim: key_event.sim(),
+        witnesses: finding.witnesses.into_iter().map(|seen| witness(trace, excerpts, seen, key_event.id())).collect(),
         caused_by: caused_by.into_iter().map(|cause| names[cause].clone()).collect(),
         fix: finding.fix,
         schedule: finding.schedule.iter().map(|event| event.0).collect(),

@@ -103,7 +103,7 @@ impl Report {
             let findings = invariant.violations.iter().map(|violation| finding(trace, invariant, violation));
             let mut findings: Vec<_> = findings.filter(|it| !allowed.silences(trace, detector, it)).collect();
             self.suppressed += (invariant.violations.len() - findings.len()) as u64;
-            findings.sort_by(|one, other| (one.deed, &one.title).cmp(&(other.deed, &other.title)));
+            findings.sort_by(|one, other| (one.key_event(), &one.title).cmp(&(other.key_event(), &other.title)));
             for (number, finding) in (1..).zip(findings) {
                 linked.push(Linked {
                     id: format!("{detector}/{number}"),
@@ -114,7 +114,7 @@ impl Report {
                 });
             }
         }
-        linked.sort_by_key(|linked| linked.finding.deed);
+        linked.sort_by_key(|linked| linked.finding.key_event());
         let added = build::findings(trace, options, linked);
         link_failed_tests(trace, &added, &mut self.findings);
         self.findings.splice(..0, added);

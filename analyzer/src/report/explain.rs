@@ -60,11 +60,11 @@ pub fn one(out: &mut dyn Write, style: Style, detector: &Detector) -> io::Result
         pen.put(Ink::Strong, "Threshold ")?;
         one_threshold(&mut pen, threshold)?;
     }
-    story(&mut pen, detector)
+    example_report(&mut pen, detector)
 }
 
 /// What `check` says of the example.
-fn story(pen: &mut Pen<'_>, detector: &Detector) -> io::Result<()> {
+fn example_report(pen: &mut Pen<'_>, detector: &Detector) -> io::Result<()> {
     // Without an example there is none to tell, which a test keeps from happening.
     let Ok((image, _)) = json::read(&mut example(detector).as_bytes()) else { return Ok(()) };
     let (trace, problems) = read::from_images([("example".to_owned(), image)]);

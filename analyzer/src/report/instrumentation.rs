@@ -61,7 +61,7 @@ pub(super) fn complete(
         let skipped = DETECTORS.iter().filter(|detector| detector.matches("raft") && !kept.contains(&detector.name));
         options.skip.extend(skipped.map(|detector| detector.name.to_owned()));
     }
-    if trace.events_saying(&[Kind::Fault], "point").next().is_some() {
+    if trace.events_with_field(&[Kind::Fault], "point").next().is_some() {
         options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
         let why = "liveness and slowness, in a run with injected delays".into();
         gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });

@@ -376,8 +376,8 @@ impl Page {
         let Filtered { trace, options, .. } = selected;
         let places = self.places(selected);
         let marks = self.marks.width();
-        let room = options.width.saturating_sub(STAMP + marks);
-        let width = (room / self.columns.len().max(1)).max(MIN_COLUMN) - 1;
+        let available = options.width.saturating_sub(STAMP + marks);
+        let width = (available / self.columns.len().max(1)).max(MIN_COLUMN) - 1;
         for event in selected.events() {
             if !std::mem::replace(&mut self.begun, true) {
                 self.name_columns(width, pen)?;
@@ -386,7 +386,7 @@ impl Page {
             let indent = place.map_or(0, |place| place * (width + 1));
             let ink = event.peer().map_or(Ink::Strong, |peer| Ink::Peer(self.colour(trace, peer)));
             // What belongs to no peer (the test, the network) is a line across all columns.
-            let (mark, width) = if place.is_some() { ("", width) } else { ("-- ", room.max(MIN_COLUMN) - 3) };
+            let (mark, width) = if place.is_some() { ("", width) } else { ("-- ", available.max(MIN_COLUMN) - 3) };
             // Escaped first, so that what is counted is what is shown.
             let text = escape(clip(&describe(event), MAX_TEXT).as_ref()).into_owned();
             for (number, line) in cells(&text, width).into_iter().enumerate() {

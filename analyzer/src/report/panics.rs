@@ -15,7 +15,7 @@ use crate::text::duration::timestamp;
 use crate::text::enumerate;
 
 /// How many are told in text; the rest is counted.
-const MAX_TOLD: usize = 10;
+const MAX_SHOWN: usize = 10;
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct PanicNote {
@@ -56,13 +56,13 @@ pub(super) fn panics(facts: &Facts<'_>, until: EventId) -> Vec<PanicNote> {
 
 /// Tells of them, each in a paragraph of its own.
 pub(super) fn write(pen: &mut Pen<'_>, panics: &[PanicNote], width: usize) -> io::Result<()> {
-    for PanicNote { ts, src, message, holds, who, .. } in panics.iter().take(MAX_TOLD) {
+    for PanicNote { ts, src, message, holds, who, .. } in panics.iter().take(MAX_SHOWN) {
         let place = src.as_ref().map_or_else(String::new, |src| format!(" ({src})"));
         let held = if holds.is_empty() { String::new() } else { format!(", holding {}", enumerate(holds)) };
         let text = format!("{who} panicked at {}{place}{held}: {message}", timestamp(*ts));
         pen.hanging(Ink::Plain, 2, width, &text)?;
     }
-    match panics.len().saturating_sub(MAX_TOLD) {
+    match panics.len().saturating_sub(MAX_SHOWN) {
         0 => Ok(()),
         more => pen.line(Ink::Faint, format_args!("  and {more} more, see --format json")),
     }

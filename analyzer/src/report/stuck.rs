@@ -17,7 +17,7 @@ use serde::{Serialize, Serializer};
 
 use self::blocks::{Block, blocks, fold};
 use self::goroutines::Dump;
-use self::helpers::LastDeeds;
+use self::helpers::LastWakers;
 pub use self::stalls::Stalls;
 use std::collections::BTreeSet;
 
@@ -84,8 +84,9 @@ struct TaskNote {
     /// What it waits for, and so on to the root; absent = it waits for nothing.
     waits: Option<String>,
     root: Option<&'static str>,
-    /// Who did last what ends such waits, where it waits for anybody who does.
-    last_deed: Option<String>,
+    /// For a wait that any task can end: the task that last performed the operation that ends such a wait.
+    #[serde(rename = "last_deed")]
+    last_waker: Option<String>,
     /// Why it hangs, where its wait chain does not show that.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
@@ -192,7 +193,7 @@ impl StuckReport {
         let graph = earlier.as_ref().unwrap_or_else(|| facts.wait_graph());
         let words = Words(trace);
         let until = Until { last: at.unwrap_or(last), now };
-        let deeds = (!from_slots).then(|| LastDeeds::of(&facts, graph, until.last));
+        let wakers = (!from_slots).then(|| LastWakers::of(&facts, graph, until.last));
         let fatal = live.map(|_| graph.fatal_hangs(&facts)).unwrap_or_default();
         let mut hidden = chains::hidden_causes(&facts, graph);
         let (mut waiting, mut running) = (Vec::new(), Vec::new());
@@ -216,7 +217,7 @@ impl StuckReport {
             note.is_fatal = note.outlook == Outlook::Hung && fatal.contains(&task);
             let sought = stuck.filter(|stuck| matches!(stuck.root, Root::Unknown | Root::Standstill));
             let wait = sought.map(|stuck| stuck.wait);
-            note.last_deed = wait.and_then(|wait| deeds.as_ref()?.in_words(&facts, wait.on, wait.begin));
+            note.last_waker = wait.and_then(|wait| wakers.as_ref()?.in_words(&facts, wait.on, wait.begin));
             note.reason = hidden.remove(&task).filter(|_| note.outlook == Outlook::Hung);
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }
@@ -249,7 +250,7 @@ impl StuckReport {
         self.dumps.iter().flat_map(|dump| &dump.notes).filter(move |note| note.waits.is_some() == waiting)
     }
 
-    /// The circles of waits, by the words for their tasks.
+    /// The deadlock cycles, each as the display names of its tasks.
     pub fn circles(&self) -> &[Vec<String>] {
         &self.circles
     }
@@ -280,18 +281,18 @@ impl StuckReport {
             pen.line(ink, format_args!("{waiting}, {} not waiting, {when}", self.running.len()))?;
         }
         let places = |tasks: &[usize]| tasks.iter().map(|task| self.waiting[*task].place()).collect::<BTreeSet<_>>();
-        let blocks = fold(&self.blocks, |block| (places(&block.circle), places(&block.behind)));
+        let blocks = fold(&self.blocks, |block| (places(&block.cycle_tasks), places(&block.blocked)));
         for &(block, others) in blocks.iter().take(MAX_BLOCKS) {
             pen.end()?;
             pen.hanging(block.ink, 0, width, &block.title)?;
             // Every task of a short cycle is needed to follow it.
-            let is_short = block.circle.len() <= MAX_RUNNING;
-            let cycle = fold(&block.circle, |task| (self.waiting[*task].place(), is_short.then_some(*task)));
-            self.tell(&mut pen, &cycle, width)?;
-            if !block.circle.is_empty() && !block.behind.is_empty() {
+            let is_short = block.cycle_tasks.len() <= MAX_RUNNING;
+            let cycle = fold(&block.cycle_tasks, |task| (self.waiting[*task].place(), is_short.then_some(*task)));
+            self.write_tasks(&mut pen, &cycle, width)?;
+            if !block.cycle_tasks.is_empty() && !block.blocked.is_empty() {
                 pen.line(block.ink, "blocked by the cycle")?;
             }
-            self.tell(&mut pen, &fold(&block.behind, |task| self.waiting[*task].place()), width)?;
+            self.write_tasks(&mut pen, &fold(&block.blocked, |task| self.waiting[*task].place()), width)?;
             if others > 0 {
                 pen.line(block.ink, format_args!("and {others} more groups that wait at the same lines"))?;
             }
@@ -336,7 +337,7 @@ impl StuckReport {
     }
 
     /// One line a task, and one for each lock that it holds.
-    fn tell(&self, pen: &mut Pen<'_>, places: &[(&usize, usize)], width: usize) -> io::Result<()> {
+    fn write_tasks(&self, pen: &mut Pen<'_>, places: &[(&usize, usize)], width: usize) -> io::Result<()> {
         for &(place, others) in places.iter().take(MAX_WAITING) {
             let note = &self.waiting[*place];
             let daemon = if note.daemon { ", a daemon," } else { "" };
@@ -349,8 +350,8 @@ impl StuckReport {
                 pen.hanging(Ink::Plain, 2, width, &hop)?;
                 pen.hanging(Ink::Faint, 6, width, &since)?;
             }
-            if let Some(deed) = note.reason.as_ref().or(note.last_deed.as_ref()) {
-                pen.hanging(Ink::Faint, 6, width, deed)?;
+            if let Some(remark) = note.reason.as_ref().or(note.last_waker.as_ref()) {
+                pen.hanging(Ink::Faint, 6, width, remark)?;
             }
             for hold in note.holds.iter().take(MAX_HOLDS) {
                 let since = self.since(hold.since_ts, hold.for_ns);
@@ -407,8 +408,8 @@ impl StuckReport {
     }
 }
 
-fn more(pen: &mut Pen<'_>, all: usize, told: usize) -> io::Result<()> {
-    match all.saturating_sub(told) {
+fn more(pen: &mut Pen<'_>, all: usize, shown: usize) -> io::Result<()> {
+    match all.saturating_sub(shown) {
         0 => Ok(()),
         more => pen.line(Ink::Faint, format_args!("  and {more} more, see --format json")),
     }
@@ -457,9 +458,9 @@ fn note(
         let wait = words.wait(facts, stuck.wait.on, event.peer());
         let wait = chains::special_wait(facts, graph, &stuck.wait).unwrap_or(&wait);
         // In a circle the one who could help stands in the next line, with name and peer.
-        let in_circle = chains::in_same_circle(graph, stuck);
+        let in_cycle = chains::in_same_cycle(graph, stuck);
         let name = |event| match trace.event(event).task() {
-            Some(task) if in_circle => words.tasks(&[task]),
+            Some(task) if in_cycle => words.tasks(&[task]),
             _ => words.author(event),
         };
         format!("{wait}{}", chains::by_whom(stuck, name))
@@ -474,7 +475,7 @@ fn note(
         src: event.src().map(str::to_owned),
         waits: stuck.map(|_| chains::chain(facts, graph, task)),
         root: stuck.map(|stuck| root(stuck.root)),
-        last_deed: None,
+        last_waker: None,
         reason: None,
         holds: facts.holds().held_by_task_at(task, until.last).map(hold).collect(),
         daemon: trace.lifetime(task).daemon,

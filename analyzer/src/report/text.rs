@@ -45,7 +45,7 @@ pub(super) fn write(report: &Report, out: &mut dyn Write, style: Style, detail: 
 }
 
 /// The report without its coverage.
-pub(super) fn story(report: &Report, out: &mut dyn Write, style: Style) -> io::Result<()> {
+pub(super) fn without_coverage(report: &Report, out: &mut dyn Write, style: Style) -> io::Result<()> {
     let (mut pen, groups) = (Pen::new(out, style), report.groups());
     verdict(&mut pen, report, &groups)?;
     files(&mut pen, report, &groups, false)?;

@@ -26,15 +26,15 @@ const THINGS: &[(&str, &[Kind])] = &[
 /// The things that the trace shows nothing of, as far as any of the detectors in `idle` would have looked at them. What a
 /// filter switched off is not among them, as those detectors are blind and not idle.
 pub(super) fn unseen(coverage: &Coverage, idle: &[(&'static str, &'static str)]) -> Vec<&'static str> {
-    let judged: Vec<Kind> = idle
+    let checked: Vec<Kind> = idle
         .iter()
         .filter_map(|(name, _)| registry::find(name))
         .flat_map(|detector| detector.judges_by)
         .copied()
         .collect();
     let is_unseen = |kinds: &[Kind]| kinds.iter().all(|kind| !coverage.writes(*kind));
-    let is_judged = |kinds: &[Kind]| kinds.iter().any(|kind| judged.contains(kind));
-    THINGS.iter().filter(|(_, kinds)| is_unseen(kinds) && is_judged(kinds)).map(|(thing, _)| *thing).collect()
+    let is_checked = |kinds: &[Kind]| kinds.iter().any(|kind| checked.contains(kind));
+    THINGS.iter().filter(|(_, kinds)| is_unseen(kinds) && is_checked(kinds)).map(|(thing, _)| *thing).collect()
 }
 
 /// Among the unseen things if the trace has only text, bookkeeping, unknown kinds, or operations without a model.

@@ -12,9 +12,9 @@ pub(crate) use self::random::{
     talking_programs,
 };
 
-/// One deed of a task. What makes no sense (to release a lock that is not held, to end a group twice) is passed over.
+/// One operation of a task. What makes no sense (to release a lock that is not held, to end a group twice) is passed over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Deed {
+pub(crate) enum Op {
     /// Takes a lock, beside other readers or alone.
     Lock { lock: usize, shared: bool },
     /// Releases it.
@@ -60,7 +60,7 @@ pub(crate) enum Deed {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Code {
     pub(crate) peer: Option<usize>,
-    pub(crate) deeds: Vec<Deed>,
+    pub(crate) ops: Vec<Op>,
 }
 
 /// A program; its first task is there from the start.

@@ -95,7 +95,7 @@ impl Fault {
 /// What came of a run.
 pub(crate) struct Run {
     /// Its trace, one JSON object a line.
-    pub(crate) story: String,
+    pub(crate) jsonl: String,
     /// The rules that were broken, by the names of their detectors.
     pub(crate) broken: BTreeSet<&'static str>,
     /// How many operations of clients were done, for tests of the simulator itself.

@@ -107,7 +107,7 @@ fn findings(detector: &str, events: &[Value]) -> Vec<String> {
     let verdict = detect::run(&Facts::new(&trace, &[]), &Thresholds::default(), |it| it.name == detector);
     let found = verdict.findings.iter().map(|linked| &linked.finding);
     let src = |event| trace.event(event).src().unwrap_or("?");
-    found.map(|it| format!("{}: {}; {} at {}", it.severity().name(), it.title, it.fix, src(it.deed))).collect()
+    found.map(|it| format!("{}: {}; {} at {}", it.severity().name(), it.title, it.fix, src(it.key_event()))).collect()
 }
 
 /// Asserts that `detector` reports nothing if `expected` is empty, and otherwise one finding that contains all of it. If

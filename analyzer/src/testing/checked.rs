@@ -3,10 +3,10 @@
 //! All tests in a process share one recorder; each guard reads only its own test's events (`read/of_test.rs`).
 
 mod ending;
+mod message;
 mod places;
 mod recording;
 mod run;
-mod story;
 mod watch;
 
 use std::fmt::Debug;
@@ -18,7 +18,7 @@ use std::time::Duration;
 use peerscope::{__beside as beside, Test};
 
 use self::ending::Ending;
-use self::run::{Judged, Run};
+use self::run::{CheckedRun, Run};
 use crate::detect::registry;
 use crate::report::{Options, WARNING};
 
@@ -222,33 +222,34 @@ impl Checked {
         watch::end(&self.run);
         // What still runs goes on, and is not judged by what it does later.
         let ending = Ending { at: beside::now().unwrap_or(u64::MAX), failure: failure.as_deref(), stop: None };
-        let (verdict, story) = match self.run.judge(ending) {
-            Ok(judged) => {
-                let why = ending.failure.or(judged.guilty_of.as_deref());
-                let story = why.map(|_| self.tell(&judged, Ending { failure: why, ..ending }, failure.is_some()));
-                (why.map(str::to_owned), story)
+        let (verdict, message) = match self.run.evaluate(ending) {
+            Ok(checked_run) => {
+                let why = ending.failure.or(checked_run.guilty_of.as_deref());
+                let message = why
+                    .map(|_| self.failure_message(&checked_run, Ending { failure: why, ..ending }, failure.is_some()));
+                (why.map(str::to_owned), message)
             }
             Err(why) => {
-                let story = format!("peerscope: this test could not be checked: {why}\n");
-                (failure.clone().or(Some(why)), Some(story))
+                let message = format!("peerscope: this test could not be checked: {why}\n");
+                (failure.clone().or(Some(why)), Some(message))
             }
         };
         beside::end_test(test, verdict.as_deref().map_or(Ok(()), Err));
-        let Some(story) = story else { return };
+        let Some(message) = message else { return };
         // By the macro, so that the harness shows it with the test.
-        eprint!("{story}");
+        eprint!("{message}");
         if failure.is_none() {
             // The story has been told: no hook need tell it again, with a line of this file.
-            resume_unwind(Box::new(story));
+            resume_unwind(Box::new(message));
         }
     }
 
-    fn tell(&self, judged: &Judged, ending: Ending<'_>, has_failed: bool) -> String {
-        let kept = self.run.keep(judged, ending);
+    fn failure_message(&self, checked_run: &CheckedRun, ending: Ending<'_>, has_failed: bool) -> String {
+        let kept = self.run.keep(checked_run, ending);
         if kept.is_ok() {
             recording::has_failed(self.run.kept_at(), has_failed);
         }
-        story::of_end(&self.run, judged, has_failed, kept.err())
+        message::of_end(&self.run, checked_run, has_failed, kept.err())
     }
 }
 

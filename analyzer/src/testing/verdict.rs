@@ -48,8 +48,8 @@ pub fn check_with(fixture: &str, thresholds: &Thresholds) {
     let trace = trace_from_jsonl(&events.join("\n"));
     let problems = problems(&trace);
     let facts = Facts::new(&trace, &problems);
-    let said = detect::run(&facts, thresholds, |_| true);
-    let actual = render(&trace, &said, &names);
+    let detected = detect::run(&facts, thresholds, |_| true);
+    let actual = render(&trace, &detected, &names);
     assert!(actual == expected, "the verdict differs\nexpected:\n{expected}\nactual:\n{actual}");
 }
 
@@ -72,9 +72,9 @@ fn problems(trace: &Trace) -> Vec<Problem> {
     vec![Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: "no process.end".into() }]
 }
 
-fn render(trace: &Trace, said: &Verdict, names: &[&str]) -> String {
+fn render(trace: &Trace, detected: &Verdict, names: &[&str]) -> String {
     let mut text = String::new();
-    for linked in said.findings.iter().filter(|linked| names.contains(&linked.detector)) {
+    for linked in detected.findings.iter().filter(|linked| names.contains(&linked.detector)) {
         let finding = &linked.finding;
         let count = if linked.count == 1 { String::new() } else { format!(" x{}", linked.count) };
         let _ = writeln!(text, "{} {}{count}: {}", finding.severity().name(), linked.detector, finding.title);
@@ -83,22 +83,22 @@ fn render(trace: &Trace, said: &Verdict, names: &[&str]) -> String {
             let _ = writeln!(text, "{} {}", event.src().unwrap_or(event.kind_name()), witness.text);
         }
         for &cause in &linked.caused_by {
-            let _ = writeln!(text, "because of {}", said.findings[cause].detector);
+            let _ = writeln!(text, "because of {}", detected.findings[cause].detector);
         }
     }
-    for (detector, gap) in said.gaps.iter().filter(|(detector, _)| names.contains(detector)) {
+    for (detector, gap) in detected.gaps.iter().filter(|(detector, _)| names.contains(detector)) {
         let peers: Vec<_> = gap.peers.iter().map(|peer| trace.peers().name(*peer)).collect();
         let peers = if peers.is_empty() { String::new() } else { format!(" ({})", peers.join(", ")) };
         let _ = writeln!(text, "gap {detector}: {}{peers}", gap.why);
     }
-    for clean in said.clean.iter().filter(|clean| names.contains(clean)) {
+    for clean in detected.clean.iter().filter(|clean| names.contains(clean)) {
         let _ = writeln!(text, "clean {clean}");
     }
-    for (idle, why) in said.idle.iter().filter(|(idle, _)| names.contains(idle)) {
+    for (idle, why) in detected.idle.iter().filter(|(idle, _)| names.contains(idle)) {
         let _ = writeln!(text, "idle {idle}: {why}");
     }
-    for told in said.told_elsewhere.iter().filter(|told| names.contains(told)) {
-        let _ = writeln!(text, "told elsewhere {told}");
+    for reported in detected.told_elsewhere.iter().filter(|reported| names.contains(reported)) {
+        let _ = writeln!(text, "told elsewhere {reported}");
     }
     text
 }

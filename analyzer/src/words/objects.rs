@@ -61,12 +61,12 @@ fn channel(event: Event<'_>) -> Option<String> {
     let named = |id| thing(event, "channel", &event.trace().tables().channels, id);
     Some(match event.body() {
         Body::ChanNew(body) => {
-            let room = match body.capacity {
+            let buffering = match body.capacity {
                 None => String::new(),
                 Some(0) => " (unbuffered)".into(),
-                Some(room) => format!(" with capacity {room}"),
+                Some(buffering) => format!(" with capacity {buffering}"),
             };
-            format!("creates {}{room}", named(body.chan))
+            format!("creates {}{buffering}", named(body.chan))
         }
         Body::ChanSend(body) => format!("begins to send on {}", named(body.chan)),
         Body::ChanSent(body) => match trouble(body.outcome) {

@@ -31,13 +31,13 @@ pub(super) fn operation_text(event: Event<'_>) -> Option<String> {
     Some(match event.body() {
         Body::OpCall(call) => format!("{} invokes {}", client(event), asked(&call)),
         Body::OpReturn(answer) => {
-            let told = match (answer.outcome, answer.result) {
+            let result_text = match (answer.outcome, answer.result) {
                 (None | Some("ok"), None | Some(ValueRef::Null)) => "gets a successful response".into(),
                 (None | Some("ok"), Some(result)) => format!("gets the result {}", name(&result.to_string())),
                 (Some("unknown"), _) => "gets no response".into(),
                 (Some(other), _) => format!("gets the outcome: {}", name(other)),
             };
-            format!("{} {told}", client(event))
+            format!("{} {result_text}", client(event))
         }
         _ => return None,
     })

@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_said() {
+    fn invalid_input_is_reported() {
         assert_eq!(
             Query::parse(">soon"),
             Err("invalid time filter `>soon`: expected a time, as in >5ms or <300us".into())

@@ -3,10 +3,10 @@
 use super::common::{CLEAN, Folder, TWO_LEADERS, commands, peerscope, peerscope_in};
 
 #[test]
-fn unusable_arguments_are_told_on_stderr_with_a_hint() {
+fn unusable_arguments_are_reported_on_stderr_with_a_hint() {
     let folder = Folder::new();
     let trace = folder.file("run.jsonl", CLEAN);
-    for (args, says) in [
+    for (args, expected) in [
         (&[][..], "Usage: peerscope"),
         (&["frobnicate"], "subcommand 'frobnicate'"),
         (&["check"], "<TRACE>"),
@@ -37,7 +37,7 @@ fn unusable_arguments_are_told_on_stderr_with_a_hint() {
         let run = peerscope(args);
         assert_eq!(run.status, 2, "{args:?}");
         assert_eq!(run.out, "", "{args:?}: stdout is data");
-        assert!(run.err.contains(says) && run.err.contains("--help"), "{args:?}: {}", run.err);
+        assert!(run.err.contains(expected) && run.err.contains("--help"), "{args:?}: {}", run.err);
     }
 }
 
@@ -118,7 +118,7 @@ fn completions_and_man_pages_are_generated() {
 }
 
 #[test]
-fn explain_tells_all_and_each() {
+fn explain_describes_all_and_each() {
     let all = peerscope(&["explain"]);
     assert_eq!(all.status, 0);
     for line in all.out.lines() {

@@ -51,7 +51,7 @@ fn the_json_report_has_the_fixed_shape() {
 }
 
 #[test]
-fn exit_statuses_say_what_was_found() {
+fn exit_statuses_reflect_what_was_found() {
     let folder = Folder::new();
     let bad = folder.file("bad.jsonl", TWO_LEADERS);
     let clean = folder.file("clean.jsonl", CLEAN);

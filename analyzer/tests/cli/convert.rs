@@ -94,7 +94,7 @@ fn a_converted_file_is_as_incomplete_as_what_it_was_made_from() {
 }
 
 #[test]
-fn what_was_lost_is_said_with_its_reason() {
+fn lost_events_are_reported_with_their_reason() {
     let folder = Folder::new();
     let broken = folder.file("broken.jsonl", CLEAN.replace("{\"ts\":20,", "{\"ts\":20 "));
     for name in ["a.jsonl", "a.pscope"] {
@@ -129,7 +129,7 @@ fn a_file_is_not_converted_onto_itself() {
 }
 
 #[test]
-fn what_a_conversion_says_is_lost_stands_at_the_end() {
+fn losses_reported_by_a_conversion_appear_at_the_end() {
     let folder = Folder::new();
     let mut lines: Vec<&str> = CLEAN.lines().collect();
     // The release is damaged: whether the lock is still held, nobody knows.

@@ -34,7 +34,7 @@ const MACHINES: [(&str, &str); 3] = [
 ];
 
 #[test]
-fn three_machines_have_one_time_and_it_is_said_how_sure_that_is() {
+fn three_machines_are_aligned_and_the_uncertainty_is_reported() {
     let folder = Folder::new();
     MACHINES.iter().for_each(|(name, lines)| drop(folder.file(name, lines)));
     let all = folder.path("");

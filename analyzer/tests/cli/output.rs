@@ -77,7 +77,7 @@ fn the_log_renders_templates_and_filters() {
 }
 
 #[test]
-fn stuck_says_who_waits_for_whom() {
+fn stuck_prints_the_wait_for_graph() {
     let folder = Folder::new();
     let trace = folder.file(
         "hung.jsonl",
@@ -131,10 +131,10 @@ fn the_log_shows_what_is_around_an_event() {
 }
 
 #[test]
-fn an_empty_log_says_what_there_is() {
+fn an_empty_log_lists_what_there_is() {
     let folder = Folder::new();
     let trace = folder.file("run.jsonl", TWO_LEADERS);
-    for (args, says) in [
+    for (args, expected) in [
         (&["--peer", "7"][..], "no peer `7` in the trace; available: 0, 1, 2"),
         (
             &["--topic", "vot"],
@@ -149,14 +149,14 @@ fn an_empty_log_says_what_there_is() {
         all.extend(args);
         let run = peerscope(&all);
         assert_eq!((run.status, &run.out[..]), (0, ""), "{args:?}");
-        assert!(run.err.contains(says), "{args:?}: {}", run.err);
+        assert!(run.err.contains(expected), "{args:?}: {}", run.err);
     }
     let run = peerscope(&["log", &trace, "--task", "21"]);
     assert_eq!((run.out.lines().count(), &run.err[..]), (5, ""), "{}", run.out);
 }
 
 #[test]
-fn info_counts_what_cannot_be_judged() {
+fn info_counts_what_cannot_be_checked() {
     let folder = Folder::new();
     let trace = folder.file(
         "twice.jsonl",

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::common::{CLEAN, Folder, READERS, TWO_LEADERS, json, peerscope};
 
 #[test]
-fn what_cannot_be_read_is_told_and_not_guessed() {
+fn unreadable_input_is_reported_and_not_guessed() {
     let folder = Folder::new();
     let empty = folder.file("empty.pscope", "");
     let foreign = folder.file("foreign.jsonl", "hello, this is no trace\n");
@@ -177,8 +177,8 @@ fn two_runs_are_not_taken_for_one_in_silence() {
     let run = peerscope(&["check", "--format", "json", &one, &later]);
     assert_eq!(problems(&run.out), [], "it says itself that it goes on with a life");
     let unclear = folder.file("unclear.jsonl", one_run("2026-01-31T14:30:00+01:00", "", 0));
-    let said = problems(&peerscope(&["check", "--format", "json", &one, &unclear]).out);
-    assert!(said.len() == 1 && said[0].1.contains("90 minutes apart"), "{said:?}");
+    let printed = problems(&peerscope(&["check", "--format", "json", &one, &unclear]).out);
+    assert!(printed.len() == 1 && printed[0].1.contains("90 minutes apart"), "{printed:?}");
     // A restarted process is the same peer, next incarnation.
     let restarted = folder.file("restarted.jsonl", one_run("2026-01-31T12:30:00Z", "restarted", 1));
     assert_eq!(problems(&peerscope(&["check", "--format", "json", &one, &restarted]).out), []);
@@ -204,36 +204,36 @@ fn each_goes_on_after_what_cannot_be_read() {
 }
 
 #[test]
-fn what_the_trace_says_is_lost_is_missing() {
+fn events_recorded_as_lost_are_missing() {
     let folder = Folder::new();
     let end = r#"{"ts":40,"kind":"process.end","how":"exit 0"}"#;
     let with = |lost: &str| CLEAN.replace(end, &format!("{lost}\n{end}"));
-    for (lost, says) in [
+    for (lost, expected) in [
         (r#"{"ts":35,"kind":"lost","events":3,"why":"no room"}"#, "3 events are missing: no room"),
         (r#"{"ts":35,"kind":"lost","why":"no room"}"#, "an unknown number of events is missing: no room"),
     ] {
         let trace = folder.file("lost.jsonl", with(lost));
         let run = peerscope(&["check", "--format", "json", "--strict", &trace]);
         assert_eq!(run.status, 3, "{lost}");
-        assert_eq!(problems(&run.out), [("lost".to_owned(), says.to_owned())]);
+        assert_eq!(problems(&run.out), [("lost".to_owned(), expected.to_owned())]);
     }
 }
 
 #[test]
-fn kinds_that_nobody_knows_are_noted_and_no_problem() {
+fn unknown_kinds_are_noted_and_no_problem() {
     let folder = Folder::new();
     let trace = CLEAN
         .replace(r#"{"ts":40,"#, "{\"ts\":35,\"kind\":\"rolle\"}\n{\"ts\":35,\"kind\":\"\\u001b[2J\"}\n{\"ts\":40,");
     let trace = folder.file("foreign.jsonl", trace);
-    let says = "unknown event kind `rolle` (1 event); it is shown but not checked";
+    let expected = "unknown event kind `rolle` (1 event); it is shown but not checked";
     for command in [&["check", "--strict"][..], &["stuck"], &["log"], &["info"]] {
         let mut args = command.to_vec();
         args.push(&trace);
         let run = peerscope(&args);
         assert_eq!(run.status, 0, "{args:?}: {}", run.out);
-        assert!(run.err.contains(says) && !run.err.contains('\u{1b}'), "{args:?}: {}", run.err);
+        assert!(run.err.contains(expected) && !run.err.contains('\u{1b}'), "{args:?}: {}", run.err);
     }
-    assert!(peerscope(&["info", &trace]).out.contains(says));
+    assert!(peerscope(&["info", &trace]).out.contains(expected));
     let info = json(&peerscope(&["info", "--format", "json", &trace]).out);
     assert_eq!(info["notes"].as_array().map(Vec::len), Some(2), "{info}");
 }
@@ -337,16 +337,16 @@ fn a_peer_of_several_processes_has_as_many_lives() {
     let (first, second) = (process(50_000, &[2], mark), process(90_000, &[2], mark));
     assert_eq!(together(&[second.clone(), first.clone()]), (vec![], vec![2]));
 
-    let (said, lives) = together(&[process(55_000, &[2], mark), first]);
+    let (printed, lives) = together(&[process(55_000, &[2], mark), first]);
     assert!(
-        said.len() == 1 && said[0].contains("peer 2 starts in") && said[0].contains("while still running in"),
-        "{said:?}"
+        printed.len() == 1 && printed[0].contains("peer 2 starts in") && printed[0].contains("while still running in"),
+        "{printed:?}"
     );
     assert_eq!(lives, [2]);
 
     // A process that has all peers is a run of its own, whatever a script has marked.
-    let (said, lives) = together(&[process(50_000, &[0, 1, 2], mark), process(90_000, &[0, 1, 2], mark)]);
-    assert!(said.len() == 1 && said[0].contains("these look like two runs; use --each"), "{said:?}");
+    let (printed, lives) = together(&[process(50_000, &[0, 1, 2], mark), process(90_000, &[0, 1, 2], mark)]);
+    assert!(printed.len() == 1 && printed[0].contains("these look like two runs; use --each"), "{printed:?}");
     assert_eq!(lives, [2, 2, 2]);
 
     // Without a mark nobody knows.

@@ -3,7 +3,7 @@
 use super::common::{Folder, TWO_LEADERS, peerscope_in};
 
 #[test]
-fn a_project_says_once_how_its_traces_are_judged() {
+fn a_project_configures_once_how_its_traces_are_checked() {
     let folder = Folder::new();
     folder.file("run.jsonl", TWO_LEADERS);
     let check = |more: &[&str]| peerscope_in(folder.0.path(), &[&["check", "run.jsonl"], more].concat());
@@ -35,30 +35,30 @@ fn a_project_says_once_how_its_traces_are_judged() {
 }
 
 #[test]
-fn settings_that_nobody_understands_are_not_passed_over() {
+fn unknown_settings_are_not_ignored() {
     let folder = Folder::new();
     folder.file("run.jsonl", TWO_LEADERS);
     folder.file("peerscope.toml", "skip = [\n  \"two-leader-in-term\",\n]\n");
     let run = peerscope_in(folder.0.path(), &["check", "run.jsonl"]);
     assert_eq!((run.status, &*run.out), (2, ""));
-    let told = "peerscope.toml:2: unknown detector `two-leader-in-term`; did you mean `two-leaders-in-term`?";
-    assert!(run.err.contains(told), "{}", run.err);
+    let expected = "peerscope.toml:2: unknown detector `two-leader-in-term`; did you mean `two-leaders-in-term`?";
+    assert!(run.err.contains(expected), "{}", run.err);
 }
 
 #[test]
-fn each_threshold_is_told_and_can_be_changed() {
+fn each_threshold_is_listed_and_can_be_changed() {
     let folder = Folder::new();
     let all = peerscope_in(folder.0.path(), &["explain", "thresholds"]);
     assert!(all.out.contains("busy-wait.looks = 100\n  minimum number of"), "{}", all.out);
     folder.file("run.jsonl", TWO_LEADERS);
-    for (threshold, told) in [
+    for (threshold, expected) in [
         ("busy-wait.look=3", "unknown threshold `busy-wait.look`"),
         ("busy-wait.looks", "integer, as in busy-wait.looks=100"),
         ("busy-wait.looks=-1", "expected a non-negative integer"),
     ] {
         let run = peerscope_in(folder.0.path(), &["check", "run.jsonl", "--threshold", threshold]);
         assert_eq!(run.status, 2);
-        assert!(run.err.contains(told), "{}", run.err);
+        assert!(run.err.contains(expected), "{}", run.err);
     }
     assert_eq!(peerscope_in(folder.0.path(), &["check", "run.jsonl", "--threshold", "busy-wait.looks=3"]).status, 1);
 }

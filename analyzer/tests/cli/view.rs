@@ -39,12 +39,12 @@ impl Place {
     }
 }
 
-const SAYS_ARGUMENTS: &str = r#"for argument; do printf '[%s]' "$argument"; done"#;
+const PRINTS_ARGUMENTS: &str = r#"for argument; do printf '[%s]' "$argument"; done"#;
 
 #[test]
 fn the_viewer_on_the_path_gets_all_arguments_as_they_are() {
     let place = Place::new();
-    place.viewer("path", SAYS_ARGUMENTS);
+    place.viewer("path", PRINTS_ARGUMENTS);
     let run = place.view(&["a b.pscope", "c.jsonl", "--at", "finding:self-deadlock/1", "--screenshot", "--", "--help"]);
     assert_eq!((run.status, &run.err[..]), (0, ""));
     assert_eq!(run.out, "[a b.pscope][c.jsonl][--at][finding:self-deadlock/1][--screenshot][--][--help]");

@@ -38,7 +38,7 @@ fn run_reports_only_hangs_and_records_the_signal() {
         let stage = Stage::new();
         let mut run = Running::start(stage.run(&["--stall", "200ms", "-o", name], name));
         if hangs {
-            run.says("--- peerscope: stalled");
+            run.reads_until("--- peerscope: stalled");
             run.send(libc::SIGTERM);
         }
         let (status, text) = run.ends();
@@ -55,7 +55,7 @@ fn the_watchdog_reports_only_hangs() {
         let stage = Stage::new();
         let mut program = Running::start(stage.program(name, "trace.pscope").env(WATCHDOG, "1"));
         if hangs {
-            program.says("--- peerscope: ");
+            program.reads_until("--- peerscope: ");
         } else {
             assert_eq!(program.ends(), (0, String::new()), "{name}");
         }

@@ -111,7 +111,7 @@ impl Stage {
 /// `peerscope` while it runs. It is killed if the test gives up on it.
 pub(crate) struct Running {
     child: Child,
-    said: Receiver<String>,
+    printed: Receiver<String>,
 }
 
 /// Only a test that hangs ever waits so long.
@@ -121,8 +121,8 @@ impl Running {
     pub(crate) fn start(mut command: impl BorrowMut<Command>) -> Running {
         let command = command.borrow_mut();
         let mut child = command.spawn().expect("peerscope starts");
-        let said = heard(child.stderr.take().expect("stderr is a pipe"));
-        Running { child, said }
+        let printed = heard(child.stderr.take().expect("stderr is a pipe"));
+        Running { child, printed }
     }
 
     pub(crate) fn id(&self) -> i32 {
@@ -136,8 +136,8 @@ impl Running {
     /// As [`Running::start`], but what is heard is its stdout.
     pub(crate) fn start_and_hear_stdout(mut command: Command) -> Running {
         let mut child = command.spawn().expect("peerscope starts");
-        let said = heard(child.stdout.take().expect("stdout is a pipe"));
-        Running { child, said }
+        let printed = heard(child.stdout.take().expect("stdout is a pipe"));
+        Running { child, printed }
     }
 
     /// Ends its input.
@@ -146,10 +146,10 @@ impl Running {
     }
 
     /// What it says on stderr up to and with the first line that contains `end`.
-    pub(crate) fn says(&mut self, end: &str) -> String {
+    pub(crate) fn reads_until(&mut self, end: &str) -> String {
         let mut text = String::new();
         loop {
-            let line = self.said.recv_timeout(FOR_EVER);
+            let line = self.printed.recv_timeout(FOR_EVER);
             let line = line.unwrap_or_else(|why| panic!("it never said `{end}`, {why}; it said: {text}"));
             text.push_str(&line);
             if line.contains(end) {
@@ -161,7 +161,7 @@ impl Running {
     /// Waits for its end; what it said since.
     pub(crate) fn ends(mut self) -> (i32, String) {
         let mut text = String::new();
-        while let Ok(line) = self.said.recv_timeout(FOR_EVER) {
+        while let Ok(line) = self.printed.recv_timeout(FOR_EVER) {
             text.push_str(&line);
         }
         let end = || self.child.try_wait().expect("it can be waited for");
@@ -176,11 +176,11 @@ impl Running {
 
 /// The lines that come through a pipe.
 fn heard(pipe: impl Read + Send + 'static) -> Receiver<String> {
-    let (send, said) = channel();
+    let (send, printed) = channel();
     let lines = BufReader::new(pipe).lines().map_while(Result::ok);
     // It ends with the pipe, or when nobody listens any more.
     std::thread::spawn(move || lines.map(|line| send.send(line + "\n")).all(|sent| sent.is_ok()));
-    said
+    printed
 }
 
 impl Drop for Running {

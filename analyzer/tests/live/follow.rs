@@ -8,7 +8,7 @@ fn the_log_goes_on_while_the_program_does() {
     let mut log = Running::start_and_hear_stdout(stage.peerscope(&["log", "--follow", "run.pscope", "--topic", "log"]));
     // It was there before the program.
     let mut program = Running::start(stage.program("ends when its input does", "run.pscope"));
-    let begin = log.says("waits for input");
+    let begin = log.reads_until("waits for input");
     assert!(begin.starts_with("               time peer term task"), "{begin}");
     assert_eq!(begin.lines().count(), 2, "{begin}");
     program.end_input();
@@ -38,7 +38,7 @@ fn a_folder_is_followed_with_all_that_comes_into_it() {
     let mut log = Running::start_and_hear_stdout(stage.peerscope(&["log", "--follow", "run", "--topic", "log"]));
     let programs = ["run/one.pscope", "run/two.pscope"].map(|trace| {
         let program = Running::start(stage.program("ends when its input does", trace));
-        log.says("waits for input");
+        log.reads_until("waits for input");
         program
     });
     for mut program in programs {
@@ -49,16 +49,16 @@ fn a_folder_is_followed_with_all_that_comes_into_it() {
 }
 
 #[test]
-fn who_waits_is_told_again_when_it_has_changed() {
+fn waiting_tasks_are_reported_again_after_a_change() {
     let stage = Stage::new();
     let program = Running::start(stage.program("deadlock", "run.pscope"));
     stage.shows_waits("run.pscope", 3);
     let mut stuck = Running::start_and_hear_stdout(stage.peerscope(&["stuck", "--follow", "run.pscope"]));
-    let report = stuck.says(&marked("join"));
+    let report = stuck.reads_until(&marked("join"));
     assert!(report.contains("cycle: 2 tasks of peers 0 and 1 wait for each other"), "{report}");
     program.send(libc::SIGKILL);
     // The report on what is left has the words of one that is over.
-    let last = stuck.says("problem: cut-off");
+    let last = stuck.reads_until("problem: cut-off");
     assert!(last.contains(", 0 not waiting, at ") && last.contains(" since "), "{last}");
     assert_eq!(stuck.ends().0, 1, "tasks waited when it ended");
 }
@@ -69,7 +69,7 @@ fn ctrl_c_ends_what_follows() {
         let stage = Stage::new();
         let follower = Running::start(stage.peerscope(&[command, "--follow", "never.pscope"]));
         let mut follower = follower;
-        follower.says("waiting for never.pscope");
+        follower.reads_until("waiting for never.pscope");
         follower.send(libc::SIGINT);
         assert_eq!(follower.ends(), (0, String::new()), "{command}");
     }
@@ -79,7 +79,7 @@ fn ctrl_c_ends_what_follows() {
 fn what_is_no_native_trace_is_not_followed() {
     let stage = Stage::new();
     std::fs::write(stage.path("run.jsonl"), "{\"peerscope\":1,\"unit\":\"ns\"}\n").expect("a file");
-    let (status, said) = Running::start(stage.peerscope(&["log", "--follow", "run.jsonl"])).ends();
+    let (status, printed) = Running::start(stage.peerscope(&["log", "--follow", "run.jsonl"])).ends();
     assert_eq!(status, 2);
-    assert!(said.contains("only native traces (.pscope) can be followed"), "{said}");
+    assert!(printed.contains("only native traces (.pscope) can be followed"), "{printed}");
 }

@@ -5,7 +5,7 @@ use std::fs;
 use crate::common::{Running, Stage, eventually};
 
 #[test]
-fn whoever_interrupts_a_conversion_finds_no_half_of_a_file() {
+fn an_interrupted_conversion_leaves_no_partial_file() {
     let stage = Stage::new();
     // So long that it is not done before the signal comes.
     let lines = (0..300_000).map(|ts| format!("{{\"ts\":{ts},\"task\":1,\"kind\":\"log\",\"msg\":\"x\"}}\n"));

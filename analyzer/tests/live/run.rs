@@ -18,11 +18,11 @@ const HUNG: usize = 3;
 fn a_program_that_hangs_shows_on_sigquit_who_waits_for_whom() {
     let stage = Stage::new();
     let mut run = Running::start(stage.run(&["-o", "traces"], "deadlock"));
-    let first = run.says("recording to");
+    let first = run.reads_until("recording to");
     assert_eq!(first, "peerscope: recording to traces (Ctrl-\\ prints the wait-for graph)\n");
     stage.shows_waits("traces", HUNG);
     run.send(libc::SIGQUIT);
-    let report = run.says(&marked("join")).lines().map(without_times).collect::<Vec<_>>().join("\n");
+    let report = run.reads_until(&marked("join")).lines().map(without_times).collect::<Vec<_>>().join("\n");
     let (own, other, join) = (marked("own"), marked("other"), marked("join"));
     let mover = |me: usize| {
         let (task, next) = (me + 2, 3 - me);
@@ -56,8 +56,8 @@ blocked by the cycle
 }
 
 #[test]
-fn who_asks_for_native_stacks_gets_them_behind_the_report() {
-    let behind_report = |debugger: Option<&str>, lines: usize| {
+fn requested_native_stacks_follow_the_report() {
+    let after_report = |debugger: Option<&str>, lines: usize| {
         let stage = Stage::new();
         // In the place of a real one, which not every machine has.
         if let Some(script) = debugger {
@@ -66,20 +66,20 @@ fn who_asks_for_native_stacks_gets_them_behind_the_report() {
         }
         let mut run = stage.run(&["-o", "traces", "--native-stacks"], "deadlock");
         let mut run = Running::start(run.env("PATH", stage.folder.path()));
-        run.says("recording to");
+        run.reads_until("recording to");
         stage.shows_waits("traces", HUNG);
         run.send(libc::SIGQUIT);
-        run.says(&marked("join"));
+        run.reads_until(&marked("join"));
         let process = process_of(&stage.files("traces")[0]).to_string();
-        (0..lines).map(|_| run.says("\n").replace(&process, "ID")).collect::<String>()
+        (0..lines).map(|_| run.reads_until("\n").replace(&process, "ID")).collect::<String>()
     };
     assert_eq!(
-        behind_report(Some("echo \"#0 asleep in $last\""), 2),
+        after_report(Some("echo \"#0 asleep in $last\""), 2),
         "--- peerscope: stacks of process ID ---\n#0 asleep in ID\n"
     );
-    let refused = behind_report(Some("echo 'ptrace: Operation not permitted.' >&2"), 1);
+    let refused = after_report(Some("echo 'ptrace: Operation not permitted.' >&2"), 1);
     assert_eq!(refused, "peerscope: no stacks for process ID: gdb: ptrace: Operation not permitted.\n");
-    let missing = behind_report(None, 1);
+    let missing = after_report(None, 1);
     assert_eq!(missing, "peerscope: no stacks for process ID: neither gdb nor eu-stack is installed\n");
 }
 
@@ -87,10 +87,10 @@ fn who_asks_for_native_stacks_gets_them_behind_the_report() {
 fn who_handles_a_request_is_part_of_the_picture() {
     let stage = Stage::new();
     let mut run = Running::start(stage.run(&["-o", "traces"], "call under a lock"));
-    run.says("recording to");
+    run.reads_until("recording to");
     stage.shows_waits("traces", 2);
     run.send(libc::SIGQUIT);
-    let report = run.says(&marked("handler"));
+    let report = run.reads_until(&marked("handler"));
     assert!(report.contains("cycle: 2 tasks of peers 0 and 1"), "{report}");
     assert!(report.contains("waits for the Ask reply from peer 1, handled by task 2"), "{report}");
     assert!(report.contains("task `handler` (2) of peer 1 waits for lock `state`"), "{report}");
@@ -140,8 +140,8 @@ fn a_peer_that_a_new_process_starts_again_is_its_next_incarnation() {
     let own = std::env::current_exe().expect("the path of this binary");
     let twice = "for life in 1 2; do \"$0\" programs::plays --exact || exit 9; done";
     let mut run = stage.peerscope(&["run", "-o", "traces", "--", "sh", "-c", twice]);
-    let (status, said) = Running::start(run.arg(own).env(PLAYS, "leads")).ends();
-    assert_eq!(status, 0, "{said}");
+    let (status, printed) = Running::start(run.arg(own).env(PLAYS, "leads")).ends();
+    assert_eq!(status, 0, "{printed}");
     let (trace, problems) = read::read(&[stage.path("traces")]).expect("two traces");
     assert_eq!(problems, []);
     let starts: Vec<_> = trace.events().filter(|event| event.kind() == Some(Kind::PeerStart)).collect();
@@ -152,18 +152,18 @@ fn a_peer_that_a_new_process_starts_again_is_its_next_incarnation() {
 }
 
 #[test]
-fn a_run_is_recorded_where_it_says() {
+fn a_run_is_recorded_at_the_reported_path() {
     let stage = Stage::new();
     let ran = |options: &[&str]| {
-        let (status, said) = Running::start(stage.run(options, "ends")).ends();
-        assert_eq!(status, 7, "{said}");
-        said
+        let (status, printed) = Running::start(stage.run(options, "ends")).ends();
+        assert_eq!(status, 7, "{printed}");
+        printed
     };
-    let said = ran(&[]);
+    let printed = ran(&[]);
     let folders = stage.files(".");
     let [folder] = &folders[..] else { panic!("a folder: {folders:?}") };
     assert!(folder.starts_with("live-") && folder.ends_with(".run"), "{folder}");
-    assert!(said.ends_with(&format!("; next: peerscope check {folder}\n")), "{said}");
+    assert!(printed.ends_with(&format!("; next: peerscope check {folder}\n")), "{printed}");
     assert_eq!(stage.files(folder).len(), 1);
 
     ran(&["-o", "one.pscope"]);
@@ -175,15 +175,15 @@ fn a_run_is_recorded_where_it_says() {
 }
 
 #[test]
-fn a_program_that_records_nothing_is_told() {
+fn a_program_that_records_nothing_is_reported() {
     let stage = Stage::new();
-    let (status, said) = Running::start(stage.run(&[], "silent")).ends();
+    let (status, printed) = Running::start(stage.run(&[], "silent")).ends();
     assert_eq!(status, 0);
-    assert!(said.contains("recorded nothing: is it instrumented with peerscope?"), "{said}");
+    assert!(printed.contains("recorded nothing: is it instrumented with peerscope?"), "{printed}");
     let mut run = Running::start(stage.peerscope(&["run", "--", "sh", "-c", "echo > begun; sleep 60"]));
     eventually("the program runs", || stage.path("begun").exists().then_some(()));
     run.send(libc::SIGQUIT);
-    run.says("nothing recorded yet");
+    run.reads_until("nothing recorded yet");
     run.send(libc::SIGTERM);
     assert_eq!(run.ends().0, 128 + libc::SIGTERM);
 }
@@ -240,10 +240,10 @@ fn what_a_program_leaves_behind_by_itself_is_named_and_left_alone() {
     let stage = Stage::new();
     let script = "sh -c 'echo $$ > child.new; mv child.new child; exec sleep 60' > /dev/null 2>&1 & \
                   while ! [ -e child ]; do sleep 0.01; done; exit 5";
-    let (status, said) = Running::start(stage.peerscope(&["run", "--", "sh", "-c", script])).ends();
+    let (status, printed) = Running::start(stage.peerscope(&["run", "--", "sh", "-c", script])).ends();
     let child = child_of(&stage);
     assert_eq!(status, 5);
-    assert!(said.contains(&format!("child processes are still running: {child}\n")), "{said}");
+    assert!(printed.contains(&format!("child processes are still running: {child}\n")), "{printed}");
     assert!(lives(child));
     crate::common::send(child, libc::SIGKILL);
 }
@@ -252,7 +252,7 @@ fn what_a_program_leaves_behind_by_itself_is_named_and_left_alone() {
 fn if_peerscope_is_killed_so_is_the_program() {
     let stage = Stage::new();
     let mut run = Running::start(stage.run(&["-o", "traces"], "deadlock"));
-    run.says("recording to");
+    run.reads_until("recording to");
     stage.shows_waits("traces", HUNG);
     let program = process_of(&stage.files("traces")[0]);
     assert!(lives(program));
@@ -262,17 +262,17 @@ fn if_peerscope_is_killed_so_is_the_program() {
 }
 
 #[test]
-fn a_stall_is_told_once_without_being_asked_for() {
+fn a_stall_is_reported_once_by_default() {
     let stage = Stage::new();
     let mut run = Running::start(stage.run(&["-o", "traces", "--stall", "50ms"], "deadlock"));
-    let said = run.says(&marked("join"));
+    let printed = run.reads_until(&marked("join"));
     assert!(
-        said.contains("--- peerscope: stalled ---\n") && said.contains("cycle: 2 tasks of peers 0 and 1"),
-        "{said}"
+        printed.contains("--- peerscope: stalled ---\n") && printed.contains("cycle: 2 tasks of peers 0 and 1"),
+        "{printed}"
     );
     // Asked for, it is told again; that nothing comes in between shows that it was told once.
     run.send(libc::SIGQUIT);
-    let more = run.says("--- peerscope");
+    let more = run.reads_until("--- peerscope");
     assert_eq!(more, "--- peerscope: running ---\n");
     run.send(libc::SIGTERM);
     let (_, rest) = run.ends();

@@ -27,8 +27,8 @@ fn failed_runs_are_grouped_by_their_causes_and_kept() {
         ["1", "3", "4", "6", "journal.ndjson"],
         "passing runs without a trace leave nothing"
     );
-    let said = fs::read_to_string(stage.path("runs/1/output.txt")).expect("its output");
-    assert!(said.contains("a bad day"), "{said}");
+    let printed = fs::read_to_string(stage.path("runs/1/output.txt")).expect("its output");
+    assert!(printed.contains("a bad day"), "{printed}");
 }
 
 #[test]
@@ -53,13 +53,13 @@ no traces, so only exit statuses were checked: is it instrumented with peerscope
 }
 
 #[test]
-fn who_is_interrupted_leaves_nobody_behind() {
+fn an_interrupted_command_leaves_no_process_behind() {
     let stage = Stage::new();
     let mut soak = Running::start_and_hear_stdout(stage.below("soak", &["-j", "1", "-o", "runs"], "deadlock"));
     stage.shows_waits("runs/1", 3);
     let trace = stage.files("runs/1").into_iter().find(|file| file.ends_with(".pscope")).expect("a trace");
     soak.send(libc::SIGINT);
-    assert!(soak.says("\n").ends_with(", then interrupted: none failed\n"));
+    assert!(soak.reads_until("\n").ends_with(", then interrupted: none failed\n"));
     assert_eq!(soak.ends().0, 130);
     assert!(!lives(process_of(&trace)));
     assert!(stage.files("runs/interrupted/1").contains(&trace), "an unchecked trace is kept");
@@ -69,9 +69,9 @@ fn who_is_interrupted_leaves_nobody_behind() {
 fn a_program_that_cannot_be_run_is_named() {
     let stage = Stage::new();
     let done = stage.peerscope(&["soak", "--", "no-such-program"]).output().expect("peerscope starts");
-    let said = String::from_utf8(done.stderr).expect("UTF-8");
+    let printed = String::from_utf8(done.stderr).expect("UTF-8");
     assert_eq!(code(done.status), 2);
-    assert!(said.starts_with("peerscope: no-such-program: No such file"), "{said}");
+    assert!(printed.starts_with("peerscope: no-such-program: No such file"), "{printed}");
     assert_eq!(fs::read_dir(stage.folder.path()).expect("the folder").count(), 0);
 }
 

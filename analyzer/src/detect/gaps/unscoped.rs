@@ -22,7 +22,7 @@ pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcom
         return;
     }
     if may_mix_tests {
-        outcome.findings.retain(|finding| trace.event(finding.deed).test().is_some());
+        outcome.findings.retain(|finding| trace.event(finding.key_event()).test().is_some());
     }
     let gap = Gap::of(unscoped, "peers were started on untracked threads, so their test is unknown");
     outcome

@@ -50,7 +50,7 @@ fn a_stale_heartbeat_is_not_why_one_voter_votes_twice() {
 
 #[test]
 fn a_fallen_term_causes_what_is_claimed_in_it_again_and_nothing_else() {
-    let story = |claimed: u32, because: &str| {
+    let jsonl = |claimed: u32, because: &str| {
         check(&format!(
             r#"
             {{"ts":1,"peer":0,"task":1,"term":5,"kind":"term","src":"a:1"}}
@@ -66,8 +66,8 @@ fn a_fallen_term_causes_what_is_claimed_in_it_again_and_nothing_else() {
             "#
         ));
     };
-    story(99, "");
-    story(4, "because of term-regression");
+    jsonl(99, "");
+    jsonl(4, "because of term-regression");
 }
 
 #[test]
@@ -78,16 +78,16 @@ fn what_comes_after_the_claim_is_no_cause_however_lines_are_mixed() {
         r#"{"ts":1,"peer":3,"task":8,"term":3,"kind":"role","role":"leader","src":"a:1"}"#,
     ];
     for (order, witnesses) in [([0, 1, 2], [2, 3]), ([2, 0, 1], [3, 2]), ([0, 2, 1], [2, 3])] {
-        let story = order.map(|line: usize| lines[line]).join("\n");
-        let told = witnesses.map(|peer| format!("a:1 peer {peer} becomes leader in term 3")).join("\n");
+        let jsonl = order.map(|line: usize| lines[line]).join("\n");
+        let expected = witnesses.map(|peer| format!("a:1 peer {peer} becomes leader in term 3")).join("\n");
         check(&format!(
-            "{story}\n{END}\n\nerror two-leaders-in-term: peers 2 and 3 both claim to lead term 3\n{told}\n"
+            "{jsonl}\n{END}\n\nerror two-leaders-in-term: peers 2 and 3 both claim to lead term 3\n{expected}\n"
         ));
     }
 }
 
 #[test]
-fn tests_and_peers_are_told_one_by_one() {
+fn tests_and_peers_are_reported_separately() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"test":"t1","term":3,"kind":"role","role":"leader","src":"a:1"}

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use crate::detect::detector::Thresholds;
 use crate::detect::finding::Class;
-use crate::detect::run as judge;
+use crate::detect::run as run_detectors;
 use crate::facts::Facts;
 use crate::test_support::program::{cases, correct_programs, run_scheduled, schedules};
 use crate::testing::trace_from_jsonl;
@@ -15,16 +15,16 @@ proptest! {
     #[test]
     fn nothing_has_happened_and_nothing_is_predicted(program in correct_programs(), schedule in schedules()) {
         let run = run_scheduled(&program, &schedule);
-        prop_assert!(run.blocked.is_empty(), "that program can hang:\n{}", run.story);
-        let end = format!(r#"{{"ts":{},"task":0,"kind":"process.end","how":"exit 0"}}"#, run.story.lines().count());
-        let trace = trace_from_jsonl(&format!("{}{end}\n", run.story));
-        let verdict = judge(&Facts::new(&trace, &[]), &Thresholds::predicting(), |_| true);
+        prop_assert!(run.blocked.is_empty(), "that program can hang:\n{}", run.jsonl);
+        let end = format!(r#"{{"ts":{},"task":0,"kind":"process.end","how":"exit 0"}}"#, run.jsonl.lines().count());
+        let trace = trace_from_jsonl(&format!("{}{end}\n", run.jsonl));
+        let verdict = run_detectors(&Facts::new(&trace, &[]), &Thresholds::predicting(), |_| true);
         for linked in &verdict.findings {
-            prop_assert!(linked.finding.class == Class::Suspected, "{}\n{}", linked.finding.title, run.story);
+            prop_assert!(linked.finding.class == Class::Suspected, "{}\n{}", linked.finding.title, run.jsonl);
         }
-        let is_judged = |detector: &str| verdict.clean.contains(&detector) || verdict.idle.iter().any(|(name, _)| *name == detector);
+        let is_checked = |detector: &str| verdict.clean.contains(&detector) || verdict.idle.iter().any(|(name, _)| *name == detector);
         for detector in ["data-race", "lock-order-inversion", "deadlock-cycle"] {
-            prop_assert!(is_judged(detector), "{detector} says nothing: {:?}", verdict.gaps);
+            prop_assert!(is_checked(detector), "{detector} says nothing: {:?}", verdict.gaps);
         }
     }
 }

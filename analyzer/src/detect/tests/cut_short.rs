@@ -10,13 +10,13 @@ use crate::test_support::program::{cases, programs, run_scheduled, schedules};
 use crate::test_support::raft;
 use crate::testing::trace_and_problems;
 
-/// The verdict on the part of `story` that ends at `end`, be it amid a line. `None` if that has no whole event.
-fn cut(story: &str, end: usize) -> Option<Verdict> {
+/// The verdict on the part of `jsonl` that ends at `end`, be it amid a line. `None` if that has no whole event.
+fn cut(jsonl: &str, end: usize) -> Option<Verdict> {
     // Behind it stands the one event that says that the trace is whole.
-    let events = &story[..story.trim_end().rfind('\n')?];
+    let events = &jsonl[..jsonl.trim_end().rfind('\n')?];
     let header = events.find('\n')?;
     let end = header + 1 + end % (events.len() - header);
-    let (trace, problems) = trace_and_problems(&[story.get(..end)?]);
+    let (trace, problems) = trace_and_problems(&[jsonl.get(..end)?]);
     (!trace.is_empty()).then(|| detect_all(&trace, &problems))
 }
 
@@ -30,15 +30,15 @@ proptest! {
     #[test]
     fn of_a_program(program in programs(), schedule in schedules(), end in any::<prop::sample::Index>()) {
         let run = run_scheduled(&program, &schedule);
-        let story = format!("{}{{\"ts\":99999,\"kind\":\"process.end\",\"how\":\"exit 0\"}}\n", run.story);
-        let verdict = cut(&story, end.index(story.len()));
-        prop_assert_eq!(verdict.map(|verdict| claims(&verdict)).unwrap_or_default(), [""; 0], "{}", story);
+        let jsonl = format!("{}{{\"ts\":99999,\"kind\":\"process.end\",\"how\":\"exit 0\"}}\n", run.jsonl);
+        let verdict = cut(&jsonl, end.index(jsonl.len()));
+        prop_assert_eq!(verdict.map(|verdict| claims(&verdict)).unwrap_or_default(), [""; 0], "{}", jsonl);
     }
 
     #[test]
     fn of_a_raft(seed in any::<u16>(), end in any::<prop::sample::Index>()) {
-        let story = format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{}", raft::run(seed.into(), None).story);
-        let verdict = cut(&story, end.index(story.len()));
+        let jsonl = format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{}", raft::run(seed.into(), None).jsonl);
+        let verdict = cut(&jsonl, end.index(jsonl.len()));
         prop_assert_eq!(verdict.map(|verdict| claims(&verdict)).unwrap_or_default(), [""; 0], "seed {}", seed);
     }
 }
@@ -61,9 +61,9 @@ fn a_truncated_trace_reports_what_a_whole_one_reports_up_to_that_point() {
         .flat_map(|seed| raft::Fault::ALL.map(|(fault, _)| (seed, fault)))
         .chain([2, 3].map(|seed| (seed, raft::Fault::CommittedEntryLost)))
     {
-        let story = raft::run(seed, Some(fault)).story;
-        let lines: Vec<_> = story.lines().filter(|line| !line.contains("process.end")).collect();
-        let (trace, problems) = trace_and_problems(&[&story]);
+        let jsonl = raft::run(seed, Some(fault)).jsonl;
+        let lines: Vec<_> = jsonl.lines().filter(|line| !line.contains("process.end")).collect();
+        let (trace, problems) = trace_and_problems(&[&jsonl]);
         let whole = detect_all(&trace, &problems).findings;
         let Some(first) = whole.iter().find(|linked| linked.finding.severity() == Severity::Error) else { continue };
         let witnesses = first.finding.witnesses.iter().map(|witness| witness.event.0 as usize + 1);

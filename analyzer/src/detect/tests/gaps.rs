@@ -29,7 +29,7 @@ fn who_states_terms_and_no_role_may_have_led() {
 }
 
 #[test]
-fn what_is_missing_may_have_said_it() {
+fn lost_events_may_have_recorded_it() {
     check_ended(
         r#"
         {"ts":3,"peer":1,"task":2,"term":1,"kind":"role","role":"leader"}
@@ -101,7 +101,7 @@ fn who_has_nothing_to_look_at_is_idle() {
 }
 
 #[test]
-fn locks_of_a_peer_without_tasks_say_not_who_waits() {
+fn locks_of_a_peer_without_tasks_do_not_identify_waiters() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"kind":"lock.acquire","lock":"L"}

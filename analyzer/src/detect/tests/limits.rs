@@ -36,7 +36,7 @@ fn a_ticker_that_waits_with_a_limit_goes_on_by_itself() {
 }
 
 #[test]
-fn who_tries_to_take_his_own_lock_for_a_while_gives_up() {
+fn relocking_with_a_timeout_gives_up() {
     check(
         r#"
         {"ts":1,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
@@ -50,7 +50,7 @@ fn who_tries_to_take_his_own_lock_for_a_while_gives_up() {
 }
 
 #[test]
-fn who_has_waited_in_vain_wants_his_lock_back_without_a_limit() {
+fn a_timed_out_wait_reacquires_its_lock_without_a_timeout() {
     check(
         r#"
         {"ts":1,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}

@@ -23,7 +23,7 @@ fn a_lock_that_another_task_released_is_no_longer_ones_own() {
 }
 
 #[test]
-fn where_others_release_such_locks_it_is_a_suspicion() {
+fn if_other_tasks_release_such_locks_it_is_only_suspected() {
     check(&format!(
         r#"
         {{"ts":1,"task":1,"kind":"lock.acquire","lock":"L","seq":1}}
@@ -42,7 +42,7 @@ fn where_others_release_such_locks_it_is_a_suspicion() {
 
 #[test]
 fn reading_again_behind_a_waiting_writer_waits_for_oneself() {
-    let story = |policy: &str, verdict: &str| {
+    let jsonl = |policy: &str, verdict: &str| {
         check(&format!(
             r#"
             {{"ts":1,"task":1,"kind":"lock.new","lock":"L","rw":true,"policy":"{policy}"}}
@@ -55,14 +55,14 @@ fn reading_again_behind_a_waiting_writer_waits_for_oneself() {
             "#
         ));
     };
-    story(
+    jsonl(
         "writer-first",
         "error self-deadlock: task 1 waits for lock `L`, which it already holds, queued after task 2, which waits to write
           a:1 task 1 acquires lock `L` for reading
           a:2 task 2 waits for lock `L`
           a:3 task 1 tries to acquire lock `L` again and is blocked forever",
     );
-    story(
+    jsonl(
         "unknown",
         "info self-deadlock: task 1 waits for lock `L`, which it already holds, queued after task 2, which waits to write (unconfirmed: it is unknown whether this lock queues readers after a waiting writer)
           a:1 task 1 acquires lock `L` for reading
@@ -72,7 +72,7 @@ fn reading_again_behind_a_waiting_writer_waits_for_oneself() {
 }
 
 /// Peers 0 and 1 of a cluster each, in a circle.
-const CIRCLE: &str = r#"
+const CYCLE: &str = r#"
     {"ts":1,"peer":0,"cluster":"x","task":"a1","kind":"lock.acquire","lock":"La","src":"a:1"}
     {"ts":1,"peer":0,"cluster":"y","task":"b1","kind":"lock.acquire","lock":"Lb","src":"a:1"}
     {"ts":2,"peer":0,"cluster":"x","task":"a1","kind":"rpc.send","rpc":"r1","method":"RV","to":0,"src":"a:2"}
@@ -82,37 +82,38 @@ const CIRCLE: &str = r#"
     {"ts":4,"peer":0,"cluster":"y","task":"b2","kind":"lock.wait","lock":"Lb","src":"a:4"}
     {"ts":4,"peer":0,"cluster":"x","task":"a2","kind":"lock.wait","lock":"La","src":"a:4"}"#;
 
-fn title(story: &str) -> (String, &'static str) {
-    let trace = crate::testing::trace_from_jsonl(story);
+fn title(jsonl: &str) -> (String, &'static str) {
+    let trace = crate::testing::trace_from_jsonl(jsonl);
     let cut = crate::read::Problem {
         source: None,
         kind: crate::read::ProblemKind::CutOff,
         offset: None,
         detail: "no end".into(),
     };
-    let problems = if story.contains("process.end") { Vec::new() } else { vec![cut] };
-    let said = crate::test_support::fixture::detect_all(&trace, &problems);
-    let found = said.findings.into_iter().find(|found| found.detector == "distributed-deadlock").expect("a deadlock");
+    let problems = if jsonl.contains("process.end") { Vec::new() } else { vec![cut] };
+    let detected = crate::test_support::fixture::detect_all(&trace, &problems);
+    let found =
+        detected.findings.into_iter().find(|found| found.detector == "distributed-deadlock").expect("a deadlock");
     let severity = found.finding.severity().name();
     (found.finding.title, severity)
 }
 
 #[test]
-fn peers_of_one_name_are_told_apart_by_their_clusters() {
-    let (title, severity) = title(&format!("{CIRCLE}\n{END}"));
+fn peers_of_one_name_are_distinguished_by_their_clusters() {
+    let (title, severity) = title(&format!("{CYCLE}\n{END}"));
     assert!(title.starts_with("peers 0 of cluster `x` and 0 of cluster `y` wait for each other"), "{title}");
     assert_eq!(severity, "error");
 }
 
 #[test]
-fn a_circle_of_calls_that_time_out_may_dissolve_after_the_cut() {
+fn a_cycle_of_calls_that_time_out_may_dissolve_after_the_cut() {
     let timed_out = r#"
         {"ts":0,"peer":0,"cluster":"x","task":"a0","kind":"rpc.send","rpc":"r0","method":"RV","to":0,"src":"a:2"}
         {"ts":1,"peer":0,"cluster":"x","task":"a0","kind":"rpc.return","rpc":"r0","outcome":"timeout"}"#;
-    let (sentence, severity) = title(&format!("{timed_out}{CIRCLE}"));
+    let (sentence, severity) = title(&format!("{timed_out}{CYCLE}"));
     assert!(sentence.ends_with("(unconfirmed: such calls have timed out before, and the trace is truncated)"));
     assert_eq!(severity, "info");
-    assert_eq!(title(&format!("{timed_out}{CIRCLE}\n{END}")).1, "error", "the program ended by itself in it");
+    assert_eq!(title(&format!("{timed_out}{CYCLE}\n{END}")).1, "error", "the program ended by itself in it");
 }
 
 /// Task 3 wanted to read while somebody wrote; by now task 1 alone has the lock, for reading.
@@ -123,7 +124,7 @@ const ON_THE_WAY: &str = r#"
     {"ts":4,"task":1,"kind":"lock.acquire","lock":"L","mode":"shared","seq":2,"src":"a:1"}"#;
 
 #[test]
-fn readers_keep_nobody_from_reading() {
+fn readers_do_not_block_readers() {
     check(&format!(
         r#"{ON_THE_WAY}
         {{"ts":5,"task":1,"kind":"task.join","child":3,"src":"a:2"}}
@@ -146,8 +147,8 @@ fn readers_keep_nobody_from_reading() {
 }
 
 #[test]
-fn a_writer_who_waits_closes_the_circle_of_two_readers() {
-    let story = |policy: &str, verdict: &str| {
+fn a_waiting_writer_closes_the_cycle_of_two_readers() {
+    let jsonl = |policy: &str, verdict: &str| {
         check(&format!(
             r#"
             {{"ts":1,"task":1,"kind":"lock.new","lock":"L","rw":true,"policy":"{policy}"}}
@@ -161,7 +162,7 @@ fn a_writer_who_waits_closes_the_circle_of_two_readers() {
             "#
         ));
     };
-    let circle = |severity: &str, but: &str| {
+    let cycle = |severity: &str, but: &str| {
         format!(
             "{severity} deadlock-cycle: task 3 and task 1 wait for each other: task 3 waits for lock `L` and task 1 waits to join task 3{but}
                a:1 task 1 acquires lock `L`
@@ -169,12 +170,12 @@ fn a_writer_who_waits_closes_the_circle_of_two_readers() {
                a:2 task 1 waits to join task 3"
         )
     };
-    story("writer-first", &circle("error", ""));
-    story(
+    jsonl("writer-first", &cycle("error", ""));
+    jsonl(
         "unknown",
-        &circle("info", " (unconfirmed: it is unknown whether this lock queues readers after a waiting writer)"),
+        &cycle("info", " (unconfirmed: it is unknown whether this lock queues readers after a waiting writer)"),
     );
-    story("reader-first", "clean deadlock-cycle");
+    jsonl("reader-first", "clean deadlock-cycle");
 }
 
 #[test]
@@ -197,7 +198,7 @@ fn an_async_task_cannot_pass_on_the_guard_of_a_blocking_lock() {
 
 #[test]
 fn a_guard_that_an_async_task_may_have_handed_on() {
-    let story = |since: &str, verdict: &str| {
+    let jsonl = |since: &str, verdict: &str| {
         check(&format!(
             r#"
             {{"ts":1,"task":1,"kind":"task.poll","by":9,"seq":1}}
@@ -211,14 +212,14 @@ fn a_guard_that_an_async_task_may_have_handed_on() {
             "#
         ));
     };
-    story(
+    jsonl(
         "",
         "error self-deadlock: task 1 waits for lock `L`, which it already holds
            a:1 task 1 acquires lock `L`
            a:2 task 1 tries to acquire lock `L` again and is blocked forever",
     );
     // `lock_owned`, and the guard goes with the new task, which releases it.
-    story(
+    jsonl(
         r#"{"ts":3,"task":1,"kind":"task.spawn","child":2}"#,
         "info self-deadlock: task 1 waits for lock `L`, which it already holds (unconfirmed: the async task spawned or signaled other tasks after acquiring the lock, and may have passed the guard on)
            a:1 task 1 acquires lock `L`
@@ -227,7 +228,7 @@ fn a_guard_that_an_async_task_may_have_handed_on() {
 }
 
 #[test]
-fn whoever_was_killed_with_a_lock_in_his_hands_did_not_forget_it() {
+fn a_task_killed_while_holding_a_lock_did_not_forget_it() {
     check(&format!(
         r#"
         {{"ts":1,"peer":1,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}}
@@ -242,8 +243,8 @@ fn whoever_was_killed_with_a_lock_in_his_hands_did_not_forget_it() {
 }
 
 #[test]
-fn a_circle_of_calls_that_have_set_a_timer_may_dissolve_after_the_cut() {
-    let (before, after) = CIRCLE.split_at(CIRCLE.find(r#"{"ts":3"#).expect("the first handler"));
+fn a_cycle_of_calls_that_have_set_a_timer_may_dissolve_after_the_cut() {
+    let (before, after) = CYCLE.split_at(CYCLE.find(r#"{"ts":3"#).expect("the first handler"));
     let timer = r#"{"ts":2,"peer":0,"cluster":"x","task":"a1","kind":"timer.set","timer":1,"after":50000000}"#;
     let (sentence, severity) = title(&format!("{before}{timer}\n{after}"));
     assert!(sentence.ends_with("(unconfirmed: a call has set a timer, and the trace is truncated)"), "{sentence}");

@@ -2,23 +2,23 @@
 //! `peerscope-fuzz` found them. Nothing is asked of the verdict but that there is one.
 
 use crate::detect::detector::Thresholds;
-use crate::detect::run as judge;
+use crate::detect::run as run_detectors;
 use crate::facts::Facts;
 use crate::testing::trace_and_problems;
 
 const MANY: u64 = u64::MAX;
 
 #[track_caller]
-fn is_judged(story: &str) {
+fn is_checked(jsonl: &str) {
     for end in ["", r#"{"ts":5,"kind":"process.end"}"#] {
-        let (trace, problems) = trace_and_problems(&[&format!("{story}\n{end}")]);
-        judge(&Facts::new(&trace, &problems), &Thresholds::predicting(), |_| true);
+        let (trace, problems) = trace_and_problems(&[&format!("{jsonl}\n{end}")]);
+        run_detectors(&Facts::new(&trace, &problems), &Thresholds::predicting(), |_| true);
     }
 }
 
 #[test]
 fn who_has_ended_waits_for_a_partner() {
-    is_judged(
+    is_checked(
         r#"
         {"ts":1,"task":1,"kind":"chan.recv","chan":1}
         {"ts":2,"task":1,"kind":"task.end"}
@@ -29,7 +29,7 @@ fn who_has_ended_waits_for_a_partner() {
 
 #[test]
 fn more_writes_than_can_be_counted() {
-    is_judged(&format!(
+    is_checked(&format!(
         r#"
         {{"ts":1,"task":1,"kind":"lock.acquire","lock":1,"seq":1}}
         {{"ts":2,"task":1,"kind":"var.read","var":1,"version":{MANY}}}
@@ -44,7 +44,7 @@ fn more_writes_than_can_be_counted() {
 #[test]
 fn more_permits_than_can_be_counted() {
     let (least, most) = (i64::MIN, i64::MAX);
-    is_judged(&format!(
+    is_checked(&format!(
         r#"
         {{"ts":1,"task":1,"kind":"sem.new","sem":1,"permits":{most}}}
         {{"ts":2,"task":1,"kind":"sem.new","sem":1,"permits":{most}}}
@@ -66,5 +66,5 @@ fn waits_that_last_longer_than_time() {
             "#
         )
     };
-    is_judged(&[wait(0, MANY), wait(0, MANY), wait(1, MANY)].concat());
+    is_checked(&[wait(0, MANY), wait(0, MANY), wait(1, MANY)].concat());
 }

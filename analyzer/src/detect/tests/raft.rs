@@ -41,32 +41,32 @@ pub(super) const RAFT: &[&str] = &[
 pub(super) const END: &str = r#"{"ts":9999,"kind":"process.end","how":"exit 0"}"#;
 
 /// The events as JSON Lines, each with these fields more.
-fn events_with(story: &str, more: &str) -> String {
-    let lines = story.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+fn events_with(jsonl: &str, more: &str) -> String {
+    let lines = jsonl.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let event = |(ts, line): (usize, &str)| {
-        let (who, deed) = line.split_once(' ').expect("PEER/TERM KIND FIELDS");
+        let (who, step) = line.split_once(' ').expect("PEER/TERM KIND FIELDS");
         let (peer, term) = who.split_once('/').expect("PEER/TERM");
         let (kind, fields) =
-            deed.split_once(' ').map_or((deed, String::new()), |(kind, rest)| (kind, format!(",{rest}")));
+            step.split_once(' ').map_or((step, String::new()), |(kind, rest)| (kind, format!(",{rest}")));
         format!("{{\"ts\":{ts},\"task\":1,\"peer\":{peer},\"term\":{term},\"kind\":\"{kind}\"{fields}{more}}}\n")
     };
     lines.enumerate().map(event).collect()
 }
 
-pub(super) fn events(story: &str) -> String {
-    events_with(story, "")
+pub(super) fn events(jsonl: &str) -> String {
+    events_with(jsonl, "")
 }
 
 /// Nobody finds anything in these lines, and only these detectors are blind.
 fn quiet(lines: &str, blind: &[&str]) {
     let trace = trace_from_jsonl(&format!("{lines}{END}"));
     let facts = Facts::new(&trace, &[]);
-    let said = detect::run(&facts, &Thresholds::default(), |detector| RAFT.contains(&detector.name));
-    let found: Vec<_> = said.findings.iter().map(|found| (found.detector, &found.finding.title)).collect();
+    let detected = detect::run(&facts, &Thresholds::default(), |detector| RAFT.contains(&detector.name));
+    let found: Vec<_> = detected.findings.iter().map(|found| (found.detector, &found.finding.title)).collect();
     assert!(found.is_empty(), "{found:#?}");
-    let mut gaps: Vec<_> = said.gaps.iter().map(|(detector, _)| *detector).collect();
+    let mut gaps: Vec<_> = detected.gaps.iter().map(|(detector, _)| *detector).collect();
     gaps.dedup();
-    assert_eq!(gaps, blind, "{:#?}", said.gaps);
+    assert_eq!(gaps, blind, "{:#?}", detected.gaps);
 }
 
 /// Three new peers; peer 0 leads term 1 with the votes of all, and its first entry is committed.
@@ -126,7 +126,7 @@ fn clusters_and_tests_in_one_file_share_nothing() {
     let other = format!("{BEGIN}{DEPOSED}").replace("\"a\"", "\"x\"").replace("\"c\"", "\"y\"");
     let other = other.replace("0/", "9/").replace("2/", "0/").replace("9/", "2/").replace("\"for\":0", "\"for\":2");
     let both = |name: &str| {
-        let of = |story: &str, id: u32| events_with(story, &format!(",\"{name}\":\"{id}\""));
+        let of = |jsonl: &str, id: u32| events_with(jsonl, &format!(",\"{name}\":\"{id}\""));
         let (one, other) = (of(&format!("{BEGIN}{DEPOSED}"), 1), of(&other, 2));
         one.lines().zip(other.lines()).map(|(one, other)| format!("{one}\n{other}\n")).collect::<String>()
     };
@@ -206,7 +206,7 @@ fn restart() -> String {
 }
 
 #[test]
-fn a_restart_reads_its_state_back_and_applies_anew() {
+fn a_restart_reads_its_state_back_and_applies_again() {
     quiet(&events(&restart()), &[]);
 }
 
@@ -283,7 +283,7 @@ fn members_join_and_leave() {
 }
 
 #[test]
-fn the_old_majority_alone_elects_nobody_once_members_have_joined() {
+fn the_old_majority_alone_elects_no_leader_once_members_have_joined() {
     check(&format!(
         r#"
         {}{END}
@@ -310,7 +310,7 @@ fn the_old_majority_alone_elects_nobody_once_members_have_joined() {
 }
 
 #[test]
-fn peers_that_say_nothing_may_have_done_all_that_is_needed() {
+fn peers_that_record_nothing_may_have_done_all_that_is_needed() {
     // Of three peers, only peer 0 writes anything; of five, two do.
     let alone = |members: &str| {
         let of_one: String =
@@ -354,7 +354,7 @@ fn a_trace_that_begins_in_mid_life_assumes_nothing() {
 }
 
 #[test]
-fn figure_8_is_told_from_its_first_mistake_on() {
+fn figure_8_is_reported_from_its_first_bug_on() {
     let starts: String = (0..5)
         .map(|peer| {
             format!(
@@ -429,13 +429,13 @@ fn no_false_alarm(lines: impl Iterator<Item = String>, what: &str) {
     let text = lines.chain([END.into()]).collect::<String>();
     let trace = trace_from_jsonl(&text);
     let facts = Facts::new(&trace, &[]);
-    let said = detect::run(&facts, &Thresholds::default(), |detector| RAFT.contains(&detector.name));
-    let found: Vec<_> = said.findings.iter().map(|found| (found.detector, &found.finding.title)).collect();
+    let detected = detect::run(&facts, &Thresholds::default(), |detector| RAFT.contains(&detector.name));
+    let found: Vec<_> = detected.findings.iter().map(|found| (found.detector, &found.finding.title)).collect();
     assert!(found.is_empty(), "{what}: {found:#?}\n{text}");
 }
 
 #[test]
-fn whatever_is_missing_of_a_correct_run_is_no_mistake() {
+fn a_correct_run_with_missing_events_has_no_bug() {
     for run in correct() {
         for cut in 0..run.len() {
             no_false_alarm(run[cut..].iter().cloned(), "cut at the start");
@@ -471,8 +471,8 @@ fn what_is_cut_short_is_never_clean() {
             let trace = trace_from_jsonl(&format!("{first}{}{last}", run.concat()));
             let problems = [Problem { source: None, kind, offset: None, detail: String::new() }];
             let facts = Facts::new(&trace, &problems);
-            let said = detect::run(&facts, &Thresholds::default(), |detector| RAFT.contains(&detector.name));
-            assert_eq!(said.clean, [""; 0], "{kind:?}");
+            let detected = detect::run(&facts, &Thresholds::default(), |detector| RAFT.contains(&detector.name));
+            assert_eq!(detected.clean, [""; 0], "{kind:?}");
         }
     }
 }

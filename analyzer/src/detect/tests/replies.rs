@@ -19,7 +19,7 @@ fn a_newer_term_still_is_news_to_who_moved_on_meanwhile() {
 }
 
 #[test]
-fn what_the_answer_says_may_stand_where_it_was_given() {
+fn a_replys_fields_may_be_recorded_where_it_was_sent() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"task":1,"term":1,"kind":"role","role":"candidate"}
@@ -88,7 +88,7 @@ fn an_answer_to_an_earlier_life_is_the_stalest_there_is() {
 }
 
 #[test]
-fn a_role_that_is_lost_without_order_to_the_use_is_a_suspicion() {
+fn a_role_loss_concurrent_with_the_use_is_only_suspected() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"task":1,"term":2,"kind":"role","role":"candidate"}
@@ -106,7 +106,7 @@ fn a_role_that_is_lost_without_order_to_the_use_is_a_suspicion() {
 }
 
 #[test]
-fn what_cannot_be_paired_cannot_be_judged() {
+fn unpaired_events_cannot_be_checked() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"task":1,"term":1,"kind":"role","role":"candidate"}
@@ -128,7 +128,7 @@ fn what_cannot_be_paired_cannot_be_judged() {
 }
 
 #[test]
-fn who_says_what_it_uses_is_asked_of_the_program() {
+fn recording_of_uses_is_determined_per_program() {
     check_ended(
         r#"
         {"ts":2,"peer":0,"task":1,"term":5,"kind":"rpc.send","rpc":1,"method":"RequestVote","to":1}

@@ -5,7 +5,7 @@ use crate::detect::finding::Severity;
 use crate::test_support::fixture::detect_all;
 use crate::testing::trace_and_problems;
 
-fn judge(files: &[&str]) -> Verdict {
+fn evaluate(files: &[&str]) -> Verdict {
     let whole: Vec<String> = files
         .iter()
         .map(|file| format!("{file}\n{{\"ts\":999999999,\"kind\":\"process.end\",\"how\":\"exit 0\"}}"))
@@ -228,8 +228,8 @@ const INNOCENT: &[(&str, &str)] = &[
 
 #[test]
 fn who_looks_guilty_is_not_accused() {
-    for (why, story) in INNOCENT {
-        let found = judge(&[story]).findings;
+    for (why, jsonl) in INNOCENT {
+        let found = evaluate(&[jsonl]).findings;
         let accused = found.iter().filter(|found| found.finding.severity() != Severity::Info);
         let titles: Vec<_> = accused.map(|found| (found.detector, &found.finding.title)).collect();
         assert!(titles.is_empty(), "{why}: {titles:?}");
@@ -269,8 +269,8 @@ const GUILTY: &[(&str, &str)] = &[
 
 #[test]
 fn who_is_guilty_is_named_first() {
-    for (detector, story) in GUILTY {
-        let found = judge(&[story]).findings;
+    for (detector, jsonl) in GUILTY {
+        let found = evaluate(&[jsonl]).findings;
         assert_eq!(found.first().map(|found| found.detector), Some(*detector), "{found:?}");
     }
 }
@@ -332,9 +332,9 @@ const UNKNOWN: &[(&str, &[&str])] = &[
 ];
 
 #[test]
-fn what_is_not_told_is_never_clean() {
+fn unrecorded_data_is_never_clean() {
     for (detector, files) in UNKNOWN {
-        let verdict = judge(files);
+        let verdict = evaluate(files);
         assert!(
             !verdict.clean.contains(detector) && verdict.gaps.iter().any(|(blind, _)| blind == detector),
             "{detector}"

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use serde_json::Value;
 
 use crate::detect::detector::Thresholds;
-use crate::detect::run as judge;
+use crate::detect::run as run_detectors;
 use crate::facts::Facts;
 use crate::model::{Dense, EventId, Trace};
 use crate::test_support::program::{Program, cases, programs, run_scheduled, schedules, sharing_programs};
@@ -39,17 +39,17 @@ fn fixed(trace: &Trace, events: &[Value]) -> Vec<(usize, usize)> {
 }
 
 /// The story in another order, as `choices` put what is free. Its times are the same, each with another event.
-fn retold(story: &str, choices: &[u8]) -> String {
-    let (header, lines) = story.split_once('\n').expect("a story has a header");
+fn reordered(jsonl: &str, choices: &[u8]) -> String {
+    let (header, lines) = jsonl.split_once('\n').expect("a story has a header");
     let events: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     let (mut missing, mut followers) = (vec![0; events.len()], vec![Vec::new(); events.len()]);
-    for (before, after) in fixed(&trace_from_jsonl(story), &events) {
+    for (before, after) in fixed(&trace_from_jsonl(jsonl), &events) {
         missing[after] += 1;
         followers[before].push(after);
     }
     let mut ready: Vec<usize> = (0..events.len()).filter(|event| missing[*event] == 0).collect();
     let mut choices = choices.iter().cycle();
-    let mut told = format!("{header}\n");
+    let mut shuffled = format!("{header}\n");
     for time in &events {
         let choice = choices.next().copied().unwrap_or(0);
         let next = ready.remove(usize::from(choice) % ready.len());
@@ -59,18 +59,18 @@ fn retold(story: &str, choices: &[u8]) -> String {
         }
         let mut event = events[next].clone();
         event["ts"] = time["ts"].clone();
-        told.push_str(&format!("{event}\n"));
+        shuffled.push_str(&format!("{event}\n"));
     }
-    told
+    shuffled
 }
 
 /// By detector: the classes of what it found, and the lines of the source that prove it.
 ///
 /// Races that did not happen are not looked for: that search cuts other runs out of the one there is, and of thousands of such races one
 /// is found in one order only.
-fn found(story: &str) -> BTreeMap<&'static str, BTreeSet<String>> {
-    let trace = trace_from_jsonl(story);
-    let verdict = judge(&Facts::new(&trace, &[]), &Thresholds::default(), |_| true);
+fn found(jsonl: &str) -> BTreeMap<&'static str, BTreeSet<String>> {
+    let trace = trace_from_jsonl(jsonl);
+    let verdict = run_detectors(&Facts::new(&trace, &[]), &Thresholds::default(), |_| true);
     let mut found: BTreeMap<&'static str, BTreeSet<String>> = BTreeMap::new();
     for linked in &verdict.findings {
         let events = linked.finding.witnesses.iter().map(|witness| trace.event(witness.event));
@@ -92,9 +92,9 @@ fn found(story: &str) -> BTreeMap<&'static str, BTreeSet<String>> {
 }
 
 fn is_found_in_any_order(program: &Program, schedule: &[u8], choices: &[u8]) -> Result<(), TestCaseError> {
-    let story = run_scheduled(program, schedule).story;
-    let other = retold(&story, choices);
-    prop_assert_eq!(found(&story), found(&other), "{}\nand\n{}", story, other);
+    let jsonl = run_scheduled(program, schedule).jsonl;
+    let other = reordered(&jsonl, choices);
+    prop_assert_eq!(found(&jsonl), found(&other), "{}\nand\n{}", jsonl, other);
     Ok(())
 }
 
@@ -120,11 +120,11 @@ proptest! {
     #![proptest_config(cases(40))]
 
     #[test]
-    fn of_rafts_with_a_mistake(seed in any::<u16>(), fault in 0..Fault::ALL.len(), choices in choices()) {
+    fn of_rafts_with_a_bug(seed in any::<u16>(), fault in 0..Fault::ALL.len(), choices in choices()) {
         // All in one task would have one order.
-        let events = raft::run(seed.into(), Some(Fault::ALL[fault].0)).story.replace("\"task\":1,", "");
-        let story = format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{events}");
-        let detectors = |story: &str| found(story).into_keys().collect::<Vec<_>>();
-        prop_assert_eq!(detectors(&story), detectors(&retold(&story, &choices)), "{:?}", Fault::ALL[fault]);
+        let events = raft::run(seed.into(), Some(Fault::ALL[fault].0)).jsonl.replace("\"task\":1,", "");
+        let jsonl = format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{events}");
+        let detectors = |jsonl: &str| found(jsonl).into_keys().collect::<Vec<_>>();
+        prop_assert_eq!(detectors(&jsonl), detectors(&reordered(&jsonl, &choices)), "{:?}", Fault::ALL[fault]);
     }
 }

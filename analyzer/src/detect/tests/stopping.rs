@@ -8,7 +8,7 @@ use crate::facts::Facts;
 use crate::testing::trace_from_jsonl;
 
 #[test]
-fn whoever_is_stopped_begins_nothing_more_and_has_no_verdict() {
+fn a_stopped_run_starts_nothing_more_and_has_no_verdict() {
     let trace = trace_from_jsonl(r#"{"ts":1,"peer":0,"kind":"log","msg":"x"}"#);
     let facts = Facts::new(&trace, &[]);
     let asked = AtomicUsize::new(0);

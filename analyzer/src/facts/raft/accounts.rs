@@ -138,13 +138,13 @@ mod tests {
     use crate::testing::trace_from_jsonl;
 
     /// The first term that the trace shows whole of peer 0.
-    fn since(story: &str) -> Option<u64> {
-        let trace = trace_from_jsonl(story);
+    fn since(jsonl: &str) -> Option<u64> {
+        let trace = trace_from_jsonl(jsonl);
         Facts::new(&trace, &[]).accounts().since(PeerId(0)).map(|term| term.0)
     }
 
     #[test]
-    fn whoever_was_seen_in_a_term_did_all_of_later_ones_in_the_trace() {
+    fn a_peer_seen_in_a_term_has_all_later_terms_in_the_trace() {
         let start = |how: &str| format!("{{\"ts\":1,\"peer\":0,\"kind\":\"peer.start\",\"how\":\"{how}\"}}\n");
         let role =
             |term: u32| format!("{{\"ts\":2,\"peer\":0,\"term\":{term},\"kind\":\"role\",\"role\":\"follower\"}}\n");

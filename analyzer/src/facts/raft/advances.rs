@@ -7,7 +7,7 @@ use peerscope_format::value::{Ids, LogIndex};
 use peerscope_format::vocabulary::{Apply, Commit, Fault, Kind, PeerStart, Snapshot};
 
 use crate::facts::Losses;
-use crate::facts::store::packed::behind;
+use crate::facts::store::packed::offset_from;
 use crate::facts::trace::lives::{Lives, Turn};
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, Event, EventId, PeerId, Trace};
@@ -154,7 +154,7 @@ pub(crate) fn of(trace: &Trace, losses: &Losses) -> Advances {
         let (to, committed) = (Mark { index, event: event.id() }, now.farthest);
         let from = now.advance(step, to, event.restored());
         if !event.restored() {
-            let distance = |mark: Option<Mark>| mark.map_or(0, |mark| behind(mark.event, Some(to.event)));
+            let distance = |mark: Option<Mark>| mark.map_or(0, |mark| offset_from(mark.event, Some(to.event)));
             let index_of = |mark: Option<Mark>| mark.map_or(index, |mark| mark.index);
             steps.push([u64::from(peer.0) << 2 | step as u64, to.event.0.into(), index]);
             before.push([distance(from), index_of(from), distance(committed), index_of(committed)]);

@@ -62,22 +62,22 @@ impl Configs {
         // By peer: whether what is in force was said by a `config`, which a restart may have forgotten.
         let mut changed: FxHashMap<PeerId, bool> = FxHashMap::default();
         // Who ever writes a `config`, and in which clusters.
-        let telling: FxHashSet<_> = trace.events_of(&[Kind::Config]).filter_map(Event::peer).collect();
-        let changing: FxHashSet<_> = telling.iter().map(|peer| trace.peers().scope(*peer)).collect();
+        let recording: FxHashSet<_> = trace.events_of(&[Kind::Config]).filter_map(Event::peer).collect();
+        let changing: FxHashSet<_> = recording.iter().map(|peer| trace.peers().scope(*peer)).collect();
         for event in trace.events_of(&[Kind::PeerStart, Kind::Config, Kind::Lost]) {
             // Where membership changes, it may have done so in what was lost.
             for peer in losses.concerned(event).filter(|peer| changing.contains(&trace.peers().scope(*peer))) {
                 configs.by_peer.entry(peer).or_default().push((event.id(), None));
             }
             let Some(peer) = event.peer() else { continue };
-            let (said, is_change) = match event.body() {
+            let (recorded, is_change) = match event.body() {
                 Body::PeerStart(body) if body.members.is_some() => {
                     (Config::new(trace, event, body.members, None), false)
                 }
                 Body::Config(body) => (Config::new(trace, event, body.voters, body.joint), true),
                 _ => continue,
             };
-            let mut said = said.map(|config| {
+            let mut recorded = recorded.map(|config| {
                 *places.entry(config).or_insert_with_key(|config| {
                     configs.all.push(config.clone());
                     configs.all.len() as u32 - 1
@@ -86,16 +86,16 @@ impl Configs {
             configs
                 .only
                 .entry(trace.peers().scope(peer))
-                .and_modify(|only| *only = only.filter(|_| *only == said))
-                .or_insert(said);
+                .and_modify(|only| *only = only.filter(|_| *only == recorded))
+                .or_insert(recorded);
             let in_force = configs.by_peer.entry(peer).or_default();
             let before = in_force.last().and_then(|(_, config)| *config);
             let had_changed = changed.insert(peer, is_change).unwrap_or(false);
-            if !is_change && had_changed && before != said {
-                said = None;
+            if !is_change && had_changed && before != recorded {
+                recorded = None;
             }
-            if in_force.is_empty() || before != said {
-                in_force.push((event.id(), said));
+            if in_force.is_empty() || before != recorded {
+                in_force.push((event.id(), recorded));
             }
         }
         // Where membership changes, whoever never says so goes by nobody knows what; and so does who was no member at
@@ -104,7 +104,7 @@ impl Configs {
         configs.by_peer.retain(|peer, in_force| {
             let stays = !changing.contains(&trace.peers().scope(*peer))
                 && in_force.iter().filter_map(|(_, config)| *config).all(|config| is_member(*peer, config));
-            stays || telling.contains(peer)
+            stays || recording.contains(peer)
         });
         configs
     }

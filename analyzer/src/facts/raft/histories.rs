@@ -82,8 +82,8 @@ impl Commitments {
     /// The farthest commitment in a term before `term`, in the cluster of `peer`.
     pub(crate) fn before(&self, peer: PeerId, term: Term) -> Option<&Commitment> {
         let cluster = self.clusters[peer.index()];
-        let behind = self.farthest.partition_point(|other| (other.cluster, other.term) < (cluster, Some(term)));
-        self.farthest[..behind].last().filter(|other| other.cluster == cluster)
+        let past_end = self.farthest.partition_point(|other| (other.cluster, other.term) < (cluster, Some(term)));
+        self.farthest[..past_end].last().filter(|other| other.cluster == cluster)
     }
 
     /// How far `peer` had committed before `event`, in all of its incarnations.

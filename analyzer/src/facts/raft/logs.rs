@@ -301,8 +301,8 @@ impl Logs {
 
 /// The last row at `index` that was written up to `event`.
 fn last(rows: &[Row], index: u64, event: EventId) -> Option<Row> {
-    let behind = rows.partition_point(|row| (row.index, row.event) <= (index, event));
-    behind.checked_sub(1).map(|place| rows[place]).filter(|row| row.index == index)
+    let past_end = rows.partition_point(|row| (row.index, row.event) <= (index, event));
+    past_end.checked_sub(1).map(|place| rows[place]).filter(|row| row.index == index)
 }
 
 /// A peer's log at some event.

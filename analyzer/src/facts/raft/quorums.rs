@@ -48,7 +48,7 @@ impl<'f, 't> Quorums<'f, 't> {
 
     /// Whether there was a quorum of `config` before `event`; `did` are those who are known to have done it, each once,
     /// and `term` is that in which it can have been done first.
-    pub(crate) fn judge(&mut self, config: u32, term: Term, event: Event<'_>, did: &[PeerId]) -> Quorum {
+    pub(crate) fn evaluate(&mut self, config: u32, term: Term, event: Event<'_>, did: &[PeerId]) -> Quorum {
         let (facts, since) = (self.facts, self.since);
         let shown = |peer| since(facts, peer).filter(|_| !facts.accounts().may_lack_end(peer, event));
         let sets = facts.configs().get(config).sets();

@@ -22,7 +22,7 @@ pub(crate) struct Refusals<'f, 't> {
 impl<'f, 't> Refusals<'f, 't> {
     pub(crate) fn new(facts: &'f Facts<'t>) -> Self {
         let (trace, mut refusals) = (facts.trace(), FxHashMap::default());
-        for event in trace.events_saying(&[Kind::RpcReply, Kind::MsgSend], "granted") {
+        for event in trace.events_with_field(&[Kind::RpcReply, Kind::MsgSend], "granted") {
             let peer = |id: Option<_>| trace.peer_of(event, id?);
             let (granted, method, candidate, term) = match event.body() {
                 Body::RpcReply(body) => {

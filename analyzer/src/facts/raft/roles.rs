@@ -4,7 +4,7 @@ use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::facts::trace::losses::said_lost;
+use crate::facts::trace::losses::lost_count;
 use crate::model::{Event, EventId, PeerId, Trace};
 
 /// A time during which a peer's incarnation had one role in one term.
@@ -84,7 +84,7 @@ impl Roles {
             if !states && event.kind() != Some(Kind::Lost) && led[life].is_none_or(|led| event.term() <= Some(led)) {
                 continue;
             }
-            if said_lost(event).is_some() {
+            if lost_count(event).is_some() {
                 walk.lose(event);
                 continue;
             }

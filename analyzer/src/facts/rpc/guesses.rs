@@ -166,8 +166,8 @@ impl<'t> End<'t> {
 
 /// Whether both ends say the same of what both speak of.
 fn agree(one: &Content<'_>, other: &Content<'_>) -> bool {
-    let said = |name: &str| other.iter().find(|(known, _)| *known == name).map(|(_, value)| value.to_value());
-    one.iter().all(|(name, value)| said(name).is_none_or(|said| said == value.to_value()))
+    let recorded = |name: &str| other.iter().find(|(known, _)| *known == name).map(|(_, value)| value.to_value());
+    one.iter().all(|(name, value)| recorded(name).is_none_or(|recorded| recorded == value.to_value()))
 }
 
 #[cfg(test)]
@@ -187,7 +187,7 @@ mod tests {
 
     #[test]
     fn a_call_without_ids_is_followed_there_and_back() {
-        let told = guessed(
+        let actual = guessed(
             r#"
             {"ts":0,"peer":2,"task":2,"kind":"log","msg":"here"}
             {"ts":1,"peer":1,"task":1,"kind":"rpc.send","method":"Ping","to":2,"src":"send"}
@@ -196,12 +196,12 @@ mod tests {
             {"ts":4,"peer":1,"task":1,"kind":"rpc.return","method":"Ping","from":2,"outcome":"ok","src":"return"}
             "#,
         );
-        assert_eq!(told, ("recv<-send return<-reply".into(), 0));
+        assert_eq!(actual, ("recv<-send return<-reply".into(), 0));
     }
 
     #[test]
-    fn content_tells_messages_of_one_link_apart() {
-        let told = guessed(
+    fn content_distinguishes_messages_of_one_link() {
+        let actual = guessed(
             r#"
             {"ts":0,"peer":2,"task":2,"kind":"log","msg":"here"}
             {"ts":1,"peer":1,"task":1,"kind":"msg.send","method":"Append","to":2,"msg_term":1,"count":3,"src":"one"}
@@ -212,12 +212,12 @@ mod tests {
             {"ts":6,"peer":2,"task":2,"kind":"msg.recv","method":"Vote","from":1,"src":"of another method"}
             "#,
         );
-        assert_eq!(told, ("a<-two b<-one".into(), 0));
+        assert_eq!(actual, ("a<-two b<-one".into(), 0));
     }
 
     #[test]
     fn what_could_be_either_is_left_alone() {
-        let told = guessed(
+        let actual = guessed(
             r#"
             {"ts":0,"peer":2,"task":2,"kind":"log","msg":"here"}
             {"ts":1,"peer":1,"task":1,"kind":"msg.send","method":"Beat","to":2,"src":"one"}
@@ -225,12 +225,12 @@ mod tests {
             {"ts":3,"peer":2,"task":2,"kind":"msg.recv","method":"Beat","from":1,"src":"a"}
             "#,
         );
-        assert_eq!(told, (String::new(), 1));
+        assert_eq!(actual, (String::new(), 1));
     }
 
     #[test]
     fn a_call_that_was_given_up_does_not_spoil_the_next() {
-        let told = guessed(
+        let actual = guessed(
             r#"
             {"ts":0,"peer":2,"task":2,"kind":"log","msg":"here"}
             {"ts":1,"peer":1,"task":1,"kind":"rpc.send","method":"Ping","to":2,"src":"lost"}
@@ -239,18 +239,18 @@ mod tests {
             {"ts":4,"peer":2,"task":2,"kind":"rpc.recv","method":"Ping","from":1,"src":"recv"}
             "#,
         );
-        assert_eq!(told, ("recv<-again".into(), 0));
+        assert_eq!(actual, ("recv<-again".into(), 0));
     }
 
     #[test]
     fn a_message_with_an_id_is_nobodys_guess() {
-        let told = guessed(
+        let actual = guessed(
             r#"
             {"ts":0,"peer":2,"task":2,"kind":"log","msg":"here"}
             {"ts":1,"peer":1,"task":1,"kind":"msg.send","msg":1,"method":"Beat","to":2}
             {"ts":3,"peer":2,"task":2,"kind":"msg.recv","method":"Beat","from":1}
             "#,
         );
-        assert_eq!(told, (String::new(), 0));
+        assert_eq!(actual, (String::new(), 0));
     }
 }

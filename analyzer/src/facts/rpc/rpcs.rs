@@ -7,7 +7,7 @@ use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::{Kind, ReplyUsed, RpcRecv, RpcReply, RpcReturn, RpcSend};
 use rustc_hash::FxHashSet;
 
-use crate::facts::store::packed::{TextId, Texts, at, behind};
+use crate::facts::store::packed::{TextId, Texts, at, offset_from};
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, Event, EventId, EventLists, Grouped, OrNone, PeerId, RpcId, Trace};
 
@@ -67,11 +67,11 @@ pub struct Rpcs<'t> {
 /// The RPCs but for their lists, as numbers.
 #[derive(Debug, Default)]
 struct Rows {
-    /// Some event, before which none of the RPC stands; how far [`behind`] that are the request and the outcome; where in
+    /// Some event, before which none of the RPC stands; how far [`offset_from`] that are the request and the outcome; where in
     /// `Rpcs::listed` the lists begin.
     steps: Packed<4>,
     /// How long the first lists are, the last of which ends where those of the next RPC begin; method and outcome.
-    said: Packed<4>,
+    details: Packed<4>,
     /// Caller and callee, the term of the request, and what [`Row::flags`] says.
     whose: Packed<4>,
 }
@@ -114,19 +114,24 @@ impl Row {
 impl Rows {
     /// Packs `rows`, whose `lists` hold their events.
     fn new(rows: &[Row], lists: &Grouped<EventId>) -> Rows {
-        let (mut steps, mut said, mut whose) = (Packer::default(), Packer::default(), Packer::default());
+        let (mut steps, mut details, mut whose) = (Packer::default(), Packer::default(), Packer::default());
         let mut first = EventId(0);
         for (rpc, row) in rows.iter().enumerate() {
             // One that no event names takes the place of the one before, which is near that of the next.
             first = row.first.get().unwrap_or(first);
             let list = |list: List| lists.range(list.of(RpcId::from_index(rpc)));
             let begin = list(List::Recvs).start as u64;
-            steps.push([first.0.into(), behind(first, row.send.get()), behind(first, row.return_.get()), begin]);
+            steps.push([
+                first.0.into(),
+                offset_from(first, row.send.get()),
+                offset_from(first, row.return_.get()),
+                begin,
+            ]);
             let count = |which: List| list(which).len() as u64;
-            said.push([count(List::Recvs), count(List::Replies), row.method.number(), row.outcome.number()]);
+            details.push([count(List::Recvs), count(List::Replies), row.method.number(), row.outcome.number()]);
             whose.push([row.caller.number(), row.callee.number(), row.msg_term, row.flags()]);
         }
-        Rows { steps: steps.finish(), said: said.finish(), whose: whose.finish() }
+        Rows { steps: steps.finish(), details: details.finish(), whose: whose.finish() }
     }
 
     fn len(&self) -> usize {
@@ -199,12 +204,12 @@ impl<'t> Rpcs<'t> {
 
     /// All RPCs, in the order of their ids.
     pub fn all(&self) -> impl ExactSizeIterator<Item = Rpc<'_>> {
-        let Rows { steps, said, whose } = &self.rows;
+        let Rows { steps, details, whose } = &self.rows;
         let mut ends = steps.scan([LISTS_BEGIN]).skip(1);
-        let rows = steps.scan(ALL).zip(said.scan(ALL)).zip(whose.scan(ALL)).enumerate();
-        rows.map(move |(index, ((steps, said), whose))| {
+        let rows = steps.scan(ALL).zip(details.scan(ALL)).zip(whose.scan(ALL)).enumerate();
+        rows.map(move |(index, ((steps, details), whose))| {
             let end = ends.next().map_or(self.listed.len(), |[end]| end as usize);
-            self.assemble(RpcId::from_index(index), [steps, said, whose], end)
+            self.assemble(RpcId::from_index(index), [steps, details, whose], end)
         })
     }
 
@@ -263,9 +268,9 @@ impl<'t> Rpcs<'t> {
     /// # Panics
     /// If `id` is of another trace.
     pub fn get(&self, id: RpcId) -> Rpc<'_> {
-        let Rows { steps, said, whose } = &self.rows;
+        let Rows { steps, details, whose } = &self.rows;
         let end = self.rows.begin(id.index() + 1, self.listed.len());
-        self.assemble(id, [steps, said, whose].map(|rows| rows.row(id.index())), end)
+        self.assemble(id, [steps, details, whose].map(|rows| rows.row(id.index())), end)
     }
 
     /// The RPC with these [`Rows`], whose lists end at `end`.
@@ -295,7 +300,7 @@ impl<'t> Rpcs<'t> {
 }
 
 /// What an event says of its RPC.
-struct Said<'t> {
+struct RpcFields<'t> {
     rpc: Option<Id<'t>>,
     method: Option<&'t str>,
     caller: Option<Id<'t>>,
@@ -304,29 +309,29 @@ struct Said<'t> {
     outcome: Option<&'t str>,
 }
 
-impl<'t> Said<'t> {
-    fn of(event: Event<'t>, kind: Kind) -> Option<Said<'t>> {
-        let said = |rpc, method, [caller, callee]: [Option<Id<'t>>; 2], msg_term| {
-            Some(Said { rpc, method, caller, callee, msg_term, outcome: None })
+impl<'t> RpcFields<'t> {
+    fn of(event: Event<'t>, kind: Kind) -> Option<RpcFields<'t>> {
+        let details = |rpc, method, [caller, callee]: [Option<Id<'t>>; 2], msg_term| {
+            Some(RpcFields { rpc, method, caller, callee, msg_term, outcome: None })
         };
         match kind {
             Kind::RpcSend => {
                 let RpcSend { rpc, method, from, to, msg_term, .. } = event.typed()?;
-                said(rpc, method, [from, to], msg_term)
+                details(rpc, method, [from, to], msg_term)
             }
             Kind::RpcRecv => {
                 let RpcRecv { rpc, method, from, to, msg_term, .. } = event.typed()?;
-                said(rpc, method, [from, to], msg_term)
+                details(rpc, method, [from, to], msg_term)
             }
             Kind::RpcReply => {
                 let RpcReply { rpc, method, from, to, .. } = event.typed()?;
-                said(rpc, method, [to, from], None)
+                details(rpc, method, [to, from], None)
             }
             Kind::RpcReturn => {
                 let RpcReturn { rpc, method, from, to, outcome, .. } = event.typed()?;
-                Some(Said { outcome, ..said(rpc, method, [to, from], None)? })
+                Some(RpcFields { outcome, ..details(rpc, method, [to, from], None)? })
             }
-            Kind::ReplyUsed => said(event.typed::<ReplyUsed<'t>>()?.rpc, None, [None; 2], None),
+            Kind::ReplyUsed => details(event.typed::<ReplyUsed<'t>>()?.rpc, None, [None; 2], None),
             _ => None,
         }
     }
@@ -341,9 +346,11 @@ fn note<'t>(
     texts: &mut Texts<'t>,
     found: &mut Vec<(RpcId, List, EventId)>,
 ) -> bool {
-    let Some((kind, said)) = event.kind().and_then(|kind| Some((kind, Said::of(event, kind)?))) else { return true };
-    let is_named = said.rpc.is_some() || kind == Kind::ReplyUsed;
-    let Some(rpc) = said.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return is_named };
+    let Some((kind, details)) = event.kind().and_then(|kind| Some((kind, RpcFields::of(event, kind)?))) else {
+        return true;
+    };
+    let is_named = details.rpc.is_some() || kind == Kind::ReplyUsed;
+    let Some(rpc) = details.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return is_named };
     let row = &mut rows[rpc.index()];
     row.first.fill(Some(event.id()));
     // Whoever writes the event is the one or the other, whatever the event says.
@@ -352,12 +359,12 @@ fn note<'t>(
         Kind::RpcSend => {
             row.ambiguous = row.send.get().is_some();
             row.send.fill(Some(event.id()));
-            row.set_msg_term(said.msg_term.or(row.msg_term()));
+            row.set_msg_term(details.msg_term.or(row.msg_term()));
             is_caller = true;
         }
         Kind::RpcRecv => {
             found.push((rpc, List::Recvs, event.id()));
-            row.set_msg_term(row.msg_term().or(said.msg_term));
+            row.set_msg_term(row.msg_term().or(details.msg_term));
             is_callee = true;
         }
         Kind::RpcReply => {
@@ -366,23 +373,23 @@ fn note<'t>(
         }
         Kind::RpcReturn if row.return_.get().is_none() => {
             row.return_.fill(Some(event.id()));
-            row.outcome.fill(Some(texts.intern(said.outcome.unwrap_or("ok"))));
+            row.outcome.fill(Some(texts.intern(details.outcome.unwrap_or("ok"))));
             is_caller = true;
         }
         Kind::ReplyUsed => found.push((rpc, List::Used, event.id())),
         _ => {}
     }
     if row.method.get().is_none() {
-        row.method.fill(said.method.map(|method| texts.intern(method)));
+        row.method.fill(details.method.map(|method| texts.intern(method)));
     }
     let peer = |is_own: bool, named: Option<Id<'_>>| {
         event.peer().filter(|_| is_own).or_else(|| named.and_then(|id| trace.peer_of(event, id)))
     };
     if row.caller.get().is_none() {
-        row.caller.fill(peer(is_caller, said.caller));
+        row.caller.fill(peer(is_caller, details.caller));
     }
     if row.callee.get().is_none() {
-        row.callee.fill(peer(is_callee, said.callee));
+        row.callee.fill(peer(is_callee, details.callee));
     }
     true
 }
@@ -396,9 +403,9 @@ mod tests {
     const WORDS: [&str; 3] = ["ok", "AppendEntries", "RequestVote"];
 
     /// Where events stand, whose they are, what was called, and how many events each list has.
-    type Said = ([Option<u16>; 2], [Option<u32>; 2], [Option<u8>; 2], Option<u64>, [usize; LISTS]);
+    type RpcFields = ([Option<u16>; 2], [Option<u32>; 2], [Option<u8>; 2], Option<u64>, [usize; LISTS]);
 
-    fn said() -> impl Strategy<Value = Said> {
+    fn details() -> impl Strategy<Value = RpcFields> {
         let lists = prop::array::uniform(0..3_usize);
         (any::<[Option<u16>; 2]>(), any::<[Option<u32>; 2]>(), any::<[Option<u8>; 2]>(), any::<Option<u64>>(), lists)
     }
@@ -407,12 +414,12 @@ mod tests {
         #![proptest_config(crate::test_support::seeded())]
 
         #[test]
-        fn rpcs_come_out_as_they_went_in(all in prop::collection::vec(said(), 0..200)) {
+        fn rpcs_come_out_as_they_went_in(all in prop::collection::vec(details(), 0..200)) {
             let mut texts = Texts::default();
             let words = WORDS.map(|word| texts.intern(word));
             let word = |word: Option<u8>| word.map(|word| usize::from(word) % WORDS.len());
             let id = |peer: Option<u32>| peer.filter(|peer| *peer != u32::MAX).map(PeerId);
-            let event = |rpc: usize, behind: Option<u16>| behind.map(|behind| EventId(rpc as u32 * 3 + u32::from(behind)));
+            let event = |rpc: usize, offset_from: Option<u16>| offset_from.map(|offset_from| EventId(rpc as u32 * 3 + u32::from(offset_from)));
             let rows: Vec<Row> = all.iter().enumerate().map(|(rpc, ([send, back], [caller, callee], [method, outcome], term, _))| {
                 let (send, back) = (event(rpc, *send), event(rpc, *back));
                 let mut row = Row {
@@ -430,7 +437,7 @@ mod tests {
                 row
             }).collect();
             let lists = Grouped::new(rows.len() * LISTS, || {
-                all.iter().flat_map(|said| said.4).enumerate().flat_map(|(list, count)| {
+                all.iter().flat_map(|details| details.4).enumerate().flat_map(|(list, count)| {
                     (0..count).map(move |event| (list, EventId((list * 10 + event) as u32)))
                 })
             });

@@ -28,7 +28,7 @@ impl<'t> Step<'t> {
 }
 
 pub(super) fn all(trace: &Trace) -> impl Iterator<Item = Step<'_>> {
-    trace.events_saying(&[Kind::Log], FIELD).filter_map(Step::of)
+    trace.events_with_field(&[Kind::Log], FIELD).filter_map(Step::of)
 }
 
 /// Reduces a command's digest or a key to a number.

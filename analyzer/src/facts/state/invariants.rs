@@ -58,7 +58,7 @@ struct Found<'t> {
     lock: Option<LockId>,
     hold: Option<Hold>,
     /// Whether it held when the task looked again, under the same hold.
-    mended: bool,
+    restored: bool,
     section: Section,
 }
 
@@ -77,7 +77,7 @@ struct Section {
 pub(crate) fn broken<'t>(facts: &Facts<'t>) -> Vec<Broken<'t>> {
     let found = find(facts);
     let writes = versions::writes(facts, found.iter().flat_map(|found| found.section.seen.iter().copied()));
-    let judge = |found: Found<'t>| {
+    let evaluate = |found: Found<'t>| {
         let place = match (found.hold, found.lock) {
             (Some(hold), _) => under_lock(facts, &found, hold, &writes)?,
             (None, Some(lock)) if !is_free(facts, lock, found.look.id()) => Place::Amid(lock),
@@ -90,7 +90,7 @@ pub(crate) fn broken<'t>(facts: &Facts<'t>) -> Vec<Broken<'t>> {
         let variables = found.section.seen.iter().map(|(variable, _)| *variable).collect();
         Some(Broken { look: found.look.id(), name: found.name, values, variables, place })
     };
-    found.into_iter().filter_map(judge).collect()
+    found.into_iter().filter_map(evaluate).collect()
 }
 
 fn find<'t>(facts: &Facts<'t>) -> Vec<Found<'t>> {
@@ -120,9 +120,9 @@ fn find<'t>(facts: &Facts<'t>) -> Vec<Found<'t>> {
         if body.holds == Some(false) {
             last.insert((look.line(), name), found.len());
             let section = hold.map_or_else(Section::default, |hold| Section::before(look, &hold));
-            found.push(Found { look, name, values: body.values, lock, hold, mended: false, section });
+            found.push(Found { look, name, values: body.values, lock, hold, restored: false, section });
         } else if let Some(before) = last.remove(&(look.line(), name)) {
-            found[before].mended = found[before].hold.is_some() && found[before].hold == hold;
+            found[before].restored = found[before].hold.is_some() && found[before].hold == hold;
         }
     }
     for found in found.iter_mut().filter(|found| found.lock.is_none()) {
@@ -155,12 +155,12 @@ impl Section {
 fn under_lock(facts: &Facts<'_>, found: &Found<'_>, hold: Hold, writes: &FxHashMap<Version, EventId>) -> Option<Place> {
     let (trace, section) = (facts.trace(), &found.section);
     let own = |write| match hold.release {
-        _ if found.mended => None,
+        _ if found.restored => None,
         Some(release) => Some(Place::Released { hold, release, write }),
         None => Some(Place::Amid(hold.lock)),
     };
     if section.is_long {
-        return (!found.mended).then_some(Place::Amid(hold.lock));
+        return (!found.restored).then_some(Place::Amid(hold.lock));
     }
     if section.write.is_some() {
         let later = found.look.line().map(|line| trace.line_events(line).after(found.look.id()));

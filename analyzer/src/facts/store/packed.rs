@@ -7,28 +7,28 @@ use crate::model::{Dense, EventId, OrNone};
 
 /// How far behind `begin` an event stands, plus one; 0 = there is none.
 #[inline]
-pub(crate) fn behind(begin: EventId, event: Option<EventId>) -> u64 {
+pub(crate) fn offset_from(begin: EventId, event: Option<EventId>) -> u64 {
     event.map_or(0, |event| u64::from(event.0 - begin.0) + 1)
 }
 
-/// The event of which [`behind`] has made a number.
+/// The event of which [`offset_from`] has made a number.
 #[inline]
-pub(crate) fn at(begin: EventId, behind: u64) -> Option<EventId> {
-    behind.checked_sub(1).map(|behind| EventId(begin.0 + behind as u32))
+pub(crate) fn at(begin: EventId, offset_from: u64) -> Option<EventId> {
+    offset_from.checked_sub(1).map(|offset_from| EventId(begin.0 + offset_from as u32))
 }
 
 /// In the course of which facts events are missing, and from where on. Takes next to nothing where that is so of none.
 #[derive(Debug, Default)]
 pub(crate) struct Lost {
-    /// By the fact's place: how far [`behind`] its begin. Shorter than the facts where nothing is missing of all later ones.
-    behind: Packed<1>,
+    /// By the fact's place: how far [`offset_from`] its begin. Shorter than the facts where nothing is missing of all later ones.
+    offset_from: Packed<1>,
 }
 
 impl Lost {
     /// From where on the fact at `place`, which began with `begin`, is not known to go on.
     #[inline]
     pub(crate) fn of(&self, place: usize, begin: EventId) -> Option<EventId> {
-        if place < self.behind.len() { at(begin, self.behind.get(place, 0)) } else { None }
+        if place < self.offset_from.len() { at(begin, self.offset_from.get(place, 0)) } else { None }
     }
 }
 
@@ -42,12 +42,12 @@ impl LostPacker {
     pub(crate) fn note(&mut self, place: usize, begin: EventId, lost: Option<EventId>) {
         if lost.is_some() {
             self.0.extend(std::iter::repeat_n([0], place - self.0.len()));
-            self.0.push([behind(begin, lost)]);
+            self.0.push([offset_from(begin, lost)]);
         }
     }
 
     pub(crate) fn finish(self) -> Lost {
-        Lost { behind: self.0.finish() }
+        Lost { offset_from: self.0.finish() }
     }
 }
 
@@ -112,7 +112,7 @@ mod tests {
         lost.iter().enumerate().for_each(|(place, lost)| packer.note(place, EventId(place as u32), *lost));
         let packed = packer.finish();
         assert_eq!(lost, std::array::from_fn(|place| packed.of(place, EventId(place as u32))));
-        assert_eq!(packed.behind.len(), 5);
+        assert_eq!(packed.offset_from.len(), 5);
     }
 
     #[test]

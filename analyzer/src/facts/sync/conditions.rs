@@ -57,7 +57,7 @@ impl Notified {
     }
 
     /// Those behind `event`, in the trace's order.
-    pub(crate) fn behind(&self, event: EventId) -> &[Notify] {
+    pub(crate) fn after(&self, event: EventId) -> &[Notify] {
         &self.all[self.all.partition_point(|notify| notify.event <= event)..]
     }
 }
@@ -214,7 +214,7 @@ impl Writes {
 
     /// Whether nothing of what was looked at has changed again since `notify` told of a change: else somebody may have
     /// used up what it told.
-    pub(crate) fn are_as_told(&self, facts: &Facts<'_>, looks: &Looks, notify: EventId) -> bool {
+    pub(crate) fn are_as_notified(&self, facts: &Facts<'_>, looks: &Looks, notify: EventId) -> bool {
         let mut last = looks.all.iter().filter_map(|look| self.last_since(look));
         last.all(|write| facts.order().before(write, notify))
     }

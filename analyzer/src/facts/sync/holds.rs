@@ -7,7 +7,7 @@
 //! would have excluded, which proves that it is over. Where events are missing after its begin ([`Hold::lost`]), it is not
 //! known to go on: its release may be among them.
 
-mod hands;
+mod held_bits;
 mod index;
 mod spans;
 mod walk;
@@ -15,7 +15,7 @@ mod walk;
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use self::hands::Hands;
+use self::held_bits::HeldBits;
 use self::index::Index;
 use self::spans::Spans;
 use self::walk::{Found, Walk};
@@ -114,7 +114,7 @@ pub struct Holds<'t> {
     spans: Spans,
     by_lock: Index,
     by_line: Index,
-    hands: Hands,
+    held_bits: HeldBits,
     /// Changes of mode, by the acquire of their hold, in the trace's order.
     changes: FxHashMap<EventId, Vec<(EventId, Mode)>>,
     /// By lock: whose it is.
@@ -154,14 +154,14 @@ impl<'t> Holds<'t> {
         let by_line = Index::new(trace.line_count(), &ends, || lines.iter().map(|line| line.get().map(Dense::index)));
         drop((lines, is_exact));
         let by_lock = Index::new(trace.locks().len(), &ends, || spans.locks().map(|lock| Some(lock.index())));
-        let hands = Hands::new(trace, spans.acquires().zip(ends.into_iter().map(OrNone::get)));
+        let held_bits = HeldBits::new(trace, spans.acquires().zip(ends.into_iter().map(OrNone::get)));
         let takers: Vec<_> = walk.locks.iter().map(|lock| lock.takers).collect();
         let owners = owners(trace, &takers, &spans, &by_lock);
         let namesakes = namesakes(trace, &owners);
         let passed_on = of_the_same_name(trace, |lock| walk.locks[lock.index()].passed_on);
         let shared = trace.locks().ids().filter(|lock| walk.locks[lock.index()].was_shared).collect();
         let (changes, policies) = (walk.changes, policies(trace));
-        Holds { trace, spans, by_lock, by_line, hands, changes, owners, namesakes, passed_on, shared, policies }
+        Holds { trace, spans, by_lock, by_line, held_bits, changes, owners, namesakes, passed_on, shared, policies }
     }
 
     /// All holds in the order of their acquires.
@@ -239,7 +239,7 @@ impl<'t> Holds<'t> {
 
     fn held_by(&self, line: usize, event: EventId) -> impl Iterator<Item = Hold> {
         let is_own = || self.trace.head(event).line.is_some_and(|own| own.index() == line);
-        let has_none = self.hands.are_empty(event) && is_own();
+        let has_none = self.held_bits.are_empty(event) && is_own();
         let covering = (!has_none).then(|| self.by_line.covering(&self.spans, line, event));
         covering.into_iter().flatten().map(|place| self.fact(place))
     }
@@ -289,7 +289,7 @@ impl<'t> Holds<'t> {
 }
 
 fn policies(trace: &Trace) -> FxHashMap<LockId, Policy> {
-    let said = trace.events_saying(&[Kind::LockNew], "policy").filter_map(|event| {
+    let recorded = trace.events_with_field(&[Kind::LockNew], "policy").filter_map(|event| {
         let Body::LockNew(body) = event.body() else { return None };
         let policy = match body.policy? {
             "writer-first" => Policy::WriterFirst,
@@ -299,7 +299,7 @@ fn policies(trace: &Trace) -> FxHashMap<LockId, Policy> {
         };
         Some((trace.lock_of(event, body.lock?)?, policy))
     });
-    said.collect()
+    recorded.collect()
 }
 
 /// How many of a lock's acquisitions were whose. The walk leaves the only peer that can have more than half of them

@@ -41,8 +41,8 @@ impl Sockets {
             Some((channel(body.chan)?, socket))
         };
         Sockets {
-            channels: trace.events_saying(&[Kind::ChanNew], "socket").filter_map(declared).collect(),
-            listeners: trace.events_saying(&[Kind::PeerStart], "listener").filter_map(Event::peer).collect(),
+            channels: trace.events_with_field(&[Kind::ChanNew], "socket").filter_map(declared).collect(),
+            listeners: trace.events_with_field(&[Kind::PeerStart], "listener").filter_map(Event::peer).collect(),
         }
     }
 

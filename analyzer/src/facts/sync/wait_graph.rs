@@ -11,9 +11,9 @@
 //!
 //! An async task waits to be [polled](polls) where that cannot come, whatever it waits for itself.
 
-mod anybody;
+mod any_task;
 mod causes;
-mod circles;
+mod cycles;
 pub(crate) mod doubts;
 mod helpless;
 pub(crate) mod objects;
@@ -173,8 +173,8 @@ struct End {
     last: u32,
     /// How many waits that is, from the task's own on.
     waits: u32,
-    /// Whether the task itself is one of a circle.
-    is_in_circle: bool,
+    /// Whether the task itself is part of a cycle.
+    is_task_in_cycle: bool,
 }
 
 impl WaitGraph {
@@ -221,9 +221,14 @@ impl WaitGraph {
         Some((&self.stuck[end.last as usize], end.waits as usize))
     }
 
-    /// Whether the task is one of a circle.
+    /// The released name of [`WaitGraph::is_task_in_cycle`].
     pub fn is_in_circle(&self, task: TaskId) -> bool {
-        self.place(task).is_some_and(|place| self.ends[place].is_in_circle)
+        self.is_task_in_cycle(task)
+    }
+
+    /// Whether the task is part of a deadlock cycle.
+    pub fn is_task_in_cycle(&self, task: TaskId) -> bool {
+        self.place(task).is_some_and(|place| self.ends[place].is_task_in_cycle)
     }
 
     /// The cycles, ordered by the earliest wait of each. Where several cycles share tasks (readers of one lock), the
@@ -235,7 +240,7 @@ impl WaitGraph {
     /// Whether `wait` is one of a cycle.
     pub fn is_in_cycle(&self, wait: &Wait) -> bool {
         self.place(wait.task)
-            .is_some_and(|place| self.ends[place].is_in_circle && self.stuck[place].wait.begin == wait.begin)
+            .is_some_and(|place| self.ends[place].is_task_in_cycle && self.stuck[place].wait.begin == wait.begin)
     }
 
     /// The writer who keeps `wait` from reading `lock` beside others that read it.

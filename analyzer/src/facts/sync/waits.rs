@@ -43,7 +43,7 @@ use self::open::Opens;
 use self::spans::{Span, Spans};
 use crate::facts::Rpcs;
 use crate::facts::store::list::{List, Store};
-use crate::facts::trace::losses::{Losses, said_lost};
+use crate::facts::trace::losses::{Losses, lost_count};
 use crate::model::{
     ChannelId, ConditionId, Dense, Event, EventId, GroupId, LockId, RpcId, SemaphoreId, Source, TaskId, TimerId, Trace,
 };
@@ -148,9 +148,9 @@ impl<'t> Waits<'t> {
                 walk.tasks.release(task);
             }
         }
-        walk.forget_calls_behind_waits();
+        walk.forget_calls_during_waits();
         walk.forget_what_a_filter_may_hide();
-        let open_calls = walk.judge_open_calls();
+        let open_calls = walk.classify_open_calls();
         let with_lost = |wait: Span| (wait, losses.between(trace.event(wait.begin), wait.end()));
         Waits { trace, spans: Spans::new(walk.found.into_iter().flatten().map(with_lost)), open_calls }
     }
@@ -212,7 +212,7 @@ impl<'t> Walk<'t, '_> {
     fn event(&mut self, event: Event<'t>, task: TaskId) {
         let kind = event.kind();
         if kind == Some(Kind::Lost) {
-            return said_lost(event).map_or((), |_| self.lose(task));
+            return lost_count(event).map_or((), |_| self.lose(task));
         }
         if kind.is_some_and(|kind| kind.waiting() == Waiting::Keeps) {
             return if kind == Some(Kind::TaskPoll) {
@@ -220,7 +220,7 @@ impl<'t> Walk<'t, '_> {
             };
         }
         if self.tasks[task].is_async {
-            return self.deed_among_others(event, kind, task);
+            return self.step_among_others(event, kind, task);
         }
         let Some(kind) = kind else { return self.end(event, task, None) };
         let open = &self.tasks[task];
@@ -302,7 +302,7 @@ impl<'t> Walk<'t, '_> {
 
     /// Where the recorder left events out, a task that shows nothing after a send may well have gone on.
     fn forget_what_a_filter_may_hide(&mut self) {
-        let hides: Vec<bool> = self.trace.sources().iter().map(hides_deeds).collect();
+        let hides: Vec<bool> = self.trace.sources().iter().map(hides_progress).collect();
         if !hides.contains(&true) {
             return;
         }
@@ -316,7 +316,7 @@ impl<'t> Walk<'t, '_> {
     }
 
     /// Looks at what became of other calls from the places of those that are open at the trace's end.
-    fn judge_open_calls(&self) -> Vec<(EventId, Certainty)> {
+    fn classify_open_calls(&self) -> Vec<(EventId, Certainty)> {
         let trace = self.trace;
         let calls = || self.found.iter().flatten().filter(|wait| wait.is_call());
         // By place: whether a call from there was waited for, and whether one was not.
@@ -391,12 +391,12 @@ pub const WAITING_KINDS: &[Kind] = &[
 ];
 
 /// Whether a file was recorded with a filter that left out what would show that a task goes on.
-fn hides_deeds(source: &Source) -> bool {
+fn hides_progress(source: &Source) -> bool {
     let Some(Value::Text(filter)) = source.header.meta(FILTER_KEY) else { return false };
     let (filter, _) = Filter::parse(filter);
     let words = [Kind::Log, Kind::SpanEnter, Kind::SpanExit];
-    let mut deeds = Kind::ALL.iter().filter(|kind| !words.contains(kind));
-    deeds.any(|kind| filter.wanted_kind(*kind) != Wanted::Always)
+    let mut progress_kinds = Kind::ALL.iter().filter(|kind| !words.contains(kind));
+    progress_kinds.any(|kind| filter.wanted_kind(*kind) != Wanted::Always)
 }
 
 /// Where in the program a call is made: its source line, else its method.

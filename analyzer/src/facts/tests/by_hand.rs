@@ -15,76 +15,76 @@ fn root(facts: &Facts<'_>, name: &str) -> Option<Root> {
 #[test]
 fn a_later_grant_proves_that_a_hold_is_over() {
     // Releases were never written. Then task a waits for b, not for itself.
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","seq":1}
         {"ts":2,"task":"b","kind":"lock.acquire","lock":"L","seq":2}
         {"ts":3,"task":"a","kind":"lock.acquire","lock":"L","seq":3}
         {"ts":4,"task":"b","kind":"lock.acquire","lock":"L","seq":4}
         {"ts":5,"task":"a","kind":"lock.wait","lock":"L"}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         assert_eq!(holds(facts), [(0, Some(1), None), (1, Some(2), None), (2, Some(3), None), (3, None, None)]);
         assert_eq!(root(facts, "a"), Some(Root::Running(task(facts, "b"))));
     });
     // The holder ended, but somebody else had the lock afterwards.
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"gone","kind":"lock.acquire","lock":"L","seq":1}
         {"ts":2,"task":"gone","kind":"task.end","how":"ok"}
         {"ts":3,"task":"b","kind":"lock.acquire","lock":"L","seq":2}
         {"ts":4,"task":"c","kind":"lock.wait","lock":"L"}
     "#;
-    check(story, |facts| assert_eq!(root(facts, "c"), Some(Root::Running(task(facts, "b")))));
+    check(jsonl, |facts| assert_eq!(root(facts, "c"), Some(Root::Running(task(facts, "b")))));
 }
 
 #[test]
 fn readers_do_not_end_each_other_and_a_writer_ends_them_all() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","mode":"shared","seq":1}
         {"ts":2,"task":"b","kind":"lock.acquire","lock":"L","mode":"upgradable","seq":2}
         {"ts":3,"task":"c","kind":"lock.acquire","lock":"L","mode":"shared","seq":3}
         {"ts":4,"task":"b","kind":"lock.upgrade","lock":"L","mode":"exclusive","seq":4}
         {"ts":5,"task":"d","kind":"lock.acquire","lock":"L","mode":"shared","seq":5}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         assert_eq!(holds(facts), [(0, Some(3), None), (1, Some(4), None), (2, Some(3), None), (4, None, None)]);
     });
 }
 
 #[test]
 fn a_lock_that_its_holder_takes_twice_is_held_until_the_outer_release() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","seq":1}
         {"ts":2,"task":"a","kind":"lock.acquire","lock":"L","seq":2}
         {"ts":3,"task":"a","kind":"lock.release","lock":"L","seq":2}
         {"ts":4,"task":"a","kind":"log"}
         {"ts":5,"task":"a","kind":"lock.release","lock":"L","seq":1}
     "#;
-    check(story, |facts| assert_eq!(holds(facts), [(0, Some(4), None), (1, Some(2), None)]));
+    check(jsonl, |facts| assert_eq!(holds(facts), [(0, Some(4), None), (1, Some(2), None)]));
 }
 
 #[test]
 fn a_release_ends_the_hold_that_it_names() {
     // By a third task: the hold of the reader who ended, not that of the one who still reads.
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","mode":"shared","seq":1}
         {"ts":2,"task":"b","kind":"lock.acquire","lock":"L","mode":"shared","seq":2}
         {"ts":3,"task":"b","kind":"task.end","how":"ok"}
         {"ts":4,"task":"c","kind":"lock.release","lock":"L","seq":2}
         {"ts":5,"task":"d","kind":"lock.wait","lock":"L","mode":"exclusive"}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         assert_eq!(holds(facts), [(0, None, None), (1, Some(3), None)]);
         assert_eq!(root(facts, "d"), Some(Root::Running(task(facts, "a"))));
         assert!(facts.holds().released_by_others(LockId(0)));
     });
     // By a reader of another's hold: it waits for its own.
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","mode":"shared","seq":1}
         {"ts":2,"task":"b","kind":"lock.acquire","lock":"L","mode":"shared","seq":2}
         {"ts":3,"task":"b","kind":"lock.release","lock":"L","seq":1}
         {"ts":4,"task":"b","kind":"lock.wait","lock":"L","mode":"exclusive"}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         assert_eq!(holds(facts), [(0, Some(2), None), (1, None, None)]);
         assert_eq!(root(facts, "b"), Some(Root::Cycle(0)));
     });
@@ -93,13 +93,13 @@ fn a_release_ends_the_hold_that_it_names() {
 #[test]
 fn who_still_holds_a_lock_is_asked_at_the_end() {
     // Task a waits for its own lock, which b releases and c takes.
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","seq":1}
         {"ts":2,"task":"a","kind":"lock.wait","lock":"L"}
         {"ts":3,"task":"b","kind":"lock.release","lock":"L","seq":1}
         {"ts":4,"task":"c","kind":"lock.acquire","lock":"L","seq":2}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let still: Vec<_> = facts.holds().still_held(LockId(0)).map(|hold| hold.task).collect();
         assert_eq!(still, [Some(task(facts, "c"))]);
         assert_eq!(root(facts, "a"), Some(Root::Running(task(facts, "c"))));
@@ -109,7 +109,7 @@ fn who_still_holds_a_lock_is_asked_at_the_end() {
 #[test]
 fn a_reader_waits_for_another_one_only_behind_a_writer() {
     // Task b has come when a wrote. Since then c reads, which waits for b.
-    let story = |policy: &str, writer: &str| {
+    let jsonl = |policy: &str, writer: &str| {
         format!(
             r#"
             {{"ts":1,"kind":"lock.new","lock":"L","rw":true,"policy":"{policy}"}}
@@ -129,15 +129,15 @@ fn a_reader_waits_for_another_one_only_behind_a_writer() {
         ("writer-first", writes(r#","for":9"#), false),
         ("reader-first", writes(""), false),
     ] {
-        check(&story(policy, &writer), |facts| {
+        check(&jsonl(policy, &writer), |facts| {
             assert_eq!(matches!(root(facts, "b"), Some(Root::Cycle(_))), is_stuck, "{policy}, {writer}");
         });
     }
 }
 
 #[test]
-fn behind_a_loss_nothing_is_known_to_go_on() {
-    let story = |lost: &str| {
+fn after_a_loss_nothing_is_known_to_continue() {
+    let jsonl = |lost: &str| {
         format!(
             r#"
             {{"ts":1,"peer":0,"task":"a","kind":"lock.acquire","lock":"L","seq":1}}
@@ -149,7 +149,7 @@ fn behind_a_loss_nothing_is_known_to_go_on() {
     };
     // The task's own loss, its peer's, and nobody's.
     for lost in [r#""peer":0,"task":"a""#, r#""peer":0"#, r#""level":"warn""#] {
-        check(&story(lost), |facts| {
+        check(&jsonl(lost), |facts| {
             assert_eq!(holds(facts), [(0, None, Some(2))], "{lost}");
             let waiting: Vec<_> = facts.waits().unfinished().map(|wait| wait.begin.0).collect();
             assert_eq!(waiting, [3], "{lost}");
@@ -158,7 +158,7 @@ fn behind_a_loss_nothing_is_known_to_go_on() {
     }
     // Another peer's, another task's, and none.
     for lost in [r#""peer":1"#, r#""task":"z""#, r#""events":0"#] {
-        check(&story(lost), |facts| assert_eq!(root(facts, "a"), Some(Root::Cycle(0)), "{lost}"));
+        check(&jsonl(lost), |facts| assert_eq!(root(facts, "a"), Some(Root::Cycle(0)), "{lost}"));
     }
 }
 
@@ -192,13 +192,13 @@ fn what_is_open_at_the_end_of_a_damaged_file_is_unknown() {
 #[test]
 fn one_call_that_was_not_waited_for_hides_no_deadlock() {
     // The first task sends and goes on; two others are stuck in the same call, each under its lock.
-    let story = format!(
+    let jsonl = format!(
         r#"
         {{"ts":0,"peer":0,"task":"hasty","kind":"rpc.send","rpc":"r0","to":1}}
         {{"ts":0,"peer":0,"task":"hasty","kind":"lock.acquire","lock":"other"}}
         {LOCK_ACROSS_RPC}"#
     );
-    check(&story, |facts| {
+    check(&jsonl, |facts| {
         assert_eq!(facts.wait_graph().cycles().len(), 1);
         let stuck = facts.wait_graph().of(task(facts, "elect-0")).expect("it waits");
         assert_eq!(facts.waits().certainty(&stuck.wait), Certainty::Doubtful, "by its place alone");
@@ -231,14 +231,14 @@ fn any_handler_may_answer_and_all_holders_must_let_go() {
         assert_eq!(root(facts, "c"), Some(Root::Cycle(0)));
     });
     // One reader runs, the other has ended with the lock: the writer waits for ever.
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","mode":"shared","seq":1}
         {"ts":2,"task":"b","kind":"lock.acquire","lock":"L","mode":"shared","seq":2}
         {"ts":3,"task":"b","kind":"task.end","how":"ok"}
         {"ts":4,"task":"c","kind":"lock.wait","lock":"L","mode":"exclusive"}
         {"ts":5,"task":"a","kind":"log","msg":"reading"}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let ended = Root::HolderEnded { task: task(facts, "b"), acquire: EventId(1) };
         assert_eq!(root(facts, "c"), Some(ended));
     });
@@ -246,7 +246,7 @@ fn any_handler_may_answer_and_all_holders_must_let_go() {
 
 #[test]
 fn a_worker_that_took_the_next_request_no_longer_handles_the_first() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"peer":0,"task":"a","kind":"lock.acquire","lock":"L"}
         {"ts":2,"peer":0,"task":"a","kind":"rpc.send","rpc":"r1","to":1}
         {"ts":3,"peer":1,"task":"w","kind":"rpc.recv","rpc":"r1","from":0}
@@ -255,25 +255,25 @@ fn a_worker_that_took_the_next_request_no_longer_handles_the_first() {
         {"ts":6,"peer":0,"task":"b","kind":"rpc.recv","rpc":"r2","from":1}
         {"ts":7,"peer":0,"task":"b","kind":"lock.wait","lock":"L"}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         assert_eq!(facts.wait_graph().cycles(), []);
         assert_eq!(root(facts, "a"), Some(Root::Unknown));
     });
-    check(&story.replace("r9", "r1"), |facts| {
+    check(&jsonl.replace("r9", "r1"), |facts| {
         assert_eq!(facts.wait_graph().cycles().len(), 1, "the same request again is still that request");
     });
 }
 
 #[test]
 fn a_request_that_was_sent_twice_under_one_id_is_nobodys() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"peer":0,"task":"a","kind":"rpc.send","rpc":1,"to":2}
         {"ts":2,"peer":1,"task":"b","kind":"rpc.send","rpc":1,"to":2}
         {"ts":3,"peer":2,"task":"c","kind":"rpc.recv","rpc":1}
         {"ts":4,"peer":2,"task":"c","kind":"rpc.reply","rpc":1}
         {"ts":5,"peer":1,"task":"b","kind":"rpc.return","rpc":1}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         assert_eq!(facts.rpcs().ambiguous().count(), 1);
         assert!(facts.waits().all().is_empty());
         let order = facts.order();
@@ -282,14 +282,14 @@ fn a_request_that_was_sent_twice_under_one_id_is_nobodys() {
 }
 
 #[test]
-fn events_without_a_task_are_told_apart() {
+fn events_without_a_task_are_distinguished() {
     use peerscope_format::vocabulary::Kind;
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"peer":0,"kind":"lock.acquire","lock":"L"}
         {"ts":2,"peer":1,"task":"t","kind":"lock.acquire","lock":"M"}
         {"ts":3,"peer":0,"kind":"rpc.send","rpc":1,"to":1}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let peers: Vec<_> = facts.trace().peers().ids().map(|peer| facts.coverage().peer(peer)).collect();
         assert!(peers[0].writes_without_task(Kind::LockAcquire) && peers[0].writes_without_task(Kind::RpcSend));
         assert!(!peers[1].writes_without_task(Kind::LockAcquire));
@@ -314,45 +314,45 @@ fn a_loss_is_one_with_or_without_a_count_and_somebodys_or_everybodys() {
 }
 
 #[test]
-fn a_peer_that_the_trace_joined_in_mid_life_says_so() {
-    let story = r#"
+fn a_peer_that_the_trace_joined_in_mid_life_is_marked() {
+    let jsonl = r#"
         {"ts":1,"peer":0,"kind":"peer.start","how":"attached"}
         {"ts":2,"peer":1,"kind":"peer.start","how":"fresh"}
         {"ts":3,"peer":2,"kind":"log"}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let peers = facts.trace().peers().ids().map(|peer| facts.coverage().peer(peer));
-        let said: Vec<_> = peers.map(|peer| (peer.attached, peer.joined_in_mid_life)).collect();
-        assert_eq!(said, [(true, true), (false, false), (false, true)]);
+        let recorded: Vec<_> = peers.map(|peer| (peer.attached, peer.joined_in_mid_life)).collect();
+        assert_eq!(recorded, [(true, true), (false, false), (false, true)]);
     });
 }
 
 #[test]
 fn the_name_of_a_method_claims_nothing() {
-    for deed in [
+    for step in [
         r#""rpc.send","rpc":"x","method":"ShardKV.PutAppend","to":1"#,
         r#""msg.send","msg":"x","method":"AppendEntriesAck","to":1,"msg_term":2,"index":7"#,
         r#""rpc.send","rpc":"x","method":"FetchSnapshot","to":1"#,
         r#""msg.send","msg":"x","method":"HeartbeatAck","to":1"#,
         r#""msg.send","msg":"x","method":"AppendEntriesReply","to":1,"prev_index":3,"success":true"#,
     ] {
-        let story = format!(
+        let jsonl = format!(
             r#"{{"ts":1,"peer":0,"term":1,"kind":"role","role":"leader"}}
             {{"ts":2,"peer":0,"term":2,"kind":"term"}}
-            {{"ts":3,"peer":0,"term":2,"kind":{deed}}}"#
+            {{"ts":3,"peer":0,"term":2,"kind":{step}}}"#
         );
-        check(&story, |facts| assert_eq!(facts.roles().claims().len(), 1, "{deed}"));
+        check(&jsonl, |facts| assert_eq!(facts.roles().claims().len(), 1, "{step}"));
     }
 }
 
 #[test]
 fn roles_are_known_in_any_case_and_other_words_are_named() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"peer":0,"term":1,"kind":"role","role":"LEADER"}
         {"ts":2,"peer":1,"term":1,"kind":"role","role":"Chief"}
         {"ts":3,"peer":1,"term":2,"kind":"role","role":"Chief"}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let roles: Vec<_> = facts.roles().all().iter().map(|role| &*role.role).collect();
         assert_eq!((roles, facts.roles().claims().len()), (vec!["leader", "Chief", "Chief"], 1));
         let [(peer, word, event)] = facts.roles().unknown_words() else { panic!("one word, once") };
@@ -362,20 +362,20 @@ fn roles_are_known_in_any_case_and_other_words_are_named() {
 
 #[test]
 fn a_restored_claim_hides_no_real_one() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":1,"peer":0,"term":3,"kind":"role","role":"leader","restored":true}
         {"ts":2,"peer":0,"term":3,"kind":"role","role":"leader"}
         {"ts":3,"peer":0,"term":3,"kind":"role","role":"leader"}
     "#;
-    check(story, |facts| {
+    check(jsonl, |facts| {
         let claims: Vec<_> = facts.roles().claims().iter().map(|claim| claim.event.0).collect();
         assert_eq!(claims, [0, 1]);
     });
 }
 
 #[test]
-fn who_waits_no_longer_than_for_some_time_closes_no_circle() {
-    let circle = |limit: &str| {
+fn a_wait_with_a_timeout_closes_no_cycle() {
+    let cycle = |limit: &str| {
         format!(
             r#"
             {{"ts":1,"task":"a","kind":"lock.acquire","lock":"L","seq":1}}
@@ -385,8 +385,8 @@ fn who_waits_no_longer_than_for_some_time_closes_no_circle() {
             "#
         )
     };
-    check(&circle(""), |facts| assert_eq!(root(facts, "b"), Some(Root::Cycle(0))));
-    check(&circle(r#","for":5000"#), |facts| {
+    check(&cycle(""), |facts| assert_eq!(root(facts, "b"), Some(Root::Cycle(0))));
+    check(&cycle(r#","for":5000"#), |facts| {
         assert_eq!(root(facts, "b"), Some(Root::Sleeping(task(facts, "a"))));
         assert!(facts.wait_graph().cycles().is_empty());
     });

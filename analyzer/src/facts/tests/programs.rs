@@ -19,7 +19,7 @@ use crate::testing::trace_from_jsonl;
 fn stuck(trace: &Trace, verdict: &Verdict) -> BTreeSet<String> {
     let findings = verdict.findings.iter().map(|linked| &linked.finding);
     let certain = findings.filter(|finding| (finding.class, finding.nature) == (Class::Happened, Nature::Violation));
-    let tasks = certain.flat_map(|finding| &finding.acts).filter_map(|object| match object {
+    let tasks = certain.flat_map(|finding| finding.affects()).filter_map(|object| match object {
         Object::Task(task) => Some(trace.tasks().id(*task).to_string()),
         _ => None,
     });
@@ -66,23 +66,23 @@ proptest! {
     #![proptest_config(cases(1000))]
 
     #[test]
-    fn whoever_is_stuck_is_named_and_nobody_else(program in programs(), schedule in schedules()) {
+    fn exactly_the_stuck_tasks_are_named(program in programs(), schedule in schedules()) {
         let run = run_scheduled(&program, &schedule);
         let blocked: BTreeSet<String> = run.blocked.iter().map(usize::to_string).collect();
         if blocked.is_empty() {
             let end = r#"{"ts":999999,"kind":"process.end","how":"exit 0"}"#;
-            let trace = trace_from_jsonl(&format!("{}{end}", run.story));
+            let trace = trace_from_jsonl(&format!("{}{end}", run.jsonl));
             let verdict = detect_all(&trace, &[]);
-            prop_assert_eq!(stuck(&trace, &verdict), blocked, "{}", run.story);
+            prop_assert_eq!(stuck(&trace, &verdict), blocked, "{}", run.jsonl);
             let disorder = verdict.findings.iter().find(|linked| DISORDER.contains(&linked.detector));
-            prop_assert!(disorder.is_none(), "{:#?}\n{}", disorder, run.story);
+            prop_assert!(disorder.is_none(), "{:#?}\n{}", disorder, run.jsonl);
         } else {
             // It hangs until somebody kills it.
-            let trace = trace_from_jsonl(&run.story);
+            let trace = trace_from_jsonl(&run.jsonl);
             let verdict = detect_all(&trace, &[cut()]);
-            prop_assert_eq!(stuck(&trace, &verdict), blocked, "{}", run.story);
+            prop_assert_eq!(stuck(&trace, &verdict), blocked, "{}", run.jsonl);
             for (waits, needed) in chains(&trace, &[cut()]) {
-                prop_assert!(run.needs.contains(&(waits, needed)), "{} does not wait for {}: {}", waits, needed, run.story);
+                prop_assert!(run.needs.contains(&(waits, needed)), "{} does not wait for {}: {}", waits, needed, run.jsonl);
             }
         }
     }
@@ -90,18 +90,18 @@ proptest! {
     #[test]
     fn a_variable_races_if_any_two_of_its_accesses_do(program in programs(), schedule in schedules()) {
         let run = run_scheduled(&program, &schedule);
-        let trace = trace_from_jsonl(&run.story);
+        let trace = trace_from_jsonl(&run.jsonl);
         let races = detect_all(&trace, &[cut()]).findings.into_iter().filter(|linked| linked.detector == "data-race");
         let found: BTreeSet<Object> = races.flat_map(|linked| linked.finding.acts).collect();
-        prop_assert_eq!(found, racing(&trace), "{}", run.story);
+        prop_assert_eq!(found, racing(&trace), "{}", run.jsonl);
     }
 
     #[test]
-    fn whoever_is_stuck_when_a_program_is_killed_would_never_have_gone_on(
+    fn a_task_stuck_when_a_program_is_killed_would_never_have_continued(
         program in programs(), schedule in schedules(), killed in 0..200_usize
     ) {
         let run = run_scheduled(&program, &schedule);
-        let lines: Vec<&str> = run.story.lines().collect();
+        let lines: Vec<&str> = run.jsonl.lines().collect();
         let (before, after) = lines.split_at(run.steps.get(killed).copied().unwrap_or(lines.len()));
         let trace = trace_from_jsonl(&before.join("\n"));
         for task in stuck(&trace, &detect_all(&trace, &[cut()])) {

@@ -5,15 +5,15 @@ use crate::facts::{Facts, Root};
 use crate::testing::trace_from_jsonl;
 
 /// Begins and ends of all waits, as places in the story.
-fn waits(story: &str) -> Vec<(u32, Option<u32>)> {
-    let trace = trace_from_jsonl(story);
+fn waits(jsonl: &str) -> Vec<(u32, Option<u32>)> {
+    let trace = trace_from_jsonl(jsonl);
     let facts = Facts::new(&trace, &[]);
     facts.waits().all().iter().map(|wait| (wait.begin.0, wait.end.map(|id| id.0))).collect()
 }
 
 #[test]
 fn what_one_future_does_ends_no_wait_of_another() {
-    let story = r#"
+    let jsonl = r#"
         {"ts":0,"task":"a","kind":"task.poll","seq":1}
         {"ts":1,"task":"a","kind":"lock.wait","lock":1}
         {"ts":2,"task":"a","kind":"chan.recv","chan":1}
@@ -24,10 +24,10 @@ fn what_one_future_does_ends_no_wait_of_another() {
         {"ts":7,"task":"a","kind":"chan.received","chan":1,"seq":1}
         {"ts":8,"task":"a","kind":"lock.acquire","lock":1,"outcome":"cancelled"}
     "#;
-    assert_eq!(waits(story), [(1, Some(8)), (2, Some(7))]);
+    assert_eq!(waits(jsonl), [(1, Some(8)), (2, Some(7))]);
     // As a thread's, which has no polls, the same events are one wait after the other.
     let of_a_thread: String =
-        story.lines().filter(|line| !line.contains("task.po")).map(|line| format!("{line}\n")).collect();
+        jsonl.lines().filter(|line| !line.contains("task.po")).map(|line| format!("{line}\n")).collect();
     assert_eq!(waits(&of_a_thread), [(0, Some(1)), (1, Some(2))]);
 }
 
@@ -49,8 +49,8 @@ fn each_kind_of_wait_has_its_own_end() {
         (r#""lock.wait","lock":1"#, r#""task.poll""#, r#""task.end""#),
     ] {
         let kinds = [r#""task.poll""#, begin, other, end];
-        let story: String = kinds.iter().map(|kind| format!("{{\"ts\":1,\"task\":\"a\",\"kind\":{kind}}}\n")).collect();
-        assert_eq!(waits(&story), [(1, Some(3))], "{begin}");
+        let jsonl: String = kinds.iter().map(|kind| format!("{{\"ts\":1,\"task\":\"a\",\"kind\":{kind}}}\n")).collect();
+        assert_eq!(waits(&jsonl), [(1, Some(3))], "{begin}");
     }
 }
 

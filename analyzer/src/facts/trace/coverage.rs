@@ -3,7 +3,7 @@
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 
-use super::losses::{leaves_holes, said_lost};
+use super::losses::{leaves_holes, lost_count};
 use crate::model::{Dense, Event, PeerId, Scope, Seen, SourceId, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
 
@@ -46,11 +46,11 @@ impl PeerCoverage {
 pub struct Coverage {
     peers: Vec<PeerCoverage>,
     /// Bit n: anybody writes events of the nth kind.
-    anybody: u128,
+    kinds_written: u128,
     /// The same for events that name no task.
-    anybody_without_task: u128,
+    kinds_without_task: u128,
     /// The same for events that name no peer.
-    anybody_without_peer: u128,
+    kinds_without_peer: u128,
     /// Whether recording began after some peer had started.
     pub(crate) attached: bool,
     /// By task: whether it is async.
@@ -84,9 +84,9 @@ impl Coverage {
             ends_early: cuts.any(|cut| cut.source.is_none_or(|source| !killed.contains(&source))),
             killed,
             peers: vec![PeerCoverage { joined_in_mid_life: true, ..PeerCoverage::default() }; trace.peers().len()],
-            anybody: 0,
-            anybody_without_task: 0,
-            anybody_without_peer: 0,
+            kinds_written: 0,
+            kinds_without_task: 0,
+            kinds_without_peer: 0,
             attached: false,
             polled: vec![false; trace.tasks().len()],
             cut_off: has(&[ProblemKind::CutOff]),
@@ -112,9 +112,9 @@ impl Coverage {
 
     /// Takes in all that was seen of one scope.
     fn take_in(&mut self, scope: &Scope, seen: Seen) {
-        self.anybody_without_peer |= if scope.peer.is_none() { seen.kinds } else { 0 };
-        self.anybody |= seen.kinds;
-        self.anybody_without_task |= seen.kinds_without_task;
+        self.kinds_without_peer |= if scope.peer.is_none() { seen.kinds } else { 0 };
+        self.kinds_written |= seen.kinds;
+        self.kinds_without_task |= seen.kinds_without_task;
         let Some(peer) = scope.peer.map(|peer| &mut self.peers[peer.index()]) else { return };
         peer.has_terms |= scope.term.is_some();
         peer.kinds |= seen.kinds;
@@ -135,7 +135,7 @@ impl Coverage {
     }
 
     fn lose(&mut self, event: Event<'_>) {
-        let Some(events) = said_lost(event) else { return };
+        let Some(events) = lost_count(event) else { return };
         self.lost = true;
         self.lost_for_all |= event.peer().is_none();
         self.lost_events = self.lost_events.saturating_add(events);
@@ -159,17 +159,17 @@ impl Coverage {
 
     /// Whether any event of this kind is in the trace, whoever wrote it.
     pub fn writes(&self, kind: Kind) -> bool {
-        self.anybody >> kind as u32 & 1 == 1
+        self.kinds_written >> kind as u32 & 1 == 1
     }
 
     /// Whether any event of this kind, of a peer or of none, names no task.
     pub fn writes_without_task(&self, kind: Kind) -> bool {
-        self.anybody_without_task >> kind as u32 & 1 == 1
+        self.kinds_without_task >> kind as u32 & 1 == 1
     }
 
     /// Whether any event of this kind names no peer.
     pub(crate) fn writes_without_peer(&self, kind: Kind) -> bool {
-        self.anybody_without_peer >> kind as u32 & 1 == 1
+        self.kinds_without_peer >> kind as u32 & 1 == 1
     }
 
     /// Whether the trace is whole: not cut off, nothing lost, nothing damaged.

@@ -31,7 +31,7 @@ pub(crate) struct Losses {
 impl Losses {
     pub(crate) fn new(trace: &Trace, problems: &[Problem]) -> Self {
         let mut losses = Losses::default();
-        for event in trace.events_of(&[Kind::Lost]).filter(|event| said_lost(*event).is_some()) {
+        for event in trace.events_of(&[Kind::Lost]).filter(|event| lost_count(*event).is_some()) {
             losses.all.entry(event.source()).or_default().push(event.id());
             let list = match (event.peer(), event.task()) {
                 (Some(peer), _) => losses.by_peer.entry((event.source(), peer)).or_default(),
@@ -60,7 +60,7 @@ impl Losses {
 
     /// Of whom something may be missing where `event` says that events were lost; nobody, if it says nothing of the kind.
     pub(crate) fn concerned(&self, event: Event<'_>) -> impl Iterator<Item = PeerId> {
-        let lost = said_lost(event).map(|_| event);
+        let lost = lost_count(event).map(|_| event);
         let others = lost.filter(|lost| lost.peer().is_none()).and_then(|lost| self.writers.get(&lost.source()));
         lost.and_then(Event::peer).into_iter().chain(others.into_iter().flatten().copied())
     }
@@ -119,7 +119,7 @@ pub(crate) fn leaves_holes(trace: &Trace, problem: &Problem) -> bool {
 }
 
 /// How many events are missing, if `event` says that some are; 0 = it does not say how many.
-pub(crate) fn said_lost(event: Event<'_>) -> Option<u64> {
+pub(crate) fn lost_count(event: Event<'_>) -> Option<u64> {
     if event.kind() != Some(Kind::Lost) {
         return None;
     }

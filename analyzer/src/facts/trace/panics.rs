@@ -22,7 +22,7 @@ pub(crate) struct Panic<'t> {
 
 impl Panic<'_> {
     /// Where it came about.
-    pub(crate) fn deed(&self) -> EventId {
+    pub(crate) fn key_event(&self) -> EventId {
         self.said.unwrap_or(self.end)
     }
 }
@@ -42,7 +42,7 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
             }
             // What a Rust program ends with if its main thread panics.
             Body::ProcessEnd(body) if matches!(body.how, Some("panic" | "exit 101")) => {
-                let said = said(trace, event).or_else(|| last_said(trace, event));
+                let said = said(trace, event).or_else(|| last_logged(trace, event));
                 let Some((said, task)) = said.and_then(|said| Some((said, trace.event(said).task()?))) else {
                     continue;
                 };
@@ -64,8 +64,8 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
         }));
     }
     let stops = facts.stops();
-    panics.retain(|panic| !stops.before(trace.event(panic.deed())).is_some_and(|stop| stop.by_force));
-    panics.sort_by_key(Panic::deed);
+    panics.retain(|panic| !stops.before(trace.event(panic.key_event())).is_some_and(|stop| stop.by_force));
+    panics.sort_by_key(Panic::key_event);
     panics
 }
 
@@ -94,7 +94,7 @@ fn said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
 
 /// The same where the program's end is no task's deed: the last panic of a task of that program that never said its end, which
 /// only the main thread can be.
-fn last_said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
+fn last_logged(trace: &Trace, end: Event<'_>) -> Option<EventId> {
     let unended = trace.tasks().ids().filter(|task| trace.lifetime(*task).end.is_none());
     let of_program = unended.filter(|task| trace.tasks().scope(*task) == end.source());
     of_program.filter_map(|task| last_panic(trace, task, end.id())).max()

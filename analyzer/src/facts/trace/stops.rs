@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn who_begins_anew_without_a_number_lives_again() {
+    fn a_restart_without_a_number_begins_a_new_incarnation() {
         let trace = trace_from_jsonl(
             r#"
             {"ts":1,"peer":1,"kind":"peer.start"}

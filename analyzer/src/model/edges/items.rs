@@ -10,7 +10,7 @@
 use peerscope_format::value::Id;
 use rustc_hash::FxHashMap;
 
-use super::Behind;
+use super::AfterLast;
 use crate::model::{ChannelId, Event, EventId, LineId};
 
 /// Sends and receives, gathered while events pass by.
@@ -102,29 +102,29 @@ impl Items {
         self,
         line_of: impl Fn(EventId) -> Option<LineId>,
         add: &mut impl FnMut(EventId, EventId) -> bool,
-    ) -> Vec<Behind> {
-        let mut behind = Vec::new();
+    ) -> Vec<AfterLast> {
+        let mut after_last = Vec::new();
         for Received { channel, mark, end, .. } in &self.received {
             let send = self.sends.get(&(*channel, mark.clone())).filter(|send| !send.ambiguous);
             match send {
                 Some(Send { begin: Some(begin), .. }) => _ = add(*begin, *end),
                 Some(send) => {
-                    behind.extend(line_of(send.end).map(|line| Behind { at: send.end, line, taker: *end }));
+                    after_last.extend(line_of(send.end).map(|line| AfterLast { at: send.end, line, taker: *end }));
                 }
                 None => {}
             }
         }
-        for (received, sent) in self.room() {
+        for (received, sent) in self.freed_slots() {
             // It may have been written when the room was taken already.
             if !add(received, sent) {
-                behind.extend(line_of(received).map(|line| Behind { at: received, line, taker: sent }));
+                after_last.extend(line_of(received).map(|line| AfterLast { at: received, line, taker: sent }));
             }
         }
-        behind
+        after_last
     }
 
     /// The ends of receives that made room, and the ends of the sends for which they did.
-    fn room(&self) -> Vec<(EventId, EventId)> {
+    fn freed_slots(&self) -> Vec<(EventId, EventId)> {
         if self.capacities.is_empty() {
             return Vec::new();
         }
@@ -139,13 +139,13 @@ impl Items {
         }
         let numbered = self.sends.iter().filter(|(_, send)| !send.ambiguous);
         sent.extend(numbered.filter_map(|((channel, _), send)| Some((*channel, send.seq?, send.end))));
-        let room = sent.into_iter().filter_map(|(channel, seq, sent)| {
-            let made_room = seq.checked_sub(*self.capacities.get(&channel)?)?;
-            Some((received.get(&(channel, made_room)).copied().flatten()?, sent))
+        let freed_slots = sent.into_iter().filter_map(|(channel, seq, sent)| {
+            let freed_slot = seq.checked_sub(*self.capacities.get(&channel)?)?;
+            Some((received.get(&(channel, freed_slot)).copied().flatten()?, sent))
         });
-        let mut room: Vec<_> = room.collect();
+        let mut freed_slots: Vec<_> = freed_slots.collect();
         // They come out of a table whose order means nothing.
-        room.sort();
-        room
+        freed_slots.sort();
+        freed_slots
     }
 }

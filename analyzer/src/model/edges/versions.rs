@@ -7,7 +7,7 @@
 use peerscope_format::value::{Value, ValueRef};
 use rustc_hash::FxHashMap;
 
-use super::behind::Behind;
+use super::after_last::AfterLast;
 use crate::model::{Event, EventId, VariableId};
 
 /// Writes that release and reads that acquire, gathered while events pass by.
@@ -19,7 +19,7 @@ pub(super) struct Versions {
     /// By variable whose writes are not counted.
     last: FxHashMap<VariableId, Last>,
     found: Vec<(EventId, EventId)>,
-    ahead: Vec<Behind>,
+    ahead: Vec<AfterLast>,
 }
 
 /// What an event says of an access.
@@ -55,8 +55,8 @@ impl Versions {
             (None, Some(value)) => {
                 let (value, last) = (value.to_value(), self.last.entry(variable).or_default());
                 let saw_this = last.ahead.drain(..).filter(|(seen, _)| releases && *seen == value);
-                let behind = |(_, read)| Some(Behind { at: read, line: event.line()?, taker: read });
-                self.ahead.extend(saw_this.filter_map(behind));
+                let after_last = |(_, read)| Some(AfterLast { at: read, line: event.line()?, taker: read });
+                self.ahead.extend(saw_this.filter_map(after_last));
                 // What only acquires and writes all the same has changed what was there.
                 let kept = last.release.filter(|_| atomic == "acquire");
                 (last.value, last.release) = (Some(value), if releases { Some(event.id()) } else { kept });
@@ -85,7 +85,7 @@ impl Versions {
     }
 
     /// Hands each edge (giver, taker) to `add`; returns those whose giver is yet to be found.
-    pub(super) fn finish(self, add: &mut impl FnMut(EventId, EventId) -> bool) -> Vec<Behind> {
+    pub(super) fn finish(self, add: &mut impl FnMut(EventId, EventId) -> bool) -> Vec<AfterLast> {
         let written = self.written;
         let numbered = self.read.into_iter().filter_map(|(variable, version, read)| {
             let write = written.get(&(variable, version)).copied().flatten()?;

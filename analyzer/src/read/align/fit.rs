@@ -52,7 +52,7 @@ const ROUNDING: f64 = 4.0;
 const SLACK_DRIFT: f64 = 1e-17;
 const SLACK_NS: f64 = 1e-3;
 /// So long must messages last where clocks drift, for what floating point cannot say. Without drifts all is whole ns.
-const ROOM_NS: f64 = 0.5;
+const MARGIN_NS: f64 = 0.5;
 
 /// Drifts are changed so often that the clocks times their links make no more than this: some thousand times for a hundred clocks in
 /// a ring.
@@ -160,16 +160,16 @@ impl Estimate {
 
     /// By how much messages ask for more offset all the way round some circle, and how that rises with each drift.
     fn too_early(&self, links: &[&Link]) -> Option<(f64, Vec<f64>)> {
-        let room = if self.drifts.iter().all(|drift| *drift == 0.0) { 0.0 } else { ROOM_NS };
-        let asked = |rule: Rule| Rule { by: rule.by + room, ..rule };
+        let margin = if self.drifts.iter().all(|drift| *drift == 0.0) { 0.0 } else { MARGIN_NS };
+        let asked = |rule: Rule| Rule { by: rule.by + margin, ..rule };
         let rules: Vec<Rule> = links.iter().flat_map(|link| self.least(link).map(asked)).collect();
-        let circle = raise(&mut vec![0.0; self.drifts.len()], &rules, SLACK_NS).err()?;
+        let cycle = raise(&mut vec![0.0; self.drifts.len()], &rules, SLACK_NS).err()?;
         let (mut too_much, mut by_drift) = (0.0, vec![0.0; self.drifts.len()]);
-        for rule in circle {
+        for rule in cycle {
             let messages = &links[rule / 2].messages[rule % 2];
             let Rule { from, to, .. } = rules[rule];
             if let Some((asked, sent, received)) = messages.decisive(self.drifts[from], self.drifts[to]) {
-                too_much += asked + room;
+                too_much += asked + margin;
                 by_drift[from] += sent;
                 by_drift[to] -= received;
             }
@@ -229,11 +229,11 @@ impl<'l> Group<'l> {
         for (link, _) in &self.links {
             let mut rules = self.estimate.least(link);
             // Messages that contradict each other meet in the middle; who does least comes first.
-            let room = -(rules[0].by + rules[1].by);
-            if room < 0.0 {
-                rules.iter_mut().for_each(|rule| rule.by += room / 2.0);
+            let margin = -(rules[0].by + rules[1].by);
+            if margin < 0.0 {
+                rules.iter_mut().for_each(|rule| rule.by += margin / 2.0);
             }
-            packs.push(((-room).max(0.0), room.max(0.0), rules));
+            packs.push(((-margin).max(0.0), margin.max(0.0), rules));
         }
         packs.sort_by(|one, other| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
         let packs: Vec<[Rule; 2]> = packs.into_iter().map(|(.., rules)| rules).collect();
@@ -288,25 +288,25 @@ fn drift(link: &Link) -> (f64, f64) {
         return (-MOST_DRIFT, MOST_DRIFT);
     }
     // How much room there is between both directions: it has one highest place.
-    let room = |drift: f64| -(link.messages[0].least(drift, 0.0) + link.messages[1].least(0.0, drift));
+    let margin = |drift: f64| -(link.messages[0].least(drift, 0.0) + link.messages[1].least(0.0, drift));
     let (mut least, mut most) = (-MOST_DRIFT, MOST_DRIFT);
     for _ in 0..HALVINGS * 2 {
         let third = (most - least) / 3.0;
-        if room(least + third) < room(most - third) { least += third } else { most -= third }
+        if margin(least + third) < margin(most - third) { least += third } else { most -= third }
     }
     let best = (least + most) / 2.0;
     let farthest = |end: f64| {
         let (mut fits, mut beyond) = (best, end);
-        if room(end) >= -ROUNDING {
+        if margin(end) >= -ROUNDING {
             return end;
         }
         for _ in 0..HALVINGS {
             let half = (fits + beyond) / 2.0;
-            if room(half) >= -ROUNDING { fits = half } else { beyond = half }
+            if margin(half) >= -ROUNDING { fits = half } else { beyond = half }
         }
         beyond
     };
-    let ends = if room(best) < -ROUNDING { (best, best) } else { (farthest(-MOST_DRIFT), farthest(MOST_DRIFT)) };
+    let ends = if margin(best) < -ROUNDING { (best, best) } else { (farthest(-MOST_DRIFT), farthest(MOST_DRIFT)) };
     (ends.0.ln_1p(), ends.1.ln_1p())
 }
 

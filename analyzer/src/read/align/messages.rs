@@ -47,8 +47,8 @@ impl Messages {
         let rises = |pair: &[[f64; 2]]| pair[1][1] - pair[0][1] > STEEPEST * (pair[1][0] - pair[0][0]);
         let falls = |pair: &[[f64; 2]]| pair[0][1] - pair[1][1] > STEEPEST * (pair[1][0] - pair[0][0]);
         let first = hull.windows(2).take_while(|pair| rises(pair)).count();
-        let behind = hull[first..].windows(2).rev().take_while(|pair| falls(pair)).count();
-        self.points = hull[first..hull.len() - behind].to_vec();
+        let trailing = hull[first..].windows(2).rev().take_while(|pair| falls(pair)).count();
+        self.points = hull[first..hull.len() - trailing].to_vec();
         self.hull = self.points.len();
     }
 
@@ -88,7 +88,7 @@ mod tests {
         #![proptest_config(crate::test_support::seeded())]
 
         #[test]
-        fn the_hull_says_all_that_its_messages_say(
+        fn the_hull_keeps_all_constraints_of_its_messages(
             pairs in prop::collection::vec((0_u64..1_000_000, 0_u64..1_000_000), 1..60),
             drifts in (-MOST_DRIFT..MOST_DRIFT, -MOST_DRIFT..MOST_DRIFT),
         ) {

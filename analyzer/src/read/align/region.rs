@@ -51,17 +51,17 @@ impl Region {
 mod tests {
     use super::*;
 
-    /// Asks for a point that is in each of these places to within `room`, and counts the questions.
-    fn search(places: &[f64], room: f64, also: f64) -> Option<usize> {
+    /// Asks for a point that is in each of these places to within `margin`, and counts the questions.
+    fn search(places: &[f64], margin: f64, also: f64) -> Option<usize> {
         let mut region = Region::new(vec![0.0; places.len()], 10.0, places.len());
         for questions in 0..5_000 {
             let off = region.centre.iter().zip(places).map(|(at, place)| at - place);
             let farthest = off.enumerate().max_by(|one, other| one.1.abs().total_cmp(&other.1.abs()))?;
             let sum = region.centre.iter().sum::<f64>() - also;
             let mut slope = vec![0.0; places.len()];
-            let excess = if farthest.1.abs() > room {
+            let excess = if farthest.1.abs() > margin {
                 slope[farthest.0] = farthest.1.signum();
-                farthest.1.abs() - room
+                farthest.1.abs() - margin
             } else if sum > 0.0 {
                 slope.fill(1.0);
                 sum
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn narrow_room_is_found_and_none_is_noticed() {
+    fn a_narrow_region_is_found_and_an_empty_one_is_noticed() {
         let places = [1.0, -2.5, 4.0, 0.001, 3.0];
         let sum: f64 = places.iter().sum();
         assert!(search(&places, 1e-6, sum).is_some());

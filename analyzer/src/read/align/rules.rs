@@ -35,13 +35,13 @@ where
     let before = |number: usize| raised_by[number].map_or(number, |place: usize| rules[place].from);
     // So many steps back lead into the circle from wherever they begin.
     let within = (0..numbers.len()).fold(last.unwrap_or(0), |number, _| before(number));
-    let mut circle = Vec::new();
+    let mut cycle = Vec::new();
     let mut number = within;
-    while let Some(place) = raised_by[number].filter(|_| circle.is_empty() || number != within) {
-        circle.push(place);
+    while let Some(place) = raised_by[number].filter(|_| cycle.is_empty() || number != within) {
+        cycle.push(place);
         number = before(number);
     }
-    Err(circle)
+    Err(cycle)
 }
 
 /// The least and the most that each number can be if that of `reference` is 0; infinite where no rule says it. The rules must
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn what_several_ways_say_is_joined() {
+    fn constraints_from_several_paths_are_joined() {
         // 0 to 1 is 10 to 20, 1 to 2 is 5 to 6, and 0 to 2 at most 18.
         let packs = [pair(0, 1, 10.0, 20.0), pair(1, 2, 5.0, 6.0), pair(0, 2, 0.0, 18.0)];
         assert_eq!(between(0, 3, packs.as_flattened(), 0.0), [(0.0, 0.0), (10.0, 13.0), (15.0, 18.0)]);
@@ -130,12 +130,12 @@ mod tests {
     }
 
     #[test]
-    fn a_circle_that_asks_for_more_is_named() {
+    fn an_unsatisfiable_cycle_is_named() {
         let rule = |from, to, by| Rule { from, to, by };
         let rules = [rule(0, 1, 5.0), rule(1, 2, -1.0), rule(3, 0, 9.0), rule(2, 1, 2.0), rule(2, 0, -9.0)];
-        let mut circle = raise(&mut [0.0; 4], &rules, 0.0).expect_err("it goes round for ever");
-        circle.sort_unstable();
-        assert_eq!(circle, [1, 3]);
+        let mut cycle = raise(&mut [0.0; 4], &rules, 0.0).expect_err("it goes round for ever");
+        cycle.sort_unstable();
+        assert_eq!(cycle, [1, 3]);
         assert_eq!(raise(&mut [0.0; 4], &rules[..3], 0.0), Ok(()));
     }
 

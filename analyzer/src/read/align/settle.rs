@@ -21,9 +21,9 @@ pub(super) fn settle(clocks: &mut [Correction], spans: &[Span], groups: &[usize]
     };
     let mut rules: Vec<Rule<i128>> = rules.filter(can_hold).flatten().collect();
     let mut parts = vec![0; clocks.len()];
-    while let Err(mut circle) = raise(&mut parts, &rules, 0) {
-        circle.sort();
-        for place in circle.into_iter().rev() {
+    while let Err(mut cycle) = raise(&mut parts, &rules, 0) {
+        cycle.sort();
+        for place in cycle.into_iter().rev() {
             rules.swap_remove(place);
         }
         parts.fill(0);

@@ -137,7 +137,7 @@ fn a_part_of_a_ns_makes_no_message_early() {
 }
 
 #[test]
-fn clocks_are_not_said_to_differ_more_than_clocks_do() {
+fn clocks_are_not_reported_to_differ_more_than_clocks_do() {
     let steady = Machine::default();
     let machines = [steady, steady, steady, Machine { ppm: 300.0, ..steady }];
     // What is known of three of them comes round a circle, and the fourth hardly answers.
@@ -164,7 +164,7 @@ fn clocks_are_not_said_to_differ_more_than_clocks_do() {
 }
 
 #[test]
-fn hours_of_a_circle_make_no_message_early() {
+fn hours_of_a_cycle_make_no_message_early() {
     let machine = |ppm| Machine { ppm, ..Machine::default() };
     let machines = [machine(0.0), machine(100.0), machine(-50.0)];
     for n in 0..500 {
@@ -188,7 +188,7 @@ fn times_since_1970_are_moved_to_the_ns() {
 }
 
 #[test]
-fn a_clock_that_was_set_is_told_and_the_others_are_as_sure_as_without_it() {
+fn a_clock_that_was_set_is_reported_and_the_others_are_as_sure_as_without_it() {
     let steady = Machine::default();
     let set = Machine { set: Some((500 * MS, 3 * MS)), ..steady };
     let pairs = [(0, 1), (1, 0), (0, 2), (2, 1), (1, 2), (2, 0)];
@@ -248,7 +248,7 @@ proptest! {
     #![proptest_config(cases(400))]
 
     #[test]
-    fn no_clock_is_further_off_than_is_said_and_no_message_too_early(
+    fn no_clock_is_further_off_than_reported_and_no_message_too_early(
         machines in machines(),
         messages in prop::collection::vec((0_usize..6, 1_usize..5, 0_u64..100_000_000_000, lasting()), 1..80),
     ) {

@@ -52,7 +52,7 @@ impl Growing {
 }
 
 /// What events say, and when.
-fn told(trace: &Trace) -> Vec<(u64, String)> {
+fn messages(trace: &Trace) -> Vec<(u64, String)> {
     trace.events().map(|event| (event.ts(), crate::report::log::describe(event))).collect()
 }
 
@@ -72,10 +72,10 @@ fn what_comes_piece_by_piece_is_all_there_is() {
             let bytes = records.checked_sub(1).map_or(0, |last| ends[last]);
             growing.commit(chunk, bytes);
         }
-        all.extend(told(&run.next(None).expect("a trace")));
+        all.extend(messages(&run.next(None).expect("a trace")));
     }
     let (trace, _) = read::read(&[growing.path()]).expect("a trace");
-    let mut expected = told(&trace);
+    let mut expected = messages(&trace);
     expected.sort();
     all.sort();
     assert!(all.len() > 20_000 && all == expected, "{} events of {}", all.len(), expected.len());
@@ -87,14 +87,14 @@ fn what_comes_piece_by_piece_is_all_there_is() {
 }
 
 /// A trace of one task's lines, after a moment by which events count as old.
-fn story(lines: &str) -> Image {
+fn image_of(lines: &str) -> Image {
     let text = format!("{{\"peerscope\":1,\"unit\":\"ns\",\"meta\":{{\"monotonic_start\":1000}}}}\n{lines}");
     peerscope_format::json::read(&mut text.as_bytes()).expect("a trace").0
 }
 
 #[test]
 fn events_are_held_back_until_they_are_a_little_old() {
-    let image = story(
+    let image = image_of(
         r#"{"ts":1,"peer":1,"task":7,"kind":"task.begin","name":"ticker"}
 {"ts":100000000,"peer":1,"task":7,"term":3,"kind":"log","msg":"old"}
 {"ts":200000000,"peer":1,"task":7,"term":4,"kind":"log","msg":"young"}
@@ -127,7 +127,7 @@ fn events_are_held_back_until_they_are_a_little_old() {
 }
 
 #[test]
-fn a_file_may_come_later_and_what_is_none_is_told() {
+fn a_file_may_come_later_and_an_invalid_one_is_reported() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("run.pscope");
     let mut run = Follow::new(&path);
@@ -143,11 +143,11 @@ fn a_file_may_come_later_and_what_is_none_is_told() {
     // In a folder it is left alone.
     let mut run = Follow::new(folder.path());
     assert!(run.next(None).expect("it waits").is_empty());
-    let mut growing = Growing::new(&story("{\"ts\":5,\"task\":1,\"kind\":\"log\",\"msg\":\"here\"}\n"));
+    let mut growing = Growing::new(&image_of("{\"ts\":5,\"task\":1,\"kind\":\"log\",\"msg\":\"here\"}\n"));
     let all = growing.chunks[0].1;
     growing.commit(0, all);
     fs::rename(growing.path(), folder.path().join("late.pscope")).expect("the same file system");
-    assert_eq!(told(&run.next(None).expect("a trace")), [(5, "here".to_owned())]);
+    assert_eq!(messages(&run.next(None).expect("a trace")), [(5, "here".to_owned())]);
     assert_eq!(run.files(), [folder.path().join("late.pscope")]);
 }
 

@@ -35,7 +35,7 @@ fn next_line(program: &Program, mut steps: VecDeque<usize>, task: usize) -> Stri
     // The header stands before the first; and with its first deed a task says that it begins.
     let written = planned.checked_sub(1).map_or(1, |last| run.steps[last]);
     let begins = |line: &&str| line.contains(r#""task.begin""#) || line.contains(r#""rpc.recv""#);
-    let line = run.story.lines().skip(written).find(|line| !begins(line)).unwrap_or_default();
+    let line = run.jsonl.lines().skip(written).find(|line| !begins(line)).unwrap_or_default();
     line.split_once(',').map_or_else(String::new, |(_, rest)| rest.to_owned())
 }
 
@@ -45,7 +45,7 @@ fn are_brought_about(programs: &impl Strategy<Value = Program>) {
     for _ in 0..3_000 {
         let (program, schedule) = (programs, schedules()).new_tree(&mut runner).expect("there are programs").current();
         let run = run_scheduled(&program, &schedule);
-        let trace = trace_from_jsonl(&run.story);
+        let trace = trace_from_jsonl(&run.jsonl);
         for race in all_races(&Facts::new(&trace, &[])) {
             let tasks: BTreeSet<usize> = race.accesses.iter().map(|event| task(trace.event(*event))).collect();
             let steps = steps(&trace, &run, &race.last, &tasks);
@@ -54,7 +54,7 @@ fn are_brought_about(programs: &impl Strategy<Value = Program>) {
                 let next = next_line(&program, steps.clone(), task(access));
                 let is_access = next.contains(&format!(r#""src":"{}""#, access.src().unwrap_or_default()))
                     && next.contains(&format!(r#""kind":"{}""#, access.kind_name()));
-                assert!(is_access, "task {} does {next}\ninstead of {access:?} in\n{}", task(access), run.story);
+                assert!(is_access, "task {} does {next}\ninstead of {access:?} in\n{}", task(access), run.jsonl);
             }
             brought_about += 1;
         }

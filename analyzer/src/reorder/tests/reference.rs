@@ -140,7 +140,7 @@ impl<'t> Small<'t> {
     }
 
     /// Locks of which each is held by somebody who is about to ask for the next.
-    pub(super) fn circles(&self, now: &Now, found: &mut BTreeSet<BTreeSet<String>>) {
+    pub(super) fn cycles(&self, now: &Now, found: &mut BTreeSet<BTreeSet<String>>) {
         let wants = |line: usize| {
             let event = self.trace.event(*self.lines[line].get(now.done[line])?);
             match event.body() {
@@ -221,7 +221,7 @@ fn it_finds_all_races_of_this_order_and_none_that_no_order_has() {
         let new = (sharing_programs(), schedules()).new_tree(&mut runner);
         let (program, schedule) = new.expect("there are programs").current();
         let run = run_scheduled(&program, &schedule);
-        let trace = trace_from_jsonl(&run.story);
+        let trace = trace_from_jsonl(&run.jsonl);
         let small = Small::new(&trace);
         if small.choices() > MOST {
             continue;
@@ -234,9 +234,9 @@ fn it_finds_all_races_of_this_order_and_none_that_no_order_has() {
             (name(race.variable), one.clone().min(other.clone()), one.max(other))
         };
         let found: BTreeSet<Place> = all_races(&Facts::new(&trace, &[])).iter().map(place).collect();
-        assert_eq!(found, small.in_this_order(Small::races), "in\n{}", run.story);
+        assert_eq!(found, small.in_this_order(Small::races), "in\n{}", run.jsonl);
         let all = small.in_any_order();
-        assert!(found.is_subset(&all), "{found:?} are not all in {all:?} of\n{}", run.story);
+        assert!(found.is_subset(&all), "{found:?} are not all in {all:?} of\n{}", run.jsonl);
         races += found.len();
         in_other_orders += all.len() - found.len();
     }
@@ -265,7 +265,7 @@ fn the_reference_knows_whatever_these_programs_do() {
         let both = (sharing_programs(), crossing_programs()).new_tree(&mut runner).expect("there are programs");
         let (one, other) = both.current();
         for program in [one, other] {
-            let trace = trace_from_jsonl(&run(&program, |_| 0).story);
+            let trace = trace_from_jsonl(&run(&program, |_| 0).jsonl);
             assert!(trace.events().all(|event| event.kind().is_some_and(|kind| known.contains(&kind))));
         }
     }

@@ -34,7 +34,7 @@ fn filters_leave_the_rest_out() {
 }
 
 #[test]
-fn a_line_says_who_and_leaves_out_what_is_absent() {
+fn a_line_names_its_author_and_leaves_out_what_is_absent() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1000000,"peer":0,"task":3,"kind":"task.begin","name":"election timer","daemon":null}

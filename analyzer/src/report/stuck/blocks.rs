@@ -18,9 +18,9 @@ pub(super) struct Block {
     pub(super) title: String,
     pub(super) ink: Ink,
     /// Places in the list of those that wait: the circle, in its order.
-    pub(super) circle: Vec<usize>,
+    pub(super) cycle_tasks: Vec<usize>,
     /// Those behind it, or all, by the beginning of their waits.
-    pub(super) behind: Vec<usize>,
+    pub(super) blocked: Vec<usize>,
 }
 
 /// Keeps `items` in order, but only the first of four or more with the same key. Each comes with the number that it stands in for.
@@ -50,7 +50,7 @@ impl Block {
             (Outlook::Idle, _) => (format!("idle: {title}"), Ink::Strong),
             (Outlook::Continues, _) => (title.into(), Ink::Strong),
         };
-        Block { title, ink, circle: Vec::new(), behind: Vec::new() }
+        Block { title, ink, cycle_tasks: Vec::new(), blocked: Vec::new() }
     }
 }
 
@@ -74,7 +74,7 @@ pub(super) fn blocks(
     let words = Words(facts.trace());
     let places: FxHashMap<TaskId, usize> = waiting.iter().map(|(task, _)| *task).zip(0..).collect();
     let mut blocks: BTreeMap<(u8, (u32, usize)), Block> = BTreeMap::new();
-    let mut in_circle = vec![false; waiting.len()];
+    let mut in_cycle = vec![false; waiting.len()];
     for (number, cycle) in graph.cycles().iter().enumerate() {
         let mut peers: Vec<PeerId> =
             cycle.steps.iter().filter_map(|step| facts.trace().event(step.wait.begin).peer()).collect();
@@ -85,17 +85,18 @@ pub(super) fn blocks(
             1 => format!("cycle: 1 task{of} waits for itself"),
             tasks => format!("cycle: {tasks} tasks{of} wait for each other"),
         };
-        let circle: Vec<usize> = cycle.steps.iter().filter_map(|step| places.get(&step.wait.task).copied()).collect();
-        circle.iter().for_each(|place| in_circle[*place] = true);
-        let outlooks = circle.iter().map(|place| waiting[*place].1.outlook);
+        let cycle_tasks: Vec<usize> =
+            cycle.steps.iter().filter_map(|step| places.get(&step.wait.task).copied()).collect();
+        cycle_tasks.iter().for_each(|place| in_cycle[*place] = true);
+        let outlooks = cycle_tasks.iter().map(|place| waiting[*place].1.outlook);
         let outlook = outlooks.min_by_key(|outlook| rank(*outlook)).unwrap_or(Outlook::Continues);
         let root = Root::Cycle(number);
-        blocks.insert((rank(outlook), block_of(root)), Block { circle, ..Block::new(&title, root, outlook) });
+        blocks.insert((rank(outlook), block_of(root)), Block { cycle_tasks, ..Block::new(&title, root, outlook) });
     }
-    for (place, (task, note)) in waiting.iter().enumerate().filter(|(place, _)| !in_circle[*place]) {
+    for (place, (task, note)) in waiting.iter().enumerate().filter(|(place, _)| !in_cycle[*place]) {
         let Some(stuck) = graph.of(*task) else { continue };
         let new = || Block::new(&heading(facts.trace(), stuck.root, from_slots), stuck.root, note.outlook);
-        blocks.entry((rank(note.outlook), block_of(stuck.root))).or_insert_with(new).behind.push(place);
+        blocks.entry((rank(note.outlook), block_of(stuck.root))).or_insert_with(new).blocked.push(place);
     }
     blocks.into_values().collect()
 }

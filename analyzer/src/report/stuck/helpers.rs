@@ -9,31 +9,31 @@ use crate::facts::{Facts, Wait, WaitGraph, WaitOn};
 use crate::model::{Event, EventId};
 use crate::text::duration::timestamp;
 
-/// By what is waited for: the last deed that ended such a wait, or would have.
-pub(super) struct LastDeeds {
+/// By what is waited for: the last operation that ended such a wait, or would have.
+pub(super) struct LastWakers {
     last: FxHashMap<WaitOn, Option<EventId>>,
     /// The traffic of a socket is not recorded, so these are the waits for one.
     sockets: FxHashMap<WaitOn, Wait>,
 }
 
-impl LastDeeds {
+impl LastWakers {
     /// Those up to `at`, for all who wait in `graph`.
-    pub(super) fn of(facts: &Facts<'_>, graph: &WaitGraph, at: EventId) -> LastDeeds {
+    pub(super) fn of(facts: &Facts<'_>, graph: &WaitGraph, at: EventId) -> LastWakers {
         let trace = facts.trace();
-        let for_anybody = |on: &WaitOn| {
+        let any_task_can_end = |on: &WaitOn| {
             matches!(on, WaitOn::Channel { .. } | WaitOn::Condition(_) | WaitOn::Group(_) | WaitOn::Semaphore(_))
         };
-        let sought = graph.stuck().iter().map(|stuck| stuck.wait.on).filter(for_anybody);
+        let sought = graph.stuck().iter().map(|stuck| stuck.wait.on).filter(any_task_can_end);
         let mut last: FxHashMap<WaitOn, Option<EventId>> = sought.map(|on| (on, None)).collect();
         let kinds = [Kind::ChanSent, Kind::ChanReceived, Kind::CondNotify, Kind::GroupDone, Kind::SemRelease];
-        let deeds = if last.is_empty() { None } else { Some(trace.events_of(&kinds)) };
-        for event in deeds.into_iter().flatten().take_while(|event| event.id() <= at) {
+        let wakeups = if last.is_empty() { None } else { Some(trace.events_of(&kinds)) };
+        for event in wakeups.into_iter().flatten().take_while(|event| event.id() <= at) {
             if let Some(known) = ends(event).and_then(|on| last.get_mut(&on)) {
                 *known = Some(event.id());
             }
         }
         let sockets = graph.stuck().iter().filter(|stuck| facts.sockets().of(stuck.wait.on).is_some());
-        LastDeeds { last, sockets: sockets.map(|stuck| (stuck.wait.on, stuck.wait)).collect() }
+        LastWakers { last, sockets: sockets.map(|stuck| (stuck.wait.on, stuck.wait)).collect() }
     }
 
     /// What is known of those who could end the wait for `on` that began with `begin`.
@@ -62,7 +62,7 @@ impl LastDeeds {
     }
 }
 
-/// Whose wait such a deed can end.
+/// Whose wait such an operation can end.
 fn ends(event: Event<'_>) -> Option<WaitOn> {
     let (file, tables) = (event.source(), event.trace().tables());
     let is_ok = |outcome: Option<&str>| outcome.is_none_or(|outcome| outcome == "ok");

@@ -92,9 +92,9 @@ mod tests {
 
     const SECOND: u64 = 1_000_000_000;
 
-    /// Whether a stall of 5 s is told of `story` at each of these seconds, one after the other.
-    fn told(story: &str, seconds: &[u64]) -> Vec<bool> {
-        let trace = trace_from_jsonl(story);
+    /// Whether a stall of 5 s is told of `jsonl` at each of these seconds, one after the other.
+    fn reported(jsonl: &str, seconds: &[u64]) -> Vec<bool> {
+        let trace = trace_from_jsonl(jsonl);
         let mut stalls = Stalls::new(5 * SECOND);
         let mut look =
             |now: &u64| stalls.are_new_in(&StuckReport::live(&trace, &[], &[Some(now * SECOND)], Evidence::Events));
@@ -103,39 +103,39 @@ mod tests {
 
     #[test]
     fn a_deadlock_is_a_stall_though_others_go_on() {
-        let story = r#"
+        let jsonl = r#"
             {"ts":1000000000,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
             {"ts":1000000000,"peer":0,"task":1,"kind":"lock.wait","lock":"raft"}
             {"ts":2000000000,"peer":0,"task":2,"kind":"log","msg":"heartbeat"}
             {"ts":9000000000,"peer":0,"task":2,"kind":"log","msg":"heartbeat"}
         "#;
-        assert_eq!(told(story, &[5, 6, 7, 60]), [false, true, false, false], "once, when it has lasted 5 s");
+        assert_eq!(reported(jsonl, &[5, 6, 7, 60]), [false, true, false, false], "once, when it has lasted 5 s");
     }
 
     #[test]
     fn tasks_that_pile_up_behind_a_hang_are_not_a_new_one() {
-        let story = r#"
+        let jsonl = r#"
             {"ts":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
             {"ts":0,"task":1,"kind":"lock.wait","lock":"raft"}
             {"ts":4000000000,"task":3,"kind":"lock.wait","lock":"raft"}
         "#;
-        assert_eq!(told(story, &[6, 8, 10, 15]), [true, false, false, false]);
+        assert_eq!(reported(jsonl, &[6, 8, 10, 15]), [true, false, false, false]);
     }
 
     #[test]
     fn a_slow_lock_holder_is_not_a_hang() {
-        let story = r#"
+        let jsonl = r#"
             {"ts":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
             {"ts":0,"task":2,"kind":"lock.wait","lock":"raft"}
         "#;
-        assert_eq!(told(story, &[60]), [false]);
+        assert_eq!(reported(jsonl, &[60]), [false]);
     }
 
     #[test]
     fn a_worker_is_idle_while_another_task_can_send() {
         let worker = r#"{"ts":0,"task":1,"kind":"chan.recv","chan":"work"}"#;
-        assert_eq!(told(worker, &[4, 60, 61]), [false, true, false], "there is no other task");
-        let with = |other: &str| told(&format!("{worker}\n{other}"), &[60]);
+        assert_eq!(reported(worker, &[4, 60, 61]), [false, true, false], "there is no other task");
+        let with = |other: &str| reported(&format!("{worker}\n{other}"), &[60]);
         assert_eq!(with(r#"{"ts":0,"task":2,"kind":"log","msg":"at work"}"#), [false]);
         assert_eq!(with(r#"{"ts":0,"task":2,"kind":"sleep","for":99}"#), [false]);
         assert_eq!(with(r#"{"ts":0,"task":2,"kind":"chan.recv","chan":"other"}"#), [true]);
@@ -201,10 +201,10 @@ mod tests {
 
     #[test]
     fn a_daemon_may_wait_forever() {
-        let story = r#"
+        let jsonl = r#"
             {"ts":0,"task":2,"kind":"task.begin","daemon":true}
             {"ts":0,"task":2,"kind":"chan.recv","chan":"work"}
         "#;
-        assert_eq!(told(story, &[60]), [false]);
+        assert_eq!(reported(jsonl, &[60]), [false]);
     }
 }

@@ -20,7 +20,7 @@ fn text(at: Option<EventId>) -> String {
 }
 
 #[test]
-fn every_waiting_task_says_where_since_when_and_for_whom() {
+fn every_waiting_task_shows_where_since_when_and_for_whom() {
     let expected = "\
 2 tasks wait, 0 not waiting, at 5.000 ms (event 5)
 
@@ -34,7 +34,7 @@ blocked by the cycle
 }
 
 #[test]
-fn a_circle_is_told_once_and_each_hop_has_its_line() {
+fn a_cycle_is_reported_once_and_each_hop_has_its_line() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1000000,"peer":0,"task":1,"kind":"lock.acquire","lock":"a","seq":1,"src":"bank.rs:1"}
@@ -78,29 +78,29 @@ fn at_an_earlier_moment_less_had_happened() {
 }
 
 #[test]
-fn of_many_tasks_that_do_not_wait_the_first_are_told_within_the_width() {
+fn the_first_of_many_running_tasks_are_listed_within_the_width() {
     let name = "a task with a long name, in a file ".repeat(3);
-    let mut story = String::new();
+    let mut jsonl = String::new();
     for task in 0..24 {
         let (begin, src) = ("task.begin", "samples/src/some/where/deep/below/raft.rs:40");
-        story.push_str(&format!(
+        jsonl.push_str(&format!(
             "{{\"ts\":{task},\"peer\":0,\"task\":{task},\"kind\":\"{begin}\",\"name\":\"{name}\",\"src\":\"{src}\"}}\n"
         ));
     }
-    story.push_str(r#"{"ts":90,"peer":0,"task":23,"kind":"lock.acquire","lock":"mu"}"#);
-    let trace = trace_from_jsonl(&story);
+    jsonl.push_str(r#"{"ts":90,"peer":0,"task":23,"kind":"lock.acquire","lock":"mu"}"#);
+    let trace = trace_from_jsonl(&jsonl);
     let mut out = Vec::new();
     StuckReport::new(&trace, &[], None).write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
     let text = String::from_utf8(out).expect("UTF-8");
     assert!(text.lines().all(|line| line.chars().count() <= WIDTH), "{text}");
     assert!(text.ends_with("  and 14 more, see --format json\n"), "{text}");
-    let told: Vec<_> = text.lines().filter(|line| line.starts_with("  task ")).collect();
-    assert_eq!(told.len(), MAX_RUNNING, "{text}");
-    assert!(told[0].contains("` (23)"), "who holds a lock stands first: {text}");
+    let shown: Vec<_> = text.lines().filter(|line| line.starts_with("  task ")).collect();
+    assert_eq!(shown.len(), MAX_RUNNING, "{text}");
+    assert!(shown[0].contains("` (23)"), "who holds a lock stands first: {text}");
 }
 
 #[test]
-fn panics_are_told_with_what_was_held() {
+fn panics_are_reported_with_what_was_held() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":0,"peer":0,"task":1,"kind":"lock.new","lock":1,"name":"raft"}
@@ -125,7 +125,7 @@ earlier panics
 }
 
 #[test]
-fn who_waits_for_anybody_learns_who_came_last() {
+fn a_wait_that_any_task_can_end_names_the_last_to_do_so() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1000000,"task":1,"kind":"chan.send","chan":"c","src":"main.rs:2"}

@@ -91,8 +91,9 @@ fn witnesses(
     let sources = witnesses.iter().map(|witness| source(witness).chars().count()).max().unwrap_or(0);
     let lanes = Lanes::new(witnesses);
     let margin = indent + 4 + stamps + 2 + if several { 4 } else { 0 } + lanes.width();
-    let room = WITNESS_WIDTH.saturating_sub(margin + 2 + sources).max(MIN_TEXT);
-    let lines: Vec<Vec<String>> = witnesses.iter().map(|witness| wrap(&clip(&witness.text, MAX_TITLE), room)).collect();
+    let available = WITNESS_WIDTH.saturating_sub(margin + 2 + sources).max(MIN_TEXT);
+    let lines: Vec<Vec<String>> =
+        witnesses.iter().map(|witness| wrap(&clip(&witness.text, MAX_TITLE), available)).collect();
     let width = lines.iter().flatten().map(|line| line.chars().count()).max().unwrap_or(0);
     let omitted = limit / 2..witnesses.len().saturating_sub(limit / 2);
     let mut quoted = Vec::new();
@@ -131,7 +132,7 @@ fn excerpts<'w>(
     quoted: &mut Vec<(&'w str, &'w str)>,
 ) -> io::Result<()> {
     let Some(src) = &witness.src else { return Ok(()) };
-    let room = WITNESS_WIDTH.saturating_sub(margin + 2).max(MIN_TEXT);
+    let available = WITNESS_WIDTH.saturating_sub(margin + 2).max(MIN_TEXT);
     let mut caller = "";
     for (src, excerpt) in [(src, &witness.excerpt)].into_iter().chain(witness.via.iter().map(|(src, line)| (src, line)))
     {
@@ -142,7 +143,7 @@ fn excerpts<'w>(
                 pen.line(Ink::Faint, format_args!("{:margin$}at {src}, called from {caller}", ""))?;
             }
             if let Some(line) = excerpt {
-                pen.line(Ink::Faint, format_args!("{:margin$}| {}", "", clip(line, room)))?;
+                pen.line(Ink::Faint, format_args!("{:margin$}| {}", "", clip(line, available)))?;
             }
         }
         caller = src;

@@ -1,4 +1,4 @@
-//! The machine: one deed at a time, of whomever the schedule chooses.
+//! The machine: one operation at a time, of whomever the schedule chooses.
 
 mod channels;
 mod objects;
@@ -7,18 +7,18 @@ use std::collections::BTreeMap;
 use std::fmt::{Arguments, Write as _};
 
 use self::objects::{Channel, Condition, Group, Lock, Semaphore};
-use super::{Deed, Program};
+use super::{Op, Program};
 
 /// What came of a run.
 #[derive(Debug)]
 pub(crate) struct Run {
     /// Its trace, one JSON object a line, without an end of the process.
-    pub(crate) story: String,
+    pub(crate) jsonl: String,
     /// Whoever waits for something that nobody can bring about any more. The run is over when nobody else is left.
     pub(crate) blocked: Vec<usize>,
     /// Who of them waits for whom: for holders of a lock, for the end of a task, for the handler of a call.
     pub(crate) needs: Vec<(usize, usize)>,
-    /// How many lines the story had after each step. A deed of several lines is written at once.
+    /// How many lines the trace had after each step. An operation of several lines is written at once.
     pub(crate) steps: Vec<usize>,
     /// Whose step each was.
     pub(crate) by: Vec<usize>,
@@ -55,15 +55,15 @@ pub(crate) fn run_by(program: &Program, mut choose: impl FnMut(&[usize]) -> usiz
         (0..program.tasks.len()).filter(|task| !matches!(machine.tasks[*task].state, State::New | State::Ended));
     let blocked: Vec<usize> = blocked.collect();
     let needs = blocked.iter().flat_map(|task| machine.needed_by(*task).into_iter().map(|other| (*task, other)));
-    Run { needs: needs.collect(), blocked, steps, by, story: machine.story, follows: machine.follows }
+    Run { needs: needs.collect(), blocked, steps, by, jsonl: machine.jsonl, follows: machine.follows }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     New,
-    /// Its next deed is yet to begin.
+    /// Its next operation is yet to begin.
     Ready,
-    /// It has begun its next deed, and must wait.
+    /// It has begun its next operation, and must wait.
     Waiting,
     /// It was notified (by which notify), and wants its lock back.
     Woken(u64),
@@ -101,7 +101,7 @@ const LIMIT: u64 = 5000;
 
 struct Machine<'p> {
     program: &'p Program,
-    story: String,
+    jsonl: String,
     now: u64,
     /// The events by which calls were sent.
     calls: Vec<usize>,
@@ -134,7 +134,7 @@ impl<'p> Machine<'p> {
         };
         let mut machine = Machine {
             program,
-            story: "{\"peerscope\":1,\"unit\":\"ns\",\"meta\":{\"tasks\":\"all\"}}\n".to_owned(),
+            jsonl: "{\"peerscope\":1,\"unit\":\"ns\",\"meta\":{\"tasks\":\"all\"}}\n".to_owned(),
             now: 0,
             calls: Vec::new(),
             tasks: (0..program.tasks.len()).map(task).collect(),
@@ -149,21 +149,21 @@ impl<'p> Machine<'p> {
         };
         for (channel, capacity) in program.capacities.iter().enumerate() {
             let capacity = capacity.map_or_else(String::new, |capacity| format!(",\"capacity\":{capacity}"));
-            machine.say(0, format_args!(r#""chan.new","chan":{channel}{capacity}"#));
+            machine.emit(0, format_args!(r#""chan.new","chan":{channel}{capacity}"#));
         }
         for (lock, queues) in program.queues.iter().enumerate() {
             let policy = if *queues { "writer-first" } else { "reader-first" };
-            machine.say(0, format_args!(r#""lock.new","lock":{lock},"rw":true,"policy":"{policy}""#));
+            machine.emit(0, format_args!(r#""lock.new","lock":{lock},"rw":true,"policy":"{policy}""#));
         }
         machine
     }
 
-    /// Writes an event of `task`; its line in the source is the place of its deed.
-    fn say(&mut self, task: usize, rest: Arguments<'_>) {
+    /// Writes an event of `task`; its line in the source is the place of its operation.
+    fn emit(&mut self, task: usize, rest: Arguments<'_>) {
         let peer = self.program.tasks[task].peer.map_or_else(String::new, |peer| format!("\"peer\":{peer},"));
         let line = self.tasks[task].next;
         let _ = writeln!(
-            self.story,
+            self.jsonl,
             r#"{{"ts":{},{peer}"task":{task},"src":"task{task}.rs:{line}","kind":{rest}}}"#,
             self.now
         );
@@ -178,20 +178,20 @@ impl<'p> Machine<'p> {
         self.tasks[task].hears.extend(givers);
     }
 
-    fn deed(&self, task: usize) -> Option<Deed> {
-        self.program.tasks[task].deeds.get(self.tasks[task].next).copied()
+    fn op(&self, task: usize) -> Option<Op> {
+        self.program.tasks[task].ops.get(self.tasks[task].next).copied()
     }
 
     fn can_go_on(&self, task: usize) -> bool {
         let of = &self.tasks[task];
-        match (of.state, self.deed(task)) {
+        match (of.state, self.op(task)) {
             (State::New | State::Ended, _) => false,
             (State::Ready | State::Woken(_), _) => true,
-            (State::Relocking, Some(Deed::Wait { lock, .. })) => self.is_free(lock, false),
+            (State::Relocking, Some(Op::Wait { lock, .. })) => self.is_free(lock, false),
             (State::Relocking, _) => false,
             // Its time may be over.
-            (State::Waiting, Some(Deed::TryLock { .. } | Deed::Wait { limit: true, .. })) => true,
-            (State::Waiting, Some(deed)) => self.can_end(task, deed),
+            (State::Waiting, Some(Op::TryLock { .. } | Op::Wait { limit: true, .. })) => true,
+            (State::Waiting, Some(op)) => self.can_end(task, op),
             (State::Waiting, None) => false,
         }
     }
@@ -202,11 +202,11 @@ impl<'p> Machine<'p> {
             let holds = |other: &usize| self.tasks[*other].holds.iter().any(|(lock, ..)| *lock == wanted);
             (0..self.tasks.len()).filter(holds).collect()
         };
-        match (self.tasks[task].state, self.deed(task)) {
-            (State::Waiting, Some(Deed::Lock { lock, .. })) | (State::Relocking, Some(Deed::Wait { lock, .. })) => {
+        match (self.tasks[task].state, self.op(task)) {
+            (State::Waiting, Some(Op::Lock { lock, .. })) | (State::Relocking, Some(Op::Wait { lock, .. })) => {
                 holders(lock)
             }
-            (_, Some(Deed::Join { task: other } | Deed::Call { handler: other })) => vec![other],
+            (_, Some(Op::Join { task: other } | Op::Call { handler: other })) => vec![other],
             _ => Vec::new(),
         }
     }
@@ -218,22 +218,22 @@ impl<'p> Machine<'p> {
 
     /// Whether somebody waits to have the lock for himself.
     fn is_wanted_alone(&self, wanted: usize) -> bool {
-        (0..self.tasks.len()).any(|task| match (self.tasks[task].state, self.deed(task)) {
-            (State::Waiting, Some(Deed::Lock { lock, shared: false } | Deed::TryLock { lock }))
-            | (State::Relocking, Some(Deed::Wait { lock, .. })) => lock == wanted,
+        (0..self.tasks.len()).any(|task| match (self.tasks[task].state, self.op(task)) {
+            (State::Waiting, Some(Op::Lock { lock, shared: false } | Op::TryLock { lock }))
+            | (State::Relocking, Some(Op::Wait { lock, .. })) => lock == wanted,
             _ => false,
         })
     }
 
-    /// Whether a deed that has begun (or is about to) can end now.
-    fn can_end(&self, task: usize, deed: Deed) -> bool {
+    /// Whether an operation that has begun (or is about to) can end now.
+    fn can_end(&self, task: usize, op: Op) -> bool {
         let channel = |channel: usize| self.channels.get(&channel).cloned().unwrap_or_default();
-        match deed {
-            Deed::Lock { lock, shared } => self.is_free(lock, shared),
-            Deed::TryLock { lock } => self.is_free(lock, false),
+        match op {
+            Op::Lock { lock, shared } => self.is_free(lock, shared),
+            Op::TryLock { lock } => self.is_free(lock, false),
             // A notify takes it out of this state.
-            Deed::Wait { .. } => false,
-            Deed::Send { channel: number } => {
+            Op::Wait { .. } => false,
+            Op::Send { channel: number } => {
                 let (of, offer) = (channel(number), self.tasks[task].offers);
                 match (self.program.capacities[number], offer) {
                     (None, _) => true,
@@ -243,85 +243,83 @@ impl<'p> Machine<'p> {
                     (Some(capacity), _) => of.closed || of.sent - of.received < capacity as u64,
                 }
             }
-            Deed::Receive { channel } => self.has_something(channel),
+            Op::Receive { channel } => self.has_something(channel),
             // The time is up when the task has waited a while.
-            Deed::Select { timer } => {
+            Op::Select { timer } => {
                 let waits = self.tasks[task].state == State::Waiting;
                 timer && waits || (0..self.program.capacities.len()).any(|channel| self.has_something(channel))
             }
-            Deed::Take { semaphore } => self.semaphores.get(&semaphore).copied().unwrap_or_default().permits > 0,
-            Deed::Await { group } => self.groups.get(&group).is_none_or(|of| match self.tasks[task].state {
+            Op::Take { semaphore } => self.semaphores.get(&semaphore).copied().unwrap_or_default().permits > 0,
+            Op::Await { group } => self.groups.get(&group).is_none_or(|of| match self.tasks[task].state {
                 State::Waiting => of.zeros > self.tasks[task].zeros,
                 _ => of.count == 0,
             }),
-            Deed::Join { task } => self.tasks[task].state == State::Ended,
-            Deed::Call { .. } => self.tasks[task].call.is_some_and(|(_, answered)| answered),
+            Op::Join { task } => self.tasks[task].state == State::Ended,
+            Op::Call { .. } => self.tasks[task].call.is_some_and(|(_, answered)| answered),
             _ => true,
         }
     }
 
     fn step(&mut self, task: usize) {
         if !std::mem::replace(&mut self.tasks[task].began, true) {
-            self.say(task, format_args!("\"task.begin\""));
+            self.emit(task, format_args!("\"task.begin\""));
             if let Some(call) = self.tasks[task].handles {
                 self.hears(task, [self.calls[call as usize - 1]]);
-                self.say(task, format_args!(r#""rpc.recv","rpc":{call},"method":"Ask""#));
+                self.emit(task, format_args!(r#""rpc.recv","rpc":{call},"method":"Ask""#));
             }
         }
-        let Some(deed) = self.deed(task) else { return self.end(task) };
+        let Some(op) = self.op(task) else { return self.end(task) };
         match self.tasks[task].state {
-            State::Ready if !self.makes_sense(task, deed) => self.tasks[task].next += 1,
-            State::Ready if self.must_wait(task, deed) => {
-                self.begin(task, deed);
+            State::Ready if !self.makes_sense(task, op) => self.tasks[task].next += 1,
+            State::Ready if self.must_wait(task, op) => {
+                self.begin(task, op);
                 if self.tasks[task].state == State::Ready {
                     self.tasks[task].state = State::Waiting;
                 }
             }
-            State::Waiting if matches!(deed, Deed::Wait { .. }) => self.wake(task, deed, None),
+            State::Waiting if matches!(op, Op::Wait { .. }) => self.wake(task, op, None),
             State::Ready | State::Waiting => {
-                self.finish(task, deed);
+                self.finish(task, op);
                 (self.tasks[task].next, self.tasks[task].state) = (self.tasks[task].next + 1, State::Ready);
             }
-            State::Woken(notify) => self.wake(task, deed, Some(notify)),
-            State::Relocking => self.relock(task, deed),
+            State::Woken(notify) => self.wake(task, op, Some(notify)),
+            State::Relocking => self.relock(task, op),
             State::New | State::Ended => {}
         }
     }
 
-    fn makes_sense(&self, task: usize, deed: Deed) -> bool {
+    fn makes_sense(&self, task: usize, op: Op) -> bool {
         let holds = |lock: usize| self.tasks[task].holds.iter().find(|(held, ..)| *held == lock);
-        match deed {
-            Deed::Unlock { lock } => holds(lock).is_some(),
-            Deed::Wait { lock, .. } => holds(lock).is_some_and(|(.., shared)| !shared),
-            Deed::Close { channel } => self.channels.get(&channel).is_none_or(|channel| !channel.closed),
-            Deed::Done { group } => self.groups.get(&group).is_some_and(|group| group.count > 0),
-            Deed::Spawn { task: child } | Deed::Call { handler: child } => self.tasks[child].state == State::New,
-            Deed::Join { task: child } => child != task && self.tasks[child].state != State::New,
+        match op {
+            Op::Unlock { lock } => holds(lock).is_some(),
+            Op::Wait { lock, .. } => holds(lock).is_some_and(|(.., shared)| !shared),
+            Op::Close { channel } => self.channels.get(&channel).is_none_or(|channel| !channel.closed),
+            Op::Done { group } => self.groups.get(&group).is_some_and(|group| group.count > 0),
+            Op::Spawn { task: child } | Op::Call { handler: child } => self.tasks[child].state == State::New,
+            Op::Join { task: child } => child != task && self.tasks[child].state != State::New,
             _ => true,
         }
     }
 
-    fn must_wait(&self, task: usize, deed: Deed) -> bool {
-        matches!(deed, Deed::Wait { .. } | Deed::Call { .. }) || !self.can_end(task, deed)
+    fn must_wait(&self, task: usize, op: Op) -> bool {
+        matches!(op, Op::Wait { .. } | Op::Call { .. }) || !self.can_end(task, op)
     }
 
     /// Writes that `task` waits, and does what others must see of that.
-    fn begin(&mut self, task: usize, deed: Deed) {
-        match deed {
-            Deed::Lock { lock, shared } => {
-                self.say(task, format_args!(r#""lock.wait","lock":{lock},{}"#, mode(shared)))
+    fn begin(&mut self, task: usize, op: Op) {
+        match op {
+            Op::Lock { lock, shared } => self.emit(task, format_args!(r#""lock.wait","lock":{lock},{}"#, mode(shared))),
+            Op::TryLock { lock } => {
+                self.emit(task, format_args!(r#""lock.wait","lock":{lock},{},"for":{LIMIT}"#, mode(false)));
             }
-            Deed::TryLock { lock } => {
-                self.say(task, format_args!(r#""lock.wait","lock":{lock},{},"for":{LIMIT}"#, mode(false)));
-            }
-            Deed::Wait { condition, lock, limit } => {
+            Op::Wait { condition, lock, limit } => {
                 let limit = if limit { format!(",\"for\":{LIMIT}") } else { String::new() };
-                self.say(task, format_args!(r#""cond.wait","cond":{condition},"lock":{lock}{limit}"#));
+                self.emit(task, format_args!(r#""cond.wait","cond":{condition},"lock":{lock}{limit}"#));
                 self.release(task, lock);
                 self.conditions.entry(condition).or_default().waiters.push_back(task);
             }
-            Deed::Send { channel } => {
-                self.say(task, format_args!(r#""chan.send","chan":{channel}"#));
+            Op::Send { channel } => {
+                self.emit(task, format_args!(r#""chan.send","chan":{channel}"#));
                 if self.program.capacities[channel] == Some(0) {
                     let channel = self.channels.entry(channel).or_default();
                     channel.sent += 1;
@@ -329,19 +327,19 @@ impl<'p> Machine<'p> {
                     self.tasks[task].offers = Some(channel.sent);
                 }
             }
-            Deed::Receive { channel } => self.say(task, format_args!(r#""chan.recv","chan":{channel}"#)),
-            Deed::Select { timer } => self.begin_select(task, timer),
-            Deed::Take { semaphore } => self.say(task, format_args!(r#""sem.wait","sem":{semaphore},"n":1"#)),
-            Deed::Await { group } => {
+            Op::Receive { channel } => self.emit(task, format_args!(r#""chan.recv","chan":{channel}"#)),
+            Op::Select { timer } => self.begin_select(task, timer),
+            Op::Take { semaphore } => self.emit(task, format_args!(r#""sem.wait","sem":{semaphore},"n":1"#)),
+            Op::Await { group } => {
                 let of = self.groups.entry(group).or_default().clone();
                 self.tasks[task].zeros = of.zeros;
-                self.say(task, format_args!(r#""group.wait","group":{group},"now":{}"#, of.count));
+                self.emit(task, format_args!(r#""group.wait","group":{group},"now":{}"#, of.count));
             }
-            Deed::Join { task: child } => self.say(task, format_args!(r#""task.join","child":{child}"#)),
-            Deed::Call { handler } => {
+            Op::Join { task: child } => self.emit(task, format_args!(r#""task.join","child":{child}"#)),
+            Op::Call { handler } => {
                 let (call, to) = (self.calls.len() as u64 + 1, self.program.tasks[handler].peer);
                 let to = to.map_or_else(String::new, |to| format!(",\"to\":{to}"));
-                self.say(task, format_args!(r#""rpc.send","rpc":{call},"method":"Ask"{to}"#));
+                self.emit(task, format_args!(r#""rpc.send","rpc":{call},"method":"Ask"{to}"#));
                 self.calls.extend(self.tasks[task].last);
                 self.tasks[task].call = Some((call, false));
                 (self.tasks[handler].state, self.tasks[handler].handles) = (State::Ready, Some(call));
@@ -350,63 +348,63 @@ impl<'p> Machine<'p> {
         }
     }
 
-    /// Does the deed, or ends it if it had to wait.
-    fn finish(&mut self, task: usize, deed: Deed) {
-        match deed {
-            Deed::Lock { lock, shared } => self.acquire(task, lock, shared),
-            Deed::TryLock { lock } if self.is_free(lock, false) => self.acquire(task, lock, false),
-            Deed::TryLock { lock } => {
-                self.say(task, format_args!(r#""lock.acquire","lock":{lock},{},"outcome":"timeout""#, mode(false)));
+    /// Does the operation, or ends it if it had to wait.
+    fn finish(&mut self, task: usize, op: Op) {
+        match op {
+            Op::Lock { lock, shared } => self.acquire(task, lock, shared),
+            Op::TryLock { lock } if self.is_free(lock, false) => self.acquire(task, lock, false),
+            Op::TryLock { lock } => {
+                self.emit(task, format_args!(r#""lock.acquire","lock":{lock},{},"outcome":"timeout""#, mode(false)));
             }
-            Deed::Unlock { lock } => self.release(task, lock),
-            Deed::Notify { condition, all } => self.notify(task, condition, all),
-            Deed::Send { channel } => self.sent(task, channel),
-            Deed::Receive { channel } => self.received(task, channel, None),
-            Deed::Select { .. } => self.end_select(task),
-            Deed::Take { semaphore } => {
+            Op::Unlock { lock } => self.release(task, lock),
+            Op::Notify { condition, all } => self.notify(task, condition, all),
+            Op::Send { channel } => self.sent(task, channel),
+            Op::Receive { channel } => self.received(task, channel, None),
+            Op::Select { .. } => self.end_select(task),
+            Op::Take { semaphore } => {
                 self.semaphores.entry(semaphore).or_default().permits -= 1;
-                self.say(task, format_args!(r#""sem.acquire","sem":{semaphore},"n":1"#));
+                self.emit(task, format_args!(r#""sem.acquire","sem":{semaphore},"n":1"#));
             }
-            Deed::Give { semaphore } => {
+            Op::Give { semaphore } => {
                 self.semaphores.entry(semaphore).or_default().permits += 1;
-                self.say(task, format_args!(r#""sem.release","sem":{semaphore},"n":1"#));
+                self.emit(task, format_args!(r#""sem.release","sem":{semaphore},"n":1"#));
             }
-            Deed::Close { channel } => {
-                self.say(task, format_args!(r#""chan.close","chan":{channel}"#));
+            Op::Close { channel } => {
+                self.emit(task, format_args!(r#""chan.close","chan":{channel}"#));
                 let of = self.channels.entry(channel).or_default();
                 (of.closed, of.closed_at) = (true, self.tasks[task].last);
             }
-            Deed::Add { group } => self.count(task, group, true),
-            Deed::Done { group } => self.count(task, group, false),
-            Deed::Await { group } => {
+            Op::Add { group } => self.count(task, group, true),
+            Op::Done { group } => self.count(task, group, false),
+            Op::Await { group } => {
                 let (seq, done) = self.groups.get(&group).map_or((0, Vec::new()), |of| (of.changes, of.done.clone()));
                 self.hears(task, done);
-                self.say(task, format_args!(r#""group.pass","group":{group},"seq":{seq}"#));
+                self.emit(task, format_args!(r#""group.pass","group":{group},"seq":{seq}"#));
             }
-            Deed::Spawn { task: child } => {
-                self.say(task, format_args!(r#""task.spawn","child":{child}"#));
+            Op::Spawn { task: child } => {
+                self.emit(task, format_args!(r#""task.spawn","child":{child}"#));
                 self.tasks[child].state = State::Ready;
                 self.hears(child, self.tasks[task].last);
             }
-            Deed::Join { task: child } => {
+            Op::Join { task: child } => {
                 self.hears(task, self.tasks[child].last);
-                self.say(task, format_args!(r#""task.joined","child":{child}"#));
+                self.emit(task, format_args!(r#""task.joined","child":{child}"#));
             }
-            Deed::Call { .. } => {
+            Op::Call { .. } => {
                 let call = self.tasks[task].call.take().map_or(0, |(call, _)| call);
-                self.say(task, format_args!(r#""rpc.return","rpc":{call}"#));
+                self.emit(task, format_args!(r#""rpc.return","rpc":{call}"#));
             }
-            Deed::Read { variable } => {
+            Op::Read { variable } => {
                 let version = self.versions.get(&variable).copied().unwrap_or(0);
-                self.say(task, format_args!(r#""var.read","var":{variable},"version":{version}"#));
+                self.emit(task, format_args!(r#""var.read","var":{variable},"version":{version}"#));
             }
-            Deed::Write { variable } => {
+            Op::Write { variable } => {
                 let version = self.versions.entry(variable).or_default();
                 *version += 1;
                 let version = *version;
-                self.say(task, format_args!(r#""var.write","var":{variable},"version":{version}"#));
+                self.emit(task, format_args!(r#""var.write","var":{variable},"version":{version}"#));
             }
-            Deed::Wait { .. } => {}
+            Op::Wait { .. } => {}
         }
     }
 
@@ -422,16 +420,16 @@ impl<'p> Machine<'p> {
         }
         self.hears(task, before);
         self.tasks[task].holds.push((lock, grant, shared));
-        let gives_up = matches!(self.deed(task), Some(Deed::TryLock { .. }));
+        let gives_up = matches!(self.op(task), Some(Op::TryLock { .. }));
         let limit = if gives_up { format!(",\"for\":{LIMIT}") } else { String::new() };
-        self.say(task, format_args!(r#""lock.acquire","lock":{lock},"seq":{grant},{}{limit}"#, mode(shared)));
+        self.emit(task, format_args!(r#""lock.acquire","lock":{lock},"seq":{grant},{}{limit}"#, mode(shared)));
     }
 
     fn release(&mut self, task: usize, lock: usize) {
         let holds = &mut self.tasks[task].holds;
         let Some(place) = holds.iter().rposition(|(held, ..)| *held == lock) else { return };
         let (_, grant, shared) = holds.remove(place);
-        self.say(task, format_args!(r#""lock.release","lock":{lock},"seq":{grant},{}"#, mode(shared)));
+        self.emit(task, format_args!(r#""lock.release","lock":{lock},"seq":{grant},{}"#, mode(shared)));
         let last = self.tasks[task].last;
         let of = self.locks.entry(lock).or_default();
         if shared {
@@ -448,7 +446,7 @@ impl<'p> Machine<'p> {
         let (notify, waiters) = (of.notifies.len() as u64, of.waiters.len());
         let woken: Vec<usize> =
             if all { of.waiters.drain(..).collect() } else { of.waiters.pop_front().into_iter().collect() };
-        self.say(
+        self.emit(
             task,
             format_args!(r#""cond.notify","cond":{condition},"all":{all},"waiters":{waiters},"seq":{notify}"#),
         );
@@ -460,21 +458,21 @@ impl<'p> Machine<'p> {
     }
 
     /// The task was notified, or its time is over.
-    fn wake(&mut self, task: usize, deed: Deed, notify: Option<u64>) {
-        let Deed::Wait { condition, lock, .. } = deed else { return };
+    fn wake(&mut self, task: usize, op: Op, notify: Option<u64>) {
+        let Op::Wait { condition, lock, .. } = op else { return };
         self.conditions.entry(condition).or_default().waiters.retain(|waiter| *waiter != task);
         let why = notify.map_or_else(|| r#""outcome":"timeout""#.to_owned(), |notify| format!("\"seq\":{notify}"));
-        self.say(task, format_args!(r#""cond.wake","cond":{condition},"lock":{lock},{why}"#));
+        self.emit(task, format_args!(r#""cond.wake","cond":{condition},"lock":{lock},{why}"#));
         if self.is_free(lock, false) {
-            self.relock(task, deed);
+            self.relock(task, op);
         } else {
-            self.say(task, format_args!(r#""lock.wait","lock":{lock},{}"#, mode(false)));
+            self.emit(task, format_args!(r#""lock.wait","lock":{lock},{}"#, mode(false)));
             self.tasks[task].state = State::Relocking;
         }
     }
 
-    fn relock(&mut self, task: usize, deed: Deed) {
-        let Deed::Wait { lock, .. } = deed else { return };
+    fn relock(&mut self, task: usize, op: Op) {
+        let Op::Wait { lock, .. } = op else { return };
         self.acquire(task, lock, false);
         (self.tasks[task].next, self.tasks[task].state) = (self.tasks[task].next + 1, State::Ready);
     }
@@ -487,7 +485,7 @@ impl<'p> Machine<'p> {
         of.done.extend(Some(self.now as usize).filter(|_| !more));
         let (now, seq) = (of.count, of.changes);
         let kind = if more { "add" } else { "done" };
-        self.say(task, format_args!(r#""group.{kind}","group":{group},"n":1,"now":{now},"seq":{seq}"#));
+        self.emit(task, format_args!(r#""group.{kind}","group":{group},"n":1,"now":{now},"seq":{seq}"#));
     }
 
     fn end(&mut self, task: usize) {
@@ -495,7 +493,7 @@ impl<'p> Machine<'p> {
             self.release(task, lock);
         }
         if let Some(call) = self.tasks[task].handles {
-            self.say(task, format_args!(r#""rpc.reply","rpc":{call}"#));
+            self.emit(task, format_args!(r#""rpc.reply","rpc":{call}"#));
             let caller = self.tasks.iter_mut().find(|task| task.call == Some((call, false)));
             let reply = self.now as usize - 1;
             if let Some(caller) = caller {
@@ -503,7 +501,7 @@ impl<'p> Machine<'p> {
                 caller.hears.push(reply);
             }
         }
-        self.say(task, format_args!(r#""task.end","how":"ok""#));
+        self.emit(task, format_args!(r#""task.end","how":"ok""#));
         self.tasks[task].state = State::Ended;
     }
 }

@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 
-use super::{Code, Deed, Program};
+use super::{Code, Op, Program};
 
 const TASKS: usize = 5;
 const LOCKS: usize = 3;
@@ -22,20 +22,19 @@ pub(crate) fn nesting_programs() -> impl Strategy<Value = Program> {
 /// Programs of two tasks of which one sends what the other receives, each with or without a lock in hand, and a third that takes the lock
 /// as well.
 pub(crate) fn talking_programs() -> impl Strategy<Value = Program> {
-    let locked =
-        |deeds: &[Deed]| [&[Deed::Lock { lock: 0, shared: false }], deeds, &[Deed::Unlock { lock: 0 }]].concat();
-    let of = move |deed: Deed, how: u8| match how {
-        0 => locked(&[deed]),
-        1 => [vec![deed], locked(&[])].concat(),
-        2 => [locked(&[]), vec![deed]].concat(),
-        _ => vec![deed],
+    let locked = |ops: &[Op]| [&[Op::Lock { lock: 0, shared: false }], ops, &[Op::Unlock { lock: 0 }]].concat();
+    let of = move |op: Op, how: u8| match how {
+        0 => locked(&[op]),
+        1 => [vec![op], locked(&[])].concat(),
+        2 => [locked(&[]), vec![op]].concat(),
+        _ => vec![op],
     };
     let rounds = proptest::collection::vec((0..4_u8, 0..4_u8), 1..5);
     (rounds, 0..3_usize, 0..3_usize).prop_map(move |(rounds, capacity, others)| {
-        let sends = rounds.iter().flat_map(|(how, _)| of(Deed::Send { channel: 0 }, *how)).collect();
-        let receives = rounds.iter().flat_map(|(_, how)| of(Deed::Receive { channel: 0 }, *how)).collect();
-        let starts = (1..4).map(|task| Deed::Spawn { task }).collect();
-        let tasks = [starts, sends, receives, locked(&[]).repeat(others)].map(|deeds| Code { peer: None, deeds });
+        let sends = rounds.iter().flat_map(|(how, _)| of(Op::Send { channel: 0 }, *how)).collect();
+        let receives = rounds.iter().flat_map(|(_, how)| of(Op::Receive { channel: 0 }, *how)).collect();
+        let starts = (1..4).map(|task| Op::Spawn { task }).collect();
+        let tasks = [starts, sends, receives, locked(&[]).repeat(others)].map(|ops| Code { peer: None, ops });
         Program { tasks: tasks.into(), capacities: vec![Some(capacity)], queues: vec![false] }
     })
 }
@@ -43,21 +42,21 @@ pub(crate) fn talking_programs() -> impl Strategy<Value = Program> {
 /// Programs of two to four tasks that do nothing but take locks and access variables, sometimes under a lock and sometimes not.
 pub(crate) fn sharing_programs() -> impl Strategy<Value = Program> {
     let access = (0..2_usize, any::<bool>())
-        .prop_map(|(variable, reads)| if reads { Deed::Read { variable } } else { Deed::Write { variable } });
+        .prop_map(|(variable, reads)| if reads { Op::Read { variable } } else { Op::Write { variable } });
     let phrase = (proptest::option::of((0..2_usize, any::<bool>())), proptest::collection::vec(access, 0..2));
     let phrase = phrase.prop_map(|(lock, accesses)| match lock {
-        Some((lock, shared)) => [vec![Deed::Lock { lock, shared }], accesses, vec![Deed::Unlock { lock }]].concat(),
+        Some((lock, shared)) => [vec![Op::Lock { lock, shared }], accesses, vec![Op::Unlock { lock }]].concat(),
         None => accesses,
     });
     let task = proptest::collection::vec(phrase, 0..4).prop_map(|phrases| phrases.concat());
     (proptest::collection::vec(task, 2..5), any::<bool>()).prop_map(|(mut tasks, joins)| {
         let others = 1..tasks.len();
-        tasks[0].splice(0..0, others.clone().map(|task| Deed::Spawn { task }));
+        tasks[0].splice(0..0, others.clone().map(|task| Op::Spawn { task }));
         if joins {
-            tasks[0].extend(others.map(|task| Deed::Join { task }));
-            tasks[0].push(Deed::Read { variable: 0 });
+            tasks[0].extend(others.map(|task| Op::Join { task }));
+            tasks[0].push(Op::Read { variable: 0 });
         }
-        let tasks = tasks.into_iter().map(|deeds| Code { peer: None, deeds }).collect();
+        let tasks = tasks.into_iter().map(|ops| Code { peer: None, ops }).collect();
         Program { tasks, capacities: Vec::new(), queues: vec![false; 2] }
     })
 }
@@ -68,41 +67,40 @@ pub(crate) fn correct_programs() -> impl Strategy<Value = Program> {
     let section = proptest::collection::vec(proptest::option::of(any::<bool>()), LOCKS).prop_map(|wanted| {
         let taken: Vec<(usize, bool)> =
             wanted.into_iter().enumerate().filter_map(|(lock, shared)| Some((lock, shared?))).collect();
-        let takes = taken.iter().map(|(lock, shared)| Deed::Lock { lock: *lock, shared: *shared });
-        let reads = taken.iter().map(|(variable, _)| Deed::Read { variable: *variable });
+        let takes = taken.iter().map(|(lock, shared)| Op::Lock { lock: *lock, shared: *shared });
+        let reads = taken.iter().map(|(variable, _)| Op::Read { variable: *variable });
         let alone = taken.iter().filter(|(_, shared)| !shared);
-        let writes = alone.map(|(variable, _)| Deed::Write { variable: *variable });
-        let releases = taken.iter().rev().map(|(lock, _)| Deed::Unlock { lock: *lock });
-        takes.chain(reads).chain(writes).chain(releases).collect::<Vec<Deed>>()
+        let writes = alone.map(|(variable, _)| Op::Write { variable: *variable });
+        let releases = taken.iter().rev().map(|(lock, _)| Op::Unlock { lock: *lock });
+        takes.chain(reads).chain(writes).chain(releases).collect::<Vec<Op>>()
     });
     let phrase = prop_oneof![
         4 => section,
-        1 => Just(vec![Deed::Send { channel: 0 }]),
-        1 => Just(vec![Deed::Take { semaphore: 0 }, Deed::Give { semaphore: 0 }]),
+        1 => Just(vec![Op::Send { channel: 0 }]),
+        1 => Just(vec![Op::Take { semaphore: 0 }, Op::Give { semaphore: 0 }]),
     ];
     let task = (any::<bool>(), proptest::collection::vec(phrase, 0..5));
     let capacity = prop_oneof![Just(None), Just(Some(0)), Just(Some(1))];
     (proptest::collection::vec(task, 2..=TASKS), capacity, any::<bool>()).prop_map(|(tasks, capacity, queues)| {
         let mut first = Vec::new();
         let (mut values, mut ends) = (Vec::new(), Vec::new());
-        let mut codes = vec![Code { peer: Some(0), deeds: Vec::new() }];
+        let mut codes = vec![Code { peer: Some(0), ops: Vec::new() }];
         for (task, (is_called, phrases)) in (1..).zip(tasks) {
-            let mut deeds = phrases.concat();
+            let mut ops = phrases.concat();
             if is_called {
                 // Whoever waits for the answer receives nothing meanwhile.
-                deeds.retain(|deed| !matches!(deed, Deed::Send { .. }));
-                first.push(Deed::Call { handler: task });
+                ops.retain(|op| !matches!(op, Op::Send { .. }));
+                first.push(Op::Call { handler: task });
             } else {
-                values.extend(
-                    deeds.iter().filter(|deed| matches!(deed, Deed::Send { .. })).map(|_| Deed::Receive { channel: 0 }),
-                );
-                first.extend([Deed::Add { group: 0 }, Deed::Spawn { task }]);
-                ends.push(Deed::Join { task });
-                deeds.push(Deed::Done { group: 0 });
+                values
+                    .extend(ops.iter().filter(|op| matches!(op, Op::Send { .. })).map(|_| Op::Receive { channel: 0 }));
+                first.extend([Op::Add { group: 0 }, Op::Spawn { task }]);
+                ends.push(Op::Join { task });
+                ops.push(Op::Done { group: 0 });
             }
-            codes.push(Code { peer: Some(usize::from(is_called)), deeds });
+            codes.push(Code { peer: Some(usize::from(is_called)), ops });
         }
-        codes[0].deeds = [first, values, vec![Deed::Await { group: 0 }], ends].concat();
+        codes[0].ops = [first, values, vec![Op::Await { group: 0 }], ends].concat();
         Program { tasks: codes, capacities: vec![capacity], queues: vec![queues; LOCKS] }
     })
 }
@@ -111,30 +109,29 @@ pub(crate) fn correct_programs() -> impl Strategy<Value = Program> {
 pub(crate) fn crossing_programs() -> impl Strategy<Value = Program> {
     let order = Just((0..LOCKS).collect::<Vec<_>>()).prop_shuffle();
     let phrase = (order, any::<[bool; 2]>(), 0..8_u8).prop_map(|(order, shared, how)| {
-        let [outer, inner] = [0, 1].map(|place| Deed::Lock { lock: order[place], shared: shared[place] && how > 3 });
+        let [outer, inner] = [0, 1].map(|place| Op::Lock { lock: order[place], shared: shared[place] && how > 3 });
         let access = match how {
-            0 => vec![Deed::Read { variable: 0 }],
-            1 => vec![Deed::Write { variable: 0 }],
+            0 => vec![Op::Read { variable: 0 }],
+            1 => vec![Op::Write { variable: 0 }],
             _ => Vec::new(),
         };
-        let ends = [1, 0].map(|place| Deed::Unlock { lock: order[place] });
+        let ends = [1, 0].map(|place| Op::Unlock { lock: order[place] });
         [vec![outer, inner], access, ends.into()].concat()
     });
     let task = proptest::collection::vec(phrase, 1..3).prop_map(|phrases| phrases.concat());
     proptest::collection::vec(task, 2..4).prop_map(|mut tasks| {
         // Who shows variables at all shows all of them.
-        let begin =
-            std::iter::once(Deed::Write { variable: 0 }).chain((1..tasks.len()).map(|task| Deed::Spawn { task }));
-        let begin: Vec<Deed> = begin.collect();
+        let begin = std::iter::once(Op::Write { variable: 0 }).chain((1..tasks.len()).map(|task| Op::Spawn { task }));
+        let begin: Vec<Op> = begin.collect();
         tasks[0].splice(0..0, begin);
-        let tasks = tasks.into_iter().map(|deeds| Code { peer: None, deeds }).collect();
+        let tasks = tasks.into_iter().map(|ops| Code { peer: None, ops }).collect();
         Program { tasks, capacities: Vec::new(), queues: vec![false; LOCKS] }
     })
 }
 
-fn programs_of(phrase: impl Strategy<Value = Vec<Deed>>) -> impl Strategy<Value = Program> {
+fn programs_of(phrase: impl Strategy<Value = Vec<Op>>) -> impl Strategy<Value = Program> {
     let code = (proptest::option::of(0..2_usize), proptest::collection::vec(phrase, 0..5))
-        .prop_map(|(peer, phrases)| Code { peer, deeds: phrases.concat() });
+        .prop_map(|(peer, phrases)| Code { peer, ops: phrases.concat() });
     let capacity = prop_oneof![Just(None), Just(Some(0)), Just(Some(1))];
     let (capacities, queues) =
         (proptest::collection::vec(capacity, CHANNELS), proptest::collection::vec(any::<bool>(), LOCKS));
@@ -142,14 +139,12 @@ fn programs_of(phrase: impl Strategy<Value = Vec<Deed>>) -> impl Strategy<Value 
         let count = tasks.len();
         for code in &mut tasks {
             // Nobody starts what is not there.
-            code.deeds.retain(
-                |deed| !matches!(deed, Deed::Call { handler: other } | Deed::Join { task: other } if *other >= count),
-            );
+            code.ops
+                .retain(|op| !matches!(op, Op::Call { handler: other } | Op::Join { task: other } if *other >= count));
         }
-        let called =
-            |task: usize| tasks.iter().flat_map(|code| &code.deeds).any(|deed| *deed == Deed::Call { handler: task });
-        let started: Vec<Deed> = (1..count).filter(|task| !called(*task)).map(|task| Deed::Spawn { task }).collect();
-        tasks[0].deeds.splice(0..0, started);
+        let called = |task: usize| tasks.iter().flat_map(|code| &code.ops).any(|op| *op == Op::Call { handler: task });
+        let started: Vec<Op> = (1..count).filter(|task| !called(*task)).map(|task| Op::Spawn { task }).collect();
+        tasks[0].ops.splice(0..0, started);
         Program { tasks, capacities, queues }
     })
 }
@@ -164,53 +159,53 @@ pub(crate) fn schedules() -> impl Strategy<Value = Vec<u8>> {
     proptest::collection::vec(any::<u8>(), 0..120)
 }
 
-/// A few deeds that often stand together, so that not every program hangs.
-fn phrase() -> impl Strategy<Value = Vec<Deed>> {
+/// A few operations that often stand together, so that not every program hangs.
+fn phrase() -> impl Strategy<Value = Vec<Op>> {
     let lock = 0..LOCKS;
     let inner = prop_oneof![
         Just(Vec::new()),
-        (0..2_usize).prop_map(|variable| vec![Deed::Read { variable }, Deed::Write { variable }]),
-        single().prop_map(|deed| vec![deed]),
+        (0..2_usize).prop_map(|variable| vec![Op::Read { variable }, Op::Write { variable }]),
+        single().prop_map(|op| vec![op]),
     ];
     prop_oneof![
         4 => (lock.clone(), any::<bool>(), inner).prop_map(|(lock, shared, inner)| {
-            [vec![Deed::Lock { lock, shared }], inner, vec![Deed::Unlock { lock }]].concat()
+            [vec![Op::Lock { lock, shared }], inner, vec![Op::Unlock { lock }]].concat()
         }),
         1 => (lock.clone(), any::<bool>()).prop_map(|(lock, limit)| {
-            vec![Deed::Lock { lock, shared: false }, Deed::Wait { condition: 0, lock, limit }, Deed::Unlock { lock }]
+            vec![Op::Lock { lock, shared: false }, Op::Wait { condition: 0, lock, limit }, Op::Unlock { lock }]
         }),
-        1 => lock.clone().prop_map(|lock| vec![Deed::TryLock { lock }, Deed::Unlock { lock }]),
-        4 => single().prop_map(|deed| vec![deed]),
-        1 => (lock, any::<bool>()).prop_map(|(lock, shared)| vec![Deed::Lock { lock, shared }]),
+        1 => lock.clone().prop_map(|lock| vec![Op::TryLock { lock }, Op::Unlock { lock }]),
+        4 => single().prop_map(|op| vec![op]),
+        1 => (lock, any::<bool>()).prop_map(|(lock, shared)| vec![Op::Lock { lock, shared }]),
     ]
 }
 
 /// Some locks, one within the other, and what is done with them in hand.
-fn nested() -> impl Strategy<Value = Vec<Deed>> {
+fn nested() -> impl Strategy<Value = Vec<Op>> {
     let locks = (Just((0..LOCKS).collect::<Vec<_>>()).prop_shuffle(), 2..=LOCKS);
     (locks, proptest::collection::vec(any::<bool>(), LOCKS), single()).prop_map(|((locks, count), shared, inner)| {
         let locks = &locks[..count];
-        let takes = locks.iter().zip(shared).map(|(lock, shared)| Deed::Lock { lock: *lock, shared });
-        takes.chain([inner]).chain(locks.iter().rev().map(|lock| Deed::Unlock { lock: *lock })).collect()
+        let takes = locks.iter().zip(shared).map(|(lock, shared)| Op::Lock { lock: *lock, shared });
+        takes.chain([inner]).chain(locks.iter().rev().map(|lock| Op::Unlock { lock: *lock })).collect()
     })
 }
 
-fn single() -> impl Strategy<Value = Deed> {
+fn single() -> impl Strategy<Value = Op> {
     let (task, channel) = (1..TASKS, 0..CHANNELS);
     prop_oneof![
-        any::<bool>().prop_map(|all| Deed::Notify { condition: 0, all }),
-        channel.clone().prop_map(|channel| Deed::Send { channel }),
-        channel.clone().prop_map(|channel| Deed::Receive { channel }),
-        channel.prop_map(|channel| Deed::Close { channel }),
-        any::<bool>().prop_map(|timer| Deed::Select { timer }),
-        Just(Deed::Take { semaphore: 0 }),
-        Just(Deed::Give { semaphore: 0 }),
-        Just(Deed::Add { group: 0 }),
-        Just(Deed::Done { group: 0 }),
-        Just(Deed::Await { group: 0 }),
-        task.clone().prop_map(|task| Deed::Join { task }),
-        task.prop_map(|handler| Deed::Call { handler }),
-        (0..2_usize).prop_map(|variable| Deed::Read { variable }),
-        (0..2_usize).prop_map(|variable| Deed::Write { variable }),
+        any::<bool>().prop_map(|all| Op::Notify { condition: 0, all }),
+        channel.clone().prop_map(|channel| Op::Send { channel }),
+        channel.clone().prop_map(|channel| Op::Receive { channel }),
+        channel.prop_map(|channel| Op::Close { channel }),
+        any::<bool>().prop_map(|timer| Op::Select { timer }),
+        Just(Op::Take { semaphore: 0 }),
+        Just(Op::Give { semaphore: 0 }),
+        Just(Op::Add { group: 0 }),
+        Just(Op::Done { group: 0 }),
+        Just(Op::Await { group: 0 }),
+        task.clone().prop_map(|task| Op::Join { task }),
+        task.prop_map(|handler| Op::Call { handler }),
+        (0..2_usize).prop_map(|variable| Op::Read { variable }),
+        (0..2_usize).prop_map(|variable| Op::Write { variable }),
     ]
 }

@@ -95,9 +95,9 @@ impl Peer {
         }
     }
 
-    pub(super) fn say(&self, scene: &mut Scene, rest: Arguments<'_>) {
+    pub(super) fn emit(&self, scene: &mut Scene, rest: Arguments<'_>) {
         let whose = format_args!(r#""peer":{},"inc":{},"term":{},"#, self.id, self.life, self.state.term);
-        scene.say(whose, rest);
+        scene.emit(whose, rest);
     }
 
     /// Starts it, or starts it again with what is on its disk.
@@ -107,7 +107,7 @@ impl Peer {
         let how = if is_new { "fresh" } else { "restarted" };
         let known = if members.is_empty() { String::new() } else { format!(r#","members":{}"#, list(members)) };
         let whose = format!(r#""peer":{},"inc":{},"#, self.id, self.life);
-        scene.say(format_args!("{whose}"), format_args!(r#""peer.start","how":"{how}"{known}"#));
+        scene.emit(format_args!("{whose}"), format_args!(r#""peer.start","how":"{how}"{known}"#));
         let read = if scene.has(Fault::PersistedStateLost) { &self.older } else { &self.disk };
         // As far as a disk says what is on it.
         let has_vote = read.term > self.disk.term || self.disk.vote.is_none_or(|vote| read.vote == Some(vote));
@@ -118,31 +118,31 @@ impl Peer {
         let Snapshot { index, store, term, .. } = self.state.log.snapshot.clone();
         (self.commit, self.applied, self.store, self.role) = (index, index, store, Role::Follower);
         if !is_new {
-            self.say(scene, format_args!(r#""term","restored":true"#));
+            self.emit(scene, format_args!(r#""term","restored":true"#));
             if let Some(vote) = self.state.vote {
-                self.say(scene, format_args!(r#""vote","for":{vote},"restored":true"#));
+                self.emit(scene, format_args!(r#""vote","for":{vote},"restored":true"#));
             }
             if index > 0 {
                 let how = r#""how":"installed","restored":true"#;
-                self.say(scene, format_args!(r#""snapshot","last_index":{index},"last_term":{term},{how}"#));
+                self.emit(scene, format_args!(r#""snapshot","last_index":{index},"last_term":{term},{how}"#));
             }
             let log = entries(&self.state.log.entries);
-            self.say(scene, format_args!(r#""log.append","first":{},"entries":{log},"restored":true"#, index + 1));
-            self.say_config(scene, r#","restored":true"#);
+            self.emit(scene, format_args!(r#""log.append","first":{},"entries":{log},"restored":true"#, index + 1));
+            self.emit_config(scene, r#","restored":true"#);
         }
-        self.say(scene, format_args!(r#""role","role":"follower""#));
+        self.emit(scene, format_args!(r#""role","role":"follower""#));
         scene.truth.writes(self.id, &self.state.log, 1);
-        self.wait_anew(scene, "started", Cause::Reason);
+        self.reset_timer(scene, "started", Cause::Reason);
     }
 
     pub(super) fn crash(&mut self, scene: &mut Scene) {
-        self.say(scene, format_args!(r#""peer.stop","how":"crashed""#));
+        self.emit(scene, format_args!(r#""peer.stop","how":"crashed""#));
         if scene.style.outlives_kill {
             self.state.term += 1;
             let (id, term, last) = (self.id, self.state.term, self.state.log.last());
             self.become_role(scene, Role::Candidate);
-            self.say(scene, format_args!(r#""vote","for":{id}"#));
-            self.say(scene, format_args!(r#""persist","durable_term":{term},"vote":{id},"last_index":{last}"#));
+            self.emit(scene, format_args!(r#""vote","for":{id}"#));
+            self.emit(scene, format_args!(r#""persist","durable_term":{term},"vote":{id},"last_index":{last}"#));
         }
         self.is_up = false;
         self.life += 1;
@@ -158,28 +158,28 @@ impl Peer {
         self.older = std::mem::replace(&mut self.disk, self.state.clone());
         let vote = self.state.vote.map_or_else(String::new, |vote| format!(r#","vote":{vote}"#));
         let (term, last) = (self.state.term, self.state.log.last());
-        self.say(scene, format_args!(r#""persist","durable_term":{term}{vote},"last_index":{last}"#));
+        self.emit(scene, format_args!(r#""persist","durable_term":{term}{vote},"last_index":{last}"#));
     }
 
-    fn say_config(&self, scene: &mut Scene, rest: &str) {
+    fn emit_config(&self, scene: &mut Scene, rest: &str) {
         let config = self.state.log.config();
         let joint = config.joint.as_ref().map_or_else(String::new, |joint| format!(r#","joint":[{}]"#, list(joint)));
-        self.say(scene, format_args!(r#""config","voters":{}{joint}{rest}"#, list(&config.voters)));
+        self.emit(scene, format_args!(r#""config","voters":{}{joint}{rest}"#, list(&config.voters)));
     }
 
     /// Sets the timer after which it asks for votes, or as a leader tells everybody that it is there. Who does not vote asks
     /// for none.
-    fn wait_anew(&mut self, scene: &mut Scene, why: &str, cause: Cause) {
+    fn reset_timer(&mut self, scene: &mut Scene, why: &str, cause: Cause) {
         self.setting += 1;
         let timer = Happening::Timer { peer: self.id, life: self.life, setting: self.setting };
         if self.role == Role::Leader {
             scene.later.push((50_000, timer));
         } else if self.state.log.config().members().contains(&self.id) {
-            scene.truth.waits_anew(self.id, cause);
+            scene.truth.resets_timer(self.id, cause);
             let after = 150_000 + scene.random.below(150_000);
             scene.later.push((after, timer));
             let (id, after) = (self.id, after * 1_000);
-            self.say(
+            self.emit(
                 scene,
                 format_args!(r#""timer.set","timer":{id},"name":"election","after":{after},"why":"{why}""#),
             );
@@ -192,13 +192,13 @@ impl Peer {
         }
         if self.role == Role::Leader {
             self.replicate(scene);
-            self.wait_anew(scene, "", Cause::Reason);
+            self.reset_timer(scene, "", Cause::Reason);
             if scene.style.writes_in_parallel {
                 self.save(scene);
                 self.count_copies(scene);
             }
         } else {
-            self.say(scene, format_args!(r#""timer.fire","timer":{},"name":"election""#, self.id));
+            self.emit(scene, format_args!(r#""timer.fire","timer":{},"name":"election""#, self.id));
             self.stand(scene);
         }
     }
@@ -206,14 +206,14 @@ impl Peer {
     fn become_role(&mut self, scene: &mut Scene, role: Role) {
         let name = format!("{role:?}").to_lowercase();
         self.role = role;
-        self.say(scene, format_args!(r#""role","role":"{name}""#));
+        self.emit(scene, format_args!(r#""role","role":"{name}""#));
     }
 
     /// Takes over another term.
     fn move_to(&mut self, scene: &mut Scene, term: u64) {
         scene.truth.moves(self.state.term, term);
         (self.state.term, self.state.vote) = (term, None);
-        self.say(scene, format_args!(r#""term""#));
+        self.emit(scene, format_args!(r#""term""#));
         self.step_down(scene);
     }
 
@@ -225,7 +225,7 @@ impl Peer {
         }
         // A leader has had no such timer.
         if led {
-            self.wait_anew(scene, "leads no longer", Cause::Reason);
+            self.reset_timer(scene, "leads no longer", Cause::Reason);
         }
     }
 
@@ -238,10 +238,10 @@ impl Peer {
         }
         if !new.is_empty() {
             self.state.log.entries.extend_from_slice(new);
-            self.say(scene, format_args!(r#""log.append","first":{first},"entries":{}"#, entries(new)));
+            self.emit(scene, format_args!(r#""log.append","first":{first},"entries":{}"#, entries(new)));
         }
         if *self.state.log.config() != before {
-            self.say_config(scene, "");
+            self.emit_config(scene, "");
         }
         if self.role != Role::Leader {
             scene.truth.replaces(&gone, first, &self.state.log, self.state.term);
@@ -252,21 +252,21 @@ impl Peer {
     fn remove(&mut self, scene: &mut Scene, from: u64) {
         scene.truth.removes(&self.state.log, from, self.commit, self.role == Role::Leader);
         self.state.log.truncate(from);
-        self.say(scene, format_args!(r#""log.truncate","from":{from}"#));
+        self.emit(scene, format_args!(r#""log.truncate","from":{from}"#));
     }
 
     fn commit(&mut self, scene: &mut Scene, index: u64) {
         let leads = (self.role == Role::Leader).then(|| (self.state.term, self.state.log.config()));
         scene.truth.commits((self.commit, index), &self.state.log, leads);
         self.commit = index;
-        self.say(scene, format_args!(r#""commit","index":{index}"#));
+        self.emit(scene, format_args!(r#""commit","index":{index}"#));
         if scene.has(Fault::ApplyGap) && self.commit > self.applied + 1 {
             self.apply(scene, self.commit);
         }
         while self.applied < self.commit {
             self.apply(scene, self.applied + 1);
         }
-        if self.applied - self.state.log.snapshot.index > scene.compact_behind {
+        if self.applied - self.state.log.snapshot.index > scene.compact_after {
             self.compact(scene);
         }
     }
@@ -282,7 +282,7 @@ impl Peer {
             request = format!(r#","client":{},"op":{}"#, wanted.client, wanted.number);
         }
         let (term, digest) = (entry.term, entry.digest());
-        self.say(scene, format_args!(r#""apply","index":{index},"entry_term":{term},"digest":"{digest}"{request}"#));
+        self.emit(scene, format_args!(r#""apply","index":{index},"entry_term":{term},"digest":"{digest}"{request}"#));
         self.applied = index;
         if let Content::Request(request) = entry.content
             && self.waiting.remove(&(request.client, request.number))
@@ -305,7 +305,7 @@ impl Peer {
         let config = known.config().clone();
         log.compact(Snapshot { index: self.applied, term, config, store: self.store.clone() });
         let index = self.applied;
-        self.say(scene, format_args!(r#""snapshot","last_index":{index},"last_term":{term},"how":"taken""#));
+        self.emit(scene, format_args!(r#""snapshot","last_index":{index},"last_term":{term},"how":"taken""#));
         scene.truth.writes(self.id, &self.state.log, index + 1);
     }
 
@@ -313,7 +313,7 @@ impl Peer {
     fn call(&mut self, scene: &mut Scene, to: usize, ask: Ask) {
         scene.calls += 1;
         let call = Call { id: scene.calls, from: self.id, life: self.life, to, term: self.state.term, ask };
-        self.say(scene, format_args!(r#""rpc.send","to":{to},{}"#, content(&call)));
+        self.emit(scene, format_args!(r#""rpc.send","to":{to},{}"#, content(&call)));
         self.open.insert(call.id);
         scene.later.push((PATIENCE, Happening::TimedOut(call.clone())));
         scene.send(self.id, to, Happening::Asked(call));

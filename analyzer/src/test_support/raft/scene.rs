@@ -122,13 +122,13 @@ pub(super) struct Scene {
     pub(super) fault: Option<Fault>,
     pub(super) style: Style,
     pub(super) truth: Truth,
-    pub(super) story: String,
+    pub(super) jsonl: String,
     /// What has been decided since somebody last looked, each with the time until then.
     pub(super) later: Vec<(u64, Happening)>,
     pub(super) calls: u64,
     /// How many entries go into one request at most, and behind how many a snapshot is taken.
     pub(super) batch: usize,
-    pub(super) compact_behind: u64,
+    pub(super) compact_after: u64,
     /// Of a hundred messages so many are lost, doubled, or very late.
     lost: u64,
     doubled: u64,
@@ -147,12 +147,12 @@ impl Scene {
             fault,
             style,
             truth: Truth::default(),
-            story: String::new(),
+            jsonl: String::new(),
             later: Vec::new(),
             calls: 0,
             batch: 1 + random.below(4) as usize,
             // A snapshot hides what its peer had of its own.
-            compact_behind: if fault == Some(Fault::CommitWithoutQuorum) { u64::MAX } else { 6 + random.below(20) },
+            compact_after: if fault == Some(Fault::CommitWithoutQuorum) { u64::MAX } else { 6 + random.below(20) },
             lost: random.below(15),
             doubled: random.below(15),
             late: random.below(15),
@@ -168,10 +168,10 @@ impl Scene {
     }
 
     /// Writes an event; `rest` is what stands behind `"kind":`.
-    pub(super) fn say(&mut self, whose: Arguments<'_>, rest: Arguments<'_>) {
+    pub(super) fn emit(&mut self, whose: Arguments<'_>, rest: Arguments<'_>) {
         self.last_ts = (self.last_ts + 1).max(self.now * 1_000);
         let task = if self.has_task { r#""task":1,"# } else { "" };
-        let _ = writeln!(self.story, r#"{{"ts":{},{task}{whose}"kind":{rest}}}"#, self.last_ts);
+        let _ = writeln!(self.jsonl, r#"{{"ts":{},{task}{whose}"kind":{rest}}}"#, self.last_ts);
     }
 
     /// Sends a message between two peers, with the network's usual luck.

@@ -15,13 +15,13 @@ pub(super) fn seeds(full: u32) -> std::ops::Range<u64> {
     0..campaign_size(full).into()
 }
 
-fn judge(run: &Run) -> Verdict {
-    judge_story(&run.story, &[])
+fn evaluate(run: &Run) -> Verdict {
+    check_jsonl(&run.jsonl, &[])
 }
 
 /// Judges a trace of which reading it says that it has these problems.
-fn judge_story(story: &str, expected: &[ProblemKind]) -> Verdict {
-    let (trace, problems) = trace_and_problems(&[story]);
+fn check_jsonl(jsonl: &str, expected: &[ProblemKind]) -> Verdict {
+    let (trace, problems) = trace_and_problems(&[jsonl]);
     let kinds: Vec<_> = problems.iter().map(|problem| problem.kind).collect();
     assert_eq!(kinds, expected, "{problems:?}");
     let facts = Facts::new(&trace, &problems);
@@ -39,7 +39,7 @@ fn a_correct_raft_raises_no_alarm() {
     for seed in seeds(1_000) {
         let run = run(seed, None);
         assert_eq!(run.broken, BTreeSet::new(), "seed {seed}: the simulator itself is wrong");
-        assert_eq!(alarms(&judge(&run)), [], "seed {seed}");
+        assert_eq!(alarms(&evaluate(&run)), [], "seed {seed}");
         served += run.served;
     }
     assert!(served as u64 > 10 * seeds(1_000).end, "clients are served: {served}");
@@ -47,7 +47,7 @@ fn a_correct_raft_raises_no_alarm() {
 
 /// The run's trace with one or two of its events lost, as its recorder would say.
 fn with_losses(run: &Run, seed: u64) -> String {
-    let mut lines: Vec<String> = run.story.lines().map(str::to_owned).collect();
+    let mut lines: Vec<String> = run.jsonl.lines().map(str::to_owned).collect();
     for place in [1, 2].map(|factor| (seed + 1) * factor * 7_919 % lines.len() as u64) {
         let Some((begin, _)) = lines[place as usize].split_once(r#""kind":"#) else { continue };
         lines[place as usize] = format!(r#"{begin}"kind":"lost","events":1}}"#);
@@ -76,7 +76,7 @@ const OF_LOGS: [&str; 14] = [
 #[test]
 fn a_correct_raft_of_which_events_were_lost_raises_no_alarm() {
     for seed in seeds(400) {
-        let verdict = judge_story(&with_losses(&run(seed, None), seed), &[ProblemKind::Lost]);
+        let verdict = check_jsonl(&with_losses(&run(seed, None), seed), &[ProblemKind::Lost]);
         let alarms: Vec<_> = alarms(&verdict).into_iter().filter(|(name, _)| OF_LOGS.contains(name)).collect();
         assert_eq!(alarms, [], "seed {seed}");
     }
@@ -90,7 +90,7 @@ const CONSEQUENCES: [&str; 3] = ["follower-never-catches-up", "deposed-leader-se
 const BY_ABSENCE: [&str; 3] = ["apply-gap", "commit-without-quorum", "leader-without-majority"];
 
 #[test]
-fn a_mistake_that_took_effect_is_found() {
+fn a_bug_that_took_effect_is_found() {
     for (fault, name) in Fault::ALL {
         let (mut harmful, mut found) = (0, 0);
         for seed in 0..seeds(50).end.max(50) {
@@ -101,7 +101,7 @@ fn a_mistake_that_took_effect_is_found() {
             if !run.broken.contains(name) && !is_thorough() {
                 continue;
             }
-            let verdict = judge(&run);
+            let verdict = evaluate(&run);
             for (detector, title) in alarms(&verdict) {
                 // A leader that reads from local state also does so right after its election.
                 let follows = (name, detector) == ("deposed-leader-serves", "read-before-own-commit")

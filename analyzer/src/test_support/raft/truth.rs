@@ -176,7 +176,7 @@ impl Truth {
     }
 
     /// A peer puts off its own election.
-    pub(super) fn waits_anew(&mut self, peer: usize, cause: Cause) {
+    pub(super) fn resets_timer(&mut self, peer: usize, cause: Cause) {
         let refusals = self.refusals.entry(peer).or_default();
         *refusals = if cause == Cause::News { *refusals + 1 } else { 0 };
         // One new term may be a reason; one after the other, without a leader, are none.

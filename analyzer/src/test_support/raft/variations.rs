@@ -24,7 +24,7 @@ fn legal_run(seed: u64, random: &mut Random) -> Vec<Event> {
     };
     let run = World::new(seed, None, style).run();
     assert_eq!(run.broken, BTreeSet::new(), "seed {seed}: {style:?} is not legal");
-    run.story.lines().map(|line| serde_json::from_str(line).expect("the simulator writes JSON")).collect()
+    run.jsonl.lines().map(|line| serde_json::from_str(line).expect("the simulator writes JSON")).collect()
 }
 
 /// Applies `change`, which describes what it did, to correct runs and expects no error.

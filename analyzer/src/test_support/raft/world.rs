@@ -62,7 +62,7 @@ impl World {
         for client in 0..1 + self.scene.random.below(3) as usize {
             let request = self.wish(client, 0);
             self.clients.push(Client { request, server: 0, attempt: 0 });
-            self.ask_anew(client);
+            self.start_next_request(client);
         }
         loop {
             for (after, what) in std::mem::take(&mut self.scene.later) {
@@ -73,8 +73,8 @@ impl World {
             self.scene.now = now;
             self.happen(what);
         }
-        self.scene.say(format_args!(""), format_args!(r#""process.end","how":"exit 0""#));
-        Run { story: self.scene.story, broken: self.scene.truth.broken, served: self.served }
+        self.scene.emit(format_args!(""), format_args!(r#""process.end","how":"exit 0""#));
+        Run { jsonl: self.scene.jsonl, broken: self.scene.truth.broken, served: self.served }
     }
 
     fn happen(&mut self, what: Happening) {
@@ -99,15 +99,15 @@ impl World {
                     self.ask(client);
                 }
             }
-            Happening::Wish { client } => self.ask_anew(client),
+            Happening::Wish { client } => self.start_next_request(client),
             Happening::Crash { peer } if self.peers[peer].is_up => {
-                scene.say(format_args!(""), format_args!(r#""fault","what":"crash","peers":[{peer}]"#));
+                scene.emit(format_args!(""), format_args!(r#""fault","what":"crash","peers":[{peer}]"#));
                 self.peers[peer].crash(scene);
                 let after = 50_000 + scene.random.below(600_000);
                 scene.later.push((after, Happening::Restart { peer }));
             }
             Happening::Restart { peer } => {
-                scene.say(format_args!(""), format_args!(r#""fault","what":"restart","peers":[{peer}]"#));
+                scene.emit(format_args!(""), format_args!(r#""fault","what":"restart","peers":[{peer}]"#));
                 let members = if self.members.contains(&peer) { self.members.clone() } else { BTreeSet::new() };
                 self.peers[peer].start(scene, &members);
             }
@@ -116,7 +116,7 @@ impl World {
                 let leader = self.peers.iter().position(|peer| peer.is_up && peer.role == Role::Leader);
                 let peer = peer.map(|peer| leader.filter(|_| scene.random.chance(70)).unwrap_or(peer));
                 let (what, peers) = if peer.is_some() { ("partition", list(peer)) } else { ("heal", list(0..PEERS)) };
-                scene.say(format_args!(""), format_args!(r#""fault","what":"{what}","peers":{peers}"#));
+                scene.emit(format_args!(""), format_args!(r#""fault","what":"{what}","peers":{peers}"#));
                 scene.isolated = peer;
                 if peer.is_some() {
                     let after = 200_000 + scene.random.below(700_000);
@@ -158,7 +158,7 @@ impl World {
     }
 
     /// The client begins with its next request.
-    fn ask_anew(&mut self, client: usize) {
+    fn start_next_request(&mut self, client: usize) {
         let Request { key, what, .. } = &self.clients[client].request;
         let (op, args) = match what {
             What::Get => ("get", String::new()),
@@ -166,7 +166,7 @@ impl World {
             What::Append(text) => ("append", format!(r#","args":"{text}""#)),
         };
         let call = format!(r#""op.call","client":{client},"model":"kv","op":"{op}","key":"{key}"{args}"#);
-        self.scene.say(format_args!(""), format_args!("{call}"));
+        self.scene.emit(format_args!(""), format_args!("{call}"));
         self.ask(client);
     }
 
@@ -195,8 +195,8 @@ impl World {
             return;
         };
         let result = if request.what == What::Get { format!(r#","result":"{answer}""#) } else { String::new() };
-        let told = format!(r#""op.return","client":{client},"outcome":"ok","server":{by}{result}"#);
-        self.scene.say(format_args!(""), format_args!("{told}"));
+        let returned = format!(r#""op.return","client":{client},"outcome":"ok","server":{by}{result}"#);
+        self.scene.emit(format_args!(""), format_args!("{returned}"));
         self.served += 1;
         self.clients[client].request = self.wish(client, request.number);
         self.scene.later.push((self.scene.random.below(60_000), Happening::Wish { client }));

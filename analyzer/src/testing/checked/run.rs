@@ -45,7 +45,7 @@ pub(super) struct Run {
 }
 
 /// What a test did, and what is to be said of it.
-pub(super) struct Judged {
+pub(super) struct CheckedRun {
     pub(super) trace: Trace,
     pub(super) problems: Vec<Problem>,
     pub(super) report: Report,
@@ -89,7 +89,7 @@ impl Run {
     ///
     /// # Errors
     /// If the trace cannot be read any more: a line that says why.
-    pub(super) fn judge(&self, ending: Ending<'_>) -> Result<Judged, String> {
+    pub(super) fn evaluate(&self, ending: Ending<'_>) -> Result<CheckedRun, String> {
         let own = self.own.lock().unwrap_or_else(PoisonError::into_inner).until(&self.id, ending.at);
         let Own { image, tests, is_alone } = own.map_err(|error| error.to_string())?;
         let name = places::shown(&self.kept_at).display().to_string();
@@ -106,7 +106,7 @@ impl Run {
         report.findings.retain(|finding| kept.contains(&finding.id));
         let guilty_of =
             report.first_failure(&self.settings.options).map(|finding| format!("{}: {}", finding.id, finding.title));
-        Ok(Judged { trace, problems, report, guilty_of, image })
+        Ok(CheckedRun { trace, problems, report, guilty_of, image })
     }
 
     /// Whether the task that runs the test is hung at the moment `now`. Tasks of other tests count, since they may share objects with it.
@@ -131,11 +131,11 @@ impl Run {
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub(super) fn keep(&self, judged: &Judged, ending: Ending<'_>) -> io::Result<()> {
+    pub(super) fn keep(&self, checked_run: &CheckedRun, ending: Ending<'_>) -> io::Result<()> {
         // Never half a file under that name, and never into what somebody else has put there.
         let beside = self.kept_at.with_extension(format!("{}.tmp", std::process::id()));
         let written = create(&beside).and_then(|file| {
-            ending.added_to(&judged.image, self).write_to(&mut BufWriter::with_capacity(1 << 20, file))?;
+            ending.added_to(&checked_run.image, self).write_to(&mut BufWriter::with_capacity(1 << 20, file))?;
             fs::rename(&beside, &self.kept_at)
         });
         if written.is_err() {

@@ -21,9 +21,9 @@ use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::Kind;
 
 use super::ending::Ending;
+use super::message::Beside;
 use super::run::{Run, task_called};
-use super::story::Beside;
-use super::{recording, story};
+use super::{message, recording};
 use crate::facts::{Facts, Root};
 use crate::model::{TaskId, Trace};
 use crate::read::{self, Problem, ProblemKind};
@@ -71,11 +71,11 @@ pub(super) fn begin(run: &Arc<Run>) {
         still_since: begun,
     });
     if !watched.is_watched {
-        let (tell, begun) = channel();
+        let (started, begun) = channel();
         let look = move || {
             beside::look_on();
             // The test goes on whether it hears that or not.
-            let _ = tell.send(());
+            let _ = started.send(());
             loop {
                 thread::sleep(PAUSE);
                 look();
@@ -170,29 +170,30 @@ fn may_help(trace: &Trace, task: TaskId, others: &[&str]) -> bool {
 /// Tells the story of `run`, and ends the process so that the harness cannot take it for a success.
 #[expect(clippy::disallowed_methods, reason = "whatever is called at an exit may wait for the test that hangs")]
 fn abort(run: &Run, stop: StopReason, why: &str, others: &Beside) -> ! {
-    let told = catch_unwind(AssertUnwindSafe(|| {
+    let reported = catch_unwind(AssertUnwindSafe(|| {
         let failure = format!("it {why}");
         let ending = Ending { at: beside::now().unwrap_or(u64::MAX), failure: Some(&failure), stop: Some(stop) };
-        let judged = run.judge(ending)?;
-        let unkept = run.keep(&judged, ending).err();
-        if let Some(stopped) = ending.stopped(&judged.image)
+        let checked_run = run.evaluate(ending)?;
+        let unkept = run.keep(&checked_run, ending).err();
+        if let Some(stopped) = ending.stopped(&checked_run.image)
             && let Ok(mut file) = File::options().read(true).write(true).open(&run.trace)
         {
             // The kept trace has the record in any case.
             let _ = stopped.write_to(&mut file);
         }
-        Ok(story::of_hang(run, why, &judged, unkept, others))
+        Ok(message::of_hang(run, why, &checked_run, unkept, others))
     }));
-    let told = told.unwrap_or_else(|_| Err("its trace could not be checked".into()));
-    let told = told.unwrap_or_else(|error: String| format!("\npeerscope: test `{}` {why}; {error}\n", run.name));
-    tell(&told);
+    let reported = reported.unwrap_or_else(|_| Err("its trace could not be checked".into()));
+    let reported =
+        reported.unwrap_or_else(|error: String| format!("\npeerscope: test `{}` {why}; {error}\n", run.name));
+    announce(&reported);
     recording::clean_up();
     std::process::abort();
 }
 
 /// Writes to stderr itself, past the harness, which shows nothing of a test that has not ended, and past the lock that the program may
 /// hold on it.
-fn tell(text: &str) {
+fn announce(text: &str) {
     #[cfg(unix)]
     let written = {
         use std::os::fd::AsFd as _;
@@ -210,15 +211,15 @@ mod tests {
     use crate::testing::trace_from_jsonl;
 
     /// How the test of task 1 stands beside a test called `other`: the waiting tasks; nothing if it may move.
-    fn stands(story: &str) -> Option<Vec<String>> {
-        let trace = trace_from_jsonl(story);
+    fn stands(message: &str) -> Option<Vec<String>> {
+        let trace = trace_from_jsonl(message);
         let lives = [Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() }];
         let still = still(&Facts::new(&trace, &lives), 1, &["other"])?;
         Some(still.into_iter().map(|(task, _)| task).collect())
     }
 
     #[test]
-    fn a_test_stands_still_only_if_nobody_may_help_it() {
+    fn a_test_hangs_only_if_no_task_can_unblock_it() {
         let listens = r#"{"ts":1,"test":"own","task":1,"kind":"chan.recv","chan":"answers"}"#;
         let with = |other: &str| stands(&format!("{listens}\n{other}"));
         let both = Some(vec!["1".to_owned(), "2".to_owned()]);

@@ -15,7 +15,7 @@ pub fn raft(events: u64) -> Image {
     let mut raft = Raft { lab: Lab::empty(), last: 0, request: 0, applied: [0; PEERS as usize] };
     let members = Value::List((0..PEERS).map(Value::U64).collect());
     for peer in 0..PEERS {
-        raft.deed(peer, "peer.start", &[], &[("how", "fresh".into()), ("members", members.clone())]);
+        raft.emit(peer, "peer.start", &[], &[("how", "fresh".into()), ("members", members.clone())]);
         raft.role(peer, "follower");
     }
     while raft.lab.count < events {
@@ -39,12 +39,12 @@ struct Raft {
 }
 
 impl Raft {
-    fn deed(&mut self, peer: u64, kind: &str, numbers: &[(&str, u64)], constants: &[(&str, Value)]) {
+    fn emit(&mut self, peer: u64, kind: &str, numbers: &[(&str, u64)], constants: &[(&str, Value)]) {
         self.lab.mixed(peer, 1 + peer, kind, numbers, constants);
     }
 
     fn role(&mut self, peer: u64, role: &str) {
-        self.deed(peer, "role", &[], &[("role", role.into())]);
+        self.emit(peer, "role", &[], &[("role", role.into())]);
     }
 
     fn leader(&self) -> u64 {
@@ -58,7 +58,7 @@ impl Raft {
         let leader = self.leader();
         self.role(leader, "candidate");
         for peer in 0..PEERS {
-            self.deed(peer, "vote", &[("for", leader)], &[]);
+            self.emit(peer, "vote", &[("for", leader)], &[]);
         }
         self.role(leader, "leader");
     }
@@ -71,7 +71,7 @@ impl Raft {
         Value::List(vec![entry]).encode(&mut values);
         let fields = [("first", Encoding::U64), ("entries", Encoding::Any)];
         self.lab.push(peer, 1 + peer, "log.append", &fields, &values);
-        self.deed(peer, "persist", &[("durable_term", self.lab.term), ("last_index", self.last)], &[]);
+        self.emit(peer, "persist", &[("durable_term", self.lab.term), ("last_index", self.last)], &[]);
     }
 
     /// The leader takes in an entry and brings it to all others.
@@ -83,17 +83,17 @@ impl Raft {
             self.request += 1;
             let (rpc, before) = (("rpc", self.request), self.last - 1);
             let request = [rpc, ("msg_term", term), ("prev_index", before), ("count", 1), ("leader_commit", before)];
-            self.deed(leader, "rpc.send", &[&request[..], &[("to", follower)]].concat(), &[]);
-            self.deed(follower, "rpc.recv", &[&request[..], &[("from", leader)]].concat(), &[]);
+            self.emit(leader, "rpc.send", &[&request[..], &[("to", follower)]].concat(), &[]);
+            self.emit(follower, "rpc.recv", &[&request[..], &[("from", leader)]].concat(), &[]);
             self.append(follower);
             if before > 0 {
                 self.commit(follower, before);
             }
             let answer = [("success", Value::Bool(true))];
-            self.deed(follower, "rpc.reply", &[rpc, ("msg_term", term)], &answer);
-            self.deed(leader, "rpc.return", &[rpc, ("from", follower), ("msg_term", term)], &answer);
-            self.deed(leader, "reply.used", &[rpc], &[]);
-            self.deed(leader, "progress", &[("of", follower), ("match", self.last)], &[]);
+            self.emit(follower, "rpc.reply", &[rpc, ("msg_term", term)], &answer);
+            self.emit(leader, "rpc.return", &[rpc, ("from", follower), ("msg_term", term)], &answer);
+            self.emit(leader, "reply.used", &[rpc], &[]);
+            self.emit(leader, "progress", &[("of", follower), ("match", self.last)], &[]);
         }
         self.commit(leader, self.last);
     }
@@ -101,10 +101,10 @@ impl Raft {
     fn commit(&mut self, peer: u64, index: u64) {
         let applied = self.applied[peer as usize];
         if applied < index {
-            self.deed(peer, "commit", &[("index", index)], &[]);
+            self.emit(peer, "commit", &[("index", index)], &[]);
         }
         for entry in applied + 1..=index {
-            self.deed(peer, "apply", &[("index", entry), ("digest", entry)], &[]);
+            self.emit(peer, "apply", &[("index", entry), ("digest", entry)], &[]);
             self.applied[peer as usize] = entry;
         }
     }
@@ -117,9 +117,9 @@ mod tests {
     use crate::test_support::fixture::detect_all;
 
     #[test]
-    fn two_leaders_later_nobody_finds_anything() {
+    fn two_leaders_later_nothing_is_found() {
         let (trace, problems) = read::from_images([("raft".to_owned(), raft(110_000))]);
-        let said = detect_all(&trace, &problems);
-        assert!(said.findings.is_empty(), "{:?}", said.findings.first());
+        let detected = detect_all(&trace, &problems);
+        assert!(detected.findings.is_empty(), "{:?}", detected.findings.first());
     }
 }

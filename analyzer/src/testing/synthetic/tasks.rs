@@ -34,7 +34,7 @@ pub fn owners(events: u64, tasks: u64) -> Image {
 
 /// What the tasks do; each is a row of [`KINDS`].
 #[derive(Clone, Copy)]
-enum Deed {
+enum Op {
     Wait,
     Acquire,
     Release,
@@ -88,11 +88,11 @@ impl Program {
         (self.random >> 32) as usize % end
     }
 
-    fn event(&mut self, task: usize, deed: Deed, values: &[u64]) {
+    fn event(&mut self, task: usize, op: Op, values: &[u64]) {
         let mut bytes = Vec::with_capacity(16);
         values.iter().for_each(|value| put_u64(&mut bytes, *value));
         self.count += 1;
-        let pushed = self.builder.push(self.count * 100, self.contexts[task], None, self.shapes[deed as usize], &bytes);
+        let pushed = self.builder.push(self.count * 100, self.contexts[task], None, self.shapes[op as usize], &bytes);
         assert_eq!(pushed, Ok(false), "a synthetic trace is in order");
     }
 
@@ -102,8 +102,8 @@ impl Program {
         let other = (task + 1 + self.random(count - 1)) % count;
         if self.random(8) == 0 {
             let message = self.count;
-            self.event(task, Deed::Send, &[message]);
-            self.event(other, Deed::Receive, &[message]);
+            self.event(task, Op::Send, &[message]);
+            self.event(other, Op::Receive, &[message]);
             return;
         }
         let lock = self.random(self.seqs.len());
@@ -119,17 +119,17 @@ impl Program {
         // Those of the locks come first.
         let (count, id) = (self.contexts.len(), [(self.seqs.len() + variable) as u64]);
         let next = (task + 1 + self.random(count - 1)) % count;
-        self.event(task, Deed::Read, &id);
-        self.event(task, Deed::Write, &id);
+        self.event(task, Op::Read, &id);
+        self.event(task, Op::Write, &id);
         if variable.is_multiple_of(16) {
             for task in [task, next] {
                 let seq = self.acquire(task, variable);
-                self.event(task, Deed::Release, &[variable as u64, seq]);
+                self.event(task, Op::Release, &[variable as u64, seq]);
             }
         } else {
             let message = [self.count];
-            self.event(task, Deed::Send, &message);
-            self.event(next, Deed::Receive, &message);
+            self.event(task, Op::Send, &message);
+            self.event(next, Op::Receive, &message);
         }
         next
     }
@@ -143,24 +143,24 @@ impl Program {
         let locks = if self.random(1_000) == 0 { &locks[1..] } else { &locks };
         let seqs: Vec<u64> = locks.iter().map(|lock| self.acquire(task, *lock)).collect();
         for (lock, seq) in locks.iter().zip(seqs).rev() {
-            self.event(task, Deed::Release, &[*lock as u64, seq]);
+            self.event(task, Op::Release, &[*lock as u64, seq]);
         }
     }
 
     /// Gives how often the lock has been taken.
     fn acquire(&mut self, task: usize, lock: usize) -> u64 {
         self.seqs[lock] += 1;
-        self.event(task, Deed::Acquire, &[lock as u64, self.seqs[lock]]);
+        self.event(task, Op::Acquire, &[lock as u64, self.seqs[lock]]);
         self.seqs[lock]
     }
 
     /// `task` holds `lock` for a while, for which somebody may wait.
     fn hold(&mut self, task: usize, lock: usize, waits: Option<usize>) {
         let (id, seq) = (lock as u64, self.acquire(task, lock));
-        self.event(task, Deed::Read, &[id]);
-        waits.into_iter().for_each(|other| self.event(other, Deed::Wait, &[id]));
-        self.event(task, Deed::Write, &[id]);
-        self.event(task, Deed::Release, &[id, seq]);
-        self.event(task, Deed::Log, &[seq]);
+        self.event(task, Op::Read, &[id]);
+        waits.into_iter().for_each(|other| self.event(other, Op::Wait, &[id]));
+        self.event(task, Op::Write, &[id]);
+        self.event(task, Op::Release, &[id, seq]);
+        self.event(task, Op::Log, &[seq]);
     }
 }

@@ -54,7 +54,7 @@ Before acting on the reply, check that currentTerm and the role have not changed
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let cycles = facts.wait_graph().cycles().iter();
-    let findings = cycles.filter(|cycle| crosses_peers(facts, cycle)).map(|cycle| judge(facts, cycle)).collect();
+    let findings = cycles.filter(|cycle| crosses_peers(facts, cycle)).map(|cycle| report(facts, cycle)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::unpaired_rpcs(facts));
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait, Kind::RpcSend, Kind::RpcRecv]));
@@ -71,18 +71,18 @@ struct Hop {
     lock: Option<LockId>,
 }
 
-fn judge(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
+fn report(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
     let hops = hops(facts, cycle);
     let fix = "do not hold a lock across an RPC: copy the arguments, release the lock, send the request, then \
         reacquire the lock and check that currentTerm and the role have not changed";
-    let deed = closed_at(cycle);
+    let key_event = closed_at(cycle);
     let doubt = chains::doubt(facts, cycle);
     let title = format!("{}{}", title(facts, &hops), chains::but(doubt));
-    let mut finding = Finding::new(chains::class(doubt), Nature::Violation, deed, title, fix);
-    tell(facts, cycle, &mut finding);
+    let mut finding = Finding::new(chains::class(doubt), Nature::Violation, key_event, title, fix);
+    add_witnesses(facts, cycle, &mut finding);
     finding.order_witnesses();
     finding.peers = peers(&hops);
-    finding.term = facts.trace().event(deed).term();
+    finding.term = facts.trace().event(key_event).term();
     finding.acts = chains::tasks(cycle).into_iter().map(Object::Task).collect();
     finding
 }
@@ -151,7 +151,7 @@ fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
 }
 
 /// The story: each hold, the call under it, its arrival and the handler's wait.
-fn tell(facts: &Facts<'_>, cycle: &Cycle, finding: &mut Finding) {
+fn add_witnesses(facts: &Facts<'_>, cycle: &Cycle, finding: &mut Finding) {
     let words = Words(facts.trace());
     for step in &cycle.steps {
         let who = words.author(step.wait.begin);
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn before_the_second_handler_waits_there_is_no_circle_yet() {
+    fn there_is_no_cycle_before_the_second_handler_waits() {
         check(&format!(
             r#"{ELECTIONS}
             {{"ts":40,"peer":1,"task":3,"term":1,"kind":"lock.wait","lock":11}}

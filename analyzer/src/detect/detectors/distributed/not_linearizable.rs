@@ -5,7 +5,7 @@
 
 use peerscope_format::vocabulary::{Body, Kind};
 
-use super::operations::judge::{Judged, Violated, judge};
+use super::operations::search::{SearchResult, Violated, evaluate};
 use super::operations::{Object, Operations, RealTime, words};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{self, Class, Finding, Gap, Nature, Outcome};
@@ -58,7 +58,7 @@ leadership with a majority before responding. Give a retried request the same se
 };
 
 /// Of the operations that contradict each other, so many are told: those that returned last.
-const MOST_TOLD: usize = 6;
+const MAX_SHOWN: usize = 6;
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
@@ -80,13 +80,13 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     for (object, left) in objects.iter().zip((1..=objects.len() as u64).rev()) {
         let mut budget = Budget { steps: steps / left, bytes };
         steps -= budget.steps;
-        match judge(object, &time, &mut budget) {
-            Judged::Fits => {}
-            Judged::Violated(_) if *held_before.get_or_insert_with(|| may_hold_more(facts)) => {
+        match evaluate(object, &time, &mut budget) {
+            SearchResult::Fits => {}
+            SearchResult::Violated(_) if *held_before.get_or_insert_with(|| may_hold_more(facts)) => {
                 before.push(words::object(object))
             }
-            Judged::Violated(violated) => outcome.findings.push(tell(facts, object, &violated)),
-            Judged::Unknown => unknown.push(words::object(object)),
+            SearchResult::Violated(violated) => outcome.findings.push(report(facts, object, &violated)),
+            SearchResult::Unknown => unknown.push(words::object(object)),
         }
         steps += budget.steps;
     }
@@ -139,7 +139,7 @@ fn given_up(unknown: &[String]) -> Option<Gap> {
     Some(Gap::everywhere(why).advise("use fewer concurrent clients per key"))
 }
 
-fn tell(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding {
+fn report(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding {
     let trace = facts.trace();
     let last = &object.operations[violated.operation];
     let name = words::object(object);
@@ -150,11 +150,11 @@ fn tell(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding 
             format!(", which can only have {first}{} by then", others.collect::<String>())
         }
     };
-    let title = format!("{} {}{why}", words::client(trace, last), words::deed(last, &name));
+    let title = format!("{} {}{why}", words::client(trace, last), words::action(last, &name));
     let fix = "check which server responded and what it had applied; put reads into the log or confirm \
         leadership with a majority first, and apply a retried request only once (section 8)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, last.returned.unwrap_or(last.call), title, fix);
-    for place in violated.core.iter().rev().take(MOST_TOLD) {
+    for place in violated.core.iter().rev().take(MAX_SHOWN) {
         let operation = &object.operations[*place];
         let client = words::client(trace, operation);
         finding.witness(operation.call, format!("{client} {} ({name})", words::call(operation)));
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn where_operations_may_be_missing_nothing_is_judged() {
+    fn a_history_that_may_lack_operations_is_not_checked() {
         let read = r#"
             {"ts":30,"kind":"op.call","client":2,"model":"register","op":"read","key":"x"}
             {"ts":40,"kind":"op.return","client":2,"outcome":"ok","result":3}"#;

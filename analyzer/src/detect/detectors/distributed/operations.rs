@@ -1,7 +1,7 @@
 //! What clients asked of the system under test, by the object that they asked it of.
 
-pub(crate) mod judge;
 mod real_time;
+pub(crate) mod search;
 pub(crate) mod words;
 
 use peerscope_format::value::ValueRef;
@@ -94,7 +94,7 @@ impl<'t> Operations<'t> {
                 continue;
             };
             // Whatever it did, it may have done to any of them.
-            if let Some(strange) = operations.iter().find(|operation| !judge::is_readable(sort, operation)) {
+            if let Some(strange) = operations.iter().find(|operation| !search::is_readable(sort, operation)) {
                 let name = strange.asked.op.unwrap_or_default();
                 found.unreadable.push(format!("invalid operation `{name}` for model `{model}`"));
                 continue;
@@ -159,7 +159,7 @@ fn pair(trace: &Trace) -> (Vec<Operation<'_>>, usize) {
 
 /// Splits what was done to objects of one sort. What a transaction touches belongs together.
 fn by_key(sort: Sort, operations: Vec<Operation<'_>>) -> Vec<Object<'_>> {
-    let keys: Vec<Vec<String>> = operations.iter().map(judge::keys).collect();
+    let keys: Vec<Vec<String>> = operations.iter().map(search::keys).collect();
     let mut names: Vec<&str> = keys.iter().flatten().map(String::as_str).collect();
     names.sort();
     names.dedup();

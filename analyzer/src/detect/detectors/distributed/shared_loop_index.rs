@@ -82,7 +82,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let members = voters(facts.trace());
     let mut findings = BTreeMap::new();
     fan_outs(facts.trace(), |fan_out| {
-        let finding = (fan_out.children.len() >= least).then(|| judge(facts, fan_out, &members, least)).flatten();
+        let finding = (fan_out.children.len() >= least).then(|| evaluate(facts, fan_out, &members, least)).flatten();
         findings.extend(finding.map(|finding| (fan_out.spawns[0], finding)));
     });
     let mut findings: Vec<_> = findings.into_values().collect();
@@ -93,7 +93,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
             callees.entry(site(send)).or_default().insert(callee);
         }
         let calls_others = |send: EventId| callees.get(&site(send)).is_some_and(|callees| callees.len() > 1);
-        findings.retain(|finding| finding.class != Class::Suspected || !calls_others(finding.deed));
+        findings.retain(|finding| finding.class != Class::Suspected || !calls_others(finding.key_event()));
     }
     Outcome::new(findings, gaps)
 }
@@ -139,7 +139,7 @@ fn in_one_go(trace: &Trace, parent: TaskId, last: EventId, next: EventId) -> boo
     between.all(|(count, event)| count < MOST && !waits(event))
 }
 
-fn judge(
+fn evaluate(
     facts: &Facts<'_>,
     fan_out: &FanOut<'_>,
     members: &BTreeMap<Group, BTreeSet<PeerId>>,
@@ -169,16 +169,16 @@ fn judge(
     let asked: BTreeSet<PeerId> = requests.iter().map(|request| request.to).collect();
     let left_out = group.iter().copied().filter(|peer| Some(*peer) != sender.peer() && !asked.contains(peer));
     let left_out: Vec<PeerId> = left_out.collect();
-    let is_nobody = !group.is_empty() && !group.contains(to) && facts.coverage().peer(*to).events == 0;
+    let is_unknown_peer = !group.is_empty() && !group.contains(to) && facts.coverage().peer(*to).events == 0;
     let shares = same.iter().filter(|request| request.index.is_some()).count() >= least;
     // One task for each peer, with or without the one who asks.
     let is_for_all = [group.len(), group.len() + 1].contains(&(fan_out.children.len() + 1));
-    let class = match (shares || is_nobody, is_for_all && asked.len() == 1 && !left_out.is_empty()) {
+    let class = match (shares || is_unknown_peer, is_for_all && asked.len() == 1 && !left_out.is_empty()) {
         (true, _) => Class::Happened,
         (false, true) => Class::Suspected,
         (false, false) => return None,
     };
-    Some(tell(facts, fan_out, &Same { to: *to, requests: same, left_out, is_nobody, class }))
+    Some(report(facts, fan_out, &Same { to: *to, requests: same, left_out, is_unknown_peer, class }))
 }
 
 /// Variables that the loop changes between the starts, each with the last change.
@@ -229,11 +229,11 @@ struct Same<'r> {
     /// Whom no task of the fan-out asks.
     left_out: Vec<PeerId>,
     /// The peer does not exist.
-    is_nobody: bool,
+    is_unknown_peer: bool,
     class: Class,
 }
 
-fn tell(facts: &Facts<'_>, fan_out: &FanOut<'_>, same: &Same<'_>) -> Finding {
+fn report(facts: &Facts<'_>, fan_out: &FanOut<'_>, same: &Same<'_>) -> Finding {
     /// How many of the tasks tell their part.
     const MOST: usize = 3;
     let (trace, words) = (facts.trace(), Words(facts.trace()));
@@ -243,13 +243,15 @@ fn tell(facts: &Facts<'_>, fan_out: &FanOut<'_>, same: &Same<'_>) -> Finding {
     let variable = same.requests.iter().find_map(|request| request.index).map(|(variable, _)| variable);
     let index = variable.map(|variable| format!("`{}`", trace.tables().variables.name(variable)));
     let why = index.as_ref().map_or_else(String::new, |index| format!(", the value of {index} after the loop"));
-    let is_nobody = if same.is_nobody { ", which does not exist" } else { "" };
+    let is_unknown_peer = if same.is_unknown_peer { ", which does not exist" } else { "" };
     let left_out = match &same.left_out[..] {
         [] => String::new(),
         peers => format!("; no request goes to {}", words.peers(peers)),
     };
-    let title =
-        format!("{who} tasks that {parent} spawns in a loop send to {}{is_nobody}{why}{left_out}", words.peer(same.to));
+    let title = format!(
+        "{who} tasks that {parent} spawns in a loop send to {}{is_unknown_peer}{why}{left_out}",
+        words.peer(same.to)
+    );
     let fix = "copy the loop variable before spawning each task";
     let mut finding = Finding::new(same.class, Nature::Habit, same.requests[0].event, title, fix);
     finding.witness(fan_out.spawns[0], format!("{parent} spawns the first task"));
@@ -281,23 +283,23 @@ mod tests {
     /// Task 1 of peer 0, one of four, starts a task for each of `asked`, does `between` after each start, and changes `i` for the next;
     /// when the loop is over, each does `before` and asks its peer.
     fn fan_out(asked: &[u32], between: &str, before: &str, end: &str, verdict: &str) {
-        let mut story = r#"{"ts":1,"peer":0,"task":1,"kind":"peer.start","members":[0,1,2,3]}"#.to_owned();
-        let mut say = |line: String| _ = write!(story, "\n{line}");
+        let mut jsonl = r#"{"ts":1,"peer":0,"task":1,"kind":"peer.start","members":[0,1,2,3]}"#.to_owned();
+        let mut emit = |line: String| _ = write!(jsonl, "\n{line}");
         for child in (0..asked.len()).map(|place| 10 + place) {
-            say(format!(r#"{{"ts":2,"peer":0,"task":1,"kind":"task.spawn","child":{child},"src":"raft.rs:5"}}"#));
-            say(between.to_owned());
-            say(r#"{"ts":2,"peer":0,"task":1,"kind":"var.write","var":"i","src":"raft.rs:4"}"#.to_owned());
+            emit(format!(r#"{{"ts":2,"peer":0,"task":1,"kind":"task.spawn","child":{child},"src":"raft.rs:5"}}"#));
+            emit(between.to_owned());
+            emit(r#"{"ts":2,"peer":0,"task":1,"kind":"var.write","var":"i","src":"raft.rs:4"}"#.to_owned());
         }
         for (place, to) in asked.iter().enumerate() {
             let of = format!(r#"{{"ts":3,"peer":0,"task":{}"#, 10 + place);
             if !before.is_empty() {
-                say(format!(r#"{of},"kind":"var.read","var":"i","value":{before},"src":"raft.rs:6"}}"#));
+                emit(format!(r#"{of},"kind":"var.read","var":"i","value":{before},"src":"raft.rs:6"}}"#));
             }
-            say(format!(
+            emit(format!(
                 r#"{of},"kind":"rpc.send","rpc":{place},"method":"RequestVote","to":{to},"src":"raft.rs:7"}}"#
             ));
         }
-        check(&format!("{story}\n{end}\n\n{verdict}"));
+        check(&format!("{jsonl}\n{end}\n\n{verdict}"));
     }
 
     const PROVED: &str = "warning shared-loop-index: all 3 tasks that task 1 of peer 0 spawns in a loop send to peer 3, the value of `i` after the loop; no request goes to peers 1 and 2
@@ -319,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_does_not_exist_is_asked_by_nobody_on_purpose() {
+    fn requests_to_a_nonexistent_peer_are_never_intended() {
         fan_out(
             &[3, 4, 4, 4],
             "",

@@ -117,7 +117,7 @@ fn starved(facts: &Facts<'_>, idle_holders: &BTreeMap<EventId, (Hold, Wait)>, le
             let answers = answers.get(&peer).map_or(&[][..], |answers| answers);
             let next = answers.partition_point(|reply| *reply <= during[0].recv);
             if answers.get(next).is_none_or(|reply| !hold.covers(*reply)) {
-                findings.push(judge(facts, peer, hold, wait, &during));
+                findings.push(report(facts, peer, hold, wait, &during));
             }
         }
     }
@@ -153,7 +153,7 @@ fn waiting_requests(
     requests
 }
 
-fn judge(facts: &Facts<'_>, peer: PeerId, hold: &Hold, wait: &Wait, requests: &[&Request]) -> Finding {
+fn report(facts: &Facts<'_>, peer: PeerId, hold: &Hold, wait: &Wait, requests: &[&Request]) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let lock = words.lock(facts, hold.lock, Some(peer));
     let holder = words.author(hold.acquire);
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn who_works_under_his_lock_lets_others_wait() {
+    fn working_under_a_lock_makes_others_wait() {
         let works = r#"{"ts":20,"peer":0,"task":1,"kind":"log","msg":"works"}"#;
         let releases = r#"{"ts":61,"peer":0,"task":1,"kind":"lock.release","lock":"raft","seq":1}"#;
         heartbeats(works, 5, releases, "clean starved-peer");
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_answers_somebody_does_not_starve() {
+    fn a_peer_that_answers_some_request_does_not_starve() {
         let pings = r#"
             {"ts":50,"peer":0,"task":50,"kind":"rpc.recv","rpc":50,"method":"Ping","from":1}
             {"ts":51,"peer":0,"task":50,"kind":"rpc.reply","rpc":50}"#;

@@ -71,7 +71,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 // Nor can anybody answer a caller who is gone.
                 answers(rpc) && !killed(*recv, *end) && !rpc.send.is_some_and(|send| killed(send, *end))
             });
-            findings.extend(lost.map(|(rpc, (task, recv, end))| judge(facts, rpc, *task, *recv, *end)));
+            findings.extend(lost.map(|(rpc, (task, recv, end))| report(facts, rpc, *task, *recv, *end)));
         }
     }
     let mut gaps = missing_parts(facts);
@@ -121,7 +121,7 @@ fn habits<'f>(facts: &'f Facts<'_>) -> FxHashMap<Option<&'f str>, Habit> {
     habits
 }
 
-fn judge(facts: &Facts<'_>, rpc: &Rpc<'_>, task: TaskId, recv: EventId, end: EventId) -> Finding {
+fn report(facts: &Facts<'_>, rpc: &Rpc<'_>, task: TaskId, recv: EventId, end: EventId) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let method = rpc.method.unwrap_or("call");
     let caller = rpc.caller.map_or_else(|| "its caller".into(), |caller| words.peer(caller));
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn to_a_caller_who_was_killed_nobody_can_answer() {
+    fn a_killed_caller_cannot_be_answered() {
         let killed = r#"
             {"ts":8,"peer":0,"task":9,"kind":"peer.stop","how":"killed"}
             {"ts":9,"peer":1,"task":3,"kind":"task.end","how":"ok"}"#;

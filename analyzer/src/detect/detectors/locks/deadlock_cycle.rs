@@ -4,7 +4,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
 
 use crate::describe::Words;
-use crate::detect::chains::{self, LONGEST_STORY, finish, hold, tell};
+use crate::detect::chains::{self, MAX_WAITS_SHOWN, add_wait_witnesses, finish, hold};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
@@ -48,7 +48,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let ours = facts.wait_graph().cycles().iter().filter(|cycle| is_ours(facts, cycle));
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
-    let mut outcome = Outcome::new(ours.map(|cycle| judge(facts, cycle)).collect(), gaps);
+    let mut outcome = Outcome::new(ours.map(|cycle| report(facts, cycle)).collect(), gaps);
     let causes = facts.wait_graph().causes();
     let unpolled: FxHashSet<_> = causes.unpolled.iter().map(|unpolled| unpolled.future.task).collect();
     // Cycles through locks, permits and polls have more specific detectors.
@@ -67,15 +67,15 @@ fn is_ours(facts: &Facts<'_>, cycle: &Cycle) -> bool {
     !alone && !chains::crosses_peers(facts, cycle) && !chains::blocks_polls(cycle)
 }
 
-fn judge(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
-    let deed = chains::closed_at(cycle);
+fn report(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
+    let key_event = chains::closed_at(cycle);
     let title = title(facts, &cycle.steps.iter().map(|step| step.wait).collect::<Vec<_>>());
     let fix = "acquire these locks in the same order in all tasks, or release one before acquiring the next";
     let doubt = chains::doubt(facts, cycle);
     let title = format!("{title}{}", chains::but(doubt));
-    let mut finding = Finding::new(chains::class(doubt), Nature::Violation, deed, title, fix);
-    for step in cycle.steps.iter().take(LONGEST_STORY) {
-        tell(facts, &step.wait, Some(step.blocker), &mut finding);
+    let mut finding = Finding::new(chains::class(doubt), Nature::Violation, key_event, title, fix);
+    for step in cycle.steps.iter().take(MAX_WAITS_SHOWN) {
+        add_wait_witnesses(facts, &step.wait, Some(step.blocker), &mut finding);
     }
     let holds = cycle.steps.iter().filter_map(|step| Some((hold(&step.blocker)?, step.wait.begin)));
     finding.suffers = holds.collect();
@@ -92,9 +92,9 @@ fn title(facts: &Facts<'_>, waits: &[Wait]) -> String {
         1 => format!("{}: it waits for itself and is blocked forever", parts[0]),
         2 => format!("{} wait for each other: {}", enumerate(&tasks), enumerate(&parts)),
         all => {
-            if all > LONGEST_STORY {
-                parts.truncate(LONGEST_STORY);
-                parts.push(format!("{} more", all - LONGEST_STORY));
+            if all > MAX_WAITS_SHOWN {
+                parts.truncate(MAX_WAITS_SHOWN);
+                parts.push(format!("{} more", all - MAX_WAITS_SHOWN));
             }
             format!("{all} tasks wait for each other in a cycle: {}", enumerate(&parts))
         }
@@ -113,7 +113,7 @@ fn over_channels(facts: &Facts<'_>, waits: &[Wait]) -> Finding {
     };
     let mut finding =
         Finding::new(Class::Happened, Nature::Violation, waits[waits.len() - 1].begin, title(facts, waits), fix);
-    waits.iter().take(LONGEST_STORY).for_each(|wait| tell(facts, wait, None, &mut finding));
+    waits.iter().take(MAX_WAITS_SHOWN).for_each(|wait| add_wait_witnesses(facts, wait, None, &mut finding));
     finish(facts, &mut finding);
     finding.acts = waits.iter().map(|wait| Object::Task(wait.task)).collect();
     finding
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn one_order_for_all_closes_no_circle() {
+    fn a_consistent_lock_order_has_no_cycle() {
         check_ended_in_task(
             r#"
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"a","seq":1}

@@ -33,10 +33,10 @@ impl<'f, 't> Encounters<'f, 't> {
         Encounters { facts, reorder: None, work: facts.trace().len().max(LEAST), gave_up: false }
     }
 
-    /// Whether there is a run in which each of `others` asks for the lock of `hold` when its holder is about to do `deed`.
-    pub(crate) fn meet(&mut self, hold: &Hold, deed: EventId, others: &[&[EventId]]) -> Option<Encounter> {
-        let deeds = [deed];
-        let candidates = [&[&deeds[..]], others].concat();
+    /// Whether there is a run in which each of `others` asks for the lock of `hold` when its holder is about to do `step`.
+    pub(crate) fn meet(&mut self, hold: &Hold, step: EventId, others: &[&[EventId]]) -> Option<Encounter> {
+        let steps = [step];
+        let candidates = [&[&steps[..]], others].concat();
         let facts = self.facts;
         let reorder = self.reorder.get_or_insert_with(|| Reorder::new(facts));
         match reorder.meet(&candidates, Ignored::In(&[hold.lock]), &mut self.work) {

@@ -66,7 +66,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         task.flat_map(move |task| kept(facts, task, (pend, polled_last(facts.trace(), task, (&hold, pend))), ()))
             .filter(move |case| case.hold.acquire == hold.acquire)
     });
-    let findings = by_place(facts, cases).into_iter().filter_map(|cases| judge(facts, cases)).collect();
+    let findings = by_place(facts, cases).into_iter().filter_map(|cases| evaluate(facts, cases)).collect();
     Outcome::new(findings, gaps)
 }
 
@@ -86,10 +86,10 @@ fn pends(facts: &Facts<'_>) -> BTreeMap<EventId, (Hold, EventId)> {
 /// By lock: whether it blocks the thread of an async task that waits for it, where that is known.
 fn blocking(trace: &Trace) -> FxHashMap<LockId, bool> {
     let mut blocking = FxHashMap::default();
-    let is_told = trace.can_say(Kind::LockNew, "awaited");
+    let records_kind = trace.may_have_field(Kind::LockNew, "awaited");
     for event in trace.events_of(&[Kind::LockNew, Kind::LockWait]) {
         let (lock, blocks) = match event.body() {
-            Body::LockNew(body) if is_told => (body.lock, body.awaited != Some(true)),
+            Body::LockNew(body) if records_kind => (body.lock, body.awaited != Some(true)),
             Body::LockWait(body) if blocked_thread(event).is_some() => (body.lock, true),
             _ => continue,
         };
@@ -106,13 +106,13 @@ fn polled_last(trace: &Trace, task: TaskId, (hold, pend): (&Hold, EventId)) -> O
     Some(since.find(|event| trace.event(*event).kind() == Some(Kind::TaskPoll)).unwrap_or(pend))
 }
 
-fn judge(facts: &Facts<'_>, mut cases: Vec<Kept<()>>) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, mut cases: Vec<Kept<()>>) -> Option<Finding> {
     if cases.iter().any(|case| case.queue.tasks > 0) {
         cases.retain(|case| case.queue.tasks > 0);
-        return Some(tell(facts, &cases, worst(&cases)?, None));
+        return Some(report(facts, &cases, worst(&cases)?, None));
     }
     let (case, other) = cases.iter().find_map(|case| Some((case, who_could_come(facts, case)?)))?;
-    Some(tell(facts, &cases, case, Some(other)))
+    Some(report(facts, &cases, case, Some(other)))
 }
 
 /// The acquire of another async task that takes the lock at another time, and was there to be polled.
@@ -130,7 +130,7 @@ fn who_could_come(facts: &Facts<'_>, case: &Kept<()>) -> Option<EventId> {
     other.map(|hold| hold.acquire)
 }
 
-fn tell(facts: &Facts<'_>, cases: &[Kept<()>], shown: &Kept<()>, other: Option<EventId>) -> Finding {
+fn report(facts: &Facts<'_>, cases: &[Kept<()>], shown: &Kept<()>, other: Option<EventId>) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let lock = words.lock(facts, shown.hold.lock, trace.event(shown.begin).peer());
     let who = words.author(shown.begin);
@@ -140,8 +140,8 @@ fn tell(facts: &Facts<'_>, cases: &[Kept<()>], shown: &Kept<()>, other: Option<E
     };
     let title = format!("{who} holds {lock}, a blocking lock, across an `.await`{cost}");
     let fix = format!("release {lock} before the `.await`, or use an async mutex such as `tokio::sync::Mutex`");
-    let deed = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
-    let mut finding = Finding::new(Class::Happened, Nature::Habit, deed, title, fix);
+    let key_event = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
+    let mut finding = Finding::new(Class::Happened, Nature::Habit, key_event, title, fix);
     finding.witness(shown.hold.acquire, words.taking(facts, shown.hold.acquire));
     finding.witness(shown.begin, format!("{who} yields while holding {lock}"));
     if let Some(other) = other {
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn who_lets_go_before_it_pends_blocks_nobody() {
+    fn releasing_before_yielding_blocks_no_task() {
         let lets_go = r#"{"ts":12,"task":1,"kind":"lock.release","lock":"state","seq":1}"#;
         check(&format!(
             r#"
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nothing_says_what_sort_of_lock_it_is_nobody_knows() {
+    fn an_unrecorded_lock_kind_is_inconclusive() {
         let why = "the trace does not record whether some locks are async or blocking";
         awaits("", "", "", END_IN_TASK, &format!("gap lock-held-across-await: {why}"));
         check(&format!("{END_IN_TASK}\n\nidle lock-held-across-await: no async task awaits anything"));

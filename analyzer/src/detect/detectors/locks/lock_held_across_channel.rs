@@ -84,7 +84,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut found = Vec::new();
     for (cases, count) in places.values() {
         let meet = |case| ends.meet(&mut encounters, case).map(|encounter| Met { case, encounter });
-        found.extend(cases.iter().find_map(meet).map(|met| tell(facts, met, *count)));
+        found.extend(cases.iter().find_map(meet).map(|met| report(facts, met, *count)));
     }
     gaps.extend(encounters.gap());
     Outcome::new(found, gaps)
@@ -140,14 +140,14 @@ fn may_end_otherwise(event: Event<'_>) -> bool {
 /// What was done at the ends of channels.
 struct Ends<'f, 't> {
     facts: &'f Facts<'t>,
-    of: FxHashMap<ChannelId, Vec<Deed>>,
+    of: FxHashMap<ChannelId, Vec<ChannelOp>>,
     /// Of those that have room for some values, and no more.
     capacities: FxHashMap<ChannelId, u64>,
 }
 
 /// One of them.
 #[derive(Clone, Copy)]
-struct Deed {
+struct ChannelOp {
     event: EventId,
     task: TaskId,
     line: LineId,
@@ -182,7 +182,7 @@ impl<'f, 't> Ends<'f, 't> {
             if let (Some(channel), Some(task), Some(line)) = (id.and_then(channel), event.task(), event.line())
                 && channels.contains(&channel)
             {
-                ends.of.entry(channel).or_default().push(Deed { event: event.id(), task, line, sends, is_done });
+                ends.of.entry(channel).or_default().push(ChannelOp { event: event.id(), task, line, sends, is_done });
             }
         }
         ends
@@ -190,9 +190,9 @@ impl<'f, 't> Ends<'f, 't> {
 
     /// A run in which all who could end the wait want the lock.
     fn meet(&self, encounters: &mut Encounters<'_, '_>, case: &Case) -> Option<Encounter> {
-        let deeds = self.of.get(&case.channel)?;
-        let partners = deeds.iter().filter(|deed| deed.task != case.wait.task && deed.sends != Some(case.sends));
-        let partners: BTreeSet<TaskId> = partners.map(|deed| deed.task).collect();
+        let ops = self.of.get(&case.channel)?;
+        let partners = ops.iter().filter(|op| op.task != case.wait.task && op.sends != Some(case.sends));
+        let partners: BTreeSet<TaskId> = partners.map(|op| op.task).collect();
         let requests = encounters.requests(&case.hold);
         let requests: Option<Vec<&[EventId]>> =
             partners.iter().map(|task| requests.get(task).map(|requests| &requests[..])).collect();
@@ -206,10 +206,10 @@ impl<'f, 't> Ends<'f, 't> {
         let trace = self.facts.trace();
         let until: FxHashMap<Option<LineId>, EventId> =
             last.iter().map(|last| (trace.event(*last).line(), *last)).collect();
-        let is_kept = |deed: &&Deed| until.get(&Some(deed.line)).is_some_and(|until| deed.event <= *until);
+        let is_kept = |op: &&ChannelOp| until.get(&Some(op.line)).is_some_and(|until| op.event <= *until);
         let (mut sent, mut received) = (0_u64, 0_u64);
-        for deed in self.of.get(&case.channel).into_iter().flatten().filter(|deed| deed.is_done).filter(is_kept) {
-            match deed.sends {
+        for op in self.of.get(&case.channel).into_iter().flatten().filter(|op| op.is_done).filter(is_kept) {
+            match op.sends {
                 Some(true) => sent += 1,
                 Some(false) => received += 1,
                 None => return false,
@@ -224,7 +224,7 @@ impl<'f, 't> Ends<'f, 't> {
     }
 }
 
-fn tell(facts: &Facts<'_>, met: Met<'_>, times: usize) -> Finding {
+fn report(facts: &Facts<'_>, met: Met<'_>, times: usize) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let Met { case, encounter } = met;
     let lock = words.lock(facts, case.hold.lock, trace.event(case.wait.begin).peer());
@@ -303,15 +303,15 @@ mod tests {
     fn a_receiver_who_never_wants_the_lock_always_comes() {
         sends_twice(0, ["", ""], END, CLEAN);
         // Somebody else does.
-        let others = APPLIES.map(|deeds| deeds.replace("\"task\":2", "\"task\":3"));
+        let others = APPLIES.map(|ops| ops.replace("\"task\":2", "\"task\":3"));
         sends_twice(0, [&others[0], &others[1]], END, CLEAN);
         // It only tries.
-        let tries = APPLIES.map(|deeds| deeds.replace("\"lock.acquire\"", "\"lock.acquire\",\"for\":0"));
+        let tries = APPLIES.map(|ops| ops.replace("\"lock.acquire\"", "\"lock.acquire\",\"for\":0"));
         sends_twice(0, [&tries[0], &tries[1]], END, CLEAN);
     }
 
     #[test]
-    fn where_there_is_room_nobody_waits() {
+    fn a_channel_with_free_capacity_does_not_block() {
         // Both values have room, whatever the first wait was for.
         sends_twice(2, APPLIES, END, CLEAN);
     }

@@ -85,7 +85,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let of_handlers = LazyCell::new(|| locks_of_handlers(facts));
     let is_general = |case: &Kept<Call>| is_over_connection(facts.trace().event(case.begin));
     cases.retain(|cases| !cases.iter().all(|case| is_general(case) && !of_handlers.contains(&case.hold.lock)));
-    let findings = cases.into_iter().filter_map(|cases| tell(facts, cases)).collect();
+    let findings = cases.into_iter().filter_map(|cases| report(facts, cases)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(locks_unseen(facts));
     gaps.extend(gaps::unpaired_rpcs(facts));
@@ -147,7 +147,7 @@ fn cases(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Vec<Kept<Call>> {
     kept(facts, task, (send, rpc.return_), Call { rpc: rpc.id, certainty }).collect()
 }
 
-fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
+fn report(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     let trace = facts.trace();
     let words = Words(trace);
     // Where one call proves it, those that are merely likely are no part of the proof.
@@ -156,7 +156,7 @@ fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     let proved = cases.iter().any(sure);
     cases.retain(|case| sure(case) == proved);
     cases.sort_by_key(|case| case.begin);
-    let deed = cases.first()?.begin;
+    let key_event = cases.first()?.begin;
     let worst = worst(&cases)?;
     let lock = words.lock(facts, worst.hold.lock, trace.event(worst.begin).peer());
     let reply = words.reply(facts, worst.what.rpc);
@@ -169,7 +169,7 @@ fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     };
     let fix =
         format!("release {lock} before the call; after reacquiring it, check that the term and role are unchanged");
-    let mut finding = Finding::new(class, Nature::Habit, deed, title, fix);
+    let mut finding = Finding::new(class, Nature::Habit, key_event, title, fix);
     finding.witness(worst.hold.acquire, words.taking(facts, worst.hold.acquire));
     let asks =
         if proved { "sends a request and waits" } else { "sends a request as its last event and may be waiting" };
@@ -278,7 +278,7 @@ mod tests {
     const CUT: &str = "gap lock-held-across-rpc: the trace is truncated; later events are unknown";
 
     #[test]
-    fn behind_a_cut_an_unanswered_request_is_a_suspicion() {
+    fn an_unanswered_request_in_a_truncated_trace_is_only_suspected() {
         let verdict = "\
 info lock-held-across-rpc: peer 0 holds lock `1` and may be waiting for the Append reply from peer 1 when the trace ends; meanwhile task 2 of peer 0 waits 0 ns for it
 raft.rs:40 task 1 of peer 0 acquires lock `1`
@@ -313,7 +313,7 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
     }
 
     #[test]
-    fn nobody_waits_so_an_unanswered_request_proves_nothing() {
+    fn an_unanswered_request_without_waiters_proves_nothing() {
         check_ended(
             r#"
             {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
@@ -368,7 +368,7 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
     }
 
     #[test]
-    fn a_message_that_nobody_waits_for_does_not_count() {
+    fn a_message_without_a_waiter_does_not_count() {
         check_ended(
             r#"
             {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
@@ -382,7 +382,7 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
     }
 
     #[test]
-    fn without_locks_in_the_trace_nobody_knows() {
+    fn a_trace_without_locks_is_inconclusive() {
         check(
             r#"
             {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}

@@ -56,7 +56,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let sleeps = facts.trace().events_of(&[Kind::Sleep]);
     let mut encounters = Encounters::new(facts);
     let cases = by_place(facts, sleeps.flat_map(|sleep| cases(facts, sleep)));
-    let findings = cases.into_iter().filter_map(|cases| judge(facts, &mut encounters, cases)).collect();
+    let findings = cases.into_iter().filter_map(|cases| evaluate(facts, &mut encounters, cases)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(encounters.gap());
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
@@ -81,15 +81,15 @@ fn cases(facts: &Facts<'_>, sleep: Event<'_>) -> Vec<Sleep> {
     }
 }
 
-fn judge(facts: &Facts<'_>, encounters: &mut Encounters<'_, '_>, mut cases: Vec<Sleep>) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, encounters: &mut Encounters<'_, '_>, mut cases: Vec<Sleep>) -> Option<Finding> {
     if cases.iter().any(|case| case.queue.tasks > 0) {
         cases.retain(|case| case.queue.tasks > 0);
-        return Some(tell(facts, &cases, worst(&cases)?, None));
+        return Some(report(facts, &cases, worst(&cases)?, None));
     }
     // Of a loop, the first turns stand for all.
     const MOST: usize = 4;
     let met = cases.iter().take(MOST).find_map(|case| Some((case, who_could_wait(encounters, case)?)));
-    met.map(|(case, request)| tell(facts, &cases, case, Some(request)))
+    met.map(|(case, request)| report(facts, &cases, case, Some(request)))
 }
 
 /// By which event somebody else could have asked for the lock when its holder is about to sleep.
@@ -99,7 +99,7 @@ fn who_could_wait(encounters: &mut Encounters<'_, '_>, case: &Sleep) -> Option<E
     met.and_then(|met| met.requests.first().copied())
 }
 
-fn tell(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<EventId>) -> Finding {
+fn report(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<EventId>) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let lock = words.lock(facts, shown.hold.lock, trace.event(shown.begin).peer());
     let (who, holder) = (words.author(shown.begin), words.actor(shown.begin));
@@ -112,8 +112,8 @@ fn tell(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<Event
     };
     let title = format!("{holder} holds {lock} while sleeping{time}{cost}");
     let fix = format!("release {lock} before sleeping; to wait for a change, use a condition variable");
-    let deed = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
-    let mut finding = Finding::new(class, Nature::Habit, deed, title, fix);
+    let key_event = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
+    let mut finding = Finding::new(class, Nature::Habit, key_event, title, fix);
     finding.witness(shown.hold.acquire, words.taking(facts, shown.hold.acquire));
     finding.witness(shown.begin, format!("{who} sleeps while holding {lock}"));
     if let Some(request) = request {
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_waits_by_mere_luck() {
+    fn no_task_waits_but_only_by_luck() {
         comes_later(
             "",
             "",
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn who_lets_go_first_keeps_nobody_waiting() {
+    fn releasing_first_keeps_no_task_waiting() {
         check(&format!(
             r#"
             {{"ts":10,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}}
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn without_sleeps_and_names_there_is_little_to_say() {
+    fn without_sleeps_and_names_there_is_little_to_report() {
         check(&format!("{END}\n\nidle lock-held-across-sleep: no task sleeps"));
         check(&format!(
             r#"

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use peerscope_format::vocabulary::Kind;
 
 use crate::describe::Words;
-use crate::detect::chains::{self, LONGEST_STORY, class_if_hung, finish, shows_all, tell};
+use crate::detect::chains::{self, MAX_WAITS_SHOWN, add_wait_witnesses, class_if_hung, finish, shows_all};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
@@ -54,7 +54,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         cycle.iter().for_each(|step| _ = kept.remove(&step.acquire));
         findings.push(report_cycle(facts, &cycle));
     }
-    findings.extend(kept.iter().filter_map(|(acquire, behind)| judge(facts, *acquire, behind)));
+    findings.extend(kept.iter().filter_map(|(acquire, blocked)| evaluate(facts, *acquire, blocked)));
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
     Outcome::new(findings, gaps)
@@ -97,10 +97,10 @@ fn report_cycle(facts: &Facts<'_>, cycle: &[Step<'_>]) -> Finding {
     let fix = "release the lock before waiting: the task that ends the wait may need it";
     let first = cycle.iter().map(|step| step.holder).min_by_key(|holder| holder.wait.begin).unwrap_or(cycle[0].holder);
     let mut finding = Finding::new(class_if_hung(facts, first), Nature::Violation, first.wait.begin, title, fix);
-    for step in cycle.iter().take(LONGEST_STORY) {
+    for step in cycle.iter().take(MAX_WAITS_SHOWN) {
         finding.witness(step.acquire, Words(facts.trace()).taking(facts, step.acquire));
-        tell(facts, &step.holder.wait, None, &mut finding);
-        tell(facts, &step.child.wait, None, &mut finding);
+        add_wait_witnesses(facts, &step.holder.wait, None, &mut finding);
+        add_wait_witnesses(facts, &step.child.wait, None, &mut finding);
     }
     finish(facts, &mut finding);
     finding.acts =
@@ -108,13 +108,13 @@ fn report_cycle(facts: &Facts<'_>, cycle: &[Step<'_>]) -> Finding {
     finding
 }
 
-fn judge(facts: &Facts<'_>, acquire: EventId, behind: &[&Stuck]) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, acquire: EventId, blocked: &[&Stuck]) -> Option<Finding> {
     let words = Words(facts.trace());
     let hold = facts.holds().began_at(acquire)?;
     let sleeper = facts.wait_graph().of(hold.task?)?;
     let lock = words.lock(facts, hold.lock, facts.trace().event(sleeper.wait.begin).peer());
-    let first = words.author(behind[0].wait.begin);
-    let who = match behind.len() {
+    let first = words.author(blocked[0].wait.begin);
+    let who = match blocked.len() {
         1 => format!("{first} waits"),
         all => format!("{first} and {} more wait", all - 1),
     };
@@ -124,8 +124,8 @@ fn judge(facts: &Facts<'_>, acquire: EventId, behind: &[&Stuck]) -> Option<Findi
     let fix = format!("release {lock} before waiting: the task that ends the wait may need it");
     let mut finding = Finding::new(class_if_hung(facts, sleeper), Nature::Violation, sleeper.wait.begin, title, fix);
     finding.witness(acquire, words.taking(facts, acquire));
-    tell(facts, &sleeper.wait, None, &mut finding);
-    behind.iter().take(LONGEST_STORY).for_each(|stuck| tell(facts, &stuck.wait, None, &mut finding));
+    add_wait_witnesses(facts, &sleeper.wait, None, &mut finding);
+    blocked.iter().take(MAX_WAITS_SHOWN).for_each(|stuck| add_wait_witnesses(facts, &stuck.wait, None, &mut finding));
     finish(facts, &mut finding);
     finding.acts = vec![Object::Task(sleeper.wait.task), Object::Hold(acquire)];
     Some(finding)
@@ -138,7 +138,7 @@ mod tests {
     const ALL: &str = r#"{"peerscope":1,"unit":"ns","meta":{"tasks":"all"}}"#;
 
     /// Task 1 sends with the lock in its hands; task 2 wants the lock before it receives.
-    const STORY: &str = r#"
+    const TRACE: &str = r#"
         {"ts":9,"task":1,"kind":"chan.new","chan":"events","capacity":0,"src":"main.rs:1"}
         {"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:2"}
         {"ts":11,"task":1,"kind":"chan.send","chan":"events","src":"main.rs:3"}
@@ -148,7 +148,7 @@ mod tests {
     fn the_receiver_needs_the_lock_of_the_sender() {
         check(&format!(
             r#"{ALL}
-            {STORY}
+            {TRACE}
 
             error lock-held-across-wait: task 1 waits to send on channel `events` while holding lock `state`, for which task 2 waits; no other task can end the wait
               main.rs:2 task 1 acquires lock `state`
@@ -164,7 +164,7 @@ mod tests {
         ));
         // Somebody whom the trace does not show may receive.
         check(&format!(
-            r#"{STORY}
+            r#"{TRACE}
 
             error lock-held-across-wait: task 1 waits to send on channel `events` while holding lock `state`, for which task 2 waits; no other recorded task can end the wait
               main.rs:2 task 1 acquires lock `state`
@@ -176,10 +176,10 @@ mod tests {
     }
 
     #[test]
-    fn somebody_who_is_awake_may_receive() {
+    fn a_running_task_may_still_receive() {
         check(&format!(
             r#"{ALL}
-            {STORY}
+            {TRACE}
             {{"ts":13,"task":3,"kind":"log","msg":"lives"}}
 
             gap lock-held-across-wait: the trace is truncated; later events are unknown
@@ -187,7 +187,7 @@ mod tests {
         ));
         check(&format!(
             r#"{ALL}
-            {STORY}
+            {TRACE}
             {{"ts":13,"task":3,"kind":"chan.received","chan":"events","seq":1}}
             {{"ts":14,"task":1,"kind":"chan.sent","chan":"events","seq":1}}
             {{"ts":15,"task":1,"kind":"lock.release","lock":"state","seq":1}}

@@ -57,7 +57,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let end = |hold: &Hold| hold.task.and_then(|task| facts.trace().lifetime(task).end);
     kept.retain(|hold| !end(hold).is_some_and(|end| stops.killed(facts.trace().event(hold.acquire), end)));
     let mut wanted = if kept.is_empty() { FxHashMap::default() } else { wanted(facts, &kept) };
-    let findings = kept.iter().filter_map(|hold| judge(facts, hold, wanted.remove(&hold.lock))).collect();
+    let findings = kept.iter().filter_map(|hold| evaluate(facts, hold, wanted.remove(&hold.lock))).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
     Outcome::new(findings, gaps)
@@ -95,7 +95,7 @@ fn wanted(facts: &Facts<'_>, kept: &[Hold]) -> FxHashMap<LockId, Wanted> {
             wanted.entry(lock).or_insert(Wanted::Waits(wait));
         }
     }
-    for event in trace.events_saying(&[Kind::LockAcquire], "outcome") {
+    for event in trace.events_with_field(&[Kind::LockAcquire], "outcome") {
         let Some(body) = event.typed::<LockAcquire<'_>>() else { continue };
         let in_vain = matches!(body.outcome, Some("busy" | "timeout"));
         if let Some(lock) = body.lock.filter(|_| in_vain).and_then(|id| trace.lock_of(event, id))
@@ -114,7 +114,7 @@ fn keeps_out(facts: &Facts<'_>, hold: &Hold, wait: &Wait) -> bool {
     !reads_beside || facts.wait_graph().writer_before(facts, wait, hold.lock).is_some()
 }
 
-fn judge(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let holder = hold.task?;
     let end = trace.lifetime(holder).end?;
@@ -170,7 +170,7 @@ mod tests {
         {"ts":12,"task":1,"kind":"task.end","how":"ok","src":"main.rs:7"}"#;
 
     #[test]
-    fn whoever_comes_next_waits_for_ever() {
+    fn the_next_task_to_lock_waits_forever() {
         check_ended(&format!(
             r#"
             {KEPT}
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nobody_has_asked_since_it_is_a_suspicion() {
+    fn without_a_later_request_it_is_only_suspected() {
         check_ended(&format!(
             r#"
             {KEPT}
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_that_nobody_else_ever_wanted_may_stay_locked() {
+    fn a_lock_that_no_other_task_wanted_may_stay_locked() {
         check_ended(
             r#"
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"instance","seq":1}

@@ -76,8 +76,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     const LEAST: usize = 100_000;
     let most = thresholds.work(&WORK, &PREDICT_WORK);
     let mut work = facts.trace().len().saturating_mul(most).max(LEAST);
-    let (mut circles, mut is_whole) = orders.cycles(work.max(4 * LEAST));
-    if circles.is_empty() && is_whole {
+    let (mut candidates, mut is_whole) = orders.cycles(work.max(4 * LEAST));
+    if candidates.is_empty() && is_whole {
         return Outcome::new(Vec::new(), gaps);
     }
     // A deadlock that happened needs no prediction.
@@ -89,7 +89,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let reorder = Reorder::new(facts);
     let mut search = Search { facts, orders: &orders, firm: reorder.firm(false), reorder, found: Vec::new(), reported };
     // Short cycles first, since their fix often covers the long ones; then those whose requests came closest to meeting.
-    circles.sort_by_cached_key(|cycle| {
+    candidates.sort_by_cached_key(|cycle| {
         let requests = || cycle.iter().map(|place| orders.patterns[*place].example().0);
         (cycle.len(), requests().max().zip(requests().min()).map(|(last, first)| last - first))
     });
@@ -97,8 +97,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         if look == Look::Near && facts.trace().len() <= NEAR {
             continue;
         }
-        for circle in &circles {
-            is_whole &= search.judge(circle, look, &mut work);
+        for candidate in &candidates {
+            is_whole &= search.evaluate(candidate, look, &mut work);
         }
     }
     if !is_whole && !orders.patterns.iter().all(|pattern| search.is_reported(pattern)) {
@@ -142,8 +142,8 @@ impl<'t> Search<'_, 't> {
     }
 
     /// Looks for a run in which the circle closes. `false` if it gave up.
-    fn judge(&mut self, circle: &[usize], look: Look, work: &mut usize) -> bool {
-        let patterns: Vec<&Pattern> = circle.iter().map(|place| &self.orders.patterns[*place]).collect();
+    fn evaluate(&mut self, candidate: &[usize], look: Look, work: &mut usize) -> bool {
+        let patterns: Vec<&Pattern> = candidate.iter().map(|place| &self.orders.patterns[*place]).collect();
         // The same lines with other locks are the same bug.
         if patterns.iter().all(|pattern| self.is_reported(pattern)) {
             return true;
@@ -154,7 +154,7 @@ impl<'t> Search<'_, 't> {
         if *work == 0 {
             return false;
         }
-        if self.found.iter().any(|(told, _)| is_part(told, &locks)) {
+        if self.found.iter().any(|(reported, _)| is_part(reported, &locks)) {
             return true;
         }
         // Where one line takes locks in both orders, all its locks are of one kind, like the accounts of a bank. Their contents
@@ -168,7 +168,7 @@ impl<'t> Search<'_, 't> {
         };
         match self.meet(&patterns, &mut Vec::new(), (look, ignored), work) {
             Meeting::Possible { next, last } => {
-                let finding = self.tell(&patterns, &next, last, class);
+                let finding = self.report(&patterns, &next, last, class);
                 self.found.push((locks, finding));
                 self.reported.extend(lines.into_iter().flatten());
                 true
@@ -224,7 +224,7 @@ impl<'t> Search<'_, 't> {
         self.found.into_iter().filter(|(locks, _)| is_least(locks)).map(|(_, finding)| finding).collect()
     }
 
-    fn tell(&self, patterns: &[&Pattern], next: &[EventId], last: Vec<EventId>, class: Class) -> Finding {
+    fn report(&self, patterns: &[&Pattern], next: &[EventId], last: Vec<EventId>, class: Class) -> Finding {
         let (facts, words) = (self.facts, Words(self.facts.trace()));
         let tasks: Vec<String> = next.iter().map(|event| words.author(*event)).collect();
         let lock = |(pattern, event): (&&Pattern, &EventId)| {
@@ -242,8 +242,8 @@ impl<'t> Search<'_, 't> {
             enumerate(&locks)
         );
         let fix = format!("acquire {} in the same order in all tasks", enumerate(&locks));
-        let deed = next.iter().copied().max().unwrap_or(EventId(0));
-        let mut finding = Finding::new(class, Nature::Violation, deed, title, fix);
+        let key_event = next.iter().copied().max().unwrap_or(EventId(0));
+        let mut finding = Finding::new(class, Nature::Violation, key_event, title, fix);
         for (place, request) in next.iter().enumerate() {
             // What the one before it wants.
             let wanted = patterns[(place + patterns.len() - 1) % patterns.len()].wants.0;
@@ -317,11 +317,11 @@ mod tests {
     }
 
     #[test]
-    fn a_circle_of_three() {
-        let story = [takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "c"]), takes(3, 30, &["c", "a"])].concat();
+    fn a_cycle_of_three() {
+        let jsonl = [takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "c"]), takes(3, 30, &["c", "a"])].concat();
         check(&format!(
             r#"
-            {story}{END_IN_TASK}
+            {jsonl}{END_IN_TASK}
 
             warning lock-order-inversion: task 1, task 2 and task 3 acquire lock `b`, lock `c` and lock `a` in a cyclic order: another interleaving would deadlock
               1.rs:0 task 1 acquires lock `a`
@@ -348,17 +348,17 @@ mod tests {
         let joins = r#"{"ts":15,"task":1,"kind":"task.end"}
             {"ts":16,"task":2,"kind":"task.joined","child":1}
             "#;
-        let tells = r#"{"ts":15,"task":1,"kind":"msg.send","msg":1,"to":2}
+        let sends = r#"{"ts":15,"task":1,"kind":"msg.send","msg":1,"to":2}
             {"ts":16,"task":2,"kind":"msg.recv","msg":1,"from":1}
             "#;
-        for story in [
+        for jsonl in [
             gate,
             alone,
             [&one, starts, &other].concat(),
             [&one, joins, &other].concat(),
-            [&one, tells, &other].concat(),
+            [&one, sends, &other].concat(),
         ] {
-            check(&format!("{story}{END_IN_TASK}\n\n{CLEAN}"));
+            check(&format!("{jsonl}{END_IN_TASK}\n\n{CLEAN}"));
         }
         // Whoever gives up by himself waits for nobody for ever.
         let tries = other.replacen(r#""lock.acquire","lock":"a""#, r#""lock.acquire","for":0,"lock":"a""#, 1);
@@ -422,7 +422,7 @@ mod tests {
 
     #[test]
     fn what_is_read_within_a_third_lock_may_keep_them_apart() {
-        let story =
+        let jsonl =
             [takes(1, 10, &["a", "b"]), takes(1, 14, &["done"]), takes(2, 16, &["done"]), takes(2, 20, &["b", "a"])];
         check(&format!(
             r#"
@@ -434,17 +434,17 @@ mod tests {
               2.rs:0 task 2 acquires lock `b`
               2.rs:1 task 2 then tries to acquire lock `a`
             "#,
-            story.concat()
+            jsonl.concat()
         ));
     }
 
     #[test]
-    fn where_there_are_too_many_orders_it_says_so() {
+    fn too_many_lock_orders_are_reported() {
         // Each takes two of many locks, in any order: more circles than anybody can look at.
         let lock = |number: usize| format!("lock {}", number % 40);
         let pair = |task: usize| takes(task as u32, task * 4, &[&lock(task), &lock(task + 1 + task / 40)]);
-        let story: String = (1..1500).map(pair).collect();
-        let trace = crate::testing::trace_from_jsonl(&story);
+        let jsonl: String = (1..1500).map(pair).collect();
+        let trace = crate::testing::trace_from_jsonl(&jsonl);
         let facts = crate::facts::Facts::new(&trace, &[]);
         let outcome = super::run(&facts, &super::Thresholds::default());
         assert!(!outcome.findings.is_empty());
@@ -489,8 +489,8 @@ mod tests {
     }
 
     #[test]
-    fn readers_shut_nobody_out_but_writers() {
-        let reads = |story: String| story.replace(r#""seq""#, r#""mode":"shared","seq""#);
+    fn readers_exclude_only_writers() {
+        let reads = |jsonl: String| jsonl.replace(r#""seq""#, r#""mode":"shared","seq""#);
         let (one, other) = (reads(takes(1, 10, &["a", "b"])), reads(takes(2, 20, &["b", "a"])));
         check(&format!("{one}{other}{END_IN_TASK}\n\n{CLEAN}"));
     }

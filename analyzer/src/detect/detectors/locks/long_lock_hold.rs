@@ -82,7 +82,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let least = usize::try_from(thresholds.value(&TASKS)).unwrap_or(usize::MAX);
     let queues = queues(facts, thresholds);
     let findings = queues.into_iter().filter(|(_, waiters)| waiters.len() >= least);
-    let findings = findings.filter_map(|(lock, waiters)| judge(facts, lock, waiters)).collect();
+    let findings = findings.filter_map(|(lock, waiters)| evaluate(facts, lock, waiters)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
     Outcome::new(findings, gaps)
@@ -144,7 +144,7 @@ impl Waiter {
 }
 
 /// Finds the line that keeps them waiting most often.
-fn judge(facts: &Facts<'_>, lock: LockId, waiters: Vec<Waiter>) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, lock: LockId, waiters: Vec<Waiter>) -> Option<Finding> {
     /// So many of the longest waits of each are looked at.
     const MOST: usize = 64;
     let trace = facts.trace();
@@ -159,7 +159,7 @@ fn judge(facts: &Facts<'_>, lock: LockId, waiters: Vec<Waiter>) -> Option<Findin
         }
     }
     let holds = lines.into_values().min_by_key(|holds| std::cmp::Reverse(holds.len()))?;
-    (at_work * 2 > all).then(|| tell(facts, &waiters, &holds))
+    (at_work * 2 > all).then(|| report(facts, &waiters, &holds))
 }
 
 /// Whether the holder waits for something himself.
@@ -172,7 +172,7 @@ fn waits_within(facts: &Facts<'_>, hold: &Hold) -> bool {
     within.any(|event| facts.waits().began_at(event).is_some())
 }
 
-fn tell(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
+fn report(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     // The one that shows best what it costs.
     let length = |hold: &&Hold| {
@@ -221,36 +221,36 @@ mod tests {
     /// In each turn task 1 works under the lock for so long, in ns, and does `within`; tasks 2 and 3 want the lock meanwhile, and have
     /// something else to do for 100 ns.
     fn queue(turns: &[u64], within: &str, end: &str, verdict: &str) {
-        let (mut story, mut now, mut seq) = (String::new(), 0, 0);
-        let mut say = |ts: u64, task: u32, kind: &str, seq: u64| {
+        let (mut jsonl, mut now, mut seq) = (String::new(), 0, 0);
+        let mut emit = |ts: u64, task: u32, kind: &str, seq: u64| {
             let line = if task == 1 { 5 } else { 9 };
             let _ = writeln!(
-                story,
+                jsonl,
                 r#"{{"ts":{ts},"task":{task},"kind":"lock.{kind}","lock":"state","seq":{seq},"src":"main.rs:{line}"}}"#
             );
         };
         for ns in turns {
-            say(now, 1, "acquire", seq + 1);
-            say(now + 1, 2, "wait", 0);
-            say(now + 2, 3, "wait", 0);
+            emit(now, 1, "acquire", seq + 1);
+            emit(now + 1, 2, "wait", 0);
+            emit(now + 2, 3, "wait", 0);
             if !within.is_empty() {
-                say(now + 3, 1, within, 0);
+                emit(now + 3, 1, within, 0);
             }
             now += ns;
             for task in 1..=3 {
                 seq += 1;
                 if task > 1 {
-                    say(now, task, "acquire", seq);
+                    emit(now, task, "acquire", seq);
                 }
-                say(now, task, "release", seq);
+                emit(now, task, "release", seq);
             }
             now += 100;
         }
-        let story = story.replace(r#""lock.recv","lock":"state""#, r#""chan.recv","chan":"jobs""#);
-        check(&format!("{}\n{end}\n\n{verdict}", story.replace(r#""seq":0,"#, "")));
+        let jsonl = jsonl.replace(r#""lock.recv","lock":"state""#, r#""chan.recv","chan":"jobs""#);
+        check(&format!("{}\n{end}\n\n{verdict}", jsonl.replace(r#""seq":0,"#, "")));
     }
 
-    const TOLD: &str =
+    const EXPECTED: &str =
         "info long-lock-hold: tasks 2 and 3 spend most of their time waiting for lock `state`, held by task 1
           main.rs:5 task 1 acquires lock `state` for 1 µs
           main.rs:9 task 2 waits for lock `state` (999 ns; 6 waits, totaling 5.994 µs of 6.499 µs)
@@ -258,9 +258,9 @@ mod tests {
 
     #[test]
     fn two_tasks_stand_in_a_queue_again_and_again() {
-        queue(&[1000; 6], "", END, TOLD);
+        queue(&[1000; 6], "", END, EXPECTED);
         let cut = "gap long-lock-hold: the trace is truncated; later events are unknown";
-        queue(&[1000; 6], "", "", &format!("{TOLD}\n{cut}"));
+        queue(&[1000; 6], "", "", &format!("{EXPECTED}\n{cut}"));
         queue(&[10; 6], "", "", cut);
     }
 

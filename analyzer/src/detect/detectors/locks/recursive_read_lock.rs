@@ -44,7 +44,7 @@ name)`.",
     judges_by: &[Kind::LockAcquire, Kind::LockRelease],
     thresholds: &[],
     idle: |facts| {
-        let reads = facts.trace().events_saying(&[Kind::LockAcquire], "mode").next();
+        let reads = facts.trace().events_with_field(&[Kind::LockAcquire], "mode").next();
         reads.is_none().then_some("no read lock is acquired")
     },
     run,
@@ -62,7 +62,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let mut nested: BTreeMap<LockId, Nested> = BTreeMap::new();
     let kinds: &[Kind] = if facts.holds().shared().is_empty() { &[] } else { &[Kind::LockAcquire] };
-    for event in trace.events_saying(kinds, "mode") {
+    for event in trace.events_with_field(kinds, "mode") {
         let body = event.typed::<LockAcquire<'_>>().filter(|body| body.mode == Some("shared") && granted(body.outcome));
         let lock = body.and_then(|body| trace.lock_of(event, body.lock?));
         let Some((lock, task)) = lock.zip(event.task()) else { continue };
@@ -72,13 +72,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let nested = nested.entry(lock).or_insert(found);
         (nested.count, nested.last) = (nested.count + 1, event.id());
     }
-    let findings = nested.iter().filter_map(|(lock, nested)| judge(facts, *lock, nested)).collect();
+    let findings = nested.iter().filter_map(|(lock, nested)| evaluate(facts, *lock, nested)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
     Outcome::new(findings, gaps)
 }
 
-fn judge(facts: &Facts<'_>, lock: LockId, nested: &Nested) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, lock: LockId, nested: &Nested) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let (around, again) = &nested.first;
     let class = match facts.holds().policy(lock) {
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_once_and_then_read_harms_nobody() {
+    fn a_value_written_once_and_then_read_is_harmless() {
         let (write, first, second) = (writes(5), nested(10), nested(30));
         check(&format!("{NEW}\n{write}{first}{second}{END}\n\nclean recursive-read-lock"));
     }

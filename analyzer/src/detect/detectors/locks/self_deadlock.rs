@@ -44,14 +44,14 @@ need to lock.",
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
-    let findings = facts.waits().unfinished().filter_map(|wait| judge(facts, &wait)).collect();
+    let findings = facts.waits().unfinished().filter_map(|wait| evaluate(facts, &wait)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
     Outcome::new(findings, gaps)
 }
 
 /// Only a wait without end counts: one that another task or a time-out ended was no deadlock.
-fn judge(facts: &Facts<'_>, wait: &Wait) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, wait: &Wait) -> Option<Finding> {
     let WaitOn::Lock(lock) = wait.on else { return None };
     let trace = facts.trace();
     let words = Words(trace);
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_attempt_with_a_time_limit_hangs_nobody() {
+    fn a_failed_attempt_with_a_timeout_causes_no_hang() {
         check_ended_in_task(
             r#"
             {"ts":20,"task":1,"kind":"lock.acquire","lock":1,"seq":1}

@@ -42,7 +42,7 @@ the lock and read after releasing it.",
     judges_by: &[Kind::LockWait, Kind::LockAcquire],
     thresholds: &[READERS],
     idle: |facts| {
-        let reads = facts.trace().events_saying(&[Kind::LockAcquire], "mode").next();
+        let reads = facts.trace().events_with_field(&[Kind::LockAcquire], "mode").next();
         reads.is_none().then_some("no read lock is acquired")
     },
     run,
@@ -87,7 +87,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         }
         let readers = readers.entry(lock).or_insert_with(|| Readers::of(facts, lock));
         let (passed, last) = readers.passed(&wait);
-        last.filter(|_| passed >= least).map(|last| judge(facts, &wait, lock, passed, last))
+        last.filter(|_| passed >= least).map(|last| report(facts, &wait, lock, passed, last))
     });
     let findings = findings.collect();
     let mut gaps = missing_parts(facts);
@@ -95,7 +95,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-fn judge(facts: &Facts<'_>, wait: &Wait, lock: LockId, passed: usize, last: EventId) -> Finding {
+fn report(facts: &Facts<'_>, wait: &Wait, lock: LockId, passed: usize, last: EventId) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let who = words.author(wait.begin);
     let lock = words.lock(facts, lock, trace.event(wait.begin).peer());
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn who_stands_behind_many_readers_in_a_queue_is_not_passed_by() {
+    fn queueing_behind_many_readers_is_not_starvation() {
         // All of them asked while task 9 wrote, and before task 1 did; the lock lets them in in that order.
         let each = |event: &str| -> String {
             (100..250).map(|reader| event.replace("READER", &reader.to_string()) + "\n").collect()

@@ -61,11 +61,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let late = late_writes(facts);
     let replaced = versions::writes(facts, late.iter().map(|late| (late.variable, late.replaced)));
     let sums = if late.is_empty() { Sums::default() } else { Sums::of(facts) };
-    let judge = |late: &Late| {
+    let evaluate = |late: &Late| {
         let other = *replaced.get(&(late.variable, late.replaced))?;
-        tell(facts, late, other, sums.are_made(facts, late))
+        report(facts, late, other, sums.are_made(facts, late))
     };
-    Outcome::new(late.iter().filter_map(judge).collect(), gaps)
+    Outcome::new(late.iter().filter_map(evaluate).collect(), gaps)
 }
 
 /// By whom and of what: the last read, if the task has not written since.
@@ -150,7 +150,7 @@ fn number(access: Event<'_>) -> Option<i128> {
 }
 
 /// The finding, if the `other` write is gone by it.
-fn tell(facts: &Facts<'_>, late: &Late, other: EventId, is_made: bool) -> Option<Finding> {
+fn report(facts: &Facts<'_>, late: &Late, other: EventId, is_made: bool) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let is_ordered = facts.order().before(late.read, other) && facts.order().before(other, late.write);
     let [was, now, new] = [late.read, other, late.write].map(|event| value(trace.event(event)));
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn under_one_hold_nobody_comes_between() {
+    fn no_task_interleaves_within_one_hold() {
         check_ended_in_task(
             r#"
             {"ts":1,"task":1,"kind":"lock.acquire","lock":"bank","seq":1}

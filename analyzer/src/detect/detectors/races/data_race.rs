@@ -126,12 +126,12 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         const LEAST: usize = 1_000_000;
         let are_one = |one, other| threads.are_one(facts, one, other);
         let (races, is_whole) = predicted_races::predict(facts, races.0.keys().copied(), are_one, work.max(LEAST));
-        predicted = races.iter().map(|race| tell_predicted(facts, race)).collect();
+        predicted = races.iter().map(|race| report_predicted(facts, race)).collect();
         if !is_whole {
             gaps.push(Gap::everywhere("the search limit was reached before all possible races were checked"));
         }
     }
-    Outcome::new(races.one_for_each_place().map(|race| race.tell(facts)).chain(predicted).collect(), gaps)
+    Outcome::new(races.one_for_each_place().map(|race| race.report(facts)).chain(predicted).collect(), gaps)
 }
 
 /// An access of a plain variable. Whose access names nobody, nothing orders, and it is no race.
@@ -192,7 +192,7 @@ struct Threads(FxHashMap<TaskId, TaskId>);
 
 impl Threads {
     fn of(facts: &Facts<'_>) -> Threads {
-        let spawns = facts.trace().events_saying(&[Kind::TaskSpawn], "thread");
+        let spawns = facts.trace().events_with_field(&[Kind::TaskSpawn], "thread");
         let thread = |spawn: Event<'_>| match spawn.body() {
             Body::TaskSpawn(body) => {
                 let of = |id| spawn.trace().task_of(spawn, id);
@@ -268,16 +268,16 @@ impl<'t> Races<'t> {
 
     /// So many that each place stands in one of them: where many race with each other, their pairs would fill the report.
     fn one_for_each_place(self) -> impl Iterator<Item = Race> {
-        let mut told = FxHashSet::default();
+        let mut reported = FxHashSet::default();
         self.0.into_iter().filter_map(move |((variable, one, other), race)| {
-            let news = [one, other].map(|place| told.insert((variable, place)));
+            let news = [one, other].map(|place| reported.insert((variable, place)));
             news.contains(&true).then_some(race)
         })
     }
 }
 
 impl Race {
-    fn tell(&self, facts: &Facts<'_>) -> Finding {
+    fn report(&self, facts: &Facts<'_>) -> Finding {
         let name = facts.trace().tables().variables.name(self.variable);
         let [first, second] = [self.first, self.second].map(|event| does(facts, event));
         let locks = [self.first, self.second].map(|event| under(facts, event));
@@ -294,7 +294,7 @@ impl Race {
     }
 }
 
-fn tell_predicted(facts: &Facts<'_>, race: &PredictedRace) -> Finding {
+fn report_predicted(facts: &Facts<'_>, race: &PredictedRace) -> Finding {
     let words = Words(facts.trace());
     let name = facts.trace().tables().variables.name(race.variable);
     let [first, second] = race.accesses.map(|event| does(facts, event));

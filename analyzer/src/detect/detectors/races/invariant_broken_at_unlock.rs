@@ -44,11 +44,11 @@ Make the whole update one critical section, so that the invariant holds whenever
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
     // Several may see what one release has left; the first tells it.
-    let mut told: FxHashSet<(EventId, &str)> = FxHashSet::default();
+    let mut reported: FxHashSet<(EventId, &str)> = FxHashSet::default();
     for broken in facts.broken_invariants() {
         match broken.place {
-            Place::Released { hold, release, write } if told.insert((release, broken.name)) => {
-                outcome.findings.push(tell(facts, broken, hold, release, write));
+            Place::Released { hold, release, write } if reported.insert((release, broken.name)) => {
+                outcome.findings.push(report(facts, broken, hold, release, write));
             }
             Place::Released { .. } => {}
             Place::Quiet { .. } | Place::Amid(_) => outcome.told_elsewhere = true,
@@ -57,7 +57,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-fn tell(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, write: Option<EventId>) -> Finding {
+fn report(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, write: Option<EventId>) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let (name, sees) = (broken.name, broken.sees());
     let (who, looker) = (words.author(release), words.author(broken.look));
@@ -192,8 +192,8 @@ mod tests {
               audit.rs:4 task 2 observes sum = 199
               audit.rs:6 task 2 releases lock `bank`",
         );
-        let mends = r#"{"ts":5,"task":2,"kind":"invariant","name":"total","holds":true}"#;
-        within_lock(mends, "clean invariant-broken-at-unlock\nclean invariant-violated");
+        let restores = r#"{"ts":5,"task":2,"kind":"invariant","name":"total","holds":true}"#;
+        within_lock(restores, "clean invariant-broken-at-unlock\nclean invariant-violated");
     }
 
     #[test]

@@ -41,13 +41,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     for broken in facts.broken_invariants() {
         match broken.place {
             Place::Released { .. } => outcome.told_elsewhere = true,
-            Place::Quiet { .. } | Place::Amid(_) => outcome.findings.push(tell(facts, broken)),
+            Place::Quiet { .. } | Place::Amid(_) => outcome.findings.push(report(facts, broken)),
         }
     }
     outcome
 }
 
-fn tell(facts: &Facts<'_>, broken: &Broken<'_>) -> Finding {
+fn report(facts: &Facts<'_>, broken: &Broken<'_>) -> Finding {
     let words = Words(facts.trace());
     let who = words.author(broken.look);
     let lock = |lock| words.lock(facts, lock, facts.trace().event(broken.look).peer());

@@ -70,7 +70,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let place = *places.entry((stale.variable, lines)).or_insert(findings.len());
         match findings.get_mut(place) {
             Some(finding) => finding.count += 1,
-            None => findings.push(judge(facts, stale, lost)),
+            None => findings.push(report(facts, stale, lost)),
         }
     }
     Outcome::new(findings, gaps)
@@ -118,7 +118,7 @@ fn read_before(write: Event<'_>) -> Option<EventId> {
     is_of_same.then_some(before)
 }
 
-fn judge(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> Finding {
+fn report(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let name = trace.tables().variables.name(stale.variable);
     let (who, whose) = (words.author(stale.write), words.author(lost));
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_told_is_a_gap() {
+    fn unrecorded_data_is_a_gap() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"var.read","var":"x","version":1}
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nobody_can_have_written_in_between_no_count_is_needed() {
+    fn no_count_is_needed_if_no_write_can_interleave() {
         check_ended_in_task(
             r#"
             {"ts":1,"task":2,"kind":"lock.acquire","lock":"mu","seq":1}
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nothing_is_tracked_there_is_nothing_to_judge() {
+    fn without_tracked_variables_there_is_nothing_to_check() {
         check(&format!("{END_IN_TASK}\nidle lost-update: no variable is read and written"));
     }
 }

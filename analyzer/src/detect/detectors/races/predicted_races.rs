@@ -30,8 +30,8 @@ impl PredictedRace {
         /// Nearer locks explain it better; where none of these does, others are part of it.
         const SOON: usize = 64;
         let [first, second] = self.accesses.map(|event| facts.trace().event(event));
-        let behind = facts.holds().after(first.id()).iter();
-        let until = behind.take_while(|hold| hold.acquire < second.id());
+        let holds_after = facts.holds().after(first.id()).iter();
+        let until = holds_after.take_while(|hold| hold.acquire < second.id());
         let of_first = until.filter(|hold| hold.line == first.line()).take(SOON);
         let next = |hold: Hold| {
             let later = facts.holds().of_lock_after(hold.lock, hold.acquire);
@@ -159,8 +159,8 @@ impl<'f, 't> Search<'f, 't> {
         // By line: its last read since.
         let mut reads: FxHashMap<LineId, EventId> = FxHashMap::default();
         all.into_iter().all(|(event, (line, writes))| {
-            let is_behind = |other: &EventId| self.firm.is_before(*other, event);
-            if !write.iter().all(is_behind) {
+            let precedes = |other: &EventId| self.firm.is_before(*other, event);
+            if !write.iter().all(precedes) {
                 return false;
             }
             if !writes {
@@ -226,21 +226,21 @@ mod tests {
 
     #[test]
     fn turns_at_a_lock_are_luck() {
-        let (story, predicting) = (in_turns("", ""), Thresholds::predicting());
-        check(&format!("{story}{END}\n\nclean data-race"));
-        let told = "warning data-race: task 1 writes `x` without a lock, and task 2 writes it without a lock: only the acquisition order of lock `log` prevented a race in this run
+        let (jsonl, predicting) = (in_turns("", ""), Thresholds::predicting());
+        check(&format!("{jsonl}{END}\n\nclean data-race"));
+        let expected = "warning data-race: task 1 writes `x` without a lock, and task 2 writes it without a lock: only the acquisition order of lock `log` prevented a race in this run
               main.rs:1 task 1 writes `x` without a lock
               main.rs:2 task 1 acquires lock `log`
               main.rs:10 task 2 acquires lock `log`
               main.rs:12 task 2 writes `x` without a lock";
-        check_with(&format!("{story}{END}\n\n{told}"), &predicting);
+        check_with(&format!("{jsonl}{END}\n\n{expected}"), &predicting);
         let cut = "gap data-race: the trace is truncated; later events are unknown";
-        check_with(&format!("{story}\n{told}\n{cut}"), &predicting);
+        check_with(&format!("{jsonl}\n{expected}\n{cut}"), &predicting);
     }
 
     #[test]
-    fn what_stands_behind_the_lock_may_be_why() {
-        for story in [
+    fn data_guarded_by_the_lock_may_explain_the_order() {
+        for jsonl in [
             // The lock has a value inside, by which the one may have told the other.
             in_turns(r#"{"ts":0,"task":1,"kind":"lock.new","lock":"log","data":true}"#, ""),
             // Or the trace shows how: a variable that the one wrote and the other read.
@@ -262,7 +262,7 @@ mod tests {
                 {"ts":6,"task":2,"kind":"task.begin"}"#,
             ),
         ] {
-            check_with(&format!("{story}{END}\n\nclean data-race"), &Thresholds::predicting());
+            check_with(&format!("{jsonl}{END}\n\nclean data-race"), &Thresholds::predicting());
         }
     }
 }

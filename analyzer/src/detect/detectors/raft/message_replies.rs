@@ -24,23 +24,23 @@ pub(crate) fn outlives_its_term(method: Option<&str>) -> bool {
 
 /// What is wrong with the use of answers by message, and whose answers do not say their term.
 #[derive(Default)]
-pub(crate) struct Judged {
+pub(crate) struct ReplyUses {
     pub(crate) findings: Vec<Finding>,
     pub(crate) unknown: Vec<PeerId>,
 }
 
 /// Judges all uses of answers that came as messages.
-pub(crate) fn judge(facts: &Facts<'_>) -> Judged {
+pub(crate) fn evaluate(facts: &Facts<'_>) -> ReplyUses {
     let trace = facts.trace();
-    let mut judged = Judged::default();
+    let mut checked = ReplyUses::default();
     let message = |event: Event<'_>| {
         let id = event.typed::<ReplyUsed<'_>>().and_then(|body| body.msg)?;
         trace.tables().messages.get((), id).zip(event.peer())
     };
     let uses: Vec<_> =
-        trace.events_saying(&[Kind::ReplyUsed], "msg").filter_map(|event| Some((event, message(event)?))).collect();
+        trace.events_with_field(&[Kind::ReplyUsed], "msg").filter_map(|event| Some((event, message(event)?))).collect();
     if uses.is_empty() {
-        return judged;
+        return checked;
     }
     let received = received(facts);
     let changes = facts.changes();
@@ -48,12 +48,12 @@ pub(crate) fn judge(facts: &Facts<'_>) -> Judged {
         let answer = received.get(&(message, peer)).copied().filter(|answer| *answer < used.id());
         match answer.and_then(|answer| Some((answer, trace.event(answer).typed::<MsgRecv<'_>>()?.msg_term?))) {
             Some((answer, given)) if used.term().is_some() => {
-                judged.findings.extend(void(facts, changes, (answer, given), used, peer));
+                checked.findings.extend(void(facts, changes, (answer, given), used, peer));
             }
-            _ => judged.unknown.push(peer),
+            _ => checked.unknown.push(peer),
         }
     }
-    judged
+    checked
 }
 
 /// By message and receiver: where it came first.
@@ -83,12 +83,12 @@ fn void(
         return None;
     }
     // Only a candidate asks for votes, and only a leader for entries to be stored.
-    let says_yes = body.granted == Some(true) || body.success == Some(true);
+    let is_granted = body.granted == Some(true) || body.success == Some(true);
     let role = facts.roles().stated_at(peer, used.incarnation(), used.id());
     let lost = role.filter(|role| {
         let is_known = !facts.losses().may_hide_own(trace.event(role.begin), used.id());
         let is_passive = matches!(&*role.role, "follower" | "learner");
-        says_yes && is_passive && is_known && facts.precedes(role.begin, used.id())
+        is_granted && is_passive && is_known && facts.precedes(role.begin, used.id())
     });
     if given >= now && lost.is_none() {
         return None;
@@ -110,8 +110,8 @@ fn void(
     finding.witness(answer, format!("{who} receives {method}{from}, sent in term {given}"));
     let moved = changes.between(peer, EventId(0), used.id());
     let newer = moved.partition_point(|change| trace.event(*change).term() <= Some(given));
-    let telling = lost.map(|role| role.begin).or_else(|| moved.get(newer).copied());
-    telling.into_iter().for_each(|change| finding.witness(change, describe::raft::tell(trace, change)));
+    let evidence = lost.map(|role| role.begin).or_else(|| moved.get(newer).copied());
+    evidence.into_iter().for_each(|change| finding.witness(change, describe::raft::change_text(trace, change)));
     let purpose = used.typed::<ReplyUsed<'_>>().and_then(|body| body.purpose);
     let purpose = purpose.map_or_else(String::new, |purpose| format!(" ({purpose})"));
     finding.witness(used.id(), format!("{who} acts on the reply in term {now}{purpose}"));

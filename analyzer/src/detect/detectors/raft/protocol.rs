@@ -60,8 +60,8 @@ pub(crate) struct Unsure {
 impl Unsure {
     /// The gaps that follow. Who never says what is in its log has one already.
     pub(crate) fn gaps(self, facts: &Facts<'_>) -> impl Iterator<Item = Gap> {
-        let tells = |peer: &PeerId| facts.coverage().peer(*peer).writes(Kind::LogAppend);
-        let unknown = gaps::of_peers(facts, self.unknown.into_iter().filter(tells).collect(), |one| {
+        let records_log = |peer: &PeerId| facts.coverage().peer(*peer).writes(Kind::LogAppend);
+        let unknown = gaps::of_peers(facts, self.unknown.into_iter().filter(records_log).collect(), |one| {
             format!("{} entries that are only partly recorded", if one { "has" } else { "have" })
         });
         unordered(facts, self.unordered, LOGS).into_iter().chain(unknown)
@@ -69,16 +69,16 @@ impl Unsure {
 }
 
 /// What peers do in tasks without an order: said of one, and of several.
-pub(crate) type Deed = [&'static str; 2];
+pub(crate) type Activity = [&'static str; 2];
 /// They commit and apply.
-pub(crate) const INDEXES: Deed = ["updates its indexes", "update their indexes"];
+pub(crate) const INDEXES: Activity = ["updates its indexes", "update their indexes"];
 /// They change their logs.
-pub(crate) const LOGS: Deed = ["changes its log", "change their logs"];
+pub(crate) const LOGS: Activity = ["changes its log", "change their logs"];
 /// It is not known whether the disk or the answer was first.
-pub(crate) const DISK: Deed = ["replies and persists", "reply and persist"];
+pub(crate) const DISK: Activity = ["replies and persists", "reply and persist"];
 
 /// Peers that would have broken a rule if the order of their steps were that of the trace, which nothing proves.
-pub(crate) fn unordered(facts: &Facts<'_>, peers: Vec<PeerId>, [one, many]: Deed) -> Option<Gap> {
+pub(crate) fn unordered(facts: &Facts<'_>, peers: Vec<PeerId>, [one, many]: Activity) -> Option<Gap> {
     gaps::of_peers(facts, peers, |is_one| {
         format!("{} in tasks that are not causally ordered", if is_one { one } else { many })
     })
@@ -96,9 +96,9 @@ fn unwritten(facts: &Facts<'_>, kind: Kind) -> Option<Gap> {
         return gaps::of_peers(facts, peers, |one| gaps::never(facts, one, &format!("`{}`", kind.name())));
     }
     let writes = trace.seen().filter(|(_, seen)| seen.kinds >> kind as u32 & 1 == 1);
-    let told = living_in(facts, &writes.map(|(scope, _)| scope.source).collect());
+    let recording = living_in(facts, &writes.map(|(scope, _)| scope.source).collect());
     let is_blind =
-        |peer: &PeerId| coverage.peer(*peer).events > 0 && !told[peer.index()] && !gaps::is_silent(facts, *peer);
+        |peer: &PeerId| coverage.peer(*peer).events > 0 && !recording[peer.index()] && !gaps::is_silent(facts, *peer);
     let peers = trace.peers().ids().filter(is_blind).collect();
     gaps::of_peers(facts, peers, |one| gaps::never(facts, one, &format!("`{}`", kind.name())))
 }

@@ -83,7 +83,7 @@ fn report(facts: &Facts<'_>, divergence: &Divergence<'_>) -> Finding {
         finding.peers.push(entry.replica.0);
         finding.suffers.push((Object::Progress(entry.replica.0), entry.event));
     }
-    finding.suffers.push((Object::History(trace.peers().scope(entries[0].replica.0)), finding.deed));
+    finding.suffers.push((Object::History(trace.peers().scope(entries[0].replica.0)), finding.key_event()));
     let mut requests = facts.service().requests.iter();
     let key = requests.find(|request| request.applied.contains(&divergence.applied[0])).and_then(|request| request.key);
     shared::spoil(facts, &mut finding, key);

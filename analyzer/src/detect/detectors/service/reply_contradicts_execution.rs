@@ -211,7 +211,7 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
     );
     shared::spoil(facts, &mut finding, request.key);
     if let Some(peer) = replied.and_then(|reply| trace.event(reply).peer()) {
-        finding.suffers.push((Object::History(trace.peers().scope(peer)), finding.deed));
+        finding.suffers.push((Object::History(trace.peers().scope(peer)), finding.key_event()));
     }
     finding
 }

@@ -81,7 +81,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let all = cases.len();
     cases.retain(|case| case.executions.get(1).is_none_or(|second| service.omission_before(second.0).is_none()));
     let told_elsewhere = cases.len() < all;
-    let cases = cases.into_iter().map(|case| (case.deed(), case));
+    let cases = cases.into_iter().map(|case| (case.key_event(), case));
     Outcome { told_elsewhere, ..shared::first_of_each_test(facts, cases, |case| report(facts, &case)) }
 }
 
@@ -124,7 +124,7 @@ fn new_configurations<'a, 't>(facts: &'a Facts<'t>, request: &Request<'t>) -> Ve
 }
 
 impl Case<'_, '_> {
-    fn deed(&self) -> EventId {
+    fn key_event(&self) -> EventId {
         let delivered = self.request.last_reply().map_or(self.request.call, |delivery| delivery.recv);
         self.executions.get(1).map_or(delivered, |(_, write)| write.event)
     }
@@ -138,7 +138,7 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
         entries.sort_by_key(|applied| applied.index);
         entries.dedup_by_key(|applied| applied.index);
     }
-    let mut finding = shared::error(case.deed(), format!("{} is executed twice", name(request)), FIX);
+    let mut finding = shared::error(case.key_event(), format!("{} is executed twice", name(request)), FIX);
     if let [first, second, ..] = entries[..] {
         finding.title += &format!(", as entries {} and {}", first.index, second.index);
         if trace.event(first.event).cluster() != trace.event(second.event).cluster() {
@@ -155,7 +155,7 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
             let text = format!("{} applies entry {}", peer(trace, applied.event), applied.index);
             finding.witness(applied.event, text);
         }
-        shared::witness_path(trace, &mut finding, second, Some(case.deed()));
+        shared::witness_path(trace, &mut finding, second, Some(case.key_event()));
         witness_table(facts, &mut finding, request, first, second);
     } else if let Some(delivery) = request.last_reply() {
         let text =
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_a_lost_put_left_behind_was_not_executed_twice() {
+    fn a_value_left_by_a_lost_put_was_not_executed_twice() {
         let history = |put_arrives: bool| {
             let (mut lines, mut rpc) = (Vec::new(), 0);
             for (op, field, deliveries) in [

@@ -24,8 +24,8 @@ pub(super) fn no_requests(facts: &Facts<'_>) -> Option<&'static str> {
     no_steps(facts).filter(|_| !service::has_requests(facts.trace()))
 }
 
-pub(super) fn error(deed: EventId, title: String, fix: impl Into<String>) -> Finding {
-    Finding::new(Class::Happened, Nature::Violation, deed, title, fix)
+pub(super) fn error(key_event: EventId, title: String, fix: impl Into<String>) -> Finding {
+    Finding::new(Class::Happened, Nature::Violation, key_event, title, fix)
 }
 
 /// Reports the first of each test's cases, with their number. A case is an event and what `report` needs.
@@ -46,7 +46,7 @@ pub(super) fn first_of_each_test<T>(
         }
         let mut finding = report(case);
         finding.order_witnesses();
-        finding.peers.extend(trace.event(finding.deed).peer());
+        finding.peers.extend(trace.event(finding.key_event()).peer());
         findings.push(finding);
     }
     let mut outcome = Outcome::new(findings, gaps::missing_parts(facts));
@@ -60,12 +60,12 @@ pub(super) fn first_of_each_test<T>(
     outcome
 }
 
-/// Links a finding to the responses that clients received after its deed, for one key or for all.
+/// Links a finding to the responses that clients received after its key event, for one key or for all.
 pub(super) fn spoil(facts: &Facts<'_>, finding: &mut Finding, key: Option<&str>) {
-    let (trace, deed) = (facts.trace(), finding.deed);
+    let (trace, key_event) = (facts.trace(), finding.key_event());
     let requests = facts.service().requests.iter().filter(|request| key.is_none() || request.key == key);
-    let later = requests.filter_map(|request| request.returned).filter(|returned| *returned >= deed);
-    let in_test = later.filter(|returned| trace.event(*returned).test() == trace.event(deed).test());
+    let later = requests.filter_map(|request| request.returned).filter(|returned| *returned >= key_event);
+    let in_test = later.filter(|returned| trace.event(*returned).test() == trace.event(key_event).test());
     finding.acts.extend(in_test.take(MAX_SPOILED).map(Object::Answer));
 }
 

@@ -63,7 +63,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     if cases.is_empty() {
         cases.extend(shared::failed_keys(facts).iter().filter_map(|history| misread(facts, history)));
     }
-    shared::first_of_each_test(facts, cases.into_iter().map(|case| (case.deed(), case)), |case| report(facts, &case))
+    shared::first_of_each_test(facts, cases.into_iter().map(|case| (case.key_event(), case)), |case| {
+        report(facts, &case)
+    })
 }
 
 /// A command in which some field names another operation and none names the request's.
@@ -143,7 +145,7 @@ fn misread<'a, 't>(facts: &Facts<'t>, history: &[&'a Request<'t>]) -> Option<Cas
 }
 
 impl Case<'_, '_> {
-    fn deed(&self) -> EventId {
+    fn key_event(&self) -> EventId {
         match self.evidence {
             Evidence::Command(submission, _) => submission.event,
             Evidence::Write(_, write, _) => write.event,
@@ -159,7 +161,7 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
     let title = format!("{} is executed as {other}: it {effect} the previous value", name(request));
     let fix =
         format!("check that the command says {own}, and that the apply loop takes the branch for {own} when it does");
-    let mut finding = shared::error(case.deed(), title, fix);
+    let mut finding = shared::error(case.key_event(), title, fix);
     shared::witness_call(&mut finding, request);
     match case.evidence {
         Evidence::Command(submission, field) => {
@@ -181,7 +183,8 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
         }
         Evidence::Read(read, previous) => {
             shared::witness_call(&mut finding, previous);
-            finding.witness(case.deed(), format!("{} receives the request", shared::peer(trace, case.deed())));
+            finding
+                .witness(case.key_event(), format!("{} receives the request", shared::peer(trace, case.key_event())));
             shared::witness_read(&mut finding, read);
         }
     }

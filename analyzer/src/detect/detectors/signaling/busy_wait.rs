@@ -62,10 +62,10 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let waits = |watch: &&Watch| watch.next.is_none() || watch.since_news <= AFTER;
     let busy = watches.iter().filter(|watch| !watch.slept && watch.in_vain >= least && watch.quick * 2 > watch.in_vain);
     let busy = busy.filter(waits);
-    Outcome::new(busy.filter_map(|watch| judge(facts, watch)).collect(), missing_parts(facts))
+    Outcome::new(busy.filter_map(|watch| evaluate(facts, watch)).collect(), missing_parts(facts))
 }
 
-fn judge(facts: &Facts<'_>, watch: &Watch) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, watch: &Watch) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let (first, last) = (trace.event(watch.first), trace.event(watch.last_in_vain));
     let who = words.author(watch.first);
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn who_works_between_his_looks_waits_for_nothing() {
+    fn working_between_checks_is_not_busy_waiting() {
         // The trace does not show the work, only the time that it takes.
         let looks = looks(200, 2_000, "");
         check(&format!("{looks}\n{END}\n\nclean busy-wait"));

@@ -55,7 +55,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let panics = if closes.by_channel.is_empty() { &[] } else { facts.panics() };
     let survivors = survivors(facts, panics);
     // By task, where it fell; the first counts.
-    let fallen: FxHashMap<TaskId, EventId> = panics.iter().rev().map(|panic| (panic.task, panic.deed())).collect();
+    let fallen: FxHashMap<TaskId, EventId> = panics.iter().rev().map(|panic| (panic.task, panic.key_event())).collect();
     let refused = panics.iter().zip(survivors).filter_map(|(panic, survivor)| {
         let refusal = refusal(facts.trace(), &closes, panic)?;
         Some(refused(facts, &fallen, panic, &refusal, survivor.is_some()))
@@ -69,8 +69,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 /// By channel: the events that closed it.
 struct Closes {
     by_channel: FxHashMap<ChannelId, Vec<EventId>>,
-    /// Those that somebody closes by a deed, and not by letting go of its last end.
-    by_deed: FxHashMap<ChannelId, EventId>,
+    /// Channels closed explicitly, not by dropping their last end.
+    explicit_closes: FxHashMap<ChannelId, EventId>,
 }
 
 fn channel(event: Event<'_>) -> Option<ChannelId> {
@@ -97,20 +97,21 @@ impl Closes {
             made.extend(news.filter_map(|new| Some((channel(new)?, new.src()?))));
         }
         // Nobody knows the line at which a value is dropped, so that a close by that names the channel's own.
-        let is_deed = |channel: &ChannelId, close: EventId| {
+        let is_explicit = |channel: &ChannelId, close: EventId| {
             let src = trace.event(close).src();
             src.is_none() || made.get(channel).copied() != src
         };
-        let by_deed = by_channel.iter().map(|(channel, closes)| (*channel, closes[0]));
-        let by_deed = by_deed.filter(|(channel, close)| is_deed(channel, *close)).collect();
-        Closes { by_channel, by_deed }
+        let explicit_closes = by_channel.iter().map(|(channel, closes)| (*channel, closes[0]));
+        let explicit_closes = explicit_closes.filter(|(channel, close)| is_explicit(channel, *close)).collect();
+        Closes { by_channel, explicit_closes }
     }
 
     /// Channels that were closed by two deeds.
     fn twice(&self, facts: &Facts<'_>) -> Vec<Finding> {
         let words = Words(facts.trace());
         let name = |channel: ChannelId| facts.trace().tables().channels.name(channel);
-        let mut twice: Vec<_> = self.by_deed.keys().map(|channel| (*channel, &self.by_channel[channel])).collect();
+        let mut twice: Vec<_> =
+            self.explicit_closes.keys().map(|channel| (*channel, &self.by_channel[channel])).collect();
         twice.sort();
         let found = twice.into_iter().filter_map(|(channel, closes)| {
             let [first, second, ..] = closes[..] else { return None };
@@ -139,7 +140,7 @@ struct Refusal {
 }
 
 fn refusal(trace: &Trace, closes: &Closes, panic: &Panic<'_>) -> Option<Refusal> {
-    let event = trace.event(trace.previous_in_line(panic.deed())?);
+    let event = trace.event(trace.previous_in_line(panic.key_event())?);
     let channel = channel(event)?;
     let close = closes.by_channel.get(&channel).and_then(|closes| closes.first()).copied();
     let sends = match event.body() {
@@ -174,24 +175,25 @@ fn refused(
     if let Some(close) = refusal.close {
         finding.witness(close, format!("{} closes channel `{name}`", words.author(close)));
         // Whoever panics lets go of his ends.
-        let closer = trace.event(close).task().filter(|closer| fallen.get(closer).is_some_and(|deed| *deed < close));
+        let closer =
+            trace.event(close).task().filter(|closer| fallen.get(closer).is_some_and(|key_event| *key_event < close));
         finding.suffers = closer.map(|closer| (Object::Task(closer), close)).into_iter().collect();
     }
     finding.witness(refusal.event, format!("{who} finds channel `{name}` closed"));
-    finding.witness(panic.deed(), format!("{who} panics"));
+    finding.witness(panic.key_event(), format!("{who} panics"));
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Panic(panic.deed())];
+    finding.acts = vec![Object::Panic(panic.key_event())];
     finding
 }
 
 /// Sends that went well, and that nothing orders before the close.
 fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
     let trace = facts.trace();
-    if closes.by_deed.is_empty() {
+    if closes.explicit_closes.is_empty() {
         return Vec::new();
     }
     // Where who sends is told that nobody receives, and goes on, a close may come at any time.
-    let refused = trace.events_saying(&[Kind::ChanSent], "outcome").filter(|event| {
+    let refused = trace.events_with_field(&[Kind::ChanSent], "outcome").filter(|event| {
         matches!(event.body(), Body::ChanSent(body) if body.outcome == Some("closed")) && goes_on(trace, event.id())
     });
     let tolerant: FxHashSet<SourceId> = refused.map(Event::source).collect();
@@ -206,21 +208,21 @@ fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
     let mut last: Vec<_> = last.into_iter().collect();
     last.sort();
     let mut found: Vec<Finding> = Vec::new();
-    let mut told: Option<ChannelId> = None;
+    let mut reported: Option<ChannelId> = None;
     for ((channel, task), send) in last {
-        let Some(&close) = closes.by_deed.get(&channel).filter(|_| told != Some(channel)) else { continue };
+        let Some(&close) = closes.explicit_closes.get(&channel).filter(|_| reported != Some(channel)) else { continue };
         // A send is known to come before its receive by what its task did before: without that, nothing is known.
         let Some(known) = trace.previous_in_line(send) else { continue };
         let is_ordered = [known, send].iter().any(|event| facts.order().before(*event, close));
         let (first, second) = (send.min(close), send.max(close));
-        let may_be_told = tolerant.contains(&trace.event(send).source());
+        let may_get_error = tolerant.contains(&trace.event(send).source());
         if trace.event(close).task() != Some(task)
             && !is_ordered
             && !facts.order().before(close, send)
-            && !may_be_told
+            && !may_get_error
             && !facts.losses().may_hide(trace.event(first), second)
         {
-            told = Some(channel);
+            reported = Some(channel);
             found.push(race(facts, channel, send, close));
         }
     }
@@ -283,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn who_falls_closes_his_ends() {
+    fn a_panicking_task_closes_its_channel_ends() {
         check_ended_in_task(
             r#"
             {"ts":1,"task":2,"kind":"task.begin"}
@@ -320,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn a_close_that_nothing_keeps_behind_the_last_send() {
+    fn a_close_that_is_not_ordered_after_the_last_send() {
         closes(
             r#""tasks":"all""#,
             "",
@@ -378,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_task_that_has_said_nothing_before_no_order_is_known() {
+    fn a_task_without_earlier_events_has_no_known_order() {
         // The value was received before the close, which only what task 1 did before the send could show.
         check_ended_in_task(
             r#"
@@ -392,10 +394,10 @@ mod tests {
     }
 
     #[test]
-    fn where_nobody_falls_by_it_channels_are_closed_at_any_time() {
-        let told = r#"{"ts":5,"task":3,"kind":"chan.sent","chan":"d","outcome":"closed"}
+    fn channels_may_close_at_any_time_if_no_task_panics() {
+        let reported = r#"{"ts":5,"task":3,"kind":"chan.sent","chan":"d","outcome":"closed"}
             {"ts":6,"task":3,"kind":"log","msg":"nobody wants more"}"#;
-        closes(r#""tasks":"all""#, told, "clean channel-misuse");
+        closes(r#""tasks":"all""#, reported, "clean channel-misuse");
         // Twice, and the second time goes by without a word.
         let again = r#"{"ts":8,"task":2,"kind":"chan.close","chan":"d"}
             {"ts":8,"task":2,"kind":"chan.close","chan":"d"}

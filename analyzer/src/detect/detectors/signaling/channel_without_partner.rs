@@ -70,7 +70,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let findings = waits.iter().filter(is_first).filter_map(|first| {
         let other = other_cases.get(&first.task).copied().filter(|_| is_context(facts, first));
         let (wait, (finding, had_partners)) =
-            other.into_iter().chain([first]).find_map(|wait| Some((wait, judge(facts, &users, wait)?)))?;
+            other.into_iter().chain([first]).find_map(|wait| Some((wait, evaluate(facts, &users, wait)?)))?;
         let suffers =
             if had_partners { Vec::from_iter(chains::culprit(facts, wait)) } else { missed(facts, &kept, wait) };
         Some(Finding { suffers, ..finding })
@@ -182,22 +182,22 @@ struct Partners {
 }
 
 /// The finding, and whether there was a partner once.
-fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool)> {
+fn evaluate(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool)> {
     let WaitOn::Channel { channel, sends } = wait.on else { return None };
     let trace = facts.trace();
     let words = Words(trace);
     let stuck = facts.wait_graph().of(wait.task)?;
-    let nobody_is_left = stuck.root == Root::Standstill;
+    let all_are_blocked = stuck.root == Root::Standstill;
     let partners = users.others(channel, !sends, wait.task);
     // A partner that lives has reasons of its own not to come.
-    let may_come = if nobody_is_left { partners.living > 0 } else { partners.count > 0 };
+    let may_come = if all_are_blocked { partners.living > 0 } else { partners.count > 0 };
     if may_come || users.keeping.contains(&wait.begin) {
         return None;
     }
     let made = users.made.get(&channel).copied();
     let by_another = made.is_some_and(|made| trace.event(made).task() != Some(wait.task));
     // Whoever made it may have kept the other end, or given it to somebody who has not come to it yet.
-    if !nobody_is_left && (by_another || !sends || users.others(channel, sends, wait.task).count > 0) {
+    if !all_are_blocked && (by_another || !sends || users.others(channel, sends, wait.task).count > 0) {
         return None;
     }
     let name = trace.tables().channels.name(channel);
@@ -211,7 +211,7 @@ fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool
             format!("whose other end was used by {tasks}, which have all ended")
         }
     };
-    let sure = match (nobody_is_left, shows_all(facts, stuck)) {
+    let sure = match (all_are_blocked, shows_all(facts, stuck)) {
         (true, true) => ", and no task can end that wait",
         (true, false) => ", and no task in the trace can end that wait",
         (false, _) => "",
@@ -229,7 +229,7 @@ fn judge(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, bool
         (true, false) => "receive until all senders finish, or drop the receiver so that the send fails",
         (false, false) => "close the channel after the last send: in Rust, drop all its senders",
     };
-    let class = if nobody_is_left { class_if_hung(facts, stuck) } else { Class::Suspected };
+    let class = if all_are_blocked { class_if_hung(facts, stuck) } else { Class::Suspected };
     let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, chains::or_mark(facts, stuck, fix));
     if let Some(made) = made.filter(|_| !is_context) {
         finding.witness(made, format!("{} creates channel `{name}`", words.author(made)));
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn a_worker_without_work_is_no_mistake() {
+    fn a_worker_without_work_is_not_a_bug() {
         check(
             r#"
             {"ts":10,"task":1,"kind":"chan.new","chan":"jobs"}

@@ -106,9 +106,9 @@ fn missed(facts: &Facts<'_>, writes: &Writes, notified: &Notified, looks: &Looks
     /// Who changes something tells it soon.
     const SOON: usize = 16;
     let write = writes.missed(facts, look)?;
-    let mut behind = notified.behind(write).iter().take(SOON);
-    let notify = behind.find(|notify| facts.order().before(write, notify.event))?;
-    writes.are_as_told(facts, looks, notify.event).then_some(Missed { look: *look, write, notify: *notify })
+    let mut after = notified.after(write).iter().take(SOON);
+    let notify = after.find(|notify| facts.order().before(write, notify.event))?;
+    writes.are_as_notified(facts, looks, notify.event).then_some(Missed { look: *look, write, notify: *notify })
 }
 
 fn proved(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, missed: Missed) -> Finding {
@@ -145,8 +145,8 @@ fn suspected(
     is_only_hang: bool,
 ) -> Option<Finding> {
     let stuck = facts.wait_graph().of(wait.task)?;
-    let nobody_waited = notified.all.iter().all(|notify| notify.waiters == Some(0));
-    let last = notified.all.last().filter(|_| nobody_waited && stuck.root == Root::Standstill)?;
+    let had_no_waiters = notified.all.iter().all(|notify| notify.waiters == Some(0));
+    let last = notified.all.last().filter(|_| had_no_waiters && stuck.root == Root::Standstill)?;
     let words = Words(facts.trace());
     let name = facts.trace().tables().conditions.name(condition);
     let who = words.author(wait.begin);
@@ -228,11 +228,11 @@ mod tests {
 
     #[test]
     fn an_early_notify_explains_the_only_hang() {
-        let suspicion = r#"error lost-wakeup: task 1 waits on condition `c`, but every notification preceded the wait (it may already have seen those changes)
+        let suspected = r#"error lost-wakeup: task 1 waits on condition `c`, but every notification preceded the wait (it may already have seen those changes)
             cond.notify task 2 notifies condition `c`, which has no waiter
             cond.wait task 1 waits on condition `c`
             gap lost-wakeup: the trace is truncated; later events are unknown"#;
-        worker(0, "", JOINS, suspicion);
+        worker(0, "", JOINS, suspected);
         // Somebody was told something while he waited, so that this is how it is meant to be.
         worker(1, "", JOINS, CUT);
     }
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_waits_no_longer_than_for_some_time_needs_no_notify() {
+    fn a_wait_with_a_timeout_needs_no_notify() {
         after_missed_notify(
             r#"
             {"ts":31,"task":1,"kind":"cond.wait","cond":"c","lock":"mu","for":50000000}

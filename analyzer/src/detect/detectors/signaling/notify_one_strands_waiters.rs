@@ -4,7 +4,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
-use crate::detect::chains::{self, LONGEST_STORY, class_if_hung, finish};
+use crate::detect::chains::{self, MAX_WAITS_SHOWN, class_if_hung, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
@@ -61,7 +61,7 @@ fn wrong_waiter(facts: &Facts<'_>, signal: &Misdirected) -> Finding {
     let title = format!("{} forever: {}", words.waiting(facts, &stranded[0]), chains::misdirection(facts, signal));
     let fix = "wake every waiter (`notify_all`, or `notify_waiters` on a `Notify`), or give each condition its own object to wait on";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, *notify, title, fix);
-    stranded.iter().take(LONGEST_STORY).for_each(|wait| finding.witness(wait.begin, words.waiting(facts, wait)));
+    stranded.iter().take(MAX_WAITS_SHOWN).for_each(|wait| finding.witness(wait.begin, words.waiting(facts, wait)));
     finding.witness(*notify, format!("{} notifies one waiter", words.author(*notify)));
     finding.witness(*wake, format!("{} wakes", words.author(*wake)));
     finding.witness(*again, format!("{} waits again without passing the notification on", words.author(*again)));
@@ -85,21 +85,21 @@ fn same_change(facts: &Facts<'_>) -> Vec<Finding> {
         missed.map(|(look, write)| Stranded { wait, condition, looks, look, write })
     });
     // All who wait for one change at one place tell one story.
-    let mut stories: Vec<Vec<Stranded>> = Vec::new();
+    let mut groups: Vec<Vec<Stranded>> = Vec::new();
     let mut places: FxHashMap<_, usize> = FxHashMap::default();
     for stranded in stranded {
         let place = (stranded.condition, stranded.write, facts.trace().event(stranded.wait.begin).src());
-        let story = *places.entry(place).or_insert(stories.len());
-        if story == stories.len() {
-            stories.push(Vec::new());
+        let group = *places.entry(place).or_insert(groups.len());
+        if group == groups.len() {
+            groups.push(Vec::new());
         }
-        stories[story].push(stranded);
+        groups[group].push(stranded);
     }
-    let notified = if stories.is_empty() { &Default::default() } else { facts.notified() };
-    let woken = if stories.is_empty() { Default::default() } else { Woken::of(facts, notified) };
-    let findings = stories.iter().filter_map(|story| {
-        let notified = notified.get(&story[0].condition)?;
-        judge(facts, story, &writes, notified, &woken)
+    let notified = if groups.is_empty() { &Default::default() } else { facts.notified() };
+    let woken = if groups.is_empty() { Default::default() } else { Woken::of(facts, notified) };
+    let findings = groups.iter().filter_map(|group| {
+        let notified = notified.get(&group[0].condition)?;
+        evaluate(facts, group, &writes, notified, &woken)
     });
     findings.collect()
 }
@@ -110,7 +110,7 @@ struct Woken {
     /// By condition and number of the notify.
     by: FxHashMap<(ConditionId, u64), EventId>,
     /// By condition: the last notify that may have been for anybody, as it told all or nothing says whom it woke.
-    for_anybody: FxHashMap<ConditionId, EventId>,
+    may_wake_any_waiter: FxHashMap<ConditionId, EventId>,
 }
 
 impl Woken {
@@ -121,14 +121,14 @@ impl Woken {
             let condition = trace.tables().conditions.get(event.source(), body.cond?)?;
             Some(((condition, body.seq?), event.id()))
         });
-        let mut woken = Woken { by: wakes.collect(), for_anybody: FxHashMap::default() };
+        let mut woken = Woken { by: wakes.collect(), may_wake_any_waiter: FxHashMap::default() };
         let last = notified.iter().filter_map(|(condition, notified)| {
-            let is_for_anybody = |notify: &&Notify| {
+            let may_wake_any = |notify: &&Notify| {
                 notify.waiters != Some(0) && (notify.all || woken.by_notify(*condition, notify).is_none())
             };
-            Some((*condition, notified.all.iter().rfind(is_for_anybody)?.event))
+            Some((*condition, notified.all.iter().rfind(may_wake_any)?.event))
         });
-        woken.for_anybody = last.collect();
+        woken.may_wake_any_waiter = last.collect();
         woken
     }
 
@@ -137,30 +137,30 @@ impl Woken {
     }
 }
 
-fn judge(
+fn evaluate(
     facts: &Facts<'_>,
-    story: &[Stranded],
+    group: &[Stranded],
     writes: &Writes,
     notified: &Notified,
     woken: &Woken,
 ) -> Option<Finding> {
-    let Stranded { condition, look, write, .. } = story[0];
+    let Stranded { condition, look, write, .. } = group[0];
     // Each notify since the change woke one who did not wait again: so none of them was for those who wait here.
-    let notify = notified.behind(write).iter().find(|notify| notify.waiters != Some(0))?;
+    let notify = notified.after(write).iter().find(|notify| notify.waiters != Some(0))?;
     let wake = woken.by_notify(condition, notify)?;
-    let each_woke_another = woken.for_anybody.get(&condition).is_none_or(|last| *last < write);
+    let each_woke_another = woken.may_wake_any_waiter.get(&condition).is_none_or(|last| *last < write);
     let lucky = wait_of(facts, wake)?;
     let waited = |stranded: &Stranded| {
         facts.order().before(stranded.wait.begin, notify.event)
-            && writes.are_as_told(facts, &stranded.looks, notify.event)
+            && writes.are_as_notified(facts, &stranded.looks, notify.event)
     };
     let src = |wait: &Wait| facts.trace().event(wait.begin).src();
-    let same_place = src(&lucky).is_some() && src(&lucky) == src(&story[0].wait);
-    if !each_woke_another || !same_place || !has_gone_on(facts, wake) || !story.iter().all(waited) {
+    let same_place = src(&lucky).is_some() && src(&lucky) == src(&group[0].wait);
+    if !each_woke_another || !same_place || !has_gone_on(facts, wake) || !group.iter().all(waited) {
         return None;
     }
     // Where the trace is cut off, whoever is awake may tell the others as well.
-    let class = match facts.wait_graph().of(story[0].wait.task) {
+    let class = match facts.wait_graph().of(group[0].wait.task) {
         Some(stuck) if facts.coverage().cut_off && stuck.root == Root::Standstill => class_if_hung(facts, stuck),
         _ if facts.coverage().cut_off => return None,
         _ => Class::Happened,
@@ -169,7 +169,7 @@ fn judge(
     let words = Words(facts.trace());
     let name = facts.trace().tables().conditions.name(condition);
     let variable = facts.trace().tables().variables.name(look.variable);
-    let tasks: Vec<_> = story.iter().map(|stranded| stranded.wait.task).collect();
+    let tasks: Vec<_> = group.iter().map(|stranded| stranded.wait.task).collect();
     let (wait, are) = if tasks.len() == 1 { ("waits", "is") } else { ("wait", "are") };
     let title = format!(
         "{} {wait} for `{variable}`, which changed, but {are} never notified: `notify_one` on condition \
@@ -179,7 +179,7 @@ fn judge(
     );
     let fix = "use `notify_all` to wake every waiter";
     let mut finding = Finding::new(class, Nature::Violation, notify.event, title, fix);
-    for Stranded { wait, .. } in story.iter().take(LONGEST_STORY) {
+    for Stranded { wait, .. } in group.iter().take(MAX_WAITS_SHOWN) {
         finding.witness(wait.begin, words.waiting(facts, wait));
     }
     finding.witness(write, words.changing(write));
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_told_with_all_others_is_only_slow() {
+    fn a_waiter_woken_by_a_broadcast_is_only_slow() {
         gate(r#""all":true"#, ENDS, "clean notify-one-strands-waiters");
     }
 
@@ -304,14 +304,14 @@ mod tests {
     }
 
     #[test]
-    fn who_was_woken_may_tell_the_next_one() {
+    fn a_woken_task_may_notify_the_next_one() {
         gate(
             r#""all":false"#,
             r#"{"ts":23,"task":1,"kind":"lock.release","lock":"mu","seq":4}"#,
             "gap notify-one-strands-waiters: the trace is truncated; later events are unknown",
         );
-        let tells = r#"{"ts":22,"task":1,"kind":"cond.notify","cond":"gate","all":false,"waiters":1,"seq":2}"#;
-        gate(r#""all":false"#, &format!("{tells}{ENDS}"), "clean notify-one-strands-waiters");
+        let notifies = r#"{"ts":22,"task":1,"kind":"cond.notify","cond":"gate","all":false,"waiters":1,"seq":2}"#;
+        gate(r#""all":false"#, &format!("{notifies}{ENDS}"), "clean notify-one-strands-waiters");
     }
 
     #[test]
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_waits_for_some_time_only_is_left_behind_by_nobody() {
+    fn a_waiter_with_a_timeout_is_never_stranded() {
         gate_with(r#","for":50000000"#, r#""all":false"#, ENDS, "clean notify-one-strands-waiters");
     }
 }

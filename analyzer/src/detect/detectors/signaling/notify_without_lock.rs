@@ -75,7 +75,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             found.entry((missable.condition, lines[0], lines[1])).or_insert(missable).times += 1;
         }
     }
-    Outcome::new(found.into_values().map(|missable| missable.tell(facts)).collect(), gaps)
+    Outcome::new(found.into_values().map(|missable| missable.report(facts)).collect(), gaps)
 }
 
 fn watched(facts: &Facts<'_>) -> Watched {
@@ -134,7 +134,7 @@ fn can_be_missed(facts: &Facts<'_>, watched: &Watched, notify: Event<'_>) -> Opt
 }
 
 impl Missable {
-    fn tell(&self, facts: &Facts<'_>) -> Finding {
+    fn report(&self, facts: &Facts<'_>) -> Finding {
         let (trace, words) = (facts.trace(), Words(facts.trace()));
         let variable = trace.tables().variables.name(self.look.variable);
         let condition = trace.tables().conditions.name(self.condition);
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_takes_the_lock_for_the_change_or_after_it_is_never_missed() {
+    fn locking_for_the_change_or_after_it_loses_no_notify() {
         waits_for_flag("", &[TAKE, WRITE, LET_GO].join("\n"), END, "clean notify-without-lock");
         let after = TAKE.replace("\"ts\":10", "\"ts\":12");
         waits_for_flag("", &[WRITE, &after, LET_GO].join("\n"), END, "clean notify-without-lock");
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_notify_that_tells_of_nothing_tracked_is_not_judged() {
+    fn a_notify_about_no_tracked_variable_is_not_checked() {
         waits_for_flag("", r#"{"ts":11,"task":2,"kind":"log","msg":"hello"}"#, END, "clean notify-without-lock");
     }
 

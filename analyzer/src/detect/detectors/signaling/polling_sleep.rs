@@ -60,7 +60,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     polls.retain(|watch| watch.woken_in_vain >= least && goes_on(trace, watch));
     let writes = if polls.is_empty() { FxHashMap::default() } else { writes(trace, &polls) };
     let looks = last_looks(trace, &polls);
-    let findings = polls.iter().filter_map(|watch| judge(facts, watch, &writes, &looks)).collect();
+    let findings = polls.iter().filter_map(|watch| evaluate(facts, watch, &writes, &looks)).collect();
     Outcome::new(findings, missing_parts(facts))
 }
 
@@ -93,7 +93,7 @@ fn writes(trace: &Trace, polls: &[Watch]) -> FxHashMap<VariableId, Vec<EventId>>
     writes
 }
 
-fn judge(
+fn evaluate(
     facts: &Facts<'_>,
     watch: &Watch,
     writes: &FxHashMap<VariableId, Vec<EventId>>,

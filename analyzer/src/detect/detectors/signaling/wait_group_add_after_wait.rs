@@ -43,7 +43,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let groups = facts.wait_groups();
     // Barriers and latches begin with their count, and are filled again by whoever empties them.
     let counted = groups.iter().filter(|(_, group)| group.initial.is_none_or(|initial| initial == 0));
-    let findings = counted.filter_map(|(id, group)| judge(facts, *id, group));
+    let findings = counted.filter_map(|(id, group)| evaluate(facts, *id, group));
     Outcome::new(findings.collect(), missing_parts(facts))
 }
 
@@ -55,7 +55,7 @@ struct Unordered {
     too_late: bool,
 }
 
-fn judge(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     let to_empty = group.changes.iter().filter(|change| change.by > 0 && change.now == Some(change.by));
     // Whoever empties a group and fills it again at once is the last at a barrier, whose making the trace does not show.
     let trace = facts.trace();
@@ -137,8 +137,8 @@ fn call(facts: &Facts<'_>, pass: EventId) -> EventId {
     let trace = facts.trace();
     let Some(line) = trace.event(pass).line() else { return pass };
     let before = trace.line_events(line).before(pass);
-    let is_deed = |event: &EventId| trace.event(*event).kind().is_none_or(|kind| kind.waiting() != Waiting::Keeps);
-    before.iter().rev().take(FARTHEST).find(is_deed).or(before.last()).unwrap_or(pass)
+    let is_progress = |event: &EventId| trace.event(*event).kind().is_none_or(|kind| kind.waiting() != Waiting::Keeps);
+    before.iter().rev().take(FARTHEST).find(is_progress).or(before.last()).unwrap_or(pass)
 }
 
 #[cfg(test)]

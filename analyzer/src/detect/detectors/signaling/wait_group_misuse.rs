@@ -44,10 +44,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let why = "`group.*` without `now`: a negative counter cannot be detected";
         gaps.push(Gap::everywhere(why));
     }
-    Outcome::new(groups.iter().filter_map(|(id, group)| judge(facts, *id, group)).collect(), gaps)
+    Outcome::new(groups.iter().filter_map(|(id, group)| evaluate(facts, *id, group)).collect(), gaps)
 }
 
-fn judge(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     let is_below = |change: &&Change| change.by < 0 && change.now.is_some_and(|now| now < 0);
     let mut below = group.changes.iter().filter(is_below);
     let first = below.next()?;
@@ -75,7 +75,7 @@ mod tests {
     use crate::testing::verdict::check;
 
     #[test]
-    fn who_panics_by_it_has_one_mistake() {
+    fn a_resulting_panic_counts_as_one_bug() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"group.add","group":"votes","n":0,"now":0,"seq":1}
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn without_counts_nobody_knows() {
+    fn missing_counts_are_inconclusive() {
         check(
             r#"
             {"ts":3,"task":2,"kind":"group.done","group":1}

@@ -55,7 +55,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         WaitOn::Group(group) => {
             let of_group = groups.get(&group)?;
             let missing = missing.entry(group).or_insert_with(|| Missing::of(facts, of_group));
-            let finding = judge(facts, wait, missing);
+            let finding = report(facts, wait, missing);
             let mut suffers = missed(facts, &kept, wait);
             suffers.extend(in_cycles.contains(&wait.task).then_some((Object::Task(wait.task), wait.begin)));
             Some(Finding { suffers, ..finding })
@@ -84,7 +84,7 @@ impl Missing {
     }
 }
 
-fn judge(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
+fn report(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let stuck = facts.wait_graph().of(wait.task);
@@ -140,7 +140,7 @@ fn ended_without_done(facts: &Facts<'_>, group: &Group) -> Vec<(TaskId, EventId)
 mod tests {
     use crate::testing::verdict::check;
 
-    fn story(header: &str, end_of_worker: &str, verdict: &str) {
+    fn jsonl(header: &str, end_of_worker: &str, verdict: &str) {
         check(&format!(
             r#"
             {{"peerscope":1,"unit":"ns"{header}}}
@@ -161,7 +161,7 @@ mod tests {
     #[test]
     fn a_worker_that_ends_early_is_never_done() {
         let ends = r#"{"ts":6,"task":2,"kind":"task.end","how":"ok","src":"main.rs:5"}"#;
-        story(
+        jsonl(
             r#","meta":{"tasks":"all"}"#,
             ends,
             &format!(
@@ -176,7 +176,7 @@ mod tests {
                 {GAP}"
             ),
         );
-        story(
+        jsonl(
             "",
             ends,
             &format!(
@@ -191,15 +191,15 @@ mod tests {
 
     #[test]
     fn who_still_works_may_be_done_yet() {
-        story(r#","meta":{"tasks":"all"}"#, r#"{"ts":6,"task":2,"kind":"log","msg":"works"}"#, GAP);
+        jsonl(r#","meta":{"tasks":"all"}"#, r#"{"ts":6,"task":2,"kind":"log","msg":"works"}"#, GAP);
     }
 
     #[test]
-    fn whoever_was_waited_for_is_done() {
+    fn a_task_that_was_waited_for_is_done() {
         let done = r#"
             {"ts":6,"task":2,"kind":"group.done","group":1,"now":0,"seq":2}
             {"ts":7,"task":1,"kind":"group.pass","group":1,"seq":2}
             {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}"#;
-        story("", done, "clean wait-group-never-done");
+        jsonl("", done, "clean wait-group-never-done");
     }
 }

@@ -79,7 +79,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let place = *places.entry((begin.src(), begin.peer(), lock)).or_insert(findings.len());
         match findings.get_mut(place) {
             Some(finding) => finding.count += 1,
-            None => findings.push(judge(facts, &woken)),
+            None => findings.push(report(facts, &woken)),
         }
     }
     Outcome::new(findings, gaps)
@@ -102,9 +102,9 @@ fn went_on(facts: &Facts<'_>, wake: EventId) -> Option<Woken> {
         return None;
     }
     let after = trace.task_events(event.task()?).after(wake);
-    let mut deeds = after.iter().take(SOON).map(|event| trace.event(event));
+    let mut next_events = after.iter().take(SOON).map(|event| trace.event(event));
     let mut others = Vec::new();
-    let went_on = deeds.find(|event| match event.body() {
+    let went_on = next_events.find(|event| match event.body() {
         Body::CondWait(_) | Body::TaskEnd(_) => true,
         Body::VarRead(_) => {
             others.extend(Look::of(*event));
@@ -131,7 +131,7 @@ fn shows_what_it_protects(facts: &Facts<'_>, lock: LockId) -> bool {
     facts.holds().of_lock(lock).take(ENOUGH).all(shows)
 }
 
-fn judge(facts: &Facts<'_>, woken: &Woken) -> Finding {
+fn report(facts: &Facts<'_>, woken: &Woken) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let Woken { wait, wake, went_on, looks, .. } = woken;
@@ -260,14 +260,14 @@ mod tests {
     }
 
     #[test]
-    fn whoever_sees_a_change_has_something_to_go_on_with() {
+    fn a_task_that_sees_a_change_may_continue() {
         // Who made it, the trace does not show.
         let sees = r#"{"ts":22,"task":1,"kind":"var.read","var":"votes","value":5,"version":5}"#;
         election(REFUSES, r#""seq":1"#, &format!("{sees}\n{GOES_ON}"), "clean wait-without-recheck");
     }
 
     #[test]
-    fn whoever_is_woken_to_stop_has_something_to_go_on_with() {
+    fn a_task_woken_to_stop_may_continue() {
         let stops = r#"{"ts":11,"task":2,"kind":"var.write","var":"stop","value":true,"version":1}"#;
         let sees = r#"{"ts":22,"task":1,"kind":"var.read","var":"stop","value":true,"version":1}"#;
         election(stops, r#""seq":1"#, &format!("{sees}\n{GOES_ON}"), "clean wait-without-recheck");

@@ -50,7 +50,7 @@ mutex across an `.await`.",
 };
 
 fn is_alone_nowhere(facts: &Facts<'_>) -> bool {
-    let spawns = facts.trace().events_saying(&[Kind::TaskSpawn], "thread");
+    let spawns = facts.trace().events_with_field(&[Kind::TaskSpawn], "thread");
     let mut threads =
         spawns.filter_map(|spawn| if let Body::TaskSpawn(body) = spawn.body() { body.thread } else { None });
     threads.next().is_none()
@@ -58,7 +58,7 @@ fn is_alone_nowhere(facts: &Facts<'_>) -> bool {
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut gaps = missing_parts(facts);
-    if gaps::written(facts, &[Kind::TaskPoll]) && !facts.trace().can_say(Kind::TaskSpawn, "thread") {
+    if gaps::written(facts, &[Kind::TaskPoll]) && !facts.trace().may_have_field(Kind::TaskSpawn, "thread") {
         let why = "the trace does not record which async tasks are pinned to one thread";
         gaps.push(Gap::everywhere(why).advise("record `thread` in `task.spawn`"));
     }
@@ -130,7 +130,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     );
     let is_untracked = chains::untracked(graph, &blocker.wait).is_some();
     let mut finding = Finding::new(class, nature, wait, title, if is_untracked { FIX_UNTRACKED } else { FIX });
-    chains::tell(facts, &blocker.wait, blocker.via, &mut finding);
+    chains::add_wait_witnesses(facts, &blocker.wait, blocker.via, &mut finding);
     if is_untracked {
         if let Some(spawn) = facts.trace().lifetime(blocker.wait.task).spawn {
             // A poll has no source line of its own.
@@ -138,8 +138,8 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
             finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.waiter(&blocker.wait)));
         }
         // One of the suspended tasks probably holds the untracked lock.
-        for stuck in kept.iter().take(chains::LONGEST_STORY) {
-            let mut recent = facts.trace().task_events(stuck.wait.task).iter().rev().take(chains::LONGEST_STORY);
+        for stuck in kept.iter().take(chains::MAX_WAITS_SHOWN) {
+            let mut recent = facts.trace().task_events(stuck.wait.task).iter().rev().take(chains::MAX_WAITS_SHOWN);
             if let Some(wait) = recent.find_map(|event| facts.waits().began_at(event)) {
                 finding.witness(wait.begin, format!("{}, and is never resumed", words.waiting(facts, &wait)));
             }
@@ -150,7 +150,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     let workers =
         kept.first().into_iter().flat_map(|stuck| &stuck.blockers).filter_map(|other| graph.of(other.task()?));
     let others: Vec<_> = workers.map(|other| other.wait).filter(|other| other.task != blocker.wait.task).collect();
-    for other in others.iter().take(chains::LONGEST_STORY) {
+    for other in others.iter().take(chains::MAX_WAITS_SHOWN) {
         let chain = chains::chain(facts, graph, other.task);
         finding.witness(other.begin, format!("{} blocks another worker: it {chain}", words.waiter(other)));
     }
@@ -214,10 +214,10 @@ fn delays(facts: &Facts<'_>) -> Vec<Finding> {
             None => _ = blocked.insert(thread, wait),
         }
     }
-    delays.into_values().filter_map(|delay| tell_delay(facts, &delay)).collect()
+    delays.into_values().filter_map(|delay| report_delay(facts, &delay)).collect()
 }
 
-fn tell_delay(facts: &Facts<'_>, delay: &Delay) -> Option<Finding> {
+fn report_delay(facts: &Facts<'_>, delay: &Delay) -> Option<Finding> {
     let words = Words(facts.trace());
     let wait = facts.waits().began_at(delay.first)?;
     let (kept, since) = delay.ready;
@@ -294,7 +294,7 @@ mod tests {
     use crate::testing::verdict::check;
 
     /// A thread runs its own future and task 2, which only it can poll and which has been polled once.
-    fn on_one_thread(story: &str, verdict: &str) {
+    fn on_one_thread(jsonl: &str, verdict: &str) {
         check(&format!(
             r#"
             {{"ts":1,"task":1,"kind":"task.poll","by":1,"seq":1}}
@@ -302,7 +302,7 @@ mod tests {
             {{"ts":3,"task":1,"kind":"task.pend"}}
             {{"ts":4,"task":2,"kind":"task.begin","src":"main.rs:1"}}
             {{"ts":5,"task":2,"kind":"task.poll","by":1,"seq":1}}
-            {story}
+            {jsonl}
 
             {verdict}
             "#
@@ -313,14 +313,14 @@ mod tests {
 
     #[test]
     fn a_lock_that_is_held_across_an_await() {
-        let story = r#"
+        let jsonl = r#"
             {"ts":10,"task":2,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:5"}
             {"ts":11,"task":2,"kind":"task.pend"}
             {"ts":12,"task":1,"kind":"task.wake","by":2}
             {"ts":13,"task":1,"kind":"task.poll","by":1,"seq":2}
             {"ts":14,"task":1,"kind":"lock.wait","lock":"state","thread":1,"src":"main.rs:9"}"#;
         on_one_thread(
-            &format!("{story}\n{END}"),
+            &format!("{jsonl}\n{END}"),
             "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits for lock `state`, held by task 2, in the same cycle; all are blocked forever
                main.rs:5 task 2 acquires lock `state`
                task.pend task 2 waits to be polled
@@ -330,7 +330,7 @@ mod tests {
              told elsewhere stuck-task",
         );
         // The same with a lock that is awaited: its waiter gives the thread back.
-        let awaited = story.replace(r#","thread":1"#, "");
+        let awaited = jsonl.replace(r#","thread":1"#, "");
         on_one_thread(
             &format!("{awaited}\n{{\"ts\":15,\"task\":1,\"kind\":\"task.pend\"}}\n{END}"),
             "clean blocking-poll
@@ -341,7 +341,7 @@ mod tests {
     #[test]
     fn a_sleep_that_is_not_awaited_while_others_are_ready() {
         let sleeps = |thread: &str, verdict: &str| {
-            let story = format!(
+            let jsonl = format!(
                 r#"
                 {{"ts":10,"task":2,"kind":"task.pend"}}
                 {{"ts":11,"task":2,"kind":"task.wake","by":3}}
@@ -356,7 +356,7 @@ mod tests {
                 {{"ts":20,"task":2,"kind":"task.end","how":"ok"}}
                 {END}"#
             );
-            on_one_thread(&story, verdict);
+            on_one_thread(&jsonl, verdict);
         };
         sleeps(
             r#","thread":1"#,
@@ -368,20 +368,20 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_that_comes_free_soon_keeps_nobody_long() {
-        let story = r#"
+    fn a_lock_that_is_soon_released_delays_no_task_for_long() {
+        let jsonl = r#"
             {"ts":10,"task":2,"kind":"task.pend"}
             {"ts":11,"task":2,"kind":"task.wake","by":3}
             {"ts":12,"task":1,"kind":"task.poll","by":1,"seq":2}
             {"ts":13,"task":1,"kind":"lock.wait","lock":"state","thread":1}
             {"ts":14,"task":1,"kind":"lock.acquire","lock":"state","seq":2}"#;
-        on_one_thread(&format!("{story}\n{END}"), "clean blocking-poll");
+        on_one_thread(&format!("{jsonl}\n{END}"), "clean blocking-poll");
     }
 
     #[test]
     fn where_the_value_must_come_from_a_task_that_is_never_polled() {
         // As in the example: task 2 was started, and main waits in a way that keeps it from being polled.
-        let story = |header: &str, alone: &str, verdict: &str| {
+        let jsonl = |header: &str, alone: &str, verdict: &str| {
             check(&format!(
                 r#"
                 {{"peerscope":1,"unit":"ns","meta":{{{header}}}}}
@@ -396,7 +396,7 @@ mod tests {
         };
         // That the trace shows all tasks, or that there is no other thread.
         for (header, alone) in [(r#""tasks":"all""#, ""), ("", r#","alone":true"#)] {
-            story(
+            jsonl(
                 header,
                 alone,
                 "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and no task can end the wait; all are blocked forever
@@ -404,7 +404,7 @@ mod tests {
                    main.rs:2 task 1 waits to receive from channel `results`",
             );
         }
-        story(
+        jsonl(
             "",
             "",
             "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and no recorded task can end the wait; all are blocked forever
@@ -432,7 +432,7 @@ mod tests {
     }
 
     #[test]
-    fn who_merely_pends_is_kept_from_nothing() {
+    fn a_task_that_is_merely_pending_is_not_blocked() {
         // Task 2 waits for a value, and the trace is cut off while task 1 sleeps.
         on_one_thread(
             r#"

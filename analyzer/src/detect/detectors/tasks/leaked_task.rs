@@ -8,7 +8,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
-use crate::detect::chains::{but, class, finish, is_idle, tell};
+use crate::detect::chains::{add_wait_witnesses, but, class, finish, is_idle};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
@@ -92,9 +92,9 @@ fn proven(facts: &Facts<'_>) -> Vec<Finding> {
         graph.is_proven(task) && is_idle(facts, task) && !trace.lifetime(task).daemon && !facts.is_of_node(begin)
     };
     let leaks = Vec::from_iter(graph.stuck().iter().filter(is_leak));
-    let mut behind: FxHashMap<TaskId, &Stuck> = FxHashMap::default();
+    let mut waiters: FxHashMap<TaskId, &Stuck> = FxHashMap::default();
     for stuck in graph.stuck().iter().filter(|stuck| !leaks.is_empty() && matches!(stuck.wait.on, WaitOn::Lock(_))) {
-        behind.extend(stuck.via.and_then(|blocker| blocker.task()).map(|holder| (holder, stuck)));
+        waiters.extend(stuck.via.and_then(|blocker| blocker.task()).map(|holder| (holder, stuck)));
     }
     let ends = if leaks.is_empty() { FxHashMap::default() } else { test_ends(trace) };
     let report = |stuck: &Stuck| {
@@ -115,7 +115,7 @@ fn proven(facts: &Facts<'_>) -> Vec<Finding> {
         if let Some(spawn) = trace.lifetime(stuck.wait.task).spawn {
             finding.witness(spawn, format!("{} starts it", words.author(spawn)));
         }
-        behind.get(&stuck.wait.task).inspect(|other| tell(facts, &other.wait, other.via, &mut finding));
+        waiters.get(&stuck.wait.task).inspect(|other| add_wait_witnesses(facts, &other.wait, other.via, &mut finding));
         finish(facts, &mut finding);
         Some(finding)
     };
@@ -274,7 +274,7 @@ fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId, may_be_received:
         may_be_received.then_some("a goroutine or callback of the test can still run, and may receive the value");
     let waiting = words.waiting(facts, &stuck.wait);
     let title = format!("{waiting} and is still blocked after test{test} passed{}", but(doubt));
-    told(facts, stuck, (end, format!("test{test} passes")), title, class(doubt))
+    report(facts, stuck, (end, format!("test{test} passes")), title, class(doubt))
 }
 
 /// The program has ended, and before it all who could have ended the wait, as far as the trace shows.
@@ -294,10 +294,10 @@ fn bereft(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Finding> {
         }
     };
     let title = format!("{} until the program exits, although {who} ended", words.waiting(facts, &stuck.wait));
-    Some(told(facts, stuck, (last, format!("{} ends", words.author(last))), title, Class::Suspected))
+    Some(report(facts, stuck, (last, format!("{} ends", words.author(last))), title, Class::Suspected))
 }
 
-fn told(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: String, class: Class) -> Finding {
+fn report(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: String, class: Class) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let mut finding = Finding::new(class, Nature::Habit, stuck.wait.begin, title, FIX);
     if let Some(spawn) = trace.lifetime(stuck.wait.task).spawn {
@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_told_only_had_no_time_to_say_so() {
+    fn a_notified_task_only_had_no_time_to_record_it() {
         let closes = r#"{"ts":7,"test":"asks","task":1,"kind":"chan.close","chan":"answers"}"#;
         gives_up("pass", closes, "clean leaked-task");
         gives_up("fail", "", "clean leaked-task");

@@ -44,35 +44,36 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let mut gaps = missing_parts(facts);
     // Who knows of the one field knows of the other, which is said only where nobody is left.
-    let is_said = trace.can_say(Kind::TaskPend, "wakers") || trace.can_say(Kind::TaskSpawn, "thread");
-    if gaps::written(facts, &[Kind::TaskPend]) && !is_said {
+    let records_wakers =
+        trace.may_have_field(Kind::TaskPend, "wakers") || trace.may_have_field(Kind::TaskSpawn, "thread");
+    if gaps::written(facts, &[Kind::TaskPend]) && !records_wakers {
         let why = "the trace does not record whether pending async tasks have wakers";
         gaps.push(Gap::everywhere(why).advise("record `wakers` in `task.pend` when the count is 0"));
     }
     let graph = facts.wait_graph();
     let forsaken = |stuck: &&Stuck| stuck.root == Root::Forsaken(stuck.wait.task);
     // By the task that nobody can wake: the first who waits for it.
-    let mut behind: FxHashMap<TaskId, &Stuck> = FxHashMap::default();
+    let mut waiter: FxHashMap<TaskId, &Stuck> = FxHashMap::default();
     for stuck in graph.stuck() {
         if let Root::Forsaken(task) = stuck.root
             && task != stuck.wait.task
         {
-            behind.entry(task).or_insert(stuck);
+            waiter.entry(task).or_insert(stuck);
         }
     }
     let findings = graph.stuck().iter().filter(forsaken).filter_map(|stuck| {
-        let behind = behind.get(&stuck.wait.task).copied();
+        let waiter = waiter.get(&stuck.wait.task).copied();
         let is_daemon = trace.lifetime(stuck.wait.task).daemon;
-        (behind.is_some() || !is_daemon).then(|| judge(facts, stuck, behind))
+        (waiter.is_some() || !is_daemon).then(|| report(facts, stuck, waiter))
     });
     Outcome::new(findings.collect(), gaps)
 }
 
-fn judge(facts: &Facts<'_>, stuck: &Stuck, behind: Option<&Stuck>) -> Finding {
+fn report(facts: &Facts<'_>, stuck: &Stuck, waiter: Option<&Stuck>) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let who = words.waiter(&stuck.wait);
-    let (class, and) = match behind {
-        Some(behind) => (Class::Happened, format!("; {} waits for it", words.waiter(&behind.wait))),
+    let (class, and) = match waiter {
+        Some(waiter) => (Class::Happened, format!("; {} waits for it", words.waiter(&waiter.wait))),
         None => (Class::Suspected, " (possibly by design)".into()),
     };
     let title = format!("{who} is pending with no waker{and}");
@@ -82,8 +83,8 @@ fn judge(facts: &Facts<'_>, stuck: &Stuck, behind: Option<&Stuck>) -> Finding {
         finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(stuck.wait.task)));
     }
     finding.witness(stuck.wait.begin, format!("{who} returns `Pending` without storing a waker"));
-    if let Some(behind) = behind {
-        finding.witness(behind.wait.begin, words.waiting(facts, &behind.wait));
+    if let Some(waiter) = waiter {
+        finding.witness(waiter.wait.begin, words.waiting(facts, &waiter.wait));
     }
     finish(facts, &mut finding);
     finding.acts = vec![Object::Task(stuck.wait.task)];
@@ -113,7 +114,7 @@ mod tests {
     const END: &str = r#"{"ts":99,"kind":"process.end","how":"exit 1"}"#;
 
     #[test]
-    fn somebody_waits_for_a_task_that_nobody_can_wake() {
+    fn a_task_waits_for_one_that_cannot_be_woken() {
         pends(
             NO_WAKER,
             &format!("{JOIN}\n{END}"),
@@ -129,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_for_which_nobody_waits_may_be_meant_to_do_nothing() {
+    fn a_task_without_waiters_may_be_meant_to_do_nothing() {
         pends(
             NO_WAKER,
             END,
@@ -142,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_polled_again_was_not_forgotten() {
+    fn a_task_that_is_polled_again_was_not_forgotten() {
         let again = r#"
             {"ts":5,"task":2,"kind":"task.poll","by":3,"seq":2}
             {"ts":6,"task":2,"kind":"task.pend"}"#;
@@ -150,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nothing_is_said_of_wakers_nobody_is_cleared() {
+    fn without_recorded_wakers_no_task_is_cleared() {
         pends("", END, "gap lost-waker: the trace does not record whether pending async tasks have wakers");
         pends(
             NO_WAKER,
@@ -165,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_was_woken_in_the_midst_of_its_poll_needs_no_waker() {
+    fn a_task_woken_during_its_poll_needs_no_waker() {
         // As `yield_now` does it; then the program was killed.
         check(
             r#"

@@ -3,7 +3,7 @@
 use peerscope_format::vocabulary::Kind;
 
 use crate::describe::Words;
-use crate::detect::chains::{self, LONGEST_STORY, finish};
+use crate::detect::chains::{self, MAX_WAITS_SHOWN, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
@@ -57,10 +57,10 @@ fn report_threads(facts: &Facts<'_>, jobs: &[Wait]) -> Option<Finding> {
     );
     let fix = "do not wait inside `spawn_blocking` for work that needs the same pool: call it directly, or await it from async code";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, jobs[0].begin, title, fix);
-    for job in jobs.iter().take(LONGEST_STORY) {
+    for job in jobs.iter().take(MAX_WAITS_SHOWN) {
         finding.witness(job.begin, format!("{} queues {}", words.author(job.begin), words.task(job.task)));
     }
-    for wait in running.iter().take(LONGEST_STORY) {
+    for wait in running.iter().take(MAX_WAITS_SHOWN) {
         finding.witness(wait.begin, format!("{}, and keeps its thread", words.waiting(facts, wait)));
     }
     finish(facts, &mut finding);
@@ -69,7 +69,7 @@ fn report_threads(facts: &Facts<'_>, jobs: &[Wait]) -> Option<Finding> {
     if !cycle.iter().any(|step| queued_in(facts.trace(), &step.wait).is_some()) {
         finding.suffers.extend(chains::culprit(facts, &jobs[0]));
     }
-    let is_cause = finding.suffers.is_empty();
+    let is_cause = finding.affected_by().is_empty();
     finding.acts = jobs.iter().chain(running.iter().filter(|_| is_cause)).map(|wait| Object::Task(wait.task)).collect();
     Some(finding)
 }
@@ -82,11 +82,11 @@ fn report(facts: &Facts<'_>, waits: &[Wait], holds: &[EventId]) -> Finding {
     let fix = "release a permit before waiting for another or for a task that needs one, or acquire all at once";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, waits[0].begin, title, fix);
     finding.witness(waits[0].begin, first);
-    for (acquire, holder) in holds.iter().zip(&holders).take(LONGEST_STORY - 1) {
+    for (acquire, holder) in holds.iter().zip(&holders).take(MAX_WAITS_SHOWN - 1) {
         finding.witness(*acquire, format!("{} acquires a permit", words.author(*acquire)));
         if let Some(stuck) = facts.wait_graph().of(*holder).filter(|stuck| stuck.wait != waits[0]) {
             finding.witness(stuck.wait.begin, words.waiting(facts, &stuck.wait));
-            if stuck.via.is_none() && stuck.wait.on != waits[0].on || facts.wait_graph().is_in_circle(*holder) {
+            if stuck.via.is_none() && stuck.wait.on != waits[0].on || facts.wait_graph().is_task_in_cycle(*holder) {
                 finding.suffers.push((Object::Task(*holder), waits[0].begin));
             }
         } else if let Some(end) = trace.lifetime(*holder).end {

@@ -4,7 +4,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 
 use crate::describe::Words;
-use crate::detect::chains::{self, LONGEST_STORY, finish, hold, tell};
+use crate::detect::chains::{self, MAX_WAITS_SHOWN, add_wait_witnesses, finish, hold};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
@@ -49,20 +49,20 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let (mut cut_short, mut asleep) = (Vec::new(), Vec::new());
     outcome.told_elsewhere = !graph.cycles().is_empty();
     // By circle: why it may dissolve, and what closed it.
-    let circles = graph.cycles().iter().map(|cycle| (chains::doubt(facts, cycle), chains::closed_at(cycle)));
-    let circles: Vec<_> = circles.collect();
+    let cycle_ends = graph.cycles().iter().map(|cycle| (chains::doubt(facts, cycle), chains::closed_at(cycle)));
+    let cycle_ends: Vec<_> = cycle_ends.collect();
     let has_failed = has_failed(facts);
     for stuck in graph.stuck().iter().filter(|stuck| !chains::is_idle(facts, stuck.wait.task)) {
         match stuck.root {
-            Root::Cycle(_) if graph.is_in_circle(stuck.wait.task) => {}
+            Root::Cycle(_) if graph.is_task_in_cycle(stuck.wait.task) => {}
             Root::Cycle(place) => {
-                outcome.findings.push(behind(facts, stuck, &graph.cycles()[place], circles[place]));
+                outcome.findings.push(blocked_by_cycle(facts, stuck, &graph.cycles()[place], cycle_ends[place]));
             }
             Root::HolderEnded { task, acquire } => outcome.findings.push(bereft(facts, stuck, task, acquire)),
             Root::Forsaken(task) if task == stuck.wait.task => outcome.told_elsewhere = true,
-            Root::Forsaken(task) => outcome.findings.push(behind_forsaken(facts, stuck, task)),
+            Root::Forsaken(task) => outcome.findings.push(blocked_by_forsaken(facts, stuck, task)),
             Root::Standstill if stuck.via.is_none() => asleep.push(stuck),
-            Root::Standstill => outcome.findings.push(behind_sleepers(facts, stuck)),
+            Root::Standstill => outcome.findings.push(blocked_by_sleepers(facts, stuck)),
             _ if facts.trace().lifetime(stuck.wait.task).daemon => {}
             // A call that is not waited for elsewhere says little where it stands alone.
             _ if facts.certainty(&stuck.wait) == Certainty::Doubtful => {}
@@ -97,11 +97,16 @@ fn is_obstructed(facts: &Facts<'_>, stuck: &Stuck) -> bool {
 }
 
 /// A task outside a circle that waits for one within.
-fn behind(facts: &Facts<'_>, stuck: &Stuck, cycle: &Cycle, (doubt, closed): (Option<&str>, EventId)) -> Finding {
+fn blocked_by_cycle(
+    facts: &Facts<'_>,
+    stuck: &Stuck,
+    cycle: &Cycle,
+    (doubt, closed): (Option<&str>, EventId),
+) -> Finding {
     let fix = "break the cycle at the end of the wait chain";
     let mut finding = chained(facts, stuck, chains::class(doubt), closed, fix);
     // Whoever tells of the circle names all of it.
-    let tasks = cycle.steps.iter().take(LONGEST_STORY).map(|step| step.wait.task);
+    let tasks = cycle.steps.iter().take(MAX_WAITS_SHOWN).map(|step| step.wait.task);
     finding.suffers = tasks.map(|task| (Object::Task(task), stuck.wait.begin)).collect();
     finding
 }
@@ -110,17 +115,17 @@ fn behind(facts: &Facts<'_>, stuck: &Stuck, cycle: &Cycle, (doubt, closed): (Opt
 fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
     let words = Words(facts.trace());
     let mut parts: Vec<_> = asleep.iter().map(|stuck| words.waiting(facts, &stuck.wait)).collect();
-    if parts.len() > LONGEST_STORY {
-        parts.truncate(LONGEST_STORY);
-        parts.push(format!("{} more are blocked", asleep.len() - LONGEST_STORY));
+    if parts.len() > MAX_WAITS_SHOWN {
+        parts.truncate(MAX_WAITS_SHOWN);
+        parts.push(format!("{} more are blocked", asleep.len() - MAX_WAITS_SHOWN));
     }
     let left = if chains::shows_all(facts, asleep[0]) { "no task" } else { "no recorded task" };
     let title = format!("{}, and {left} can end the wait", enumerate(&parts));
     let fix = "find the task that should have sent, notified or called `done`, and check why it ended or blocked first";
     let fix = socket_fix(facts, asleep).map_or_else(|| chains::or_mark(facts, asleep[0], fix), String::from);
-    let deed = asleep.iter().map(|stuck| stuck.wait.begin).max().unwrap_or(EventId(0));
-    let mut finding = Finding::new(chains::class_if_hung(facts, asleep[0]), Nature::Violation, deed, title, fix);
-    asleep.iter().take(LONGEST_STORY).for_each(|stuck| tell(facts, &stuck.wait, None, &mut finding));
+    let key_event = asleep.iter().map(|stuck| stuck.wait.begin).max().unwrap_or(EventId(0));
+    let mut finding = Finding::new(chains::class_if_hung(facts, asleep[0]), Nature::Violation, key_event, title, fix);
+    asleep.iter().take(MAX_WAITS_SHOWN).for_each(|stuck| add_wait_witnesses(facts, &stuck.wait, None, &mut finding));
     finish(facts, &mut finding);
     finding.acts = asleep.iter().map(|stuck| Object::Task(stuck.wait.task)).collect();
     finding.suffers = asleep.iter().map(|stuck| (Object::Task(stuck.wait.task), stuck.wait.begin)).collect();
@@ -145,7 +150,7 @@ fn socket_fix(facts: &Facts<'_>, asleep: &[&Stuck]) -> Option<&'static str> {
 }
 
 /// A task that waits, perhaps over others, for an async one that nobody can wake.
-fn behind_forsaken(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Finding {
+fn blocked_by_forsaken(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Finding {
     let fix = "fix the future at the end of the wait chain, which returns `Pending` without storing a waker";
     let mut finding = chained(facts, stuck, Class::Happened, stuck.wait.begin, fix);
     finding.suffers = vec![(Object::Task(forsaken), stuck.wait.begin)];
@@ -153,7 +158,7 @@ fn behind_forsaken(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Findin
 }
 
 /// A task that waits, perhaps over others, for one of a standstill.
-fn behind_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
+fn blocked_by_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
     let fix = "fix the hang at the end of the wait chain";
     let mut finding = chained(facts, stuck, chains::class_if_hung(facts, stuck), stuck.wait.begin, fix);
     let last = facts.wait_graph().end(stuck.wait.task).map(|(last, _)| last.wait.task);
@@ -208,7 +213,7 @@ fn chained(facts: &Facts<'_>, stuck: &Stuck, class: Class, root: EventId, fix: &
         chains::chain(facts, facts.wait_graph(), wait.task)
     );
     let mut finding = Finding::new(class, Nature::Violation, wait.begin.max(root), title, fix);
-    tell(facts, wait, stuck.via, &mut finding);
+    add_wait_witnesses(facts, wait, stuck.via, &mut finding);
     // What keeps the one who could help; who helps that one, the title says, and circles have findings of their own.
     if let Some(next) = stuck.via.and_then(|blocker| facts.wait_graph().of(blocker.task()?)) {
         finding.witness(next.wait.begin, Words(facts.trace()).waiting(facts, &next.wait));
@@ -241,7 +246,7 @@ mod tests {
     use crate::testing::verdict::check;
 
     #[test]
-    fn a_task_behind_a_deadlock_is_its_consequence() {
+    fn a_task_blocked_by_a_deadlock_is_its_consequence() {
         check(
             r#"
             {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1,"src":"raft.rs:40"}
@@ -259,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_ends_where_it_enters_a_circle() {
+    fn a_chain_ends_where_it_enters_a_cycle() {
         check(
             r#"
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"a","seq":1,"src":"bank.rs:1"}
@@ -291,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_long_chain_the_ends_are_told() {
+    fn only_the_ends_of_a_long_chain_are_reported() {
         let event = |task: u32, kind: &str, lock: u32| {
             format!("{{\"ts\":9,\"task\":{task},\"kind\":\"{kind}\",\"lock\":{lock}}}\n")
         };
@@ -325,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_kept_during_a_call_that_nobody_answers_is_the_cause() {
+    fn a_lock_held_during_an_unanswered_call_is_the_cause() {
         check(
             r#"
             {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1,"src":"raft.rs:40"}
@@ -368,15 +373,15 @@ mod tests {
     }
 
     #[test]
-    fn where_all_wait_nobody_is_left_to_notify() {
-        let story = r#"
+    fn when_all_tasks_wait_none_is_left_to_notify() {
+        let jsonl = r#"
             {"peerscope":1,"unit":"ns","meta":{"tasks":"all"}}
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:1"}
             {"ts":11,"task":2,"kind":"lock.wait","lock":"state","src":"main.rs:9"}
             {"ts":12,"task":1,"kind":"chan.recv","chan":"votes","src":"main.rs:2"}
             {"ts":13,"task":3,"kind":"cond.wait","cond":"done","src":"main.rs:5"}"#;
         check(&format!(
-            r#"{story}
+            r#"{jsonl}
 
             error stuck-task: task 1 waits to receive from channel `votes` and task 3 waits on condition `done`, and no task can end the wait
               main.rs:2 task 1 waits to receive from channel `votes`
@@ -411,11 +416,11 @@ mod tests {
               because of stuck-task
             gap stuck-task: the trace is truncated; later events are unknown
             "#,
-            story.replace(r#""tasks":"all""#, "")
+            jsonl.replace(r#""tasks":"all""#, "")
         ));
         // Somebody runs on, and may notify yet.
         check(&format!(
-            r#"{story}
+            r#"{jsonl}
             {{"ts":14,"task":4,"kind":"log","msg":"lives"}}
 
             gap stuck-task: the trace is truncated; later events are unknown
@@ -425,7 +430,7 @@ mod tests {
     }
 
     #[test]
-    fn daemons_that_are_left_alone_wait_for_nobody() {
+    fn daemons_that_are_left_alone_are_not_stuck() {
         check(
             r#"
             {"peerscope":1,"unit":"ns","meta":{"tasks":"all"}}

@@ -9,7 +9,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
-use crate::detect::chains::{LONGEST_STORY, finish};
+use crate::detect::chains::{MAX_WAITS_SHOWN, finish};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
@@ -57,7 +57,7 @@ struct Ready {
     /// Who is to poll it, as far as is known: who did so last, or alone can.
     thread: TaskId,
     /// Somebody waits for its end, or for what it holds.
-    behind: Option<Wait>,
+    waiter: Option<Wait>,
 }
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
@@ -68,17 +68,16 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut ready = ready_at_end(facts.trace());
     // Who cannot be polled since another blocks the thread is told with that one; and polls may be among what is missing.
     let is_hidden = |ready: &Ready| facts.losses().may_hide_own(facts.trace().event(ready.since), EventId(u32::MAX));
-    let is_told = |ready: &Ready| facts.wait_graph().of(ready.task).is_some_and(|stuck| stuck.wait.on == WaitOn::Poll);
-    ready.retain(|ready| !is_told(ready) && !is_hidden(ready));
+    let is_reported =
+        |ready: &Ready| facts.wait_graph().of(ready.task).is_some_and(|stuck| stuck.wait.on == WaitOn::Poll);
+    ready.retain(|ready| !is_reported(ready) && !is_hidden(ready));
     note_who_waits(facts, &mut ready);
     let others = polled_meanwhile(facts.trace(), &ready);
     let mut left: FxHashMap<TaskId, Option<Wait>> = FxHashMap::default();
     let passed_by = ready.iter().zip(others).filter_map(|(ready, other)| match other {
         Some((other, rounds)) if rounds >= thresholds.value(&ROUNDS) => Some(passed_over(facts, ready, other, rounds)),
         // Of one thread the same is true for all.
-        _ => {
-            left_behind(facts, ready, (*left.entry(ready.thread).or_insert_with_key(|thread| outside(facts, *thread)))?)
-        }
+        _ => abandoned(facts, ready, (*left.entry(ready.thread).or_insert_with_key(|thread| outside(facts, *thread)))?),
     });
     Outcome::new(passed_by.chain(deserted(facts)).collect(), gaps)
 }
@@ -95,7 +94,7 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
             left.entry(wait).or_default().push(stuck.wait.task);
         }
     }
-    let tell = |(begin, tasks): (EventId, Vec<TaskId>)| {
+    let report = |(begin, tasks): (EventId, Vec<TaskId>)| {
         let wait = facts.waits().began_at(begin)?;
         let (have, them) = if tasks.len() == 1 { ("has", "it") } else { ("have", "them") };
         let title = format!(
@@ -104,7 +103,7 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
             words.waiting(facts, &wait)
         );
         let mut finding = Finding::new(Class::Happened, Nature::Violation, begin, title, STAY);
-        for task in tasks.iter().take(LONGEST_STORY) {
+        for task in tasks.iter().take(MAX_WAITS_SHOWN) {
             if let Some(spawn) = facts.trace().lifetime(*task).spawn {
                 finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(*task)));
             }
@@ -114,7 +113,7 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
         finding.acts = tasks.into_iter().chain([wait.task]).map(Object::Task).collect();
         Some(finding)
     };
-    left.into_iter().filter_map(tell).collect()
+    left.into_iter().filter_map(report).collect()
 }
 
 fn note_who_waits(facts: &Facts<'_>, ready: &mut [Ready]) {
@@ -122,7 +121,7 @@ fn note_who_waits(facts: &Facts<'_>, ready: &mut [Ready]) {
     let stuck = facts.wait_graph().stuck().iter().filter(|_| !places.is_empty());
     for (stuck, task) in stuck.flat_map(|stuck| stuck.blockers.iter().map(move |of| (stuck, of.task()))) {
         if let Some(place) = task.and_then(|task| places.get(&task)) {
-            ready[*place].behind.get_or_insert(stuck.wait);
+            ready[*place].waiter.get_or_insert(stuck.wait);
         }
     }
 }
@@ -148,7 +147,7 @@ fn ready_at_end(trace: &Trace) -> Vec<Ready> {
             _ => _ = event.task().map(|task| ready.remove(&task)),
         }
     }
-    let with_thread = |(task, since)| Some(Ready { task, since, thread: *threads.get(&task)?, behind: None });
+    let with_thread = |(task, since)| Some(Ready { task, since, thread: *threads.get(&task)?, waiter: None });
     let mut ready: Vec<Ready> = ready.into_iter().filter_map(with_thread).collect();
     // A waker may be called when its task has long ended.
     let lives = |task: TaskId| trace.lifetime(task).end.is_none();
@@ -189,7 +188,7 @@ fn passed_over(facts: &Facts<'_>, ready: &Ready, other: TaskId, rounds: u64) -> 
     let words = Words(facts.trace());
     let since = format!("although its thread has since polled {} {rounds} times", words.task(other));
     let fix = "keep driving its `LocalSet` or executor until all tasks finish";
-    told(facts, ready, &since, fix)
+    finding_for(facts, ready, &since, fix)
 }
 
 /// What is said where a thread has left its runtime.
@@ -202,8 +201,8 @@ fn outside(facts: &Facts<'_>, thread: TaskId) -> Option<Wait> {
     let before = trace.task_events(thread).before(wait.begin);
     // Where it awaits, or has blocked in the midst of a poll, the wait says so or a pend follows.
     let scheduling = [Some(Kind::TaskPoll), Some(Kind::TaskPend)];
-    let behind = trace.task_events(thread).after(wait.begin);
-    let pends = behind.iter().any(|event| scheduling.contains(&trace.event(event).kind()));
+    let waiter = trace.task_events(thread).after(wait.begin);
+    let pends = waiter.iter().any(|event| scheduling.contains(&trace.event(event).kind()));
     let last = before.iter().rev().map(|event| trace.event(event).kind()).find(|kind| scheduling.contains(kind))?;
     (!pends && last == Some(Kind::TaskPoll)).then_some(wait)
 }
@@ -220,32 +219,32 @@ fn may_be_awaiting(facts: &Facts<'_>, wait: Wait) -> bool {
 }
 
 /// Its thread has left the runtime, and waits for something else.
-fn left_behind(facts: &Facts<'_>, ready: &Ready, wait: Wait) -> Option<Finding> {
+fn abandoned(facts: &Facts<'_>, ready: &Ready, wait: Wait) -> Option<Finding> {
     let words = Words(facts.trace());
     if ready.since > wait.begin || may_be_awaiting(facts, wait) {
         return None;
     }
     let since = format!("and its thread has left the runtime: {}", words.waiting(facts, &wait));
-    let mut finding = told(facts, ready, &since, STAY);
+    let mut finding = finding_for(facts, ready, &since, STAY);
     finding.witness(wait.begin, words.waiting(facts, &wait));
     finish(facts, &mut finding);
     Some(finding)
 }
 
-fn told(facts: &Facts<'_>, ready: &Ready, since: &str, fix: &str) -> Finding {
+fn finding_for(facts: &Facts<'_>, ready: &Ready, since: &str, fix: &str) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let who = words.task(ready.task);
     let is_new = trace.event(ready.since).kind() == Some(Kind::TaskSpawn);
     let (was, never) = if is_new { ("spawned", "never polled") } else { ("woken", "never polled again") };
-    let class = if ready.behind.is_some() { Class::Happened } else { Class::Suspected };
+    let class = if ready.waiter.is_some() { Class::Happened } else { Class::Suspected };
     let title = format!("{who} was {was} and {never}, {since}");
     let mut finding = Finding::new(class, Nature::Violation, ready.since, title, fix);
     if let Some(spawn) = trace.lifetime(ready.task).spawn {
         finding.witness(spawn, format!("{} spawns {who}", words.author(spawn)));
     }
     finding.witness(ready.since, format!("{who} is woken"));
-    if let Some(behind) = ready.behind {
-        finding.witness(behind.begin, words.waiting(facts, &behind));
+    if let Some(waiter) = ready.waiter {
+        finding.witness(waiter.begin, words.waiting(facts, &waiter));
     }
     finish(facts, &mut finding);
     finding.acts = vec![Object::Task(ready.task)];
@@ -311,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_thread_leaves_its_runtime_and_waits_for_what_was_left_behind() {
+    fn a_thread_leaves_its_runtime_and_waits_for_an_abandoned_task() {
         let left = |then: &str, verdict: &str| {
             check(&format!(
                 r#"

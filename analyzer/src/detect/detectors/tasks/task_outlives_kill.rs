@@ -80,7 +80,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut outliving: Vec<_> =
         sleeps.into_iter().filter(|(_, (_, sleeps))| comes_round(trace, sleeps, least)).collect();
     outliving.sort_by_key(|(task, _)| *task);
-    let findings = outliving.iter().map(|(task, (stop, sleeps))| judge(facts, *task, *stop, sleeps)).collect();
+    let findings = outliving.iter().map(|(task, (stop, sleeps))| report(facts, *task, *stop, sleeps)).collect();
     Outcome::new(findings, missing_parts(facts))
 }
 
@@ -99,7 +99,7 @@ fn comes_round(trace: &Trace, sleeps: &[EventId], least: usize) -> bool {
     places.values().any(|times| *times >= least)
 }
 
-fn judge(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Finding {
+fn report(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let life = trace.lifetime(task);
     let (first, last) = (sleeps[0], life.last.unwrap_or(sleeps[sleeps.len() - 1]));
@@ -236,8 +236,8 @@ mod tests {
             );
         }
         // It is told something each time.
-        let told = r#""kind":"chan.received","chan":1,"src":"raft.rs:30""#;
-        ticks(told, told, "clean task-outlives-kill");
+        let received = r#""kind":"chan.received","chan":1,"src":"raft.rs:30""#;
+        ticks(received, received, "clean task-outlives-kill");
     }
 
     #[test]
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_killed_before_his_first_sleep_never_looks_either() {
+    fn a_task_killed_before_its_first_sleep_never_checks_either() {
         ticks(
             r#""kind":"log","msg":"begins""#,
             r#""kind":"sleep","for":900000,"src":"raft.rs:30""#,

@@ -58,7 +58,7 @@ struct Left {
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let panics = facts.panics();
-    let mut findings = if panics.is_empty() { Vec::new() } else { judge(facts, panics) };
+    let mut findings = if panics.is_empty() { Vec::new() } else { report_all(facts, panics) };
     // A panic of the test's own task is reported as the test's failure.
     let failed: FxHashSet<EventId> = facts.failures().iter().map(|failure| failure.event).collect();
     let trace = facts.trace();
@@ -67,16 +67,16 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let is_own = |panic: Event<'_>| {
         !trace.source(panic.source()).is_go() || panic.task().is_some_and(|task| tests.contains(&task))
     };
-    findings.retain(|finding| !(failed.contains(&finding.deed) && is_own(trace.event(finding.deed))));
+    findings.retain(|finding| !(failed.contains(&finding.key_event()) && is_own(trace.event(finding.key_event()))));
     Outcome { told_elsewhere: findings.len() < panics.len(), ..Outcome::new(findings, missing_parts(facts)) }
 }
 
-fn judge(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Finding> {
+fn report_all(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Finding> {
     let trace = facts.trace();
     let roots = facts.wait_graph().stuck().iter().map(|stuck| stuck.root);
     let bereave: FxHashSet<TaskId> =
         roots.filter_map(|root| if let Root::HolderEnded { task, .. } = root { Some(task) } else { None }).collect();
-    let mut left: Vec<Left> = panics.iter().map(|panic| left_behind(facts, panic)).collect();
+    let mut left: Vec<Left> = panics.iter().map(|panic| poisoned_locks(facts, panic)).collect();
     panics.iter().zip(&mut left).for_each(|(panic, left)| left.harms = bereave.contains(&panic.task));
     note_unanswered(facts, panics, &mut left);
     left.iter_mut().zip(survivors(facts, panics)).for_each(|(left, survivor)| left.survivor = survivor);
@@ -109,11 +109,11 @@ fn judge(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Finding> {
         })
         .collect();
     let all = panics.iter().zip(&left).zip(causes);
-    all.map(|((panic, left), cause)| tell(facts, panic, left, cause)).collect()
+    all.map(|((panic, left), cause)| report(facts, panic, left, cause)).collect()
 }
 
 /// Finds the locks that the task left poisoned.
-fn left_behind(facts: &Facts<'_>, panic: &Panic<'_>) -> Left {
+fn poisoned_locks(facts: &Facts<'_>, panic: &Panic<'_>) -> Left {
     let (trace, holds) = (facts.trace(), facts.holds());
     // Where nothing says when it panicked, one of the locks that it took last.
     const LAST: usize = 8;
@@ -156,17 +156,17 @@ fn note_unanswered(facts: &Facts<'_>, panics: &[Panic<'_>], left: &mut [Left]) {
     }
 }
 
-fn tell(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Object, EventId)>) -> Finding {
+fn report(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Object, EventId)>) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
-    let (deed, who) = (panic.deed(), words.author(panic.deed()));
+    let (key_event, who) = (panic.key_event(), words.author(panic.key_event()));
     let message = brief(panic.message);
     let mut parts: Vec<String> = Vec::new();
     // Go records `log.Fatal` and `os.Exit` in a peer as a panic with an exit status.
-    let is_exit = trace.event(deed).field::<u64>("status").is_some();
+    let is_exit = trace.event(key_event).field::<u64>("status").is_some();
     let (panicked, panics) = if is_exit { ("exited", "exits") } else { ("panicked", "panics") };
-    let is_go = trace.source(trace.event(deed).source()).is_go();
+    let is_go = trace.source(trace.event(key_event).source()).is_go();
     for (hold, _) in &left.poisoned {
-        parts.push(format!("leaves {} poisoned", words.lock(facts, hold.lock, trace.event(deed).peer())));
+        parts.push(format!("leaves {} poisoned", words.lock(facts, hold.lock, trace.event(key_event).peer())));
     }
     parts.extend(left.unanswered.iter().filter(|_| !is_go).map(|(_, request)| format!("never replies to {request}")));
     let survivor = left.survivor.filter(|_| !left.harms);
@@ -176,12 +176,12 @@ fn tell(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Object
         survivor.map_or_else(String::new, |joined| format!("; {} joined it and continued", words.author(joined)));
     let last = if panic.is_last_word { " at the end of the trace" } else { "" };
     let title = format!("{who} {panicked}{last}{message}{it}{seen}");
-    let place = trace.event(deed).src().map_or_else(String::new, |src| format!(" at {src}"));
+    let place = trace.event(key_event).src().map_or_else(String::new, |src| format!(" at {src}"));
     let fix = match is_go {
         true => format!("check the values used{place}, and the callers that passed them"),
         false => format!("fix the panic{place}; for invalid external input, return an error instead"),
     };
-    let mut finding = Finding::new(class, Nature::Violation, deed, title, fix);
+    let mut finding = Finding::new(class, Nature::Violation, key_event, title, fix);
     for (hold, found) in &left.poisoned {
         finding.witness(hold.acquire, words.taking(facts, hold.acquire));
         let lock = words.lock(facts, hold.lock, trace.event(*found).peer());
@@ -199,7 +199,7 @@ fn tell(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Object
             },
         );
     }
-    finding.witness(deed, format!("{who} {panics}{message}"));
+    finding.witness(key_event, format!("{who} {panics}{message}"));
     if let Some(joined) = survivor {
         finding.witness(joined, format!("{} joins it and continues", words.author(joined)));
     }
@@ -207,7 +207,7 @@ fn tell(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Object
     finding.acts = vec![Object::Task(panic.task)];
     finding.acts.extend(left.poisoned.iter().map(|(hold, _)| Object::Hold(hold.acquire)));
     finding.suffers.extend(cause);
-    finding.suffers.push((Object::Panic(deed), deed));
+    finding.suffers.push((Object::Panic(key_event), key_event));
     finding
 }
 
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_in_its_hands_gets_no_answer() {
+    fn a_request_that_it_was_handling_gets_no_reply() {
         check_ended(
             r#"
             {"ts":1,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"RequestVote","to":1}

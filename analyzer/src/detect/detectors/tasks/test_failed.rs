@@ -50,7 +50,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut states = PeerStates::new(trace);
     let mut changes = trace.events_of(STATE_KINDS).peekable();
     let run_of = |event: Event<'_>| (event.source(), event.test());
-    let goroutines = trace.events_saying(&[Kind::Log], "dump").filter(|event| event.topic() == Some(GOROUTINE_TOPIC));
+    let goroutines =
+        trace.events_with_field(&[Kind::Log], "dump").filter(|event| event.topic() == Some(GOROUTINE_TOPIC));
     let dumped: FxHashSet<_> = goroutines.map(run_of).collect();
     let mut findings = Vec::new();
     for failure in facts.failures() {

@@ -55,12 +55,12 @@ impl<'t> Walk<'t> {
     pub(super) fn new(trace: &'t Trace, coverage: &'t Coverage, accounts: &Accounts, stops: &'t Stops) -> Self {
         // Who was seen before it had any term had an empty log; if it ever says what it has.
         let empty = Extent { start: 0, certain: 1, next: 1, bounded: true };
-        let says_durable = says_durable(trace, coverage);
+        let records_durability = records_durability(trace, coverage);
         let first = |peer: PeerId| {
             let is_new = accounts.since(peer) == Some(Term(1)) && coverage.peer(peer).writes(Kind::LogAppend);
             let extent = if is_new { empty } else { Extent::default() };
             // Who says what is durable has nothing on its disk before it says so.
-            Now { extent, durable: says_durable[peer.index()].then_some(NOTHING), ..Now::default() }
+            Now { extent, durable: records_durability[peer.index()].then_some(NOTHING), ..Now::default() }
         };
         let mut peers: Vec<_> = trace.peers().ids().map(first).collect();
         let mut found = Logs { installed: vec![None; peers.len()], ..Logs::default() };
@@ -191,12 +191,12 @@ impl<'t> Walk<'t> {
             return self.forget(peer);
         };
         let now = &mut self.peers[peer.index()];
-        let (before, behind) = (now.extent, last.saturating_add(1));
+        let (before, next_index) = (now.extent, last.saturating_add(1));
         let (is_installed, is_taken) = (how == Some("installed"), how == Some("taken"));
         if !is_taken {
             now.installed = last;
         }
-        let replaced = Extent { start: last, certain: behind, next: behind, bounded: true };
+        let replaced = Extent { start: last, certain: next_index, next: next_index, bounded: true };
         if event.restored() {
             now.restored_snapshot = Some(last);
             // The log may go on behind it, as it did before the restart.
@@ -205,7 +205,7 @@ impl<'t> Walk<'t> {
                 _ if last < before.next => Extent { next: before.next, bounded: before.bounded, ..replaced },
                 _ => Extent { bounded: false, ..replaced },
             };
-            now.durable = now.durable.map(|durable| durable.max(behind));
+            now.durable = now.durable.map(|durable| durable.max(next_index));
         } else if !is_taken && last < before.next {
             now.extent = Extent { next: before.next, bounded: before.bounded, ..replaced };
             now.durable = now.durable.map(|durable| durable.min(last));
@@ -263,21 +263,21 @@ impl<'t> Walk<'t> {
 const NOTHING: u64 = 1;
 
 /// By peer: whether it ever says how much of its log is durable.
-fn says_durable(trace: &Trace, coverage: &Coverage) -> Vec<bool> {
-    let mut says = vec![false; trace.peers().len()];
+fn records_durability(trace: &Trace, coverage: &Coverage) -> Vec<bool> {
+    let mut records = vec![false; trace.peers().len()];
     let mut open = trace.peers().ids().filter(|peer| coverage.peer(*peer).writes(Kind::Persist)).count();
     for event in trace.events_of(&[Kind::Persist]) {
         if open == 0 {
             break;
         }
-        if let Some(peer) = event.peer().filter(|peer| !says[peer.index()])
+        if let Some(peer) = event.peer().filter(|peer| !records[peer.index()])
             && event.typed::<Persist<'_>>().is_some_and(|body| body.last_index.is_some())
         {
-            says[peer.index()] = true;
+            records[peer.index()] = true;
             open -= 1;
         }
     }
-    says
+    records
 }
 
 impl Logs {

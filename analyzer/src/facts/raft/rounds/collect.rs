@@ -67,7 +67,8 @@ pub(super) fn collect(facts: &Facts<'_>) -> Rounds {
     let mut rounds = collector.rounds;
     // If every call is still in its handler, as in a deadlock, no reply is missing.
     let all_pending = trace.count_of(&[Kind::RpcReply]) == 0 && !facts.wait_graph().cycles().is_empty();
-    let records_replies = all_pending || trace.count_of(&[Kind::RpcReturn]) > 0 || trace.can_say(Kind::MsgRecv, "msg");
+    let records_replies =
+        all_pending || trace.count_of(&[Kind::RpcReturn]) > 0 || trace.may_have_field(Kind::MsgRecv, "msg");
     for (senders, incomplete) in
         [(&mut rounds.leaders, &mut rounds.incomplete_appends), (&mut rounds.candidates, &mut rounds.incomplete_votes)]
     {
@@ -213,7 +214,8 @@ impl Collector<'_> {
             last = prev.zip(arguments.count).and_then(|(prev, count)| prev.checked_add(count));
         }
         let flag = if is_vote { "granted" } else { "success" };
-        let lacks_result = reply == Reply::Unknown && (replied != returned || !trace.can_say(Kind::RpcReply, flag));
+        let lacks_result =
+            reply == Reply::Unknown && (replied != returned || !trace.may_have_field(Kind::RpcReply, flag));
         if lacks_result || last.is_none() && matches!(request, Request::Append | Request::Snapshot) {
             self.incomplete(peer, request);
         }

@@ -1,7 +1,7 @@
 //! Holds as numbers: what each span of a lock's life is, without what its `lock.acquire` says itself.
 
 use super::{Hold, Mode};
-use crate::facts::store::packed::{Lost, LostPacker, at, behind};
+use crate::facts::store::packed::{Lost, LostPacker, at, offset_from};
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, EventId, LockId, Trace};
 
@@ -41,7 +41,7 @@ impl Begins {
         for (place, [acquire]) in rows.scan([ACQUIRE]).enumerate() {
             let acquire = EventId(acquire as u32);
             let [release, lost] = end(place, acquire);
-            releases.push([behind(acquire, release)]);
+            releases.push([offset_from(acquire, release)]);
             all_lost.note(place, acquire, lost);
         }
         Spans { rows, releases: releases.finish(), lost: all_lost.finish() }
@@ -137,8 +137,8 @@ mod tests {
                 line: trace.event(EventId(acquire)).line(),
                 wait: (0 < *waited && *waited <= acquire).then(|| EventId(acquire - waited)),
                 acquire: EventId(acquire),
-                release: release.map(|behind| EventId(acquire + behind)),
-                lost: lost.map(|behind| EventId(acquire + behind)),
+                release: release.map(|offset_from| EventId(acquire + offset_from)),
+                lost: lost.map(|offset_from| EventId(acquire + offset_from)),
                 mode: MODES[*mode],
             });
             let plain: Vec<Hold> = plain.collect();

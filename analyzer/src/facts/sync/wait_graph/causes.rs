@@ -109,7 +109,7 @@ impl WaitGraph {
             |wait: &Wait| signals.contains(&wait.on) || matches!(wait.on, WaitOn::Join(_) | WaitOn::Group(_));
         causes.knots.retain(|knot| signals.is_empty() || !knot.iter().all(is_guess));
         let has_reason = |stuck: &&super::Stuck| match stuck.root {
-            Root::Cycle(_) => self.is_in_circle(stuck.wait.task),
+            Root::Cycle(_) => self.is_task_in_cycle(stuck.wait.task),
             Root::Forsaken(task) => task == stuck.wait.task,
             Root::HolderEnded { .. } => true,
             _ => causes.stalled.contains(&stuck.wait.task),

@@ -33,7 +33,7 @@ impl WaitGraph {
         let is_open = |stuck: &Stuck| stuck.root == Root::Standstill && !self.is_proven(stuck.wait.task);
         for (place, stuck) in self.stuck.iter().enumerate().filter(|(_, stuck)| is_open(stuck)) {
             let mut may_get_input = || {
-                let tickers = tickers.get_or_insert_with(|| super::anybody::only_tickers_since(moment, self));
+                let tickers = tickers.get_or_insert_with(|| super::any_task::only_tickers_since(moment, self));
                 wants_work(moment, &stuck.wait) && tickers[search.helps[place][0]] < Some(stuck.wait.begin)
             };
             if !partners.of[place].is_empty() && is_settled(moment, &stuck.wait) && !may_get_input() {
@@ -65,7 +65,7 @@ impl Search {
             open: vec![0; count],
             waiting: vec![Vec::new(); processes + partners.helpers.len()],
             helps: graph.stuck.iter().map(|stuck| vec![tasks.scope(stuck.wait.task).index()]).collect(),
-            awake: super::anybody::awake(moment, graph),
+            awake: super::any_task::awake(moment, graph),
             to_free: VecDeque::new(),
         };
         for (entry, helpers) in partners.helpers.iter().enumerate() {

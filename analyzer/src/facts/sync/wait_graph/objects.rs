@@ -374,13 +374,13 @@ impl Given {
                 self.is_closed || values > 0 || self.offers[1].has_another(wait.task)
             }
             WaitOn::Channel { sends: true, .. } => {
-                let has_room = match self.capacity {
+                let has_capacity = match self.capacity {
                     // It was taken already, if one more was received than was sent.
                     Some(0) => values < 0,
                     Some(capacity) => values < i64::try_from(capacity).unwrap_or(i64::MAX),
                     None => false,
                 };
-                self.is_closed || has_room || self.offers[0].has_another(wait.task)
+                self.is_closed || has_capacity || self.offers[0].has_another(wait.task)
             }
             WaitOn::Condition(_) => since && self.left[0] > 0,
             WaitOn::Group(_) => since,

@@ -6,7 +6,7 @@
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
-use super::circles::knots;
+use super::cycles::knots;
 use super::objects::object_of;
 use super::polls::back_from;
 use super::{Moment, Root, WaitGraph, flag};

@@ -107,7 +107,7 @@ pub(super) fn stuck(task: TaskId, begin: EventId, blockers: Vec<Blocker>, root: 
 
 /// The tasks that only one thread can poll, as far as was known when they were started, and those threads.
 fn homes(trace: &Trace, now: EventId) -> impl Iterator<Item = (TaskId, TaskId)> {
-    let spawns = trace.events_saying(&[Kind::TaskSpawn], "thread").take_while(move |spawn| spawn.id() <= now);
+    let spawns = trace.events_with_field(&[Kind::TaskSpawn], "thread").take_while(move |spawn| spawn.id() <= now);
     spawns.filter_map(move |spawn| match spawn.body() {
         Body::TaskSpawn(body) => Some((trace.task_of(spawn, body.child?)?, trace.task_of(spawn, body.thread?)?)),
         _ => None,

@@ -14,7 +14,7 @@ pub(super) fn limited<'t>(facts: &Facts<'t>, waits: &[Wait]) -> FxHashSet<(&'t s
         return FxHashSet::default();
     }
     let ends = [Kind::LockAcquire, Kind::SemAcquire, Kind::CondWake, Kind::ChanSent, Kind::ChanReceived];
-    let timed_out = facts.trace().events_saying(&ends, "outcome").filter_map(|event| {
+    let timed_out = facts.trace().events_with_field(&ends, "outcome").filter_map(|event| {
         let (outcome, begin) = match event.body() {
             Body::LockAcquire(body) => (body.outcome, Kind::LockWait),
             Body::SemAcquire(body) => (body.outcome, Kind::SemWait),
@@ -36,12 +36,12 @@ impl Moment<'_, '_> {
             return false;
         }
         matches!(wait.on, WaitOn::Sleep { .. } | WaitOn::Timer(_))
-            || self.says_limit(wait)
+            || self.records_timeout(wait)
             || begin.src().zip(begin.kind()).is_some_and(|place| self.limited.contains(&place))
     }
 
     /// Whether the wait itself says that it ends when its time is over.
-    pub(super) fn says_limit(&self, wait: &Wait) -> bool {
+    pub(super) fn records_timeout(&self, wait: &Wait) -> bool {
         let begin = self.facts.trace().event(wait.begin);
         let limit = match begin.body() {
             Body::RpcSend(_) => begin.field("limit"),

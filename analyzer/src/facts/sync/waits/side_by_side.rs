@@ -25,7 +25,7 @@ impl<'t> Walk<'t, '_> {
     }
 
     /// An async `task` does something.
-    pub(super) fn deed_among_others(&mut self, event: Event<'t>, kind: Option<Kind>, task: TaskId) {
+    pub(super) fn step_among_others(&mut self, event: Event<'t>, kind: Option<Kind>, task: TaskId) {
         let open = &self.tasks[task];
         let begins = kind.is_some_and(|kind| kind.waiting() == Waiting::Begins);
         if open.waits.is_empty() && !begins {
@@ -53,7 +53,7 @@ impl<'t> Walk<'t, '_> {
     }
 
     /// Leaves out calls that the trace's end cut short while something else was waited for.
-    pub(super) fn forget_calls_behind_waits(&mut self) {
+    pub(super) fn forget_calls_during_waits(&mut self) {
         for open in self.tasks.iter().filter(|open| open.maybe_rpc.is_some() && open.waits.len() > 1) {
             for place in &open.waits {
                 self.found[*place as usize].take_if(|wait| wait.is_call());

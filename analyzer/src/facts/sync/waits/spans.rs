@@ -5,7 +5,7 @@ use std::num::NonZeroU64;
 use peerscope_format::vocabulary::Sleep;
 
 use super::{Wait, WaitOn};
-use crate::facts::store::packed::{Lost, LostPacker, at, behind};
+use crate::facts::store::packed::{Lost, LostPacker, at, offset_from};
 use crate::model::packed::{Packed, Packer};
 use crate::model::{
     ChannelId, ConditionId, Dense, EventId, GroupId, LockId, OrNone, RpcId, SemaphoreId, TaskId, TimerId, Trace,
@@ -65,7 +65,7 @@ impl Spans {
         let (mut rows, mut all_lost) = (Packer::default(), LostPacker::default());
         for (place, (wait, lost)) in found.enumerate() {
             all_lost.note(place, wait.begin, lost);
-            rows.push([wait.begin.0.into(), behind(wait.begin, wait.end()), wait.on.get() - 1]);
+            rows.push([wait.begin.0.into(), offset_from(wait.begin, wait.end()), wait.on.get() - 1]);
         }
         Spans { rows: rows.finish(), lost: all_lost.finish() }
     }
@@ -171,8 +171,8 @@ mod tests {
             let plain = (0..).zip(&waits).map(|(begin, (group, [end, lost]))| Wait {
                 task: trace.event(EventId(begin)).task().expect("each names one"),
                 begin: EventId(begin),
-                end: end.map(|behind| EventId(begin + u32::from(behind))),
-                lost: lost.map(|behind| EventId(begin + u32::from(behind))),
+                end: end.map(|offset_from| EventId(begin + u32::from(offset_from))),
+                lost: lost.map(|offset_from| EventId(begin + u32::from(offset_from))),
                 on: if group % 3 == 0 { WaitOn::Sleep { for_ns: Some(begin.into()) } } else { WaitOn::Group(GroupId(*group)) },
             });
             let plain: Vec<Wait> = plain.collect();

@@ -14,10 +14,10 @@ impl Machine<'_> {
         let select = self.selects;
         self.tasks[task].select = Some(select);
         for channel in 0..self.program.capacities.len() {
-            self.say(task, format_args!(r#""chan.recv","chan":{channel},"select":{select}"#));
+            self.emit(task, format_args!(r#""chan.recv","chan":{channel},"select":{select}"#));
         }
         if timer {
-            self.say(task, format_args!(r#""timer.set","timer":{task},"select":{select}"#));
+            self.emit(task, format_args!(r#""timer.set","timer":{task},"select":{select}"#));
         }
     }
 
@@ -28,7 +28,7 @@ impl Machine<'_> {
             Some(channel) => self.received(task, channel, select),
             None => {
                 let select = select.unwrap_or_default();
-                self.say(task, format_args!(r#""timer.fire","timer":{task},"select":{select}"#));
+                self.emit(task, format_args!(r#""timer.fire","timer":{task},"select":{select}"#));
             }
         }
     }
@@ -38,7 +38,7 @@ impl Machine<'_> {
         let offer = self.tasks[task].offers.take();
         let taken = offer.is_some_and(|offer| of.received >= offer);
         if of.closed && !taken {
-            return self.say(task, format_args!(r#""chan.sent","chan":{channel},"outcome":"closed""#));
+            return self.emit(task, format_args!(r#""chan.sent","chan":{channel},"outcome":"closed""#));
         }
         if offer.is_none() {
             of.sent += 1;
@@ -48,9 +48,9 @@ impl Machine<'_> {
         // Whose receive made room for it, if there was none to begin with.
         let capacity = self.program.capacities[channel];
         let before = capacity.and_then(|capacity| (seq as usize).checked_sub(capacity + 1));
-        let made_room = before.map(|before| of.received_at[before]);
-        self.hears(task, made_room);
-        self.say(task, format_args!(r#""chan.sent","chan":{channel},"seq":{seq}"#));
+        let freed_slot = before.map(|before| of.received_at[before]);
+        self.hears(task, freed_slot);
+        self.emit(task, format_args!(r#""chan.sent","chan":{channel},"seq":{seq}"#));
     }
 
     /// The task receives, alone or as one case of the select of this number.
@@ -61,12 +61,12 @@ impl Machine<'_> {
         if of.sent == of.received || of.closed && self.program.capacities[channel] == Some(0) {
             let closed_at = of.closed_at;
             self.hears(task, closed_at);
-            return self.say(task, format_args!(r#""chan.received","chan":{channel},"outcome":"closed"{select}"#));
+            return self.emit(task, format_args!(r#""chan.received","chan":{channel},"outcome":"closed"{select}"#));
         }
         of.received += 1;
         of.received_at.push(self.now as usize);
         let (seq, sent_after) = (of.received, of.sent_after[of.received as usize - 1]);
         self.hears(task, sent_after);
-        self.say(task, format_args!(r#""chan.received","chan":{channel},"seq":{seq}{select}"#));
+        self.emit(task, format_args!(r#""chan.received","chan":{channel},"seq":{seq}{select}"#));
     }
 }

@@ -8,7 +8,7 @@ use crate::test_support::raft::scene::{Ask, Call, Happening, Reply, Scene};
 impl Peer {
     /// Handles a request and answers it.
     pub(in super::super) fn asked(&mut self, scene: &mut Scene, call: Call) {
-        self.say(scene, format_args!(r#""rpc.recv","from":{},{}"#, call.from, content(&call)));
+        self.emit(scene, format_args!(r#""rpc.recv","from":{},{}"#, call.from, content(&call)));
         // Some begin to wait anew with each later term, and are not wrong.
         let is_news = call.term > self.state.term;
         let was_follower = self.role == Role::Follower;
@@ -25,9 +25,9 @@ impl Peer {
                     self.step_down(scene);
                 }
                 if scene.style.remembers_leader && self.state.vote.replace(call.from) != Some(call.from) {
-                    self.say(scene, format_args!(r#""vote","for":{}"#, call.from));
+                    self.emit(scene, format_args!(r#""vote","for":{}"#, call.from));
                 }
-                self.wait_anew(scene, "heard from the leader", Cause::Reason);
+                self.reset_timer(scene, "heard from the leader", Cause::Reason);
                 match ask {
                     Ask::Append { previous, entries, commit } => self.append(scene, *previous, entries, *commit),
                     Ask::Install(snapshot) => (true, self.install(scene, snapshot)),
@@ -41,7 +41,7 @@ impl Peer {
                 (true, false) => Cause::Reason,
                 (false, _) => Cause::Nothing,
             };
-            self.wait_anew(scene, "asked", cause);
+            self.reset_timer(scene, "asked", cause);
         }
         let is_hasty = scene.has(Fault::AnswerBeforePersist);
         if !is_hasty {
@@ -49,7 +49,7 @@ impl Peer {
         }
         scene.truth.promises(!is_yes || self.disk == self.state);
         let reply = Reply { term: self.state.term, is_yes, index };
-        self.say(scene, format_args!(r#""rpc.reply","to":{},{}"#, call.from, said(&call, &reply)));
+        self.emit(scene, format_args!(r#""rpc.reply","to":{},{}"#, call.from, reply_fields(&call, &reply)));
         scene.send(self.id, call.from, Happening::Answered(call, reply));
         self.save(scene);
     }
@@ -61,11 +61,11 @@ impl Peer {
         let is_granted = call.term == self.state.term && self.role != Role::Leader && is_free && is_good;
         if is_granted {
             let is_repeated = self.state.vote.replace(call.from) == Some(call.from);
-            self.say(scene, format_args!(r#""vote","for":{}"#, call.from));
+            self.emit(scene, format_args!(r#""vote","for":{}"#, call.from));
             if !is_repeated {
                 scene.truth.votes(self.id, self.state.term, call.from, is_behind);
             }
-            self.wait_anew(scene, "voted", Cause::Reason);
+            self.reset_timer(scene, "voted", Cause::Reason);
         }
         is_granted
     }
@@ -117,13 +117,13 @@ impl Peer {
         scene.truth.installs(index, self.commit.max(self.applied));
         let before = self.state.log.config().clone();
         if scene.style.discards_log {
-            self.say(scene, format_args!(r#""log.truncate","from":{}"#, self.state.log.snapshot.index + 1));
+            self.emit(scene, format_args!(r#""log.truncate","from":{}"#, self.state.log.snapshot.index + 1));
         }
         self.state.log = Log { snapshot: snapshot.clone(), entries: Vec::new() };
         (self.commit, self.applied, self.store) = (index, index, snapshot.store.clone());
-        self.say(scene, format_args!(r#""snapshot","last_index":{index},"last_term":{term},"how":"installed""#));
+        self.emit(scene, format_args!(r#""snapshot","last_index":{index},"last_term":{term},"how":"installed""#));
         if *self.state.log.config() != before {
-            self.say_config(scene, "");
+            self.emit_config(scene, "");
         }
         scene.truth.writes(self.id, &self.state.log, index + 1);
         index
@@ -131,7 +131,7 @@ impl Peer {
 }
 
 /// What an answer says.
-pub(super) fn said(call: &Call, reply: &Reply) -> String {
+pub(super) fn reply_fields(call: &Call, reply: &Reply) -> String {
     let (rpc, method, term, is_yes) = (call.id, call.ask.method(), reply.term, reply.is_yes);
     let rest = match call.ask {
         Ask::Vote { .. } => format!(r#""granted":{is_yes}"#),

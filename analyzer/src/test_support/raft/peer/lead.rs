@@ -1,6 +1,6 @@
 //! How a peer becomes leader, and what it does then.
 
-use super::answer::said;
+use super::answer::reply_fields;
 use super::{Cause, Peer, Role};
 use crate::test_support::raft::Fault;
 use crate::test_support::raft::log::{Config, Content, Entry, Request, What};
@@ -10,14 +10,14 @@ impl Peer {
     /// Stands for election.
     pub(super) fn stand(&mut self, scene: &mut Scene) {
         self.state.term += 1;
-        self.say(scene, format_args!(r#""term""#));
+        self.emit(scene, format_args!(r#""term""#));
         self.become_role(scene, Role::Candidate);
         self.state.vote = Some(self.id);
-        self.say(scene, format_args!(r#""vote","for":{}"#, self.id));
+        self.emit(scene, format_args!(r#""vote","for":{}"#, self.id));
         scene.truth.votes(self.id, self.state.term, self.id, false);
         self.votes = [self.id].into();
         self.save(scene);
-        self.wait_anew(scene, "stands for election", Cause::Reason);
+        self.reset_timer(scene, "stands for election", Cause::Reason);
         for other in self.others() {
             self.call(scene, other, Ask::Vote { end: self.state.log.end() });
         }
@@ -44,7 +44,7 @@ impl Peer {
         self.next = self.others().into_iter().map(|other| (other, self.state.log.last() + 1)).collect();
         self.matched.clear();
         self.add(scene, Content::Nothing);
-        self.wait_anew(scene, "", Cause::Reason);
+        self.reset_timer(scene, "", Cause::Reason);
     }
 
     /// Puts an entry into its own log, and tells the others.
@@ -85,13 +85,13 @@ impl Peer {
         }
         let Some(reply) = reply else {
             let (rpc, method) = (call.id, call.ask.method());
-            return self.say(
+            return self.emit(
                 scene,
                 format_args!(r#""rpc.return","from":{},"rpc":{rpc},"method":"{method}","outcome":"timeout""#, call.to),
             );
         };
-        let said = said(call, reply);
-        self.say(scene, format_args!(r#""rpc.return","from":{},"outcome":"ok",{said}"#, call.to));
+        let reply_fields = reply_fields(call, reply);
+        self.emit(scene, format_args!(r#""rpc.return","from":{},"outcome":"ok",{reply_fields}"#, call.to));
         if reply.term > self.state.term {
             self.move_to(scene, reply.term);
             return self.save(scene);
@@ -113,7 +113,7 @@ impl Peer {
 
     fn act_on(&self, scene: &mut Scene, call: &Call, purpose: &str, is_stale: bool) {
         scene.truth.uses(is_stale);
-        self.say(scene, format_args!(r#""reply.used","rpc":{},"purpose":"{purpose}""#, call.id));
+        self.emit(scene, format_args!(r#""reply.used","rpc":{},"purpose":"{purpose}""#, call.id));
     }
 
     /// What the answer says of a follower's log.
@@ -126,15 +126,15 @@ impl Peer {
             Ask::Vote { .. } => 0,
         };
         let (matched, next) = if reply.is_yes {
-            let said = if scene.has(Fault::StaleIndexFromReply) { self.state.log.last() } else { shown };
-            scene.truth.believes(said, shown.max(known));
-            (known.max(said), known.max(said) + 1)
+            let reply_fields = if scene.has(Fault::StaleIndexFromReply) { self.state.log.last() } else { shown };
+            scene.truth.believes(reply_fields, shown.max(known));
+            (known.max(reply_fields), known.max(reply_fields) + 1)
         } else {
             (known, reply.index.max(known + 1))
         };
         self.matched.insert(follower, matched);
         self.next.insert(follower, next);
-        self.say(scene, format_args!(r#""progress","of":{follower},"next":{next},"match":{matched}"#));
+        self.emit(scene, format_args!(r#""progress","of":{follower},"next":{next},"match":{matched}"#));
         self.count_copies(scene);
         if self.role == Role::Leader && next <= self.state.log.last() {
             self.send_entries(scene, follower);

@@ -158,7 +158,7 @@ mod tests {
     use crate::testing::trace_and_problems;
 
     #[test]
-    fn between_clocks_only_messages_say_what_came_before() {
+    fn only_messages_order_operations_across_clocks() {
         // A client's return on one machine, then a message; behind it another client calls on the other.
         let (trace, _) = trace_and_problems(&[
             r#"{"ts":100,"kind":"op.call","client":1}

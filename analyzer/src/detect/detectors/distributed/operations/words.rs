@@ -2,7 +2,7 @@
 
 use peerscope_format::value::ValueRef;
 
-use super::judge::shown;
+use super::search::shown;
 use super::{Object, Operation, Sort};
 use crate::model::Trace;
 
@@ -83,7 +83,7 @@ pub(crate) fn answer(operation: &Operation<'_>) -> String {
 }
 
 /// What the client did to `object`, as the begin of a title: ``reads 4 from register `x` ``.
-pub(crate) fn deed(operation: &Operation<'_>, object: &str) -> String {
+pub(crate) fn action(operation: &Operation<'_>, object: &str) -> String {
     let args = operation.asked.args;
     match (operation.asked.op.unwrap_or_default(), operation.result) {
         ("read" | "get", result) => format!("reads {} from {object}", value(result)),

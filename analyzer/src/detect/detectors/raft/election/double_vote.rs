@@ -50,8 +50,8 @@ currentTerm increases. Persist both before replying, and restore both before han
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let words = Given { facts, by_peer: OnceCell::new() };
     let refusals = Refusals::new(facts);
-    let judge = |ballots: &[Ballot]| judge(&words, ballots.iter().filter(|ballot| !refusals.cancel(ballot)));
-    let findings = facts.ballots().by_term().filter_map(judge).collect();
+    let evaluate = |ballots: &[Ballot]| evaluate(&words, ballots.iter().filter(|ballot| !refusals.cancel(ballot)));
+    let findings = facts.ballots().by_term().filter_map(evaluate).collect();
     let mut gaps = protocol::gaps(facts, &[Kind::Vote]);
     gaps.extend(gaps::termless(facts, |body| matches!(body, Body::Vote(_))));
     let unnamed = facts
@@ -78,7 +78,7 @@ impl Given<'_, '_> {
             let mut by_peer: FxHashMap<PeerId, Vec<EventId>> = FxHashMap::default();
             let trace = self.facts.trace();
             for event in trace.events_of(&[Kind::Persist, Kind::RpcReply, Kind::RpcSend, Kind::MsgSend]) {
-                let tells = match event.body() {
+                let is_informative = match event.body() {
                     Body::RpcReply(body) => body.granted == Some(true),
                     Body::MsgSend(body) => body.granted == Some(true) || body.last_index.is_some(),
                     Body::RpcSend(body) => body.last_index.is_some(),
@@ -86,7 +86,7 @@ impl Given<'_, '_> {
                 };
                 event
                     .peer()
-                    .filter(|_| tells && self.facts.stops().before(event).is_none())
+                    .filter(|_| is_informative && self.facts.stops().before(event).is_none())
                     .into_iter()
                     .for_each(|peer| by_peer.entry(peer).or_default().push(event.id()));
             }
@@ -112,7 +112,7 @@ impl Given<'_, '_> {
 }
 
 /// The votes of one peer in one term.
-fn judge<'b>(given: &Given<'_, '_>, mut ballots: impl Iterator<Item = &'b Ballot>) -> Option<Finding> {
+fn evaluate<'b>(given: &Given<'_, '_>, mut ballots: impl Iterator<Item = &'b Ballot>) -> Option<Finding> {
     let (facts, peers) = (given.facts, given.facts.trace().peers());
     let life = |ballot: &Ballot| facts.trace().event(ballot.event).incarnation();
     let mut kept = ballots.next()?;
@@ -138,13 +138,13 @@ fn judge<'b>(given: &Given<'_, '_>, mut ballots: impl Iterator<Item = &'b Ballot
         {
             kept = ballot;
         } else if !ballot.restored && !is_unfinished() {
-            return Some(tell(facts, kept, ballot));
+            return Some(report(facts, kept, ballot));
         }
     }
     None
 }
 
-fn tell(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
+fn report(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let (voter, term) = (words.peer(first.voter), first.term);
@@ -170,11 +170,11 @@ fn tell(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
             .into()
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, cleared.unwrap_or(second.event), title, fix);
-    finding.witness(first.event, describe::raft::tell(trace, first.event));
+    finding.witness(first.event, describe::raft::change_text(trace, first.event));
     if let Some(cleared) = cleared {
         finding.witness(cleared, format!("{voter} clears its vote, but stays in term {term}"));
     }
-    finding.witness(second.event, describe::raft::tell(trace, second.event));
+    finding.witness(second.event, describe::raft::change_text(trace, second.event));
     finding.peers = vec![first.voter];
     finding.term = Some(term);
     finding.acts = vec![Object::Ballot(first.voter, term)];
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_said_again_or_read_back_is_one_vote() {
+    fn a_vote_recorded_again_or_restored_is_one_vote() {
         check_ended(
             r#"
             {"ts":10,"peer":2,"inc":0,"term":3,"kind":"vote","for":0}

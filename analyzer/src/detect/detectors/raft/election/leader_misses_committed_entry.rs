@@ -58,14 +58,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let claims = facts.roles().claims().iter().filter(|claim| !facts.trace().event(claim.event).restored());
     let mut unsure = Unsure::default();
     let findings = claims
-        .filter_map(|claim| judge(facts, claim, commitments.before(claim.peer, claim.term)?, &mut unsure))
+        .filter_map(|claim| evaluate(facts, claim, commitments.before(claim.peer, claim.term)?, &mut unsure))
         .collect();
     let mut outcome = Outcome::new(findings, gaps);
     outcome.gaps.extend(unsure.gaps(facts));
     outcome
 }
 
-fn judge(facts: &Facts<'_>, claim: &Claim, committed: &Commitment, unsure: &mut Unsure) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, claim: &Claim, committed: &Commitment, unsure: &mut Unsure) -> Option<Finding> {
     let Some(log) = facts.logs().at(claim.peer, claim.event) else {
         unsure.unknown.push(claim.peer);
         return None;
@@ -103,10 +103,10 @@ fn judge(facts: &Facts<'_>, claim: &Claim, committed: &Commitment, unsure: &mut 
         unsure.unordered.push(claim.peer);
         return None;
     }
-    Some(tell(facts, claim, committed, entry, instead))
+    Some(report(facts, claim, committed, entry, instead))
 }
 
-fn tell(
+fn report(
     facts: &Facts<'_>,
     claim: &Claim,
     committed: &Commitment,
@@ -127,7 +127,7 @@ fn tell(
         finding.witness(entry.event, writing(words, entry));
     }
     finding.witness(committed.at.event, committing(facts, committed.peer, committed.at));
-    finding.witness(claim.event, describe::raft::tell(trace, claim.event));
+    finding.witness(claim.event, describe::raft::change_text(trace, claim.event));
     finding.order_witnesses();
     finding.peers = vec![claim.peer, committed.peer];
     finding.term = Some(claim.term);

@@ -67,7 +67,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             continue;
         };
         let event = trace.event(claim.event);
-        match quorums.judge(config, claim.term, event, &voters(facts, claim)) {
+        match quorums.evaluate(config, claim.term, event, &voters(facts, claim)) {
             Quorum::Seen => {}
             Quorum::Possible => unsure.push(claim.peer),
             Quorum::Missing(minority) => found.push((claim, minority)),
@@ -76,7 +76,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), protocol::gaps(facts, &[Kind::Role, Kind::Vote]));
     if !found.is_empty() {
         let past = Past::new(facts);
-        outcome.findings = found.into_iter().map(|(claim, minority)| tell(&past, claim, minority)).collect();
+        outcome.findings = found.into_iter().map(|(claim, minority)| report(&past, claim, minority)).collect();
     }
     let unknown = gaps::of_peers(facts, lonely, |one| {
         format!(
@@ -108,7 +108,7 @@ fn voters(facts: &Facts<'_>, claim: &Claim) -> Vec<PeerId> {
     voters
 }
 
-fn tell(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
+fn report(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
     let facts = past.facts;
     let trace = facts.trace();
     let words = Words(trace);
@@ -129,10 +129,10 @@ fn tell(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
     let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, fix);
     let election = past.election(claim);
     let began = election.candidacy.filter(|_| election.led.is_none()).or(election.led);
-    began.into_iter().for_each(|(began, _)| finding.witness(began, describe::raft::tell(trace, began)));
+    began.into_iter().for_each(|(began, _)| finding.witness(began, describe::raft::change_text(trace, began)));
     for (_, vote) in election.votes.iter().filter(|(_, vote)| trace.event(*vote).term() == Some(term)).take(MOST_VOTES)
     {
-        finding.witness(*vote, describe::raft::tell(trace, *vote));
+        finding.witness(*vote, describe::raft::change_text(trace, *vote));
     }
     let refusal = election.counted.iter().find(|(_, rpc)| is_elected && is_refusal(facts, *rpc));
     if let Some(rpc) = refusal.map(|(_, rpc)| facts.rpcs().get(*rpc))
@@ -149,11 +149,11 @@ fn tell(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
             // The assignment may be in a setter, so the handler is shown too.
             let handler = last_input(facts, change.id()).filter(|input| input.id() > led && input.src().is_some());
             handler.into_iter().for_each(|input| finding.witness(input.id(), format!("{leader} receives a request")));
-            finding.witness(change.id(), describe::raft::tell(trace, change.id()));
+            finding.witness(change.id(), describe::raft::change_text(trace, change.id()));
         }
     }
     let text = if is_elected {
-        describe::raft::tell(trace, claim.event)
+        describe::raft::change_text(trace, claim.event)
     } else {
         format!("{leader} acts as leader in term {term}")
     };
@@ -204,17 +204,18 @@ mod tests {
     }
 
     #[test]
-    fn who_never_says_how_it_votes_may_have_voted() {
+    fn a_peer_that_records_no_votes_may_have_voted() {
         // Peers 2 and 3 are not instrumented for it.
-        let unsaid =
+        let unrecorded =
             votes(1).replace(r#""peer":2,"term":2,"kind":"vote","for":4"#, r#""peer":2,"term":2,"kind":"term""#);
-        let unsaid = unsaid.replace(r#""peer":3,"term":2,"kind":"vote","for":4"#, r#""peer":3,"term":2,"kind":"term""#);
+        let unrecorded =
+            unrecorded.replace(r#""peer":3,"term":2,"kind":"vote","for":4"#, r#""peer":3,"term":2,"kind":"term""#);
         let verdict = "gap leader-without-majority: peer 0 leads, but some voters do not record their votes (0)";
-        check(&format!("{}{unsaid}\n{END}\n\n{verdict}", five()));
+        check(&format!("{}{unrecorded}\n{END}\n\n{verdict}", five()));
     }
 
     #[test]
-    fn whoever_was_in_the_term_before_the_trace_may_have_voted_then() {
+    fn a_peer_in_the_term_before_the_trace_may_have_voted_then() {
         check_ended(
             r#"
             {"ts":1,"peer":0,"term":7,"kind":"peer.start","how":"attached","members":[0,1,2]}

@@ -83,10 +83,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             continue;
         };
         for &used in rpc.used {
-            match past.judge(&rpc, send, used) {
+            match past.evaluate(&rpc, send, used) {
                 stale if inferred.is_doubtful(&rpc, used, stale.is_some()) => {}
                 Some(Stale::Unknown(peer)) => unknown.push(peer),
-                Some(stale) => outcome.findings.push(tell(&past, &rpc, send, used, &stale)),
+                Some(stale) => outcome.findings.push(report(&past, &rpc, send, used, &stale)),
                 None => {}
             }
         }
@@ -100,7 +100,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome.gaps.extend(inferred.gap());
     outcome.gaps.extend(uses_unseen(facts));
     outcome.gaps.extend(uses_unnamed(facts));
-    let by_message = message_replies::judge(facts);
+    let by_message = message_replies::evaluate(facts);
     outcome.findings.extend(by_message.findings);
     outcome.gaps.extend(answers_by_message(facts, by_message.unknown));
     outcome.gaps.extend(gaps::unpaired_rpcs(facts));
@@ -142,7 +142,7 @@ struct Past<'f, 't> {
 }
 
 impl Past<'_, '_> {
-    fn judge(&self, rpc: &Rpc<'_>, send: EventId, used: EventId) -> Option<Stale> {
+    fn evaluate(&self, rpc: &Rpc<'_>, send: EventId, used: EventId) -> Option<Stale> {
         let trace = self.facts.trace();
         let (asked, now) = (trace.event(send), trace.event(used));
         let peer = now.peer().filter(|peer| asked.peer() == Some(*peer))?;
@@ -231,7 +231,7 @@ fn answers(facts: &Facts<'_>, rpc: &Rpc<'_>) -> impl Iterator<Item = (Option<Ter
     given.chain(is_lost).map(move |(given, granted)| (term.or(given), yes.or(granted)))
 }
 
-fn tell(past: &Past<'_, '_>, rpc: &Rpc<'_>, send: EventId, used: EventId, stale: &Stale) -> Finding {
+fn report(past: &Past<'_, '_>, rpc: &Rpc<'_>, send: EventId, used: EventId, stale: &Stale) -> Finding {
     let facts = past.facts;
     let trace = facts.trace();
     let words = Words(trace);
@@ -261,7 +261,7 @@ fn tell(past: &Past<'_, '_>, rpc: &Rpc<'_>, send: EventId, used: EventId, stale:
         let asked = trace.event(send).term();
         let moved = |event: &&EventId| trace.event(**event).term() > asked || matches!(stale, Stale::Role { .. });
         for change in past.facts.changes().between(peer, send, used).iter().filter(moved).take(MOST_CHANGES) {
-            finding.witness(*change, describe::raft::tell(trace, *change));
+            finding.witness(*change, describe::raft::change_text(trace, *change));
         }
         finding.peers.push(peer);
     }
@@ -340,11 +340,11 @@ fn uses_unnamed(facts: &Facts<'_>) -> Option<Gap> {
 /// a role or a term, and never say what they act on.
 fn answers_by_message(facts: &Facts<'_>, termless: Vec<PeerId>) -> Vec<Gap> {
     // That is a question of the program as well.
-    let uses = facts.trace().events_saying(&[Kind::ReplyUsed], "msg");
-    let told = protocol::living_in(facts, &uses.map(|event| event.source()).collect());
+    let uses = facts.trace().events_with_field(&[Kind::ReplyUsed], "msg");
+    let recording = protocol::living_in(facts, &uses.map(|event| event.source()).collect());
     let unused = facts.trace().peers().ids().filter(|peer| {
-        let is_told = told[peer.index()];
-        facts.coverage().peer(*peer).writes(Kind::MsgRecv) && !is_told && !gaps::is_silent(facts, *peer)
+        let records_uses = recording[peer.index()];
+        facts.coverage().peer(*peer).writes(Kind::MsgRecv) && !records_uses && !gaps::is_silent(facts, *peer)
     });
     let termless = gaps::of_peers(facts, termless, |one| {
         format!("{} on messages whose term is not recorded", if one { "acts" } else { "act" })
@@ -389,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_is_ignored_harms_nobody() {
+    fn an_ignored_reply_is_harmless() {
         check_ended(&format!(
             r#"{ASKED}
             {{"ts":40,"peer":0,"task":3,"term":2,"kind":"role","role":"follower"}}
@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn a_use_without_a_term_cannot_be_judged() {
+    fn a_use_without_a_term_cannot_be_checked() {
         check_ended(
             r#"
             {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":"a","method":"RequestVote","to":1}
@@ -464,7 +464,7 @@ mod tests {
     }
 
     #[test]
-    fn who_never_says_what_it_uses_cannot_be_judged() {
+    fn a_peer_that_records_no_uses_cannot_be_checked() {
         check(&format!(
             r#"{ASKED}
             {{"ts":50,"peer":0,"task":1,"term":2,"kind":"rpc.return","rpc":"a","from":1}}

@@ -262,7 +262,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
         match life.against(facts, term, event) {
             Against::Before(from, earlier) => {
-                outcome.findings.push(tell(facts, (from, earlier), (term, event.id())));
+                outcome.findings.push(report(facts, (from, earlier), (term, event.id())));
                 known.forget(event);
             }
             Against::Beside if is_change => unordered.push(peer),
@@ -309,15 +309,15 @@ fn forgotten(facts: &Facts<'_>, lives: &BTreeMap<(PeerId, u64), Life>) -> Option
 /// In how many terms at most the peer is said to be once more.
 const MOST_TERMS: usize = 16;
 
-fn tell(facts: &Facts<'_>, (from, earlier): (Term, EventId), (to, later): (Term, EventId)) -> Finding {
+fn report(facts: &Facts<'_>, (from, earlier): (Term, EventId), (to, later): (Term, EventId)) -> Finding {
     let trace = facts.trace();
     let peer = Words(trace).actor(later);
     let fix = "set currentTerm = term only if term > currentTerm, in the same critical section as the comparison \
         (Figure 2, All Servers)";
     let title = format!("currentTerm of {peer} decreases from {from} to {to}");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, later, title, fix);
-    finding.witness(earlier, describe::raft::tell(trace, earlier));
-    finding.witness(later, describe::raft::tell(trace, later));
+    finding.witness(earlier, describe::raft::change_text(trace, earlier));
+    finding.witness(later, describe::raft::change_text(trace, later));
     finding.peers.extend(trace.event(later).peer());
     finding.term = Some(to);
     let again = (to.0..=from.0).take(MOST_TERMS);
@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_states_no_term_cannot_be_judged() {
+    fn a_peer_that_records_no_term_cannot_be_checked() {
         check(
             r#"
             {"ts":10,"peer":1,"term":5,"kind":"term"}

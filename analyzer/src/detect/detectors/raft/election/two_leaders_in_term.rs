@@ -76,14 +76,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
     if !terms.is_empty() {
         let past = Past::new(facts);
-        outcome.findings = terms.values().map(|claims| tell(&past, claims)).collect();
+        outcome.findings = terms.values().map(|claims| report(&past, claims)).collect();
     }
     outcome.gaps.extend(gaps(facts));
     outcome
 }
 
 /// How many witnesses a story has at most.
-const LONGEST_STORY: usize = 10;
+const MAX_WITNESSES: usize = 10;
 
 /// How many changes between an election and the claim are looked at: a peer may claim many terms after one election.
 const MOST_CHANGES: usize = 256;
@@ -101,7 +101,7 @@ enum Part {
     Vote,
 }
 
-fn tell(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
+fn report(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
     let facts = past.facts;
     let trace = facts.trace();
     let words = Words(trace);
@@ -111,19 +111,19 @@ fn tell(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
     let title =
         format!("{} {} claim to lead term {term}", words.peers(&peers), if peers.len() == 2 { "both" } else { "all" });
     let mut finding = Finding::new(Class::Happened, Nature::Violation, claims[1].event, title, fix(facts, &elections));
-    let mut story = story(facts, past.changes, &elections);
-    story.sort();
-    story.dedup_by_key(|(_, event)| *event);
-    let mut told: Vec<EventId> = Vec::new();
-    for (part, event) in story {
-        if told.len() < LONGEST_STORY && !told.contains(&event) {
-            told.push(event);
+    let mut evidence = evidence(facts, past.changes, &elections);
+    evidence.sort();
+    evidence.dedup_by_key(|(_, event)| *event);
+    let mut shown: Vec<EventId> = Vec::new();
+    for (part, event) in evidence {
+        if shown.len() < MAX_WITNESSES && !shown.contains(&event) {
+            shown.push(event);
             let text = match part {
                 Part::Claim if trace.event(event).kind() != Some(Kind::Role) => {
                     format!("{} acts as leader in term {term} without being elected in it", words.actor(event))
                 }
                 Part::OldVote => old_vote(facts, event),
-                _ => describe::raft::tell(trace, event),
+                _ => describe::raft::change_text(trace, event),
             };
             finding.witness(event, text);
         }
@@ -154,24 +154,24 @@ fn old_vote(facts: &Facts<'_>, used: EventId) -> String {
 }
 
 /// All that belongs to the story, each with its part in it.
-fn story(facts: &Facts<'_>, changes: &Changes, elections: &[Election]) -> Vec<(Part, EventId)> {
+fn evidence(facts: &Facts<'_>, changes: &Changes, elections: &[Election]) -> Vec<(Part, EventId)> {
     let trace = facts.trace();
-    let mut story = Vec::new();
+    let mut evidence = Vec::new();
     for (place, election) in elections.iter().enumerate() {
         let Claim { peer, term, event } = election.claim;
-        story.push((Part::Claim, event));
-        story.extend(election.candidacy.map(|(began, _)| (Part::Election, began)));
+        evidence.push((Part::Claim, event));
+        evidence.extend(election.candidacy.map(|(began, _)| (Part::Election, began)));
         for (voter, vote) in &election.votes {
             let others = elections.iter().enumerate().filter(|(other, _)| *other != place).map(|(_, other)| other);
             let twice = others.clone().any(|other| other.votes.iter().any(|(double, _)| double == voter));
-            story.push((if twice && voter != &peer { Part::VoteGivenAway } else { Part::Vote }, *vote));
+            evidence.push((if twice && voter != &peer { Part::VoteGivenAway } else { Part::Vote }, *vote));
         }
         let asked = |rpc: RpcId| facts.rpcs().get(rpc).send.and_then(|send| trace.event(send).term());
         let old = election.counted.iter().filter(|(_, rpc)| asked(*rpc).is_some_and(|asked| asked != term));
         let old = old.filter(|(_, rpc)| !is_refusal(facts, *rpc));
-        story.extend(old.map(|(used, _)| (Part::OldVote, *used)));
+        evidence.extend(old.map(|(used, _)| (Part::OldVote, *used)));
         // What moved the claimant on between its election (or the term that it led) and its claim.
-        let led = election.led.inspect(|(began, _)| story.push((Part::Election, *began)));
+        let led = election.led.inspect(|(began, _)| evidence.push((Part::Election, *began)));
         let Some((began, stood_in)) = led.or(election.candidacy) else { continue };
         if stood_in == Some(term) {
             continue;
@@ -181,11 +181,11 @@ fn story(facts: &Facts<'_>, changes: &Changes, elections: &[Election]) -> Vec<(P
             let away = matches!(view.body(), Body::Vote(body)
                 if body.candidate.is_some_and(|id| trace.peer_of(view, id) != Some(peer)));
             if view.term() > stood_in {
-                story.push((if away { Part::VoteGivenAway } else { Part::SteppingDown }, change));
+                evidence.push((if away { Part::VoteGivenAway } else { Part::SteppingDown }, change));
             }
         }
     }
-    story
+    evidence
 }
 
 fn fix(facts: &Facts<'_>, elections: &[Election]) -> String {
@@ -393,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn clusters_tests_and_incarnations_are_told_apart() {
+    fn clusters_tests_and_incarnations_are_distinguished() {
         check_ended(
             r#"
             {"ts":10,"test":"a","cluster":1,"peer":0,"term":1,"kind":"role","role":"leader"}

@@ -58,11 +58,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     if facts.logs().is_empty() || !gaps::written(facts, &[Kind::Vote]) {
         return Outcome::new(Vec::new(), gaps);
     }
-    let said = said(facts);
+    let claimed = claimed(facts);
     let mut unsure = Unsure::default();
     let refusals = Refusals::new(facts);
     let given = facts.ballots().by_term().flat_map(first_for_each).filter(|ballot| !refusals.cancel(ballot));
-    let findings = given.filter_map(|ballot| judge(facts, &said, ballot, &mut unsure)).collect();
+    let findings = given.filter_map(|ballot| evaluate(facts, &claimed, ballot, &mut unsure)).collect();
     let mut outcome = Outcome::new(findings, gaps);
     outcome.gaps.extend(unsure.gaps(facts));
     outcome
@@ -73,22 +73,26 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 fn first_for_each(ballots: &[Ballot]) -> impl Iterator<Item = &Ballot> {
     let is_first = |place: &usize| {
         let ballot = &ballots[*place];
-        let said = |earlier: &Ballot| earlier.candidate == ballot.candidate;
-        !ballot.restored && ballot.candidate != ballot.voter && !ballots[..*place].iter().take(MOST_SAID).any(said)
+        let claimed = |earlier: &Ballot| earlier.candidate == ballot.candidate;
+        !ballot.restored
+            && ballot.candidate != ballot.voter
+            && !ballots[..*place].iter().take(MAX_EARLIER_VOTES).any(claimed)
     };
     (0..ballots.len()).filter(is_first).map(|place| &ballots[place])
 }
 
 /// How many earlier votes of a term are looked at. Whoever gives more of them has other troubles.
-const MOST_SAID: usize = 64;
+const MAX_EARLIER_VOTES: usize = 64;
 
 /// By candidate and term: the most that it said of its log in a request of that term. Leaders say such things too, of
 /// their snapshots, which are not meant.
-fn said(facts: &Facts<'_>) -> FxHashMap<(PeerId, Term), Last> {
+fn claimed(facts: &Facts<'_>) -> FxHashMap<(PeerId, Term), Last> {
     let trace = facts.trace();
-    let mut said: FxHashMap<(PeerId, Term), Last> = FxHashMap::default();
+    let mut claimed: FxHashMap<(PeerId, Term), Last> = FxHashMap::default();
     let kinds = [Kind::RpcSend, Kind::RpcRecv, Kind::MsgSend, Kind::MsgRecv];
-    for event in trace.events_saying(&kinds, "last_index").filter(|event| facts.roles().leading_at(*event).is_none()) {
+    for event in
+        trace.events_with_field(&kinds, "last_index").filter(|event| facts.roles().leading_at(*event).is_none())
+    {
         let (sender, term, last) = match event.body() {
             Body::RpcSend(body) => (event.peer(), body.msg_term, (body.last_term, body.last_index)),
             Body::MsgSend(body) => (event.peer(), body.msg_term, (body.last_term, body.last_index)),
@@ -103,13 +107,13 @@ fn said(facts: &Facts<'_>) -> FxHashMap<(PeerId, Term), Last> {
         let term = term.or_else(|| event.term().filter(|_| sender == event.peer()));
         if let (Some(sender), Some(term), (Some(last_term), Some(LogIndex(last_index)))) = (sender, term, last) {
             let last = (last_term, last_index, event.id());
-            let most = said.entry((sender, term)).or_insert(last);
+            let most = claimed.entry((sender, term)).or_insert(last);
             if (most.0, most.1) < (last.0, last.1) {
                 *most = last;
             }
         }
     }
-    said
+    claimed
 }
 
 fn is_snapshot(method: Option<&str>) -> bool {
@@ -120,9 +124,9 @@ fn peer(event: Event<'_>, id: Option<Id<'_>>) -> Option<PeerId> {
     event.trace().peer_of(event, id?)
 }
 
-fn judge(
+fn evaluate(
     facts: &Facts<'_>,
-    said: &FxHashMap<(PeerId, Term), Last>,
+    claimed: &FxHashMap<(PeerId, Term), Last>,
     ballot: &Ballot,
     unsure: &mut Unsure,
 ) -> Option<Finding> {
@@ -136,9 +140,9 @@ fn judge(
         unsure.unknown.push(ballot.voter);
         return None;
     };
-    let said = said.get(&(ballot.candidate, ballot.term)).copied();
-    let recorded = own_log(facts, ballot).or_else(|| log_at_request(facts, ballot, said?.2));
-    let Some(candidates) = recorded.into_iter().chain(said).max_by_key(|last| (last.0, last.1)) else {
+    let claimed = claimed.get(&(ballot.candidate, ballot.term)).copied();
+    let recorded = own_log(facts, ballot).or_else(|| log_at_request(facts, ballot, claimed?.2));
+    let Some(candidates) = recorded.into_iter().chain(claimed).max_by_key(|last| (last.0, last.1)) else {
         unsure.unknown.push(ballot.candidate);
         return None;
     };
@@ -156,7 +160,7 @@ fn judge(
         unsure.unordered.push(ballot.voter);
         return None;
     }
-    Some(tell(facts, ballot, &own, candidates))
+    Some(report(facts, ballot, &own, candidates))
 }
 
 /// A restored snapshot that does not record its last term has that of the peer's own entry from before the restart.
@@ -188,7 +192,7 @@ fn log_at_request(facts: &Facts<'_>, ballot: &Ballot, request: EventId) -> Optio
     Some((last.term?, last.index, request))
 }
 
-fn tell(facts: &Facts<'_>, ballot: &Ballot, own: &Entry, (last_term, last_index, said): Last) -> Finding {
+fn report(facts: &Facts<'_>, ballot: &Ballot, own: &Entry, (last_term, last_index, claimed): Last) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let (voter, candidate) = (words.peer(ballot.voter), words.peer(ballot.candidate));
@@ -202,8 +206,8 @@ fn tell(facts: &Facts<'_>, ballot: &Ballot, own: &Entry, (last_term, last_index,
         (Figure 2, RequestVote, step 2; section 5.4.1)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, ballot.event, title, fix);
     finding.witness(own.event, writing(words, own));
-    finding.witness(said, format!("{candidate} starts an election in term {}: its log {ends}", ballot.term));
-    finding.witness(ballot.event, describe::raft::tell(trace, ballot.event));
+    finding.witness(claimed, format!("{candidate} starts an election in term {}: its log {ends}", ballot.term));
+    finding.witness(ballot.event, describe::raft::change_text(trace, ballot.event));
     finding.order_witnesses();
     finding.peers = vec![ballot.voter, ballot.candidate];
     finding.term = Some(ballot.term);
@@ -232,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_longer_log_of_an_older_term_is_behind() {
+    fn a_longer_log_of_an_older_term_is_stale() {
         vote(
             r#"{"term":1},{"term":2}"#,
             9,
@@ -324,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_candidate_does_not_say_its_log_tells() {
+    fn a_candidates_log_supplies_what_it_does_not_record() {
         check_ended(
             r#"
             {"ts":1,"peer":0,"term":0,"kind":"role","role":"follower"}
@@ -343,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_never_says_what_it_has_cannot_be_judged() {
+    fn a_peer_that_never_records_its_log_cannot_be_checked() {
         check(
             r#"
             {"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}

@@ -5,7 +5,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
-use crate::describe::raft::{tell, writing};
+use crate::describe::raft::{change_text, writing};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};
 use crate::detect::finding::{Class, Finding, Object, Outcome};
@@ -161,21 +161,21 @@ fn of_leader(
         "after each success, update matchIndex and commit the highest N with a majority of matchIndex[i] >= N and \
          log[N].term == currentTerm (Figure 2, Leaders); count the leader itself, and include the last index"
     };
-    let (words, deed) = (Words(trace), decisive.returned);
+    let (words, key_event) = (Words(trace), decisive.returned);
     let name = words.peer(leader.peer);
     let title = format!(
         "{name}, leader of term {term}, keeps commitIndex={commit} for {} round trips after a majority stored index {index} (term {of})",
         streak.rounds
     );
     let mut finding =
-        Finding::new(Class::Happened, stalls::nature(facts, deed, recovered || of != term), deed, title, fix);
+        Finding::new(Class::Happened, stalls::nature(facts, key_event, recovered || of != term), key_event, title, fix);
     for ack in acks.iter().rev().take(4) {
         let index = ack.acknowledged()?;
         finding.witness(ack.returned, format!("{name} learns that {} has stored index {index}", words.peer(ack.to)));
     }
     stalls::witness(facts, &mut finding, streak.last);
     finding.peers = vec![leader.peer];
-    finding.suffers = stalls::causes(facts, leader, deed);
+    finding.suffers = stalls::causes(facts, leader, key_event);
     Some(finding)
 }
 
@@ -229,7 +229,7 @@ fn of_follower(
         unknown.push(link.to);
         return None;
     }
-    let (deed, fix) = if streak.last.leader_commit.get().is_some_and(|sent| sent <= commit) {
+    let (key_event, fix) = if streak.last.leader_commit.get().is_some_and(|sent| sent <= commit) {
         (streak.last.sent, "send the current commitIndex as leaderCommit in every request (Figure 2, AppendEntries)")
     } else if streak.last.request == Request::Append && streak.last.last.get() == Some(0) {
         (
@@ -250,7 +250,7 @@ fn of_follower(
         streak.rounds,
         committed(streak.last)
     );
-    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, false), deed, title, fix);
+    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, false), key_event, title, fix);
     [streak.first, streak.last].into_iter().for_each(|round| stalls::witness(facts, &mut finding, round));
     finding.suffers = vec![(Object::Progress(link.to), streak.last.replied)];
     Some(finding)
@@ -294,7 +294,7 @@ fn of_sole_voter(facts: &Facts<'_>, role: &Role) -> Option<Finding> {
                trigger it (Figure 2, Leaders)";
     let mut finding =
         Finding::new(Class::Happened, stalls::nature(facts, entry.event, recovered), entry.event, title, fix);
-    finding.witness(role.begin, tell(trace, role.begin));
+    finding.witness(role.begin, change_text(trace, role.begin));
     finding.witness(entry.event, writing(words, &entry));
     finding.order_witnesses();
     (finding.peers, finding.term, finding.acts) = (vec![peer], Some(term), vec![Object::Progress(peer)]);

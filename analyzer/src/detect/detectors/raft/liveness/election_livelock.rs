@@ -104,11 +104,11 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
                 && (!excuses.has(*group, *term, votes) || excuses.connected.contains(&(*group, *term)));
             let goes_on = row.last().is_none_or(|last| follows(facts, led, *last, (*term, votes)));
             if !(is_fair && goes_on) {
-                findings.extend(judge(facts, &std::mem::take(&mut row), least, true));
+                findings.extend(evaluate(facts, &std::mem::take(&mut row), least, true));
             }
             row.extend(is_fair.then_some((*term, votes)));
         }
-        findings.extend(judge(facts, &row, least, false));
+        findings.extend(evaluate(facts, &row, least, false));
     }
     let mut gaps = missing_parts(facts);
     if unheard {
@@ -252,7 +252,7 @@ fn is_split(votes: &Votes, members: usize) -> bool {
     voters.len() >= majority && won.values().all(|voters| voters.len() < majority)
 }
 
-fn judge(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -> Option<Finding> {
     let (first, last) = row.first().zip(row.last()).filter(|_| row.len() >= least)?;
     let words = Words(facts.trace());
     let candidates: BTreeSet<PeerId> = row.iter().flat_map(|(_, votes)| votes.iter().map(|vote| vote.1)).collect();
@@ -269,8 +269,8 @@ fn judge(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -
     let mut finding = Finding::new(Class::Happened, nature, last.1[0].2, title, fix);
     // One vote for each candidate of the first and of the last term.
     for (term, votes) in [first, last] {
-        let mut told = BTreeSet::new();
-        for (voter, candidate, vote) in votes.iter().filter(|(_, candidate, _)| told.insert(*candidate)) {
+        let mut reported = BTreeSet::new();
+        for (voter, candidate, vote) in votes.iter().filter(|(_, candidate, _)| reported.insert(*candidate)) {
             let whom = if voter == candidate { "itself".into() } else { words.peer(*candidate) };
             finding.witness(*vote, format!("{} votes for {whom} in term {term}", words.peer(*voter)));
         }
@@ -413,7 +413,7 @@ mod tests {
     }
 
     #[test]
-    fn a_term_with_a_leader_ends_the_row_though_nobody_wrote_a_vote() {
+    fn a_term_with_a_leader_ends_the_streak_without_recorded_votes() {
         let leads = r#"{"ts":45,"peer":2,"task":2,"term":4,"kind":"role","role":"leader"}"#;
         let votes = split(7);
         let fourth = votes.find(r#"{"ts":40,"#).expect("the votes of term 4");
@@ -457,7 +457,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_of_another_test_excuses_nobody() {
+    fn a_fault_of_another_test_is_no_excuse() {
         let split = split(6).replace(r#"{"ts":"#, r#"{"test":"a","ts":"#);
         let fault = |test: &str| format!(r#"{{"ts":5,"test":"{test}","kind":"fault","what":"partition"}}"#);
         let (before, after) = split.split_at(split.find(r#""ts":10,"#).expect("the votes of term 1") - 12);

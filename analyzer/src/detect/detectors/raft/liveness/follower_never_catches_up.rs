@@ -227,7 +227,7 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
     };
     let dropped = snapshot.is_none().then(|| dropped_snapshot(facts, stall.link, streak.first, rejected?)).flatten();
     let snapshot = snapshot.or(dropped);
-    let (deed, symptom, fix) = match (snapshot, rejected, resent) {
+    let (key_event, symptom, fix) = match (snapshot, rejected, resent) {
         (Some(snapshot), ..) if dropped.is_some() => (
             snapshot.replied,
             format!(
@@ -292,16 +292,16 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
         ),
     };
     let title = format!("{follower} does not catch up with {leader} in {} round trips: {symptom}", streak.rounds);
-    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, recovered), deed, title, fix);
+    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, recovered), key_event, title, fix);
     for round in [Some(streak.first), snapshot, rejected.or(resent).or(Some(streak.last))].into_iter().flatten() {
         stalls::witness(facts, &mut finding, round);
-        if round.returned == deed {
+        if round.returned == key_event {
             let (event, action) = match Handling::of(facts, round) {
                 Handling { assignment: Some((event, next)), .. } => {
                     (event, format!("sets nextIndex of {follower} to {next}"))
                 }
                 Handling { begin: Some(event), .. } => (event, "continues here after the reply".into()),
-                _ => (deed, "receives the reply".into()),
+                _ => (key_event, "receives the reply".into()),
             };
             finding.deed = event;
             finding.witness(event, format!("{leader} {action}"));

@@ -56,7 +56,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         if !(streak.reaches(facts, thresholds.value(&ROUNDS)) && streak.persists(facts, recovered)) {
             continue;
         }
-        let (name, term, deed) = (words.peer(leader.peer), leader.term, streak.first.returned);
+        let (name, term, key_event) = (words.peer(leader.peer), leader.term, streak.first.returned);
         let title = format!(
             "{name} remains leader of term {term} after {} replies from {}, which is in a higher term",
             streak.rounds,
@@ -64,9 +64,10 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         );
         let fix = "put currentTerm in every reply; if a reply has term > currentTerm, set currentTerm = term and convert to \
                    follower (Figure 2, All Servers)";
-        let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, recovered), deed, title, fix);
+        let mut finding =
+            Finding::new(Class::Happened, stalls::nature(facts, key_event, recovered), key_event, title, fix);
         stalls::witness(facts, &mut finding, streak.first);
-        finding.witness(deed, format!("{name} receives the reply and stays in term {term}"));
+        finding.witness(key_event, format!("{name} receives the reply and stays in term {term}"));
         stalls::witness(facts, &mut finding, streak.last);
         finding.suffers = vec![(Object::Term(leader.peer, term), streak.last.returned)];
         findings.push(finding);

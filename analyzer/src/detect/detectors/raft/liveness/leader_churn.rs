@@ -162,7 +162,7 @@ fn report(facts: &Facts<'_>, row: &[Deposed<'_>], least: u64, recovered: bool) -
     if (row.len() as u64) < least || !(is_fatal || is_proven) {
         return None;
     }
-    let (deed, why, fix) = match cause {
+    let (key_event, why, fix) = match cause {
         Cause::TimerNotReset if let Some(round) = first.heard.filter(|round| round.request == Request::Snapshot) => (
             round.replied,
             "elections start although snapshots arrive",
@@ -189,7 +189,7 @@ fn report(facts: &Facts<'_>, row: &[Deposed<'_>], least: u64, recovered: bool) -
     };
     let (from, to) = (row.first()?.claim.term, row.last()?.claim.term);
     let title = format!("{} leaders in a row are deposed in terms {from} to {to}: {why}", row.len());
-    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, !is_fatal), deed, title, fix);
+    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, !is_fatal), key_event, title, fix);
     let words = Words(facts.trace());
     for Deposed { claim, challenger, heard, .. } in [last, first] {
         finding.witness(claim.event, format!("{} becomes leader of term {}", words.peer(claim.peer), claim.term));

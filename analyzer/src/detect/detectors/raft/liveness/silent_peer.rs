@@ -35,7 +35,7 @@ Send each request in its own goroutine. Keep the election timer running in every
     needs: &[Need::Roles],
     judges_by: &[Kind::RpcSend, Kind::RpcRecv, Kind::Role, Kind::Fault],
     thresholds: &[],
-    idle: |facts| (!facts.trace().can_say(Kind::RpcSend, "msg_term")).then_some("no Raft request is recorded"),
+    idle: |facts| (!facts.trace().may_have_field(Kind::RpcSend, "msg_term")).then_some("no Raft request is recorded"),
     run,
 };
 

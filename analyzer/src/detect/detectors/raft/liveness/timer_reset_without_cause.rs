@@ -87,7 +87,7 @@ struct Walk<'f, 't> {
     lines: FxHashMap<(LineId, PeerId), Handled>,
     peers: FxHashMap<PeerId, Past>,
     /// Peers that never say whether they grant what they are asked for.
-    unsaid: Vec<PeerId>,
+    unrecorded: Vec<PeerId>,
     /// By peer and sort of request: the first, and how many there are.
     found: BTreeMap<(PeerId, bool), (Handled, EventId, usize)>,
     /// By peer: the first row of refusals, and how long it is.
@@ -107,7 +107,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         most_refusals: usize::try_from(thresholds.value(&REFUSALS)).unwrap_or(usize::MAX).max(1),
         lines: FxHashMap::default(),
         peers: FxHashMap::default(),
-        unsaid: Vec::new(),
+        unrecorded: Vec::new(),
         found: BTreeMap::new(),
         rows: BTreeMap::new(),
     };
@@ -118,15 +118,15 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
             walk.take_in(event, line);
         }
     }
-    let single = walk.found.into_iter().map(|((peer, _), found)| tell(facts, peer, found));
-    let rows = walk.rows.into_iter().map(|(peer, (row, count))| tell_row(facts, peer, &row, count));
+    let single = walk.found.into_iter().map(|((peer, _), found)| report(facts, peer, found));
+    let rows = walk.rows.into_iter().map(|(peer, (row, count))| report_streak(facts, peer, &row, count));
     let mut outcome = Outcome::new(single.chain(rows).collect(), gaps);
     // Many Go solutions do this and pass, and the runtime records their timers unasked.
     outcome.findings.retain(|finding| {
-        !facts.trace().source(facts.trace().event(finding.deed).source()).is_go()
-            || stalls::test_failed(facts, finding.deed)
+        !facts.trace().source(facts.trace().event(finding.key_event()).source()).is_go()
+            || stalls::test_failed(facts, finding.key_event())
     });
-    outcome.gaps.extend(gaps::of_peers(facts, walk.unsaid, |one| {
+    outcome.gaps.extend(gaps::of_peers(facts, walk.unrecorded, |one| {
         let resets = if one { "resets its election timer" } else { "reset their election timers" };
         format!("{resets} for requests whose outcome is not recorded")
     }));
@@ -192,7 +192,7 @@ impl Walk<'_, '_> {
             }
             Some(false) if is_vote => self.refused(peer, (handled.request, reset)),
             Some(_) => {}
-            None => self.unsaid.push(peer),
+            None => self.unrecorded.push(peer),
         }
     }
 
@@ -207,13 +207,13 @@ impl Walk<'_, '_> {
         if refusals.len() >= self.most_refusals {
             let (row, count) = self.rows.entry(peer).or_insert_with(|| (refusals.clone(), 0));
             *count = (*count).max(refusals.len());
-            row.truncate(MOST_TOLD);
+            row.truncate(MAX_SHOWN);
         }
     }
 }
 
 /// How many refusals of a row are told.
-const MOST_TOLD: usize = 3;
+const MAX_SHOWN: usize = 3;
 
 impl Past {
     /// Whether the timer fires when it would have done so anyway. Some set it anew with what is left of its time; some ns pass
@@ -272,7 +272,7 @@ fn grants(event: Event<'_>) -> Option<bool> {
     }
 }
 
-fn tell(facts: &Facts<'_>, peer: PeerId, (handled, reset, count): (Handled, EventId, usize)) -> Finding {
+fn report(facts: &Facts<'_>, peer: PeerId, (handled, reset, count): (Handled, EventId, usize)) -> Finding {
     let trace = facts.trace();
     let who = Words(trace).peer(peer);
     let (title, request) = match handled.void {
@@ -296,7 +296,7 @@ fn tell(facts: &Facts<'_>, peer: PeerId, (handled, reset, count): (Handled, Even
 
 const FIX: &str = "reset the election timer only when granting a vote, or in AppendEntries after the term check (Figure 2, Followers)";
 
-fn tell_row(facts: &Facts<'_>, peer: PeerId, row: &[(EventId, EventId)], count: usize) -> Finding {
+fn report_streak(facts: &Facts<'_>, peer: PeerId, row: &[(EventId, EventId)], count: usize) -> Finding {
     let trace = facts.trace();
     let who = Words(trace).peer(peer);
     let title = format!("{who} postpones its own election {count} times in a row for candidates that it refuses");
@@ -414,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_anew_for_each_candidate_that_it_refuses_has_no_turn_itself() {
+    fn resetting_the_timer_on_each_refusal_prevents_a_candidacy() {
         refuses(
             4,
             "",

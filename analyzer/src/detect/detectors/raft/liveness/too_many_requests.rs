@@ -34,7 +34,7 @@ After a successful reply, set nextIndex to prevLogIndex + len(entries) + 1. Send
     judges_by: KINDS,
     thresholds: &[],
     idle: |facts| {
-        (!facts.trace().can_say(Kind::RpcSend, "prev_index")).then_some("no AppendEntries request is recorded")
+        (!facts.trace().may_have_field(Kind::RpcSend, "prev_index")).then_some("no AppendEntries request is recorded")
     },
     run,
 };

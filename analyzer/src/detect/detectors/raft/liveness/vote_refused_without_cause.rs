@@ -124,7 +124,7 @@ fn report(facts: &Facts<'_>, refusals: &BTreeMap<Term, &Round>, recovered: bool)
     let changes = facts.changes().between(first.to, first.sent, first.replied).iter();
     let adopts = |event: &&EventId| facts.trace().event(**event).kind() == Some(Kind::TermChange);
     if let Some(change) = changes.rev().find(adopts) {
-        finding.witness(*change, crate::describe::raft::tell(facts.trace(), *change));
+        finding.witness(*change, crate::describe::raft::change_text(facts.trace(), *change));
     }
     [last, first].into_iter().for_each(|round| stalls::witness(facts, &mut finding, round));
     let scope = facts.trace().peers().scope(first.to);

@@ -113,12 +113,13 @@ fn check(facts: &Facts<'_>, run: &Leaderless<'_>, least: u64) -> Option<Finding>
         return None;
     };
     let (first, last, words) = (elections.first()?, elections.last()?, Words(facts.trace()));
-    let (name, term, deed) = (words.peer(first.candidate.peer), first.candidate.term, first.decided);
+    let (name, term, key_event) = (words.peer(first.candidate.peer), first.candidate.term, first.decided);
     let mut title = format!("{name} receives a majority of votes for term {term} {outcome}");
     if elections.len() > 1 {
         title += &format!("; {} elections up to term {} end this way", elections.len(), last.candidate.term);
     }
-    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, run.recovered), deed, title, fix);
+    let mut finding =
+        Finding::new(Class::Happened, stalls::nature(facts, key_event, run.recovered), key_event, title, fix);
     for Won { candidate, votes, .. } in [first, last] {
         let (name, term) = (words.peer(candidate.peer), candidate.term);
         finding.witness(candidate.first, format!("{name} requests votes for term {term}"));

@@ -70,7 +70,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
     }
     outcome.findings =
-        found.values().map(|(advance, last, count)| tell(facts, advance, last.as_ref(), *count)).collect();
+        found.values().map(|(advance, last, count)| report(facts, advance, last.as_ref(), *count)).collect();
     let mut found: BTreeMap<(PeerId, bool), (Uncompared, usize)> = BTreeMap::new();
     for uncompared in uncompared(facts) {
         let peer = uncompared.commit.peer;
@@ -80,12 +80,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             unsure.unordered.push(peer);
         }
     }
-    outcome.findings.extend(found.values().map(|(uncompared, count)| tell_uncompared(facts, uncompared, *count)));
+    outcome.findings.extend(found.values().map(|(uncompared, count)| report_uncompared(facts, uncompared, *count)));
     outcome.gaps.extend(unsure.gaps(facts));
     outcome
 }
 
-fn tell(facts: &Facts<'_>, advance: &Advance, last: Option<&Entry>, count: usize) -> Finding {
+fn report(facts: &Facts<'_>, advance: &Advance, last: Option<&Entry>, count: usize) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let (peer, index) = (words.peer(advance.peer), advance.to.index);
@@ -98,7 +98,7 @@ fn tell(facts: &Facts<'_>, advance: &Advance, last: Option<&Entry>, count: usize
     finish(facts, finding, advance, count)
 }
 
-fn tell_uncompared(facts: &Facts<'_>, uncompared: &Uncompared, count: usize) -> Finding {
+fn report_uncompared(facts: &Facts<'_>, uncompared: &Uncompared, count: usize) -> Finding {
     let Uncompared { commit, entry, request, .. } = uncompared;
     let words = Words(facts.trace());
     let peer = words.peer(commit.peer);
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_may_be_told_after_the_commit_that_came_with_them() {
+    fn entries_may_be_recorded_after_the_commit_that_came_with_them() {
         commits(
             r#"{"ts":4,"peer":2,"term":1,"kind":"log.append","first":2,"entries":[{"term":1}]}"#,
             "clean commit-beyond-log",

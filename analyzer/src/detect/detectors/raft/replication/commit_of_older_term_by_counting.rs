@@ -55,20 +55,20 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         return outcome;
     }
     let (mut unordered, mut unknown) = (Vec::new(), Vec::new());
-    let says_again = restates(facts);
+    let records_again = restates(facts);
     // By peer: the last commit of the step that was judged last.
-    let mut judged: FxHashMap<PeerId, EventId> = FxHashMap::default();
+    let mut checked: FxHashMap<PeerId, EventId> = FxHashMap::default();
     for advance in facts.steps().of(Advanced::Commit) {
         let event = advance.to.event;
-        if judged.get(&advance.peer).is_some_and(|last| event <= *last) {
+        if checked.get(&advance.peer).is_some_and(|last| event <= *last) {
             continue;
         }
         let Some((role, _)) = old_entry(facts, advance.peer, event, advance.to.index) else {
-            unknown.extend(is_untold(facts, &advance).then_some(advance.peer));
+            unknown.extend(has_unknown_term(facts, &advance).then_some(advance.peer));
             continue;
         };
         // The first commit of a trace is a step too, unless it may only say where the peer is.
-        let rises = advance.from.map_or(!says_again, |from| from.index < advance.to.index);
+        let rises = advance.from.map_or(!records_again, |from| from.index < advance.to.index);
         let is_alone = facts
             .configs()
             .at(advance.peer, event)
@@ -78,13 +78,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             continue;
         }
         let (last, is_over) = last_of_step(facts, event, &[Kind::Commit], &HANDING_ON);
-        judged.insert(advance.peer, last);
+        checked.insert(advance.peer, last);
         let leads = facts.precedes(role.begin, event) && role.end.is_none_or(|end| facts.precedes(event, end));
         if let Some((_, entry)) = index_of(facts, last).and_then(|index| old_entry(facts, advance.peer, last, index))
             && is_over
         {
             if leads {
-                outcome.findings.push(tell(facts, &advance, role, &entry, last));
+                outcome.findings.push(report(facts, &advance, role, &entry, last));
             } else {
                 unordered.push(advance.peer);
             }
@@ -102,7 +102,7 @@ fn restates(facts: &Facts<'_>) -> bool {
 }
 
 /// Whether a leader commits an entry of which the term is unknown.
-fn is_untold(facts: &Facts<'_>, advance: &Advance) -> bool {
+fn has_unknown_term(facts: &Facts<'_>, advance: &Advance) -> bool {
     let is_leader = facts.roles().leading_at(facts.trace().event(advance.to.event)).is_some();
     let entry = || facts.logs().at(advance.peer, advance.to.event)?.slot(advance.to.index).entry()?.term;
     is_leader && entry().is_none()
@@ -138,7 +138,7 @@ fn old_entry<'f>(facts: &'f Facts<'_>, peer: PeerId, commit: EventId, index: u64
     (entry.term? < role.term?).then_some((role, entry))
 }
 
-fn tell(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, commit: EventId) -> Finding {
+fn report(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, commit: EventId) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let leader = words.peer(advance.peer);
@@ -148,7 +148,7 @@ fn tell(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, commit
         committed along with it (section 5.4.2)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, commit, title, fix);
     finding.witness(entry.event, writing(words, entry));
-    finding.witness(role.begin, describe::raft::tell(trace, role.begin));
+    finding.witness(role.begin, describe::raft::change_text(trace, role.begin));
     let at = crate::facts::Mark { index: entry.index, event: commit };
     finding.witness(commit, committing(facts, advance.peer, at));
     finding.order_witnesses();
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn who_says_its_commit_index_again_and_again_may_have_had_it_before() {
+    fn a_repeatedly_recorded_commit_index_may_be_older() {
         first_commit(
             r#"
             {"ts":9,"peer":0,"term":4,"kind":"msg.send","msg":1,"to":1}

@@ -37,13 +37,13 @@ AppendEntries, step 5).",
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
-    indexes::check(facts, &[Kind::Commit], tell, |advance| {
+    indexes::check(facts, &[Kind::Commit], report, |advance| {
         let from = advance.from.filter(|from| advance.step == Advanced::Commit && advance.to.index < from.index)?;
         Some((from, facts.precedes(from.event, advance.to.event)))
     })
 }
 
-fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
+fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     let trace = facts.trace();
     let peer = Words(trace).peer(advance.peer);
     let title = format!("commitIndex of {peer} decreases from {} to {}", from.index, advance.to.index);
@@ -65,7 +65,7 @@ mod tests {
     use crate::testing::verdict::check;
 
     #[test]
-    fn a_restart_begins_anew_and_the_same_index_is_no_fall() {
+    fn a_restart_or_an_equal_index_is_no_regression() {
         check_ended(
             r#"
             {"ts":1,"peer":1,"term":2,"kind":"commit","index":9}

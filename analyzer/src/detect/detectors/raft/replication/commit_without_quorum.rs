@@ -67,19 +67,19 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         facts.logs().written_since(facts, peer).filter(|_| facts.coverage().peer(peer).writes(Kind::LogAppend))
     });
     // By cluster: up to where all is judged.
-    let mut judged: FxHashMap<u32, u64> = FxHashMap::default();
+    let mut checked: FxHashMap<u32, u64> = FxHashMap::default();
     let (mut lonely, mut unsure) = (Vec::new(), Vec::new());
     let disks = Disks::new(facts);
     let exchanges = LazyCell::new(|| Exchanges::new(facts));
     for advance in facts.steps().of(Advanced::Commit) {
-        let judged = judged.entry(clusters[advance.peer.index()]).or_default();
+        let checked = checked.entry(clusters[advance.peer.index()]).or_default();
         let event = trace.event(advance.to.event);
         let leads = facts.roles().leading_at(event).is_some();
         let rises = advance.from.is_none_or(|from| from.index < advance.to.index);
-        if advance.to.index <= *judged && !(leads && rises) {
+        if advance.to.index <= *checked && !(leads && rises) {
             continue;
         }
-        *judged = advance.to.index.max(*judged);
+        *checked = advance.to.index.max(*checked);
         // Who leads goes by its own configuration; that of a follower may be an old one, unless there is only one.
         let own = facts.configs().at(advance.peer, event.id()).filter(|_| leads);
         let Some(config) = own.or_else(|| facts.configs().only(trace, advance.peer)) else {
@@ -95,7 +95,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         // Usually a majority comes earlier in the trace. That saves a causal query for each copy that comes later.
         let earlier = facts.logs().copies(&entry).filter(|copy| disks.has_earlier(event.id(), copy));
         let minority = facts.configs().get(config).sets().iter().map(|set| set.len() / 2).max().unwrap_or(0);
-        if reaches_quorum(earlier, minority, |peers| quorums.judge(config, term, event, peers) == Quorum::Seen) {
+        if reaches_quorum(earlier, minority, |peers| quorums.evaluate(config, term, event, peers) == Quorum::Seen) {
             continue;
         }
         let copies = copies(facts, &advance, &entry);
@@ -103,12 +103,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let mut having: Vec<_> = copies.iter().chain([&entry]).filter(is_durable).map(|copy| copy.peer).collect();
         having.sort();
         having.dedup();
-        match quorums.judge(config, term, event, &having) {
+        match quorums.evaluate(config, term, event, &having) {
             Quorum::Missing(minority) => {
-                let mut finding = tell(facts, &advance, &entry, (&copies, &disks), &format!("{minority} have"));
+                let mut finding = report(facts, &advance, &entry, (&copies, &disks), &format!("{minority} have"));
                 if !having.contains(&advance.peer) && saves_at_once(facts, event.id()) {
                     having.push(advance.peer);
-                    if !matches!(quorums.judge(config, term, event, &having), Quorum::Missing(_)) {
+                    if !matches!(quorums.evaluate(config, term, event, &having), Quorum::Missing(_)) {
                         finding.downgrade();
                     }
                 }
@@ -118,7 +118,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 && !facts.configs().get(config).is_alone(advance.peer)
                 && exchanges.is_unacknowledged(&entry, event.id()) =>
             {
-                outcome.findings.push(tell(
+                outcome.findings.push(report(
                     facts,
                     &advance,
                     &entry,
@@ -197,7 +197,7 @@ fn saves_at_once(facts: &Facts<'_>, commit: EventId) -> bool {
 /// How many of the entry's copies are told.
 const MOST_COPIES: usize = 6;
 
-fn tell(
+fn report(
     facts: &Facts<'_>,
     advance: &Advance,
     entry: &Entry,
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn the_configuration_in_force_says_who_counts() {
+    fn the_current_configuration_decides_which_peers_count() {
         let config = |voters: &str| format!(r#"{{"ts":5,"peer":0,"term":1,"kind":"config","voters":[0,1],{voters}}}"#);
         commits(1, &config(r#""learners":[2,3,4]"#), "clean commit-without-quorum");
         commits(

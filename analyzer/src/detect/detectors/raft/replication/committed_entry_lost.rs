@@ -110,11 +110,11 @@ fn removed(facts: &Facts<'_>, run: &Run, committed: Mark, unsure: &mut Unsure) -
 fn finish(facts: &Facts<'_>, finding: &mut Finding, peers: Vec<PeerId>) {
     let trace = facts.trace();
     finding.order_witnesses();
-    finding.term = trace.event(finding.deed).term();
+    finding.term = trace.event(finding.key_event()).term();
     let scope = trace.peers().scope(peers[0]);
     finding.peers = peers;
     finding.acts = vec![Object::History(scope)];
-    finding.suffers = vec![(Object::History(scope), finding.deed)];
+    finding.suffers = vec![(Object::History(scope), finding.key_event())];
 }
 
 /// Pairs of peers that committed different entries. Each is compared with who had come farthest in its cluster, at the
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn two_peers_that_say_no_term_commit_different_entries() {
+    fn two_peers_that_record_no_term_commit_different_entries() {
         check_ended(
             r#"
             {"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}

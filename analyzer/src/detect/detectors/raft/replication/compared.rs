@@ -57,7 +57,7 @@ pub(crate) fn uncompared(facts: &Facts<'_>) -> Vec<Uncompared> {
             }
             Some(Kind::Commit) => {
                 let commit = commit.filter(|_| facts.roles().leading_at(event).is_none());
-                found.extend(commit.and_then(|commit| follower.judge(facts, line, event, commit)));
+                found.extend(commit.and_then(|commit| follower.evaluate(facts, line, event, commit)));
             }
             _ => follower.answers(line, event),
         }
@@ -80,7 +80,7 @@ impl Follower {
         }
     }
 
-    fn judge(&self, facts: &Facts<'_>, line: LineId, event: Event<'_>, commit: Advance) -> Option<Uncompared> {
+    fn evaluate(&self, facts: &Facts<'_>, line: LineId, event: Event<'_>, commit: Advance) -> Option<Uncompared> {
         let (index, term) = (commit.to.index, event.term()?);
         let (.., request, end) = self.open.iter().find(|(open, ..)| *open == line)?;
         let end = (*end)?;

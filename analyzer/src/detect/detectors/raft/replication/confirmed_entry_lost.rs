@@ -55,7 +55,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let rewrites = facts.logs().rewrites().iter().copied().filter(|rewrite| has_of_own_term(facts, rewrite));
     let mut unsure = Unsure::default();
     let runs = runs(facts, rewrites);
-    let findings = runs.iter().filter_map(|run| judge(facts, run, &mut unsure)).collect();
+    let findings = runs.iter().filter_map(|run| evaluate(facts, run, &mut unsure)).collect();
     let mut outcome = Outcome::new(findings, protocol::log_gaps(facts, &[]));
     outcome.gaps.extend(unsure.gaps(facts));
     outcome
@@ -68,7 +68,7 @@ fn has_of_own_term(facts: &Facts<'_>, rewrite: &Rewrite) -> bool {
     event.term().is_some() && last() == event.term() && facts.roles().leading_at(event).is_none()
 }
 
-fn judge(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding> {
     let term = facts.trace().event(run.first).term()?;
     let (had, has) = lost(facts, run, term)?;
     // Some fit their log to a new leader's first, and take over its term then.
@@ -79,7 +79,7 @@ fn judge(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding> {
         unsure.unordered.push(run.peer);
         return None;
     }
-    Some(tell(facts, run, term, &had, has.as_ref()))
+    Some(report(facts, run, term, &had, has.as_ref()))
 }
 
 /// The first entry of `term` that the log had before, and has no longer; and what stands in its place.
@@ -93,18 +93,18 @@ fn lost(facts: &Facts<'_>, run: &Run, term: Term) -> Option<(Entry, Option<Entry
     })
 }
 
-fn tell(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&Entry>) -> Finding {
+fn report(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&Entry>) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let peer = words.peer(run.peer);
-    let (deed, changing) = match has {
+    let (key_event, changing) = match has {
         Some(has) => (
             format!("overwrites {} with {}", name(had), name(has)),
             (has.event, format!("{peer} overwrites it with {}", name(has))),
         ),
         None => (format!("removes {} from its log", name(had)), (run.first, format!("{peer} removes {}", name(had)))),
     };
-    let title = format!("{peer} {deed} while still in term {term}, whose leader sent the entry");
+    let title = format!("{peer} {key_event} while still in term {term}, whose leader sent the entry");
     let fix = if is_named(last_input(facts, run.first).and_then(|request| request.field("method")), &["snap"]) {
         "ignore a snapshot whose entries are already committed, and keep the entries that follow one which matches \
          the log (Figure 13, step 6)"
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_that_is_cut_short_where_the_trace_ends_may_be_written_anew() {
+    fn a_log_truncated_at_the_end_of_the_trace_may_be_rewritten() {
         check(
             r#"
             {"ts":1,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]}

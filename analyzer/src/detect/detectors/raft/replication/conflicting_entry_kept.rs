@@ -49,7 +49,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let findings = links.filter_map(|(leader, link)| {
         let mut calls = unanswered.get(&(leader.peer, leader.term, link.to)).into_iter().flatten();
         let found = [first_conflict(facts, leader, link), calls.find_map(|call| conflict_in_use(facts, link, call))];
-        found.into_iter().flatten().min_by_key(|finding| finding.deed)
+        found.into_iter().flatten().min_by_key(|finding| finding.key_event())
     });
     let findings = findings.collect();
     let mut gaps = protocol::log_gaps(facts, &[]);
@@ -194,10 +194,10 @@ fn describe(facts: &Facts<'_>, event: EventId, prev: Option<u64>, ours: &Entry, 
 
 fn report(facts: &Facts<'_>, round: &Round, received: Option<Event<'_>>, ours: &Entry, kept: &Entry) -> Finding {
     // The handler may commit the wrong entry before it replies, which is a consequence.
-    let deed = received.filter(|input| input.src().is_some()).map_or(round.replied, |input| input.id());
-    let mut finding = describe(facts, deed, round.prev.get(), ours, kept);
-    if deed != round.replied {
-        finding.witness(deed, format!("{} receives the request", Words(facts.trace()).peer(kept.peer)));
+    let key_event = received.filter(|input| input.src().is_some()).map_or(round.replied, |input| input.id());
+    let mut finding = describe(facts, key_event, round.prev.get(), ours, kept);
+    if key_event != round.replied {
+        finding.witness(key_event, format!("{} receives the request", Words(facts.trace()).peer(kept.peer)));
     }
     stalls::witness(facts, &mut finding, round);
     if round.prev.get() != Some(ours.index) || has_effect(facts, round) {

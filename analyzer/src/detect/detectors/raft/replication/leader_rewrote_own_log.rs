@@ -48,13 +48,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         facts.logs().rewrites().iter().filter(|rewrite| facts.roles().leading_at(trace.event(rewrite.event)).is_some());
     let mut unsure = Unsure::default();
     let runs = runs(facts, as_leader.copied());
-    let findings = runs.iter().filter_map(|run| judge(facts, run, &mut unsure)).collect();
+    let findings = runs.iter().filter_map(|run| evaluate(facts, run, &mut unsure)).collect();
     let mut outcome = Outcome::new(findings, protocol::log_gaps(facts, &[Kind::Role]));
     outcome.gaps.extend(unsure.gaps(facts));
     outcome
 }
 
-fn judge(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding> {
     let role = facts.roles().leading_at(facts.trace().event(run.first))?;
     let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
     let (had, has) = first_lost(&before, &after, run.from, u64::MAX)?;
@@ -64,10 +64,10 @@ fn judge(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding> {
         unsure.unordered.push(run.peer);
         return None;
     }
-    Some(tell(facts, run, role, &had, has.as_ref()))
+    Some(report(facts, run, role, &had, has.as_ref()))
 }
 
-fn tell(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&Entry>) -> Finding {
+fn report(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&Entry>) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let leader = words.peer(run.peer);
@@ -86,7 +86,7 @@ fn tell(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&Ent
         log, and convert to follower before accepting another leader's entries";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
     finding.witness(had.event, writing(words, had));
-    finding.witness(role.begin, describe::raft::tell(trace, role.begin));
+    finding.witness(role.begin, describe::raft::change_text(trace, role.begin));
     finding.witness(changing.0, changing.1);
     finding.order_witnesses();
     finding.peers = vec![run.peer];
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_appends_and_may_say_an_entry_again() {
+    fn a_leader_appends_and_may_record_an_entry_again() {
         leader(
             r#"
             {"ts":3,"peer":0,"term":2,"kind":"log.append","first":4,"entries":[{"term":2}]}
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_has_stepped_down_fits_its_log_to_the_new_leaders() {
+    fn a_former_leader_adapts_its_log_to_the_new_leaders() {
         leader(
             r#"
             {"ts":3,"peer":0,"term":2,"kind":"role","role":"follower"}
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_that_is_cut_short_where_the_trace_ends_may_be_written_anew() {
+    fn a_log_truncated_at_the_end_of_the_trace_may_be_rewritten() {
         check(
             r#"
             {"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]}

@@ -67,14 +67,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     // By the two peers and the term: the first, and how many there are.
     let mut found: BTreeMap<(PeerId, PeerId, Option<Term>), (Conflict, usize)> = BTreeMap::new();
     let conflicts = facts.logs().same_entries().filter_map(|same| conflict(facts, same));
-    let mut unsaid = Vec::new();
-    for conflict in conflicts.chain(left_behind(facts, &mut unsaid)) {
+    let mut unrecorded = Vec::new();
+    for conflict in conflicts.chain(left_behind(facts, &mut unrecorded)) {
         let key = (conflict.first.peer, conflict.second.peer, conflict.second.term);
         found.entry(key).and_modify(|(_, count)| *count += 1).or_insert((conflict, 1));
     }
-    let findings = found.values().map(|(conflict, count)| tell(facts, conflict, *count)).collect();
+    let findings = found.values().map(|(conflict, count)| report(facts, conflict, *count)).collect();
     let mut outcome = Outcome::new(findings, protocol::log_gaps(facts, &[]));
-    let gap = gaps::of_peers(facts, unsaid, |one| {
+    let gap = gaps::of_peers(facts, unrecorded, |one| {
         let [overwrites, says] = if one { ["overwrites", "records"] } else { ["overwrite", "record"] };
         format!("{overwrites} entries and never {says} whether later entries are kept")
     });
@@ -103,17 +103,17 @@ fn conflict(facts: &Facts<'_>, same: impl Iterator<Item = Entry>) -> Option<Conf
     None
 }
 
-/// Entries that a peer left behind a new one which contradicts the old one there: they had come behind another. `unsaid`
+/// Entries that a peer left behind a new one which contradicts the old one there: they had come behind another. `unrecorded`
 /// are peers that may have removed them without a word.
-fn left_behind(facts: &Facts<'_>, unsaid: &mut Vec<PeerId>) -> impl Iterator<Item = Conflict> {
+fn left_behind(facts: &Facts<'_>, unrecorded: &mut Vec<PeerId>) -> impl Iterator<Item = Conflict> {
     let left = facts.logs().rewrites().iter().filter(|rewrite| rewrite.left.is_some()).copied();
     runs(facts, left).into_iter().filter(|run| run.is_over).filter_map(move |run| {
         let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
         let (_, instead) = first_lost(&before, &after, run.from, u64::MAX)?;
-        unsaid.extend((!facts.coverage().writes(Kind::LogTruncate)).then_some(run.peer));
-        let mut behind = (instead?.index..).map_while(|index| after.slot(index).entry());
-        let mut last = behind.next()?;
-        for entry in behind {
+        unrecorded.extend((!facts.coverage().writes(Kind::LogTruncate)).then_some(run.peer));
+        let mut later = (instead?.index..).map_while(|index| after.slot(index).entry());
+        let mut last = later.next()?;
+        for entry in later {
             if entry.event < run.first {
                 return Some(Conflict { first: entry, second: last, before: None });
             }
@@ -123,7 +123,7 @@ fn left_behind(facts: &Facts<'_>, unsaid: &mut Vec<PeerId>) -> impl Iterator<Ite
     })
 }
 
-fn tell(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
+fn report(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
     let Conflict { first, second, before } = conflict;
     let trace = facts.trace();
     let words = Words(trace);
@@ -151,8 +151,8 @@ fn tell(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
     finding.term = second.term;
     let scope = trace.peers().scope(first.peer);
     finding.acts = vec![Object::History(scope)];
-    finding.suffers = vec![(Object::History(scope), finding.deed)];
-    finding.suffers.extend(second.term.map(|term| (Object::Election(scope, term), finding.deed)));
+    finding.suffers = vec![(Object::History(scope), finding.key_event())];
+    finding.suffers.extend(second.term.map(|term| (Object::Election(scope, term), finding.key_event())));
     finding.peers = peers;
     finding
 }
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn one_entry_behind_two_others() {
+    fn one_entry_follows_two_different_entries() {
         logs(
             r#"{"term":1},{"term":3}"#,
             r#"{"term":2},{"term":3}"#,
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn who_never_says_that_it_removes_entries_may_do_so_as_it_writes() {
+    fn a_peer_that_records_no_truncation_may_truncate_as_it_appends() {
         check_ended(
             r#"
             {"ts":1,"peer":2,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1},{"term":1}]}
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_removed_right_after_was_never_left_behind() {
+    fn entries_removed_right_afterwards_are_not_leftovers() {
         check_ended(
             r#"
             {"ts":1,"peer":2,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1},{"term":1}]}

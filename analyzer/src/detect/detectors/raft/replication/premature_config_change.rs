@@ -89,10 +89,10 @@ fn check(
     views: &BTreeMap<PeerId, Event<'_>>,
     first_term: Option<Term>,
 ) -> Option<Finding> {
-    let (peer, term, deed, index) = (role.peer, role.term?, change.id(), number(change, "index")?);
+    let (peer, term, key_event, index) = (role.peer, role.term?, change.id(), number(change, "index")?);
     let (old, new) = (voters(facts, previous)?, voters(facts, change)?);
-    let commit = facts.rounds().commit_at(peer, deed);
-    let entry_term = |index| stalls::entry_term(facts, peer, deed, index);
+    let commit = facts.rounds().commit_at(peer, key_event);
+    let entry_term = |index| stalls::entry_term(facts, peer, key_event, index);
     let is_inherited = |index| entry_term(index).is_some_and(|of| of < term);
     if old == new || index <= commit || is_inherited(index) {
         return None;
@@ -116,12 +116,12 @@ fn check(
     let fix = "append a no-op entry on election, and refuse membership changes until log[commitIndex].term == currentTerm \
                and the previous change is committed";
     let nature = if rival.is_some() { Nature::Violation } else { Nature::Habit };
-    let mut finding = Finding::new(Class::Happened, nature, deed, title, fix);
+    let mut finding = Finding::new(Class::Happened, nature, key_event, title, fix);
     if let Some((event, voters)) = rival {
         finding.witness(event, format!("{} uses {} as voters", words.actor(event), words.peers(voters)));
     }
     finding.witness(role.begin, format!("{name} becomes leader of term {term}"));
-    finding.witness(deed, format!("{name} uses {} as voters, with commitIndex={commit}", words.peers(new)));
+    finding.witness(key_event, format!("{name} uses {} as voters, with commitIndex={commit}", words.peers(new)));
     finding.order_witnesses();
     finding.peers = vec![peer];
     finding.term = Some(term);

@@ -110,8 +110,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 let Some(follower) = body.of.and_then(|id| trace.peer_of(event, id)).filter(|of| *of != leader) else {
                     continue;
                 };
-                if let Some(found) = accounts.of(event, term, leader, follower).judge(facts, event, body, &mut unsure) {
-                    outcome.findings.push(tell(facts, [leader, follower], found));
+                if let Some(found) =
+                    accounts.of(event, term, leader, follower).evaluate(facts, event, body, &mut unsure)
+                {
+                    outcome.findings.push(report(facts, [leader, follower], found));
                 }
             }
             Body::RpcReturn(body) => {
@@ -152,7 +154,7 @@ impl Account {
         }
     }
 
-    fn judge(
+    fn evaluate(
         &mut self,
         facts: &Facts<'_>,
         event: Event<'_>,
@@ -199,8 +201,9 @@ fn by_rpc(facts: &Facts<'_>, event: Event<'_>, body: RpcReturn<'_>) -> Option<(O
     // Any reply to a duplicated request may be the one that arrived.
     let refuses =
         |reply: &EventId| trace.event(*reply).typed::<RpcReply<'_>>().is_some_and(|body| body.success == Some(false));
-    let said = body.success.or_else(|| (!rpc.replies.is_empty() && rpc.replies.iter().all(refuses)).then_some(false));
-    let is_answered = said != Some(false) && body.granted.is_none();
+    let recorded =
+        body.success.or_else(|| (!rpc.replies.is_empty() && rpc.replies.iter().all(refuses)).then_some(false));
+    let is_answered = recorded != Some(false) && body.granted.is_none();
     // An answer of an earlier term confirms nothing in this one.
     let asked = rpc.send.and_then(|send| trace.event(send).term());
     let is_old = asked.zip(event.term()).is_some_and(|(asked, now)| asked < now) && !outlives_its_term(rpc.method);
@@ -229,7 +232,7 @@ fn by_message(event: Event<'_>, body: MsgRecv<'_>) -> Option<(Option<PeerId>, Op
         .then_some((follower, body.index.map(|index| index.0)))
 }
 
-fn tell(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> Finding {
+fn report(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let Found { matched, known, falls } = found;
@@ -331,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_does_not_say_what_it_confirms() {
+    fn a_reply_that_does_not_record_what_it_acknowledges() {
         check(
             r#"
             {"ts":1,"peer":0,"term":2,"kind":"rpc.send","rpc":1,"method":"AppendEntries","to":1}

@@ -62,11 +62,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     // Some write only their entries to the log that they tell of, or only their votes.
     let [of_votes, of_entries] = ["durable_term", "last_index"].map(|field| {
-        let persists = facts.trace().events_saying(&[Kind::Persist], field);
+        let persists = facts.trace().events_with_field(&[Kind::Persist], field);
         persists.filter_map(|event| event.peer()).collect::<FxHashSet<_>>()
     });
-    gaps.extend(unsaid(facts, Kind::Vote, &of_votes, "its vote is"));
-    gaps.extend(unsaid(facts, Kind::LogAppend, &of_entries, "an entry is"));
+    gaps.extend(unrecorded(facts, Kind::Vote, &of_votes, "its vote is"));
+    gaps.extend(unrecorded(facts, Kind::LogAppend, &of_entries, "an entry is"));
     let mut walk = Walk {
         facts,
         of_votes,
@@ -75,7 +75,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         received: FxHashMap::default(),
         findings: Vec::new(),
         unordered: Vec::new(),
-        unsaid: Vec::new(),
+        unrecorded: Vec::new(),
         early: Vec::new(),
     };
     let kinds = [
@@ -112,7 +112,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         memory.unsaved().for_each(|promise| walk.never_persisted(peer, &promise, may_follow));
     }
     gaps.extend(protocol::unordered(facts, walk.unordered, protocol::DISK));
-    let unsaid = gaps::of_peers(facts, walk.unsaid, |one| {
+    let unrecorded = gaps::of_peers(facts, walk.unrecorded, |one| {
         format!("{} to requests without recording the outcome", if one { "replies" } else { "reply" })
     });
     gaps.extend(gaps::of_peers(facts, walk.early, |one| {
@@ -120,15 +120,15 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }));
     let advice = "record `granted`, or `success` and `index`, in the reply; with a lab adapter, name the message fields \
         as in Figure 2";
-    gaps.extend(unsaid.map(|gap| gap.advise(advice)));
+    gaps.extend(unrecorded.map(|gap| gap.advise(advice)));
     Outcome::new(walk.findings, gaps)
 }
 
 /// Peers that say what is durable, but not of what they write with events of this kind.
-fn unsaid(facts: &Facts<'_>, kind: Kind, said: &FxHashSet<PeerId>, what: &str) -> Option<Gap> {
+fn unrecorded(facts: &Facts<'_>, kind: Kind, recording: &FxHashSet<PeerId>, what: &str) -> Option<Gap> {
     let is_blind = |peer: &PeerId| {
         let covered = facts.coverage().peer(*peer);
-        covered.writes(kind) && covered.writes(Kind::Persist) && !said.contains(peer)
+        covered.writes(kind) && covered.writes(Kind::Persist) && !recording.contains(peer)
     };
     let peers = facts.trace().peers().ids().filter(is_blind).collect();
     gaps::of_peers(facts, peers, |one| {
@@ -148,7 +148,7 @@ struct Walk<'f, 't> {
     findings: Vec<Finding>,
     unordered: Vec<PeerId>,
     /// Peers whose answers do not say what they promise.
-    unsaid: Vec<PeerId>,
+    unrecorded: Vec<PeerId>,
     /// Peers that may have promised the same before the trace begins.
     early: Vec<PeerId>,
 }
@@ -217,7 +217,7 @@ impl Walk<'_, '_> {
                     (_, success) => success == Some(true) && confirmed.is_none() && memory.entries.is_some(),
                 };
                 if is_vague && is_named(method, &["vote", "appendentries"]) {
-                    self.unsaid.push(peer);
+                    self.unrecorded.push(peer);
                 }
                 // The vote is for the request's term: some handlers fill in the reply's term before they adopt it.
                 let term = rpc.and_then(|rpc| rpc.msg_term.or_else(|| trace.event(rpc.send?).term())).or(body.msg_term);
@@ -277,27 +277,27 @@ impl Walk<'_, '_> {
 
     fn blame(&mut self, peer: PeerId, promise: &Promise, answer: EventId, then: Option<(EventId, &str)>) {
         if promise.is_new && !self.facts.losses().may_hide_own(self.facts.trace().event(promise.made), answer) {
-            self.findings.push(tell(self.facts, peer, promise, answer, then));
+            self.findings.push(flag(self.facts, peer, promise, answer, then));
         } else {
             self.early.push(peer);
         }
     }
 }
 
-fn tell(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, then: Option<(EventId, &str)>) -> Finding {
+fn flag(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, then: Option<(EventId, &str)>) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let who = words.peer(peer);
-    let (title, made, told, object) = match promise.what {
+    let (title, made, answered, object) = match promise.what {
         What::Term(term) => (
             format!("{who} accepts a request of term {term} before persisting currentTerm"),
-            describe::raft::tell(trace, promise.made),
+            describe::raft::change_text(trace, promise.made),
             format!("{who} replies success=true in term {term}"),
             Object::Term(peer, term),
         ),
         What::Vote { term, candidate } => (
             format!("{who} grants its vote in term {term} to {} before persisting votedFor", words.peer(candidate)),
-            describe::raft::tell(trace, promise.made),
+            describe::raft::change_text(trace, promise.made),
             format!("{who} replies voteGranted=true in term {term}"),
             Object::Ballot(peer, term),
         ),
@@ -317,7 +317,7 @@ fn tell(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
     let fix = "persist currentTerm, votedFor and the log before replying (Figure 2, State)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, fix);
     finding.witness(promise.made, made);
-    finding.witness(answer, told);
+    finding.witness(answer, answered);
     if let Some(persist) = promise.dropped {
         finding.witness(persist, format!("{who} {}", describe::raft::persisting(trace, persist)));
         finding.fix =
@@ -406,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_without_a_word_promises_nobody_knows_what() {
+    fn a_reply_without_fields_makes_an_unknown_promise() {
         let request = r#"{"ts":9,"peer":2,"term":3,"kind":"rpc.recv","rpc":1,"method":"Raft.RequestVote","from":0}"#;
         let answer = r#"{"ts":10,"peer":2,"term":3,"kind":"rpc.reply","rpc":1}"#;
         check(&format!(
@@ -415,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_said_again_after_a_restart_is_on_the_disk() {
+    fn a_vote_recorded_again_after_a_restart_is_on_the_disk() {
         check_ended(&format!(
             r#"
             {VOTE}
@@ -431,7 +431,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_is_not_told_of_votes_says_nothing_of_them() {
+    fn persist_events_without_votes_prove_nothing_about_votes() {
         in_this_order(
             [VOTE, GRANT, r#"{"ts":10,"peer":2,"term":3,"kind":"persist","last_index":7}"#],
             "gap answer-before-persist: peer 2 never records when its vote is persisted (2)",
@@ -501,7 +501,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_of_a_term_that_began_before_the_trace_may_be_said_again() {
+    fn a_vote_of_a_term_that_began_before_the_trace_may_be_recorded_again() {
         check(&format!(
             "{VOTE}\n{GRANT}\n{SAVE}\n{END}\n\ngap answer-before-persist: peer 2 acknowledges state that may have been persisted earlier (2)"
         ));

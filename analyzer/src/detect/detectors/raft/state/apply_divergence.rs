@@ -57,7 +57,7 @@ impl Applied {
         Some(Applied { event: event.id(), term: entry_term, digest, request })
     }
 
-    fn says_nothing(&self) -> bool {
+    fn is_blank(&self) -> bool {
         self.term.is_none() && self.digest.is_none() && self.request.is_none()
     }
 
@@ -77,7 +77,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut silent = Vec::new();
     for advance in facts.steps().of(Advanced::Apply) {
         let Some(applied) = Applied::new(trace.event(advance.to.event)) else { continue };
-        if applied.says_nothing() {
+        if applied.is_blank() {
             silent.push(advance.peer);
             continue;
         }
@@ -92,7 +92,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     silent.dedup();
     let findings = found.into_iter().map(|((one, other), (index, events, count))| {
         let peers = if one == other { vec![one] } else { vec![one, other] };
-        tell(facts, peers, index, events, count)
+        report(facts, peers, index, events, count)
     });
     let mut outcome = Outcome::new(findings.collect(), protocol::gaps(facts, &[Kind::Apply]));
     outcome.gaps.extend(gaps::of_peers(facts, silent, |one| {
@@ -101,7 +101,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-fn tell(facts: &Facts<'_>, peers: Vec<PeerId>, index: u64, events: [EventId; 2], count: usize) -> Finding {
+fn report(facts: &Facts<'_>, peers: Vec<PeerId>, index: u64, events: [EventId; 2], count: usize) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let title = if peers.len() == 1 {
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_said_matches_anything() {
+    fn an_unrecorded_field_matches_anything() {
         apply(r#""entry_term":2"#, r#""digest":"x=2""#, "clean apply-divergence");
         apply(r#""entry_term":2,"digest":7"#, r#""entry_term":2,"digest":"7""#, "clean apply-divergence");
     }
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_of_which_nothing_is_said_cannot_be_compared() {
+    fn an_entry_without_recorded_fields_cannot_be_compared() {
         check(
             r#"
             {"ts":1,"peer":0,"term":2,"kind":"apply","index":4,"digest":"a"}

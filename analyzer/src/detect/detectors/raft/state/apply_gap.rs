@@ -78,7 +78,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             }
         }
     }
-    let findings = found.values().map(|(jump, missing, count)| tell(facts, jump, *missing, *count)).collect();
+    let findings = found.values().map(|(jump, missing, count)| report(facts, jump, *missing, *count)).collect();
     let mut outcome = Outcome::new(findings, protocol::gaps(facts, &[Kind::Apply]));
     outcome.gaps.extend(protocol::unordered(facts, unordered, protocol::INDEXES));
     let gap = gaps::of_peers(facts, unsure, |one| {
@@ -155,7 +155,7 @@ fn has_no_snapshot(facts: &Facts<'_>, jump: &Jump, missing: u64) -> bool {
         || log.is_some_and(|log| matches!(log.slot(missing), Slot::Entry(_)))
 }
 
-fn tell(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Finding {
+fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let peer = words.peer(jump.peer);
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_else_came_to_may_be_no_command() {
+    fn an_entry_that_no_other_peer_reached_may_not_be_a_command() {
         apply(&[1, 3], &[1], "", "gap apply-gap: peer 0 skips entries that may or may not be commands (0)");
     }
 }

@@ -50,7 +50,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         first
     });
     let is_again = |advance: &Advance| first_applies[&entry(facts, advance)] < advance.to.event;
-    let report = |facts: &Facts<'_>, advance: &Advance, from| tell(facts, advance, from, is_again(advance));
+    let report = |facts: &Facts<'_>, advance: &Advance, from| report_repeat(facts, advance, from, is_again(advance));
     indexes::check(facts, &[Kind::Apply], report, |advance| {
         let from = advance.from.filter(|from| advance.step == Advanced::Apply && advance.to.index <= from.index)?;
         // Some count from 0.
@@ -64,7 +64,7 @@ fn entry(facts: &Facts<'_>, apply: &Advance) -> (PeerId, u64, u64) {
     (apply.peer, facts.trace().event(apply.to.event).incarnation(), apply.to.index)
 }
 
-fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: bool) -> Finding {
+fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: bool) -> Finding {
     let trace = facts.trace();
     let (peer, index) = (Words(trace).peer(advance.peer), advance.to.index);
     let is_snapshot = trace.event(from.event).kind() == Some(Kind::Snapshot);

@@ -38,7 +38,7 @@ that expires before another leader can be elected. Respond to a write only after
     judges_by: &[Kind::Role, Kind::OpCall, Kind::OpReturn],
     thresholds: &[],
     idle: |facts| {
-        let mut served = facts.trace().events_saying(&[Kind::OpReturn], "server");
+        let mut served = facts.trace().events_with_field(&[Kind::OpReturn], "server");
         served.next().is_none().then_some("no operation records its server")
     },
     run,
@@ -83,7 +83,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 if !facts.coverage().peer(server).writes(Kind::Role) {
                     roleless.push(server);
                 }
-                match terms.judge(facts, server, call, event.id()) {
+                match terms.evaluate(facts, server, call, event.id()) {
                     Served::Well => {}
                     Served::Unknown => unordered.push(server),
                     Served::Late(mut finding) => {
@@ -161,19 +161,25 @@ impl<'f> Terms<'f> {
         Some((role, term, rises.get(rises.partition_point(|claim| claim.term <= term))?))
     }
 
-    fn judge(&self, facts: &Facts<'_>, server: PeerId, call: EventId, answer: EventId) -> Served {
+    fn evaluate(&self, facts: &Facts<'_>, server: PeerId, call: EventId, answer: EventId) -> Served {
         let Some((role, term, newer)) = self.rival(server, call, answer) else { return Served::Well };
         let trace = facts.trace();
         let (from, to) = (trace.event(newer.event), trace.event(call));
         let has_one_clock = from.source() == to.source();
         if has_one_clock && newer.event < call && from.ts() < to.ts() || facts.precedes(newer.event, call) {
-            return Served::Late(tell(facts, server, (role, term), newer, [call, answer]));
+            return Served::Late(report(facts, server, (role, term), newer, [call, answer]));
         }
         if has_one_clock || facts.precedes(call, newer.event) { Served::Well } else { Served::Unknown }
     }
 }
 
-fn tell(facts: &Facts<'_>, server: PeerId, old: (&Role, Term), newer: &Claim, [call, answer]: [EventId; 2]) -> Finding {
+fn report(
+    facts: &Facts<'_>,
+    server: PeerId,
+    old: (&Role, Term),
+    newer: &Claim,
+    [call, answer]: [EventId; 2],
+) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let (role, term) = old;
@@ -186,8 +192,8 @@ fn tell(facts: &Facts<'_>, server: PeerId, old: (&Role, Term), newer: &Claim, [c
     let fix = "confirm leadership with a majority before serving a read (section 8); respond to a write only \
         after applying it (Figure 2, Leaders)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, fix);
-    finding.witness(role.begin, describe::raft::tell(trace, role.begin));
-    finding.witness(newer.event, describe::raft::tell(trace, newer.event));
+    finding.witness(role.begin, describe::raft::change_text(trace, role.begin));
+    finding.witness(newer.event, describe::raft::change_text(trace, newer.event));
     finding.witness(call, format!("a client calls `{what}`"));
     finding.witness(answer, format!("{who} responds to `{what}`"));
     finding.order_witnesses();

@@ -80,7 +80,7 @@ struct Walk<'f, 't> {
     facts: &'f Facts<'t>,
     /// Whether anybody says which vote was read back before it goes on: then who does not has none. Others read it when they are asked
     /// for the next.
-    says_votes: bool,
+    records_votes: bool,
     /// Each disk as it is, then as it was before each of the last writes.
     disks: FxHashMap<PeerId, [Disk; 5]>,
     /// Peers that restart without a write that raced with their kill.
@@ -101,7 +101,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let mut walk = Walk {
         facts,
-        says_votes: reads_votes_at_once(facts),
+        records_votes: reads_votes_at_once(facts),
         disks: FxHashMap::default(),
         lives: FxHashMap::default(),
         reads: FxHashMap::default(),
@@ -120,7 +120,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv | Kind::TaskSpawn | Kind::TestEnd))
         };
         if facts.coverage().is_whole() || following(facts, read.end).any(|event| moves_on(&event)) {
-            walk.judge(peer, &read, read.end);
+            walk.evaluate(peer, &read, read.end);
         }
     }
     let silent = walk.reads.iter().filter(|(_, read)| read.is_empty).map(|(peer, _)| *peer);
@@ -159,7 +159,7 @@ const OWN: [Kind; 9] = [
 
 fn reads_votes_at_once(facts: &Facts<'_>) -> bool {
     let trace = facts.trace();
-    if !trace.events_saying(&[Kind::Vote], "restored").any(|event| event.restored()) {
+    if !trace.events_with_field(&[Kind::Vote], "restored").any(|event| event.restored()) {
         return false;
     }
     // By incarnation: whether it has gone on since it began to read.
@@ -206,7 +206,7 @@ impl Walk<'_, '_> {
             if read.is_empty {
                 self.reads.insert(peer, read);
             } else {
-                self.judge(peer, &read, event.id());
+                self.evaluate(peer, &read, event.id());
             }
         }
         let disks = self.disks.entry(peer).or_default();
@@ -231,7 +231,7 @@ impl Walk<'_, '_> {
     fn lost(&mut self, peer: PeerId, read: &Read, disk: &Disk) -> Vec<(String, EventId, Vec<Object>)> {
         let words = Words(self.facts.trace());
         let who = words.peer(peer);
-        let says_votes = self.says_votes && self.facts.coverage().peer(peer).writes(Kind::Vote);
+        let records_votes = self.records_votes && self.facts.coverage().peer(peer).writes(Kind::Vote);
         let mut lost: Vec<(String, EventId, Vec<Object>)> = Vec::new();
         if let (Some((durable, at)), Some(now)) = (disk.term, read.term)
             && now < durable
@@ -241,7 +241,7 @@ impl Walk<'_, '_> {
             lost.push((format!("{who} restarts in term {now}, although it persisted term {durable}"), at, objects));
         }
         let durable = disk.vote.filter(|((term, _), _)| read.term == Some(*term));
-        if durable.is_some() && read.vote.map_or(!says_votes, |vote| vote == Voted::Unrecorded) {
+        if durable.is_some() && read.vote.map_or(!records_votes, |vote| vote == Voted::Unrecorded) {
             self.voteless.push(peer);
         } else if let Some(((term, candidate), at)) = durable
             && read.vote != Some(Voted::For(candidate))
@@ -260,10 +260,10 @@ impl Walk<'_, '_> {
         lost
     }
 
-    /// The first deed of an incarnation: all that it read back, it has read.
-    fn judge(&mut self, peer: PeerId, read: &Read, deed: EventId) {
+    /// The first step of an incarnation: all that it read back, it has read.
+    fn evaluate(&mut self, peer: PeerId, read: &Read, first_step: EventId) {
         // What is missing may have been read.
-        if self.facts.losses().may_hide_own(self.facts.trace().event(read.begin), deed) {
+        if self.facts.losses().may_hide_own(self.facts.trace().event(read.begin), first_step) {
             return;
         }
         let [disk, earlier @ ..] = self.disks.get(&peer).copied().unwrap_or_default();
@@ -289,7 +289,7 @@ impl Walk<'_, '_> {
             finding.witness(persist, format!("{who} {}", persisting(trace, persist)));
             finding.witness(read.begin, format!("{who} restarts"));
             finding.witness(read.end, format!("{who} restores {restored}"));
-            finding.witness(deed, format!("{who} resumes with {restored}"));
+            finding.witness(first_step, format!("{who} resumes with {restored}"));
             finding.order_witnesses();
             finding.peers = vec![peer];
             finding.term = read.term;
@@ -438,7 +438,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_does_not_say_what_it_reads_cannot_be_judged() {
+    fn a_peer_that_does_not_record_what_it_restores_cannot_be_checked() {
         check(
             r#"
             {"ts":2,"peer":1,"term":4,"kind":"persist","durable_term":4,"vote":0,"last_index":3}

@@ -219,18 +219,18 @@ impl Memory {
         confirmed: impl FnOnce() -> Option<u64>,
     ) {
         let answer = reply.id();
-        if let (Some(true), Some(Promise { what: What::Vote { candidate, term }, answer: told, .. })) =
+        if let (Some(true), Some(Promise { what: What::Vote { candidate, term }, answer: answered, .. })) =
             (granted, &mut self.vote)
             && to().is_some_and(|(to, of)| to == *candidate && of.is_none_or(|of| of == *term))
         {
-            told.get_or_insert(answer);
+            answered.get_or_insert(answer);
         }
-        if let (Some(true), Some(Promise { what: What::Entries { first, last }, answer: told @ None, .. })) =
+        if let (Some(true), Some(Promise { what: What::Entries { first, last }, answer: answered @ None, .. })) =
             (success, &mut self.entries)
             && let Some(confirmed) = confirmed().filter(|confirmed| confirmed >= first)
         {
             *last = confirmed.min(*last);
-            *told = Some(answer);
+            *answered = Some(answer);
         }
         // Unsaved entries are the more serious part of the same bug.
         if success == Some(true)

@@ -33,7 +33,9 @@ Append a no-op entry on election, and delay reads until an entry of currentTerm 
     needs: &[Need::Order, Need::Rpcs, Need::Logs, Need::Advances, Need::Roles],
     judges_by: &[Kind::Role, Kind::LogAppend, Kind::Commit, Kind::OpCall, Kind::OpReturn],
     thresholds: &[],
-    idle: |facts| (!facts.trace().can_say(Kind::OpReturn, "server")).then_some("no operation records its server"),
+    idle: |facts| {
+        (!facts.trace().may_have_field(Kind::OpReturn, "server")).then_some("no operation records its server")
+    },
     run,
 };
 

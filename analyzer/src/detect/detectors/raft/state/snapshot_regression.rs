@@ -38,28 +38,28 @@ the state machine is replaced later, check again at that point.",
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
-    indexes::check(facts, &[Kind::Snapshot], tell, |advance| {
+    indexes::check(facts, &[Kind::Snapshot], report, |advance| {
         let is_snapshot = matches!(advance.step, Advanced::Install | Advanced::Compact);
         let from = advance.from.filter(|from| is_snapshot && advance.to.index < from.index)?;
         Some((from, facts.precedes(from.event, advance.to.event)))
     })
 }
 
-fn tell(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
+fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     let trace = facts.trace();
     let peer = Words(trace).peer(advance.peer);
-    let said = |event: EventId, index: u64| match trace.event(event).kind() {
+    let recorded = |event: EventId, index: u64| match trace.event(event).kind() {
         Some(Kind::Commit) => committing(facts, advance.peer, Mark { index, event }),
         Some(Kind::Apply) => format!("{peer} applies entry {index}"),
         _ if advance.step == Advanced::Compact => format!("{peer} compacts its log up to entry {index}"),
         _ => format!("{peer} installs a snapshot up to entry {index}"),
     };
     let had = if advance.step == Advanced::Compact { "its last snapshot reached" } else { "it had already reached" };
-    let title = format!("{}, although {had} entry {}", said(advance.to.event, advance.to.index), from.index);
+    let title = format!("{}, although {had} entry {}", recorded(advance.to.event, advance.to.index), from.index);
     let fix = "ignore a snapshot unless lastIncludedIndex > commitIndex (implied by Figure 13, step 6)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
-    finding.witness(from.event, said(from.event, from.index));
-    finding.witness(advance.to.event, said(advance.to.event, advance.to.index));
+    finding.witness(from.event, recorded(from.event, from.index));
+    finding.witness(advance.to.event, recorded(advance.to.event, advance.to.index));
     finding.acts = vec![Object::Progress(advance.peer)];
     finding
 }

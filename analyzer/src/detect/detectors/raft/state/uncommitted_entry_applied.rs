@@ -51,10 +51,10 @@ to the end of the log (section 7).",
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let commits = Commits::new(facts);
-    indexes::check(facts, &[Kind::Commit, Kind::Apply], tell, |advance| {
+    indexes::check(facts, &[Kind::Commit, Kind::Apply], report, |advance| {
         let applies = matches!(advance.step, Advanced::Apply | Advanced::Compact);
         let committed = advance.committed.filter(|committed| applies && committed.index < advance.to.index)?;
-        let is_early = commits.are_told(facts, advance) && !commits.come_in_step(facts, advance);
+        let is_early = commits.are_recorded(facts, advance) && !commits.come_in_step(facts, advance);
         is_early.then(|| (committed, commits.are_ordered(facts, advance, committed)))
     })
 }
@@ -63,7 +63,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 #[derive(Default)]
 struct Commits {
     /// Who tells them while it leads (`true`), or while it does not.
-    told: FxHashSet<(PeerId, bool)>,
+    recorded: FxHashSet<(PeerId, bool)>,
     /// By peer, in the trace's order.
     marks: FxHashMap<PeerId, Vec<Mark>>,
     /// By line: how far its last step without a known end was followed.
@@ -74,22 +74,22 @@ impl Commits {
     fn new(facts: &Facts<'_>) -> Self {
         let mut commits = Commits::default();
         for advance in facts.steps().of(Advanced::Commit) {
-            commits.told.insert((advance.peer, leads(facts, advance.to.event)));
+            commits.recorded.insert((advance.peer, leads(facts, advance.to.event)));
             commits.marks.entry(advance.peer).or_default().push(advance.to);
         }
         commits
     }
 
-    fn are_told(&self, facts: &Facts<'_>, advance: &Advance) -> bool {
-        self.told.contains(&(advance.peer, leads(facts, advance.to.event)))
+    fn are_recorded(&self, facts: &Facts<'_>, advance: &Advance) -> bool {
+        self.recorded.contains(&(advance.peer, leads(facts, advance.to.event)))
     }
 
     /// The first commit after `advance` that covers it, if it is near enough to be in the same step or concurrent.
     fn next(&self, advance: &Advance) -> Option<Mark> {
         const NEAR: usize = 1 << 12;
         let marks = self.marks.get(&advance.peer)?;
-        let behind = &marks[marks.partition_point(|mark| mark.event < advance.to.event)..];
-        behind.iter().take(NEAR).find(|mark| mark.index >= advance.to.index).copied()
+        let later = &marks[marks.partition_point(|mark| mark.event < advance.to.event)..];
+        later.iter().take(NEAR).find(|mark| mark.index >= advance.to.index).copied()
     }
 
     /// Whether the peer says in the same step that the entry is committed; or may, behind the end of the trace.
@@ -113,14 +113,14 @@ fn leads(facts: &Facts<'_>, event: EventId) -> bool {
     facts.roles().leading_at(facts.trace().event(event)).is_some()
 }
 
-fn tell(facts: &Facts<'_>, advance: &Advance, committed: Mark) -> Finding {
+fn report(facts: &Facts<'_>, advance: &Advance, committed: Mark) -> Finding {
     let trace = facts.trace();
     let (peer, index) = (Words(trace).peer(advance.peer), advance.to.index);
-    let deed = match advance.step {
+    let action = match advance.step {
         Advanced::Apply => format!("{peer} applies entry {index}"),
         _ => format!("{peer} takes a snapshot up to entry {index}"),
     };
-    let title = format!("{deed} while commitIndex={}", committed.index);
+    let title = format!("{action} while commitIndex={}", committed.index);
     let fix = "apply entries only up to commitIndex (Figure 2, All Servers), and take snapshots only up to \
         lastApplied (section 7)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
@@ -130,7 +130,7 @@ fn tell(facts: &Facts<'_>, advance: &Advance, committed: Mark) -> Finding {
         _ => format!("{peer} starts with commitIndex=0"),
     };
     finding.witness(committed.event, before);
-    finding.witness(advance.to.event, deed);
+    finding.witness(advance.to.event, action);
     finding.acts = vec![Object::History(trace.peers().scope(advance.peer)), Object::Progress(advance.peer)];
     finding.suffers = vec![(Object::Progress(advance.peer), advance.to.event)];
     finding
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn who_tells_both_in_one_step_or_took_over_a_snapshot_is_right() {
+    fn recording_both_in_one_step_or_installing_a_snapshot_is_correct() {
         let clean = "clean uncommitted-entry-applied";
         then(
             r#"
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn who_never_tells_what_it_commits_as_a_follower_is_not_judged_as_one() {
+    fn a_follower_that_records_no_commits_is_not_checked_as_one() {
         check_ended(
             r#"
             {"ts":1,"peer":0,"term":1,"kind":"role","role":"leader"}

@@ -16,7 +16,7 @@ pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
     if !is_bounds && !panic.message.contains("nil pointer") {
         return None;
     }
-    let event = trace.event(panic.deed());
+    let event = trace.event(panic.key_event());
     let peer =
         event.peer().filter(|peer| !cx.facts.coverage().peer(*peer).lost && cx.facts.coverage().lost_events == 0)?;
     let earlier = trace.events_of(&[Kind::Snapshot, Kind::Commit, Kind::Apply, Kind::Progress]);

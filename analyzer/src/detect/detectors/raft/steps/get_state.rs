@@ -7,7 +7,7 @@ use rustc_hash::FxHashSet;
 
 use super::context::Context;
 use crate::course::{self, Symptom};
-use crate::describe::raft::tell;
+use crate::describe::raft::change_text;
 use crate::detect::finding::{Class, Finding, Nature, Object};
 
 const FIX: &str = "make GetState return currentTerm and whether the role is leader, read in one critical section; if it reads \
@@ -36,7 +36,7 @@ pub(super) fn check(cx: &Context<'_, '_>, repeats: u64) -> Vec<Finding> {
         let title =
             format!("GetState of {name} returns ({returned}, {is_leader}), but {name} is a {role_name} in term {term}");
         let mut finding = Finding::new(Class::Happened, Nature::Violation, event.id(), title, FIX);
-        role.into_iter().for_each(|role| finding.witness(role.begin, tell(trace, role.begin)));
+        role.into_iter().for_each(|role| finding.witness(role.begin, change_text(trace, role.begin)));
         finding.witness(event.id(), format!("GetState of {name} returns ({returned}, {is_leader})"));
         (finding.peers, finding.term, finding.acts) = (vec![peer], Some(term), vec![Object::Term(peer, term)]);
         // The latest is shown, because a test fails soon after the result that it rejects.

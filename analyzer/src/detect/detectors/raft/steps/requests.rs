@@ -8,7 +8,7 @@ use peerscope_format::vocabulary::{Kind, Progress};
 use super::context::Context;
 use super::rules::{Deviation, Harm};
 use crate::describe::Words;
-use crate::describe::raft::{name, tell, writing};
+use crate::describe::raft::{change_text, name, writing};
 use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::Results;
@@ -48,7 +48,7 @@ pub(super) fn sent_without_leading(cx: &Context<'_, '_>, step: &Step<'_>) -> Opt
     let title =
         format!("{} sends a leader's request as {role}, with term {term}, which it never led", cx.name(sent.peer));
     let since = sent.state.role_event?;
-    Some(Deviation::new(harm, sent.event, title, affects).with(since, tell(cx.facts.trace(), since)))
+    Some(Deviation::new(harm, sent.event, title, affects).with(since, change_text(cx.facts.trace(), since)))
 }
 
 pub(super) fn sent_without_campaigning(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -64,7 +64,11 @@ pub(super) fn sent_without_campaigning(cx: &Context<'_, '_>, step: &Step<'_>) ->
     let harm = if cx.leads(sent.peer, term) { Harm::Unsafe } else { Harm::None };
     let deviation = Deviation::new(harm, sent.event, title, [Object::Term(sent.peer, term)]);
     let since = sent.state.role_event?;
-    Some([campaigned, since].into_iter().fold(deviation, |it, event| it.with(event, tell(cx.facts.trace(), event))))
+    Some(
+        [campaigned, since]
+            .into_iter()
+            .fold(deviation, |it, event| it.with(event, change_text(cx.facts.trace(), event))),
+    )
 }
 
 pub(super) fn next_index_kept(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -94,7 +98,7 @@ pub(super) fn next_index_kept(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<D
     let title = format!(
         "{leader} leads term {term} with nextIndex={next} for {follower}, left over from term {old}; its log ends at index {end}"
     );
-    let deviation = Deviation::new(harm, elected, title, affects).with(elected, tell(trace, elected));
+    let deviation = Deviation::new(harm, elected, title, affects).with(elected, change_text(trace, elected));
     Some(deviation.with(progress.id(), format!("{leader} sets nextIndex of {follower} to {next}")))
 }
 
@@ -202,7 +206,7 @@ pub(super) fn wrong_last_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<
         own.0
     );
     let deviation =
-        Deviation::new(harm, sent.event, title, affects).with(campaigned, tell(cx.facts.trace(), campaigned));
+        Deviation::new(harm, sent.event, title, affects).with(campaigned, change_text(cx.facts.trace(), campaigned));
     Some(log.reaches().into_iter().fold(deviation, |deviation, last| with_origin(cx, deviation, sent, &last)))
 }
 

@@ -5,7 +5,7 @@ use peerscope_format::vocabulary::{Kind, LogAppend, Persist};
 use super::context::Context;
 use super::rules::{Deviation, Harm};
 use crate::describe::Words;
-use crate::describe::raft::{name, persisting, tell, writing};
+use crate::describe::raft::{change_text, name, persisting, writing};
 use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::steps::{RaftRole, Section, Step, last_input, last_of_section};
@@ -13,7 +13,7 @@ use crate::facts::{Entry, Voted};
 use crate::model::EventId;
 
 fn with_change(cx: &Context<'_, '_>, deviation: Deviation, change: Option<EventId>) -> Deviation {
-    change.into_iter().fold(deviation, |deviation, event| deviation.with(event, tell(cx.facts.trace(), event)))
+    change.into_iter().fold(deviation, |deviation, event| deviation.with(event, change_text(cx.facts.trace(), event)))
 }
 
 pub(super) fn stale_request_accepted(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {

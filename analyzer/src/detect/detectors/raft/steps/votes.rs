@@ -6,7 +6,7 @@ use rustc_hash::FxHashMap;
 
 use super::context::Context;
 use super::rules::{Deviation, Harm};
-use crate::describe::raft::tell;
+use crate::describe::raft::change_text;
 use crate::detect::finding::Object;
 use crate::facts::Facts;
 use crate::facts::raft::rounds::Request;
@@ -75,7 +75,7 @@ pub(super) fn vote_without_candidate(cx: &Context<'_, '_>, step: &Step<'_>) -> O
         format!("{} sets votedFor in term {term} to {whom}, and refuses {}", cx.name(step.peer), cx.name(candidate));
     let harm = if cx.stays_leaderless(step.peer, term) { Harm::Stall } else { Harm::None };
     let affects = [Object::Election(cx.scope(step.peer), term), Object::Ballot(step.peer, term)];
-    Some(Deviation::new(harm, vote, title, affects).with(vote, tell(facts.trace(), vote)))
+    Some(Deviation::new(harm, vote, title, affects).with(vote, change_text(facts.trace(), vote)))
 }
 
 /// Whether the step's peer starts an election in `term`, as it may while the request waits for it.

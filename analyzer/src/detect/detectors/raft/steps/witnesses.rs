@@ -3,7 +3,7 @@
 use peerscope_format::vocabulary::{Kind, LogAppend};
 
 use super::context::Context;
-use crate::describe::raft::tell;
+use crate::describe::raft::change_text;
 use crate::detect::finding::Finding;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::{Arguments, Results};
@@ -33,7 +33,7 @@ pub(super) fn add(cx: &Context<'_, '_>, step: &Step<'_>, finding: &mut Finding) 
     }
     let writes = &step.writes;
     for event in [writes.term, writes.role, writes.vote].into_iter().flatten() {
-        finding.witness(event, tell(trace, event));
+        finding.witness(event, change_text(trace, event));
     }
     for event in [writes.snapshot, writes.truncate, writes.append, writes.commit].into_iter().flatten() {
         if let Some(change) = change(trace.event(event)) {

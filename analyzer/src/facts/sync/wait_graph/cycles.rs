@@ -44,7 +44,7 @@ impl WaitGraph {
     pub(super) fn find_ends(&mut self) {
         let mut ends = vec![End::default(); self.stuck.len()];
         for place in self.cycles.iter().flat_map(|cycle| &cycle.steps).filter_map(|step| self.place(step.wait.task)) {
-            ends[place] = End { last: place as u32, waits: 1, is_in_circle: true };
+            ends[place] = End { last: place as u32, waits: 1, is_task_in_cycle: true };
         }
         let mut way = Vec::new();
         for start in 0..ends.len() {
@@ -56,11 +56,11 @@ impl WaitGraph {
                 way.push(place);
                 next = self.stuck[place].via.and_then(|blocker| self.next(blocker));
             }
-            let known = next.map(|place| ends[place]).filter(|end| !end.is_in_circle && end.waits != u32::MAX);
+            let known = next.map(|place| ends[place]).filter(|end| !end.is_task_in_cycle && end.waits != u32::MAX);
             let (mut last, mut waits) = known.map_or((None, 0), |end| (Some(end.last), end.waits));
             for place in way.drain(..).rev() {
                 waits += 1;
-                ends[place] = End { last: *last.get_or_insert(place as u32), waits, is_in_circle: false };
+                ends[place] = End { last: *last.get_or_insert(place as u32), waits, is_task_in_cycle: false };
             }
         }
         self.ends = ends;
@@ -114,11 +114,11 @@ impl WaitGraph {
     fn lead_into(&mut self, cycle: &Cycle, knot: &[usize], next: &[Vec<(usize, Blocker)>]) {
         let mut members = knot.to_vec();
         members.sort();
-        let mut behind: Vec<Vec<(usize, Blocker)>> = vec![Vec::new(); members.len()];
+        let mut waiters: Vec<Vec<(usize, Blocker)>> = vec![Vec::new(); members.len()];
         for &place in knot {
             for (next, blocker) in &next[place] {
                 if let Ok(member) = members.binary_search(next) {
-                    behind[member].push((place, *blocker));
+                    waiters[member].push((place, *blocker));
                 }
             }
         }
@@ -131,7 +131,7 @@ impl WaitGraph {
         }
         while let Some(place) = to_visit.pop_front() {
             let Ok(member) = members.binary_search(&place) else { continue };
-            for (waits, blocker) in &behind[member] {
+            for (waits, blocker) in &waiters[member] {
                 if self.stuck[*waits].via.is_none() {
                     self.stuck[*waits].via = Some(*blocker);
                     to_visit.push_back(*waits);

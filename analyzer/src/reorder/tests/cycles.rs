@@ -24,16 +24,16 @@ fn locks(trace: &Trace, finding: &Finding) -> BTreeSet<String> {
 }
 
 #[test]
-fn it_finds_each_circle_that_this_order_has() {
+fn it_finds_each_cycle_that_this_order_has() {
     /// Choices that one program may take to try.
     const MOST: usize = 20_000;
     let mut runner = TestRunner::deterministic();
-    let (mut programs, mut circles) = (0, 0);
+    let (mut programs, mut cycles) = (0, 0);
     while programs < 400 {
         let new = (crossing_programs(), schedules()).new_tree(&mut runner);
         let (program, schedule) = new.expect("there are programs").current();
         let run = run_scheduled(&program, &schedule);
-        let trace = trace_from_jsonl(&run.story);
+        let trace = trace_from_jsonl(&run.jsonl);
         let small = Small::new(&trace);
         // What has happened is told by others.
         if !run.blocked.is_empty() || small.choices() > MOST {
@@ -42,13 +42,13 @@ fn it_finds_each_circle_that_this_order_has() {
         programs += 1;
         let found: BTreeSet<BTreeSet<String>> =
             predicted("lock-order-inversion", &trace).iter().map(|finding| locks(&trace, finding)).collect();
-        let all = small.in_this_order(Small::circles);
+        let all = small.in_this_order(Small::cycles);
         // Of circles that run through the same locks the short ones are told.
         let is_least =
-            |circle: &&BTreeSet<String>| !all.iter().any(|other| other.len() < circle.len() && other.is_subset(circle));
-        assert_eq!(found, all.iter().filter(is_least).cloned().collect(), "in\n{}", run.story);
-        circles += found.len();
+            |cycle: &&BTreeSet<String>| !all.iter().any(|other| other.len() < cycle.len() && other.is_subset(cycle));
+        assert_eq!(found, all.iter().filter(is_least).cloned().collect(), "in\n{}", run.jsonl);
+        cycles += found.len();
     }
-    println!("{circles} circles of {programs} programs");
-    assert!(circles > 100, "only {circles} circles: that proves little");
+    println!("{cycles} circles of {programs} programs");
+    assert!(cycles > 100, "only {cycles} circles: that proves little");
 }

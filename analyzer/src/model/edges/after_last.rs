@@ -6,14 +6,14 @@ use crate::model::{Dense, Event, EventId, LineId, TaskId, Trace};
 
 /// `taker` follows the last event of `line` that stands before `at`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Behind {
+pub(super) struct AfterLast {
     pub(super) at: EventId,
     pub(super) line: LineId,
     pub(super) taker: EventId,
 }
 
 /// Tells `found` of each giver that there is, and its taker.
-pub(super) fn last_before(trace: &Trace, mut wanted: Vec<Behind>, mut found: impl FnMut(EventId, EventId)) {
+pub(super) fn last_before(trace: &Trace, mut wanted: Vec<AfterLast>, mut found: impl FnMut(EventId, EventId)) {
     if wanted.is_empty() {
         return;
     }
@@ -21,9 +21,9 @@ pub(super) fn last_before(trace: &Trace, mut wanted: Vec<Behind>, mut found: imp
     let mut wanted = wanted.into_iter().peekable();
     let mut last: Vec<Option<EventId>> = Vec::new();
     for event in trace.events() {
-        while let Some(behind) = wanted.next_if(|behind| behind.at == event.id()) {
-            let giver = last.get(behind.line.index()).copied().flatten();
-            giver.into_iter().for_each(|giver| found(giver, behind.taker));
+        while let Some(after_last) = wanted.next_if(|after_last| after_last.at == event.id()) {
+            let giver = last.get(after_last.line.index()).copied().flatten();
+            giver.into_iter().for_each(|giver| found(giver, after_last.taker));
         }
         if wanted.peek().is_none() {
             return;
@@ -61,13 +61,14 @@ impl Wakes {
         self.polls.extend(woken.map(|(by, wake)| (by, wake, event.id())));
     }
 
-    pub(super) fn finish(self, trace: &Trace) -> Vec<Behind> {
+    pub(super) fn finish(self, trace: &Trace) -> Vec<AfterLast> {
         if self.polls.is_empty() {
             return Vec::new();
         }
         let lines: FxHashMap<TaskId, LineId> =
             trace.scopes().filter_map(|scope| Some((scope.task?, scope.line?))).collect();
-        let behind = |(by, at, taker): (TaskId, EventId, EventId)| Some(Behind { at, line: *lines.get(&by)?, taker });
-        self.polls.into_iter().filter_map(behind).collect()
+        let after_last =
+            |(by, at, taker): (TaskId, EventId, EventId)| Some(AfterLast { at, line: *lines.get(&by)?, taker });
+        self.polls.into_iter().filter_map(after_last).collect()
     }
 }

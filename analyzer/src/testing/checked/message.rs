@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use super::places::shown;
-use super::run::{Judged, Run};
+use super::run::{CheckedRun, Run};
 use crate::detect::finding::Severity;
 use crate::model::Source;
 use crate::report::escape::quoted;
@@ -13,13 +13,13 @@ use crate::report::{FindingNote, Style};
 
 /// Of a test that has come to its end; `has_failed` says that it did so by itself, and has told that already. `unkept` is why there is
 /// no trace of it.
-pub(super) fn of_end(run: &Run, judged: &Judged, has_failed: bool, unkept: Option<io::Error>) -> String {
+pub(super) fn of_end(run: &Run, checked_run: &CheckedRun, has_failed: bool, unkept: Option<io::Error>) -> String {
     let name = &run.name;
     let explains = |finding: &FindingNote| match finding.detector {
         "test-failed" => !finding.caused_by.is_empty(),
         _ => finding.severity == Severity::Error,
     };
-    let matters = !has_failed || judged.report.findings.iter().any(explains);
+    let matters = !has_failed || checked_run.report.findings.iter().any(explains);
     let heading = match (has_failed, matters) {
         (false, _) => format!("peerscope: test `{name}` ran to completion, but its trace has findings"),
         (true, true) => format!("peerscope: test `{name}` failed; these findings precede the failure"),
@@ -29,24 +29,30 @@ pub(super) fn of_end(run: &Run, judged: &Judged, has_failed: bool, unkept: Optio
     };
     text(|out| {
         writeln!(out, "\n{heading}\n")?;
-        judged.report.write_story(out, style())?;
-        if judged.report.findings.is_empty() {
+        checked_run.report.write_story(out, style())?;
+        if checked_run.report.findings.is_empty() {
             writeln!(out, "more: peerscope log {}", quoted(shown(run.kept_at())))?;
         }
-        tell_unkept(out, run.kept_at(), unkept)
+        write_unkept(out, run.kept_at(), unkept)
     })
 }
 
 /// Of a test that has none, for the reason `why`; `beside` is what became of others in its process.
-pub(super) fn of_hang(run: &Run, why: &str, judged: &Judged, unkept: Option<io::Error>, beside: &Beside) -> String {
+pub(super) fn of_hang(
+    run: &Run,
+    why: &str,
+    checked_run: &CheckedRun,
+    unkept: Option<io::Error>,
+    beside: &Beside,
+) -> String {
     text(|out| {
         writeln!(out, "\n\npeerscope: test `{}` {why}; aborting the process\n", run.name)?;
-        let now: Vec<_> = judged.trace.sources().iter().map(Source::stopped_ns).collect();
-        let stuck = StuckReport::live(&judged.trace, &judged.problems, &now, Evidence::Events);
-        judged.report.write_story(out, style())?;
+        let now: Vec<_> = checked_run.trace.sources().iter().map(Source::stopped_ns).collect();
+        let stuck = StuckReport::live(&checked_run.trace, &checked_run.problems, &now, Evidence::Events);
+        checked_run.report.write_story(out, style())?;
         writeln!(out)?;
         stuck.write_text(out, style(), WIDTH)?;
-        tell_unkept(out, run.kept_at(), unkept)?;
+        write_unkept(out, run.kept_at(), unkept)?;
         // The harness would have told of them in the end.
         if !beside.failed.is_empty() {
             writeln!(out, "\nearlier failures:")?;
@@ -69,7 +75,7 @@ pub(super) struct Beside {
     pub(super) failed: Vec<PathBuf>,
 }
 
-fn tell_unkept(out: &mut dyn Write, path: &Path, unkept: Option<io::Error>) -> io::Result<()> {
+fn write_unkept(out: &mut dyn Write, path: &Path, unkept: Option<io::Error>) -> io::Result<()> {
     match unkept {
         None => Ok(()),
         Some(error) => writeln!(out, "{}: the trace could not be saved: {error}", path.display()),

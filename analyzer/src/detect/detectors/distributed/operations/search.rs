@@ -14,7 +14,7 @@ use crate::linearizability::{Budget, Call, Model, Verdict, explain};
 type Content = Option<Rc<str>>;
 
 /// What came out of the search for an order.
-pub(crate) enum Judged {
+pub(crate) enum SearchResult {
     Fits,
     Violated(Violated),
     Unknown,
@@ -33,7 +33,7 @@ pub(crate) struct Violated {
 }
 
 /// Looks for an order of all that clients did to the object.
-pub(crate) fn judge(object: &Object<'_>, time: &RealTime<'_>, budget: &mut Budget) -> Judged {
+pub(crate) fn evaluate(object: &Object<'_>, time: &RealTime<'_>, budget: &mut Budget) -> SearchResult {
     match object.sort {
         Sort::Register => search(&Register { initial: None }, object, time, budget, register, |state: &Content| {
             format!("held {}", shown(state.as_deref()))
@@ -77,11 +77,11 @@ fn search<M: Model>(
     budget: &mut Budget,
     read: impl Fn(&Operation<'_>) -> Option<Option<M::Operation>>,
     describe: impl Fn(&M::State) -> String,
-) -> Judged {
+) -> SearchResult {
     let mut places = Vec::new();
     let mut history = Vec::new();
     for (place, operation) in object.operations.iter().enumerate() {
-        let Some(said) = read(operation).flatten() else { continue };
+        let Some(recorded) = read(operation).flatten() else { continue };
         places.push(place);
         let clock = time.clock(time.event(operation.call));
         // One that returned by another clock has happened, but that does not say when.
@@ -89,15 +89,15 @@ fn search<M: Model>(
             .returned
             .map(|returned| if time.clock(time.event(returned)) == clock { time.number(returned) } else { u64::MAX });
         let (called, after) = (time.number(operation.call), time.before(operation.call));
-        history.push(Call { operation: said, clock, called, returned, after });
+        history.push(Call { operation: recorded, clock, called, returned, after });
     }
     leave_out_silent_clocks(&mut history);
     let violation = match explain(model, &history, budget) {
         Ok(violation) => violation,
-        Err(Verdict::Linearizable(_)) => return Judged::Fits,
-        Err(_) => return Judged::Unknown,
+        Err(Verdict::Linearizable(_)) => return SearchResult::Fits,
+        Err(_) => return SearchResult::Unknown,
     };
-    Judged::Violated(Violated {
+    SearchResult::Violated(Violated {
         operation: places[violation.operation],
         fitted: violation.prefix.iter().filter(|place| history[**place].returned.is_some()).count(),
         core: violation.core.iter().map(|place| places[*place]).collect(),

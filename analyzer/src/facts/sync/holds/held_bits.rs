@@ -8,17 +8,17 @@ use crate::model::{Dense, EventId, Trace};
 const WORD: usize = u64::BITS as usize;
 
 #[derive(Debug, Default)]
-pub(super) struct Hands {
+pub(super) struct HeldBits {
     /// Bit n of a word is its nth event.
     full: Vec<u64>,
 }
 
-impl Hands {
+impl HeldBits {
     /// `holds` yields the acquire and the end of each hold, in trace order.
-    pub(super) fn new(trace: &Trace, holds: impl Iterator<Item = (EventId, Option<EventId>)>) -> Hands {
+    pub(super) fn new(trace: &Trace, holds: impl Iterator<Item = (EventId, Option<EventId>)>) -> HeldBits {
         let mut full = vec![0_u64; trace.len().div_ceil(WORD)];
         let mut holds = holds.map(|(acquire, end)| (acquire.index(), end.map_or(u32::MAX, |end| end.0)));
-        let Some(mut next) = holds.next() else { return Hands { full } };
+        let Some(mut next) = holds.next() else { return HeldBits { full } };
         // By line: when the last of the holds ends that it has begun by now.
         let mut until = vec![0_u32; trace.line_count()];
         for (event, line) in trace.event_lines().enumerate() {
@@ -28,7 +28,7 @@ impl Hands {
                 full[event / WORD] |= u64::from(*until as usize > event) << (event % WORD);
             }
         }
-        Hands { full }
+        HeldBits { full }
     }
 
     /// Whether no hold of the line that wrote `event` covers it.
@@ -46,7 +46,7 @@ mod tests {
     use crate::testing::trace_from_jsonl;
 
     #[test]
-    fn who_has_nothing_in_hand_is_known_at_each_event() {
+    fn whether_a_task_holds_no_lock_is_known_at_each_event() {
         let trace = trace_from_jsonl(
             r#"
             {"ts":1,"task":1,"kind":"log","msg":"x"}
@@ -60,8 +60,8 @@ mod tests {
             "#,
         );
         let facts = Facts::new(&trace, &[]);
-        let empty: Vec<_> = (0..8).map(|event| facts.holds().hands.are_empty(EventId(event))).collect();
+        let empty: Vec<_> = (0..8).map(|event| facts.holds().held_bits.are_empty(EventId(event))).collect();
         assert_eq!(empty, [true, false, false, true, false, true, false, true]);
-        assert!(!facts.holds().hands.are_empty(EventId(64)), "behind the last, nobody knows");
+        assert!(!facts.holds().held_bits.are_empty(EventId(64)), "behind the last, nobody knows");
     }
 }
