@@ -26,7 +26,7 @@
 pub mod channel;
 #[cfg(feature = "record")]
 pub mod sync;
-/// As `crossbeam::sync`, as far as there is something to wait for.
+/// Re-exports `crossbeam::sync::WaitGroup`, which is not tracked without the `record` feature.
 #[cfg(not(feature = "record"))]
 pub mod sync {
     pub use crossbeam_utils::sync::WaitGroup;

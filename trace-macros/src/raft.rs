@@ -1,4 +1,5 @@
-//! Records a Raft's state changes from one declaration.
+//! Records the state changes of a Raft implementation (term, role, vote, log and so on) without a macro call at each
+//! change. You declare once where your struct keeps that state, and the recorder finds the changes by comparison.
 //!
 //! Declare the fields with [`raft_state!`](crate::raft_state). Then keep the struct in this module's [`Mutex`] or
 //! [`RwLock`], which record changes at each unlock, or call [`Tracker::observe`] in an event loop.

@@ -1,8 +1,8 @@
-//! A watchdog within the program: it says on stderr who waits for whom when somebody has waited too long.
+//! An in-process watchdog: a thread that detects hangs, and prints to stderr what each waiting task is blocked on.
 //!
-//! It reads what the recorder keeps of each live task in the trace file, as another process would: it takes no lock of the
-//! recorder or of the program, and records nothing itself. It needs memory of its own while it looks, so a program that
-//! hangs within its allocator keeps it from reporting.
+//! It reads the live tasks' held locks and waits from the trace file, as another process would. It acquires no lock of
+//! the recorder or of the program, and records nothing itself. It does allocate memory, so it cannot report a program
+//! that hangs inside its allocator.
 
 mod hangs;
 mod picture;
@@ -36,7 +36,7 @@ pub fn watchdog(after: Duration) -> Watchdog {
         let watch = move || {
             let mut watch =
                 Watch { trace, after, known: Hung::new(), suspects: Hung::new(), history: History::default() };
-            // Often enough to be in time, and seldom enough to cost nothing.
+            // Check often enough to report promptly, and rarely enough to cost little.
             let pause = (after / 4).clamp(Duration::from_millis(10), Duration::from_secs(1));
             while stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
                 if let Some(text) = watch.look() {
@@ -68,10 +68,10 @@ impl Watchdog {
 
 impl Drop for Watchdog {
     fn drop(&mut self) {
-        // It wakes up by that.
+        // Dropping the sender wakes the thread.
         drop(self.stop.take());
         if let Some(thread) = self.thread.take() {
-            // Whatever became of it is over.
+            // Ignore a panic of the watchdog thread.
             let _ = thread.join();
         }
     }
@@ -109,12 +109,12 @@ impl Watch {
     }
 }
 
-/// Writes to stderr past the lock that the program may hold on it.
+/// Writes to stderr, bypassing the stderr lock, which the program may hold.
 fn tell(text: &str) {
     #[cfg(unix)]
     {
         use std::os::fd::AsFd as _;
-        // If stderr is closed, there is nobody to tell.
+        // If stderr is closed, the report is dropped.
         if let Ok(stderr) = io::stderr().as_fd().try_clone_to_owned() {
             let _ = File::from(stderr).write_all(text.as_bytes());
         }

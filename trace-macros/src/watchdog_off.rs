@@ -1,4 +1,5 @@
-//! The watchdog of a build without the feature `record`: it has nothing to look at.
+//! The stub of the hang watchdog for builds without the `record` feature. The real one reads the trace file, which such
+//! a build does not write, so this one does nothing.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! The tracked multi-producer, multi-consumer channels: as [`crossbeam_channel`]. The errors are the originals.
+//! A drop-in replacement for [`crossbeam_channel`] that records sends, receives and waits in the trace. The error types
+//! are re-exported unchanged.
 
 mod receiver;
 mod select;
@@ -62,7 +63,7 @@ fn of<T>(name: Name, capacity: Option<usize>) -> (Sender<T>, Receiver<T>) {
 /// As [`crossbeam_channel::never`].
 #[track_caller]
 pub fn never<T>() -> Receiver<T> {
-    // No sender was ever there, and so none goes.
+    // The original has no sender, so it never disconnects.
     let (_, end) = ends(Name::Given("never"), "queue", None);
     Receiver(Source::Channel { end, inner: crossbeam_channel::never() })
 }

@@ -1,4 +1,6 @@
-//! Channels of crossbeam in a build without the feature `record`: the originals.
+//! The stub of the tracked crossbeam channels for builds without the `record` feature.
+//!
+//! It re-exports `crossbeam_channel`, and adds Peerscope's extra functions in versions that record nothing.
 
 pub use crossbeam_channel::*;
 

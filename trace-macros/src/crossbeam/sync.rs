@@ -1,4 +1,4 @@
-//! Tracked replacements for the blocking types of `crossbeam::sync`.
+//! A drop-in replacement for `crossbeam::sync::WaitGroup` that records each clone, drop and wait in the trace.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,12 +9,12 @@ use crate::tracking::seen::{Line, Seen};
 
 /// As [`crossbeam_utils::sync::WaitGroup`]. Each clone, including the original, counts until it is dropped or calls `wait`.
 pub struct WaitGroup {
-    // First, so that it has recorded its end before others can go on.
+    // Declared first, so that its drop is recorded before waiters can continue.
     share: Share,
     inner: crossbeam_utils::sync::WaitGroup,
 }
 
-/// How many are waited for, in the lower half; above it, how often that has changed.
+/// The number of live clones in the low 32 bits, and the number of changes to it in the high 32 bits.
 #[derive(Debug)]
 struct Count(AtomicU64);
 
@@ -22,7 +22,7 @@ impl Count {
     /// One more change.
     const CHANGE: u64 = 1 << 32;
 
-    /// Adds to both halves at once; they are then as this gives them.
+    /// Adds to both halves at once, and returns their new values.
     fn change(&self, by: u64) -> (i64, u64) {
         let changed = self.0.fetch_add(by, Ordering::Relaxed).wrapping_add(by);
         ((changed % Count::CHANGE) as i64, changed / Count::CHANGE)
@@ -33,12 +33,12 @@ impl Count {
     }
 }
 
-/// One of those that are waited for.
+/// The recording part of one clone.
 struct Share {
     shared: Arc<(Group, Count)>,
-    /// The line that made it: nobody knows the line at which it is dropped.
+    /// The line that created it. A destructor cannot know its caller's line.
     line: Line,
-    /// It has said so.
+    /// Whether it has already been subtracted from the count.
     has_ended: bool,
 }
 
@@ -48,7 +48,7 @@ impl Share {
         Share { shared, line: Line::here(), has_ended: false }
     }
 
-    /// It is waited for no longer: how many still are.
+    /// Subtracts this clone from the count, records that, and returns the new count.
     fn end(&mut self, seen: Option<Seen>) -> i64 {
         self.has_ended = true;
         let (group, count) = &*self.shared;
@@ -89,7 +89,7 @@ impl WaitGroup {
         }
         inner.wait();
         if let Some(seen) = seen {
-            // Nobody is left who could change it.
+            // No clone is left that could change the count.
             share.shared.0.passes(seen, share.shared.1.changes());
         }
     }

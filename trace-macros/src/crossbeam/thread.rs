@@ -22,7 +22,7 @@ where
     let line = Line::here();
     original::scope(|inner| {
         let children = Arc::<Children>::default();
-        // As the original does: all threads are waited for even then.
+        // Like the original, wait for all threads even if `run` panics.
         let result = catch_unwind(AssertUnwindSafe(|| run(&Scope { inner, children: children.clone() })));
         children.join_all(line.seen());
         result.unwrap_or_else(|payload| resume_unwind(payload))
@@ -31,12 +31,12 @@ where
 
 /// As [`crossbeam_utils::thread::Scope`].
 pub struct Scope<'env> {
-    /// Of the call to which this is lent.
+    /// The original scope, which belongs to the call that borrows this wrapper.
     inner: *const original::Scope<'env>,
     children: Arc<Children>,
 }
 
-// SAFETY: it leads to the original, which may be shared.
+// SAFETY: the pointer is to the original scope, which is `Sync`.
 unsafe impl Sync for Scope<'_> {}
 
 impl<'env> Scope<'env> {
@@ -52,7 +52,7 @@ impl<'env> Scope<'env> {
 
     /// As [`crossbeam_utils::thread::Scope::builder`].
     pub fn builder<'scope>(&'scope self) -> ScopedThreadBuilder<'scope, 'env> {
-        // SAFETY: the original outlives this, which is only ever lent for as long as a call has the original.
+        // SAFETY: the original outlives this wrapper, which is only ever borrowed during a call that has the original.
         let inner = unsafe { &*self.inner };
         ScopedThreadBuilder { inner: inner.builder(), children: &self.children, name: None }
     }
@@ -69,7 +69,7 @@ impl fmt::Debug for Scope<'_> {
 pub struct ScopedThreadBuilder<'scope, 'env> {
     inner: original::ScopedThreadBuilder<'scope, 'env>,
     children: &'scope Arc<Children>,
-    /// The original gets it last, since it does not give it back.
+    /// Passed to the original only at the spawn, because the original has no getter for it.
     name: Option<String>,
 }
 

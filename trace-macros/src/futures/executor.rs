@@ -1,4 +1,5 @@
-//! Executors, as in [`futures::executor`]. [`ThreadPool`] and [`block_on`] are tracked.
+//! A drop-in replacement for [`futures::executor`]. [`ThreadPool`] and [`block_on`] record the polls and waits of their
+//! futures in the trace. Other items are re-exported unchanged.
 
 use std::io;
 

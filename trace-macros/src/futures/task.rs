@@ -1,4 +1,5 @@
-//! As [`futures::task`], with a [`SpawnExt`] that records the caller's line.
+//! A drop-in replacement for [`futures::task`]. Its [`SpawnExt`] passes the caller's source line to a tracked executor,
+//! and its [`RemoteHandle`] records the wait for a task's result. Other items are re-exported unchanged.
 
 use std::pin::Pin;
 

@@ -1,4 +1,5 @@
-//! A drop-in replacement for the crate `futures-timer`. Import it as `peerscope::futures_timer`.
+//! A drop-in replacement for the crate `futures-timer`, which records a wait for a `Delay` as a sleep in the trace.
+//! Import it as `peerscope::futures_timer`.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};

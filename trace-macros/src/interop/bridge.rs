@@ -1,8 +1,9 @@
-//! Bridges from other loggers: what a crate says through `log` or `slog`, in the same file and order as our own events, in the
-//! name of the current task's peer.
+//! The code that the `log` and `slog` bridges share to record another logger's messages in the trace.
 //!
-//! A record becomes a `log` event: its message as it was formatted, its key-values as `args`, its target (`log`) or tag or
-//! module (`slog`) as topic, by which `PEERSCOPE` may leave it out.
+//! The messages go to the same file as Peerscope's own events, in order, and are attributed to the current task's peer.
+//!
+//! Each becomes a `log` event, with the formatted message as `msg` and the key-value pairs as `args`. Its topic, which
+//! the `PEERSCOPE` filter matches, is the target (`log`), or the tag or module (`slog`).
 
 #[cfg(feature = "log")]
 mod log;
@@ -34,33 +35,33 @@ struct Told<'a> {
     level: Level,
     topic: &'a str,
     message: fmt::Arguments<'a>,
-    /// Where it was said.
+    /// Its source location.
     place: Place<'a>,
 }
 
 /// Where in the program a record was made.
 #[derive(Clone, Copy)]
 enum Place<'a> {
-    /// By a macro in this file and line, whose topic is this module's: one call site, which has a shape of its own.
+    /// A fixed call site whose topic is its module's path. It gets its own shape.
     Site {
-        /// The file and the module; both live for ever, so that their addresses name them.
+        /// The file and the module are `'static`, so their addresses identify them.
         file: &'static str,
         module: &'static str,
         line: u32,
     },
-    /// Here, but not always under the same topic.
+    /// A location whose topic can vary, so both are stored in each record.
     Somewhere { file: Option<&'a str>, line: Option<u32> },
 }
 
 /// Whether a record of this level and topic is recorded in the current scope.
 fn is_wanted(level: Level, topic: &str) -> bool {
-    // What we mirror into `tracing` comes back through `log` where nobody else takes it.
+    // Without a subscriber, the events that we mirror to `tracing` come back through `log`. Ignore them.
     let Some(recorder) = recorder().filter(|_| !topic.starts_with("peerscope::")) else { return false };
     recorder.filter().is_all() || with_current(|scope| recorder.filter().wants(topic, level, scope.peer.as_ref()))
 }
 
-/// Records what was told, with the key-values that `collect` finds; both are the program's own code, and run before the record
-/// is begun.
+/// Records a message with the key-value pairs that `collect` finds. Both involve user code, so they are encoded before
+/// the record begins.
 fn tell(told: &Told<'_>, collect: impl FnOnce(&mut KeyValues)) {
     let Some(recorder) = recorder() else { return };
     let message = Formatted::new(told.message);
@@ -85,7 +86,7 @@ fn tell(told: &Told<'_>, collect: impl FnOnce(&mut KeyValues)) {
 }
 
 impl Told<'_> {
-    /// What tells its shape from others, as one number and another.
+    /// Returns the cache key of its shape.
     fn shape_key(&self) -> (usize, u64) {
         static ELSEWHERE: u8 = 0;
         let level = self.level as u64;
@@ -113,7 +114,7 @@ impl Told<'_> {
         Shape { kind: Kind::Log.name().into(), fields: fields.into() }
     }
 
-    /// Its `file:line`, where that stands in each event.
+    /// Returns its `file:line`, if that is stored in each record rather than in the shape.
     fn source(&self) -> Option<String> {
         match self.place {
             Place::Somewhere { file: Some(file), line: Some(line) } => Some(source_line(file, line)),
@@ -131,7 +132,7 @@ struct KeyValues {
 
 /// Values beyond this many bytes would not fit into a chunk.
 const MAX_VALUES: usize = 16 << 10;
-/// What stands for a value that is too much.
+/// The replacement for a value that does not fit.
 const CUT: &str = "[cut: the event is too large]";
 
 impl KeyValues {

@@ -1,8 +1,9 @@
-//! The `tracing` Layer that takes in *foreign* events and spans: what other crates say, in the same file and order as our
-//! own.
+//! A `tracing` layer that records the events and spans of other crates (*foreign* events) in the Peerscope trace, in
+//! order with Peerscope's own events.
 //!
-//! Our own events come in by the macros, not by this Layer, and their mirror is ignored here. A user's filter can
-//! therefore take away foreign events, never a vote. (`PEERSCOPE` alone can: it is there for that.)
+//! Peerscope's macros write to the trace directly, and this layer ignores their `tracing` copies. A user's `tracing`
+//! filter can therefore remove foreign events, but never a Peerscope event such as a vote. Only the `PEERSCOPE` filter
+//! can do that.
 
 mod network;
 mod numbers;
@@ -141,7 +142,7 @@ impl LayerBuilder {
     }
 
     fn parts(self) -> (PeerscopeLayer, ForeignEvents) {
-        // Decided now: the filter only looks, since it is asked with tracing's own locks held.
+        // Start recording now if it is enabled. The filter must not, because it runs with `tracing`'s locks held.
         crate::is_recording();
         LAYER_EXISTS.store(true, Ordering::SeqCst);
         let LayerBuilder { level, peer_field, network } = self;
@@ -162,7 +163,7 @@ pub struct ForeignEvents {
 impl ForeignEvents {
     fn wants(&self, metadata: &Metadata<'_>) -> bool {
         let is_of_network = self.network.is_some_and(|network| network.wants(metadata));
-        // A recorder that starts later has the call sites ask again.
+        // A recorder that starts later rebuilds the interest cache, so this is evaluated again.
         (*metadata.level() <= self.level || is_of_network)
             && !metadata.target().starts_with("peerscope::")
             && started().is_some_and(|recorder| {
@@ -172,7 +173,7 @@ impl ForeignEvents {
             })
     }
 
-    /// Whether it is a span that says whose events are, and must be known for that even if it is not recorded itself.
+    /// Whether it is a span that names the peer of its events. The layer needs such a span even if it is not recorded.
     fn names_peer(&self, metadata: &Metadata<'_>) -> bool {
         let field = peer_field(self.peer_field, self.network.as_ref(), metadata);
         metadata.is_span() && field.is_some_and(|name| metadata.fields().field(name).is_some())
@@ -195,7 +196,7 @@ impl<S> Filter<S> for ForeignEvents {
     }
 }
 
-/// The field in which a span of this call site may say whose events are.
+/// Returns the name of the field in which a span of this call site may name its peer.
 fn peer_field(
     named: Option<&'static str>,
     network: Option<&SimulatedNetwork>,
@@ -204,12 +205,12 @@ fn peer_field(
     network.filter(|network| network.owns(metadata)).map(|network| network.host).or(named)
 }
 
-/// Whether it is what `tracing-log` makes of a record of the `log` crate.
+/// Whether the event is a `log` record that `tracing-log` has converted.
 fn is_from_log(metadata: &Metadata<'_>) -> bool {
     metadata.target() == "log" && metadata.fields().field("log.target").is_some()
 }
 
-/// Without the bridge nobody else brings it.
+/// Without the `log` feature, there is no bridge.
 #[cfg(not(feature = "log"))]
 fn hears_log() -> bool {
     false
@@ -235,13 +236,14 @@ impl PeerscopeLayer {
         self.filter.as_ref().is_some_and(|filter| !metadata().is_some_and(|metadata| filter.wants(metadata)))
     }
 
-    /// Whether an event that is no other deed is a line of the log.
+    /// Whether a network event that is not a message or a fault should be recorded as a log line.
     fn is_line(&self, recorder: &Recorder, metadata: &Metadata<'_>) -> bool {
         let wanted = recorder.filter().wanted(metadata.target(), level(metadata.level()));
         *metadata.level() <= self.level && wanted != Wanted::Never
     }
 
-    /// Whether it is a span of the simulated network: that enters and leaves it whenever it has a host run, which nobody wants to read.
+    /// Whether it is a span of the simulated network. Those are entered on every step of a host, and are too noisy to
+    /// record.
     fn is_of_network<S>(&self, id: &Id, context: &Context<'_, S>) -> bool
     where
         S: Subscriber + for<'l> LookupSpan<'l>,
@@ -261,7 +263,7 @@ where
 {
     fn on_event(&self, event: &Event<'_>, context: Context<'_, S>) {
         let Some(recorder) = recorder() else { return };
-        // Asked here and not by the filter, which `tracing-log` asks under the target of the record.
+        // Check this here and not in the filter, which `tracing-log` calls with the record's own target.
         if hears_log() && is_from_log(event.metadata()) || self.ignores(|| Some(event.metadata())) {
             return;
         }
@@ -313,7 +315,7 @@ where
             record.record(&mut Named(values));
             if let Some(fields) = span.extensions_mut().get_mut::<SpanFields>() {
                 if fields.0.len() + values.encoded.len() > MAX_VALUES {
-                    // The latest values are worth more than the first.
+                    // Prefer the latest values to the earlier ones.
                     fields.0.clear();
                     fields.1 = 0;
                 }
@@ -361,7 +363,7 @@ where
 }
 
 thread_local! {
-    /// The hosts in whose spans the simulated network is.
+    /// The guards of the simulated hosts whose spans this thread is in.
     static HOSTS: RefCell<Vec<Hosted>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -387,7 +389,8 @@ fn record_event(recorder: &Recorder, scope: &Scope, event: &Event<'_>, values: &
     }
 }
 
-/// Records an event that is expected to have only numbers, which go straight to their places; whether that was so.
+/// Records an event that is expected to have only numeric fields, without buffering them. Returns `false` if it has
+/// others.
 #[inline]
 fn record_numbers(recorder: &Recorder, scope: &Scope, event: &Event<'_>, numbers: Numbers) -> bool {
     if !is_wanted(recorder, scope, event.metadata()) {
@@ -397,7 +400,7 @@ fn record_numbers(recorder: &Recorder, scope: &Scope, event: &Event<'_>, numbers
     append_if(recorder, scope, form, numbers.max_len(), |out| numbers.put(event, out))
 }
 
-/// Call sites whose shapes a thread remembers; a collision costs a look-up under the lock.
+/// The size of a thread's cache of shape ids. A collision costs a lookup under the lock.
 const SHAPES: usize = 64;
 
 thread_local! {
@@ -425,7 +428,7 @@ fn put_map(out: &mut impl Sink, count: u64, entries: &[u8]) {
     out.put_slice(entries);
 }
 
-/// The shape of events of this call site with such values: names and all else that is the call site's are in it.
+/// Builds the shape for this call site and these value types. It has the field names and the call site's constants.
 #[cold]
 fn event_shape(event: &Event<'_>) -> Shape {
     let metadata = event.metadata();
@@ -476,7 +479,7 @@ where
     });
 }
 
-/// Whether the filter lets this pass in this scope. That it lets it pass for somebody, [`ForeignEvents`] has asked.
+/// Whether the filter accepts this in `scope`. [`ForeignEvents`] has already checked that it does for some peer.
 #[inline]
 fn is_wanted(recorder: &Recorder, scope: &Scope, metadata: &Metadata<'_>) -> bool {
     let filter = recorder.filter();

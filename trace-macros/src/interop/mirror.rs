@@ -1,5 +1,6 @@
-//! The mirror: our events as ordinary `tracing` events for whoever listens (an fmt layer, a test's own subscriber). The
-//! record has been written by then; no filter can lose it.
+//! *Mirrors* each Peerscope event as an ordinary `tracing` event, so that subscribers such as a `fmt` layer see it too.
+//!
+//! The event is written to the trace first, so no `tracing` filter can remove it from there.
 
 /// Whether a subscriber may want events of this level: one load, and false where none is set.
 #[cfg(feature = "tracing")]
@@ -11,7 +12,7 @@ macro_rules! __mirrors {
     };
 }
 
-/// Without the feature `tracing` nobody listens.
+/// Without the `tracing` feature, there are no subscribers.
 #[cfg(not(feature = "tracing"))]
 #[doc(hidden)]
 #[macro_export]
@@ -21,7 +22,7 @@ macro_rules! __mirrors {
     };
 }
 
-/// An event as a `tracing` event: numbers, truth values and texts as such, everything else as it would be printed.
+/// Emits an event to `tracing`. Numbers, booleans and strings keep their types, and other values are formatted.
 #[cfg(feature = "tracing")]
 #[doc(hidden)]
 #[macro_export]
@@ -66,7 +67,7 @@ pub struct Label<'a, P>(pub &'a P);
 impl<P: InScope> fmt::Display for Label<'_, P> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         use peerscope_format::value::Value;
-        // Copied out: what `out` is, a subscriber decides, and its code may leave the scope.
+        // Clone the id first: `out` is the subscriber's code, which might leave the scope.
         match self.0.with_scope(|scope| scope.scope().peer.clone()) {
             Some(Value::U64(number)) => write!(out, "{number}"),
             Some(Value::I64(number)) => write!(out, "{number}"),

@@ -1,4 +1,6 @@
-//! Records both ends of a call, and runs each handler as a task of its peer.
+//! Records the RPCs of `labrpc`, the simulated network of the talent-plan Raft labs, at both the client and the server.
+//!
+//! Each handler runs as a tracked task of the peer that serves the request.
 
 use std::cell::Cell;
 use std::fmt::Debug;

@@ -1,4 +1,8 @@
-//! Derives peers, faults and the test's verdict from the tester's calls to the network.
+//! Records the test events of a talent-plan Raft lab, by observing the tester's calls to its simulated network,
+//! `labrpc`.
+//!
+//! From those calls, it derives the starts and crashes of peers, and faults such as partitions. The network's lifetime
+//! gives the test's start and verdict.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::Location;

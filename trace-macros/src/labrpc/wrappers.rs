@@ -1,4 +1,8 @@
-//! The types that replace those of `labrpc`.
+//! The `labrpc!` macro, which defines recording wrappers for the `Network`, `Client` and `ServerBuilder` of `labrpc`,
+//! the simulated network of the talent-plan Raft labs.
+//!
+//! It is a macro because `labrpc` is part of each student's checkout, so the wrappers have to be defined inside that
+//! crate.
 
 /// Wraps `Network`, `Client` and `ServerBuilder` of talent-plan's `labrpc` so that they record RPCs and faults.
 ///

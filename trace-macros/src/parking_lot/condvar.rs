@@ -1,4 +1,4 @@
-//! The tracked condition variable.
+//! A drop-in replacement for `parking_lot::Condvar` that records waits, notifications and wakeups in the trace.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use crate::tracking::condition::Condition;
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
 
-/// What it waits with.
+/// The guard that the original condition variable needs.
 type OriginalGuard<'a> = ::parking_lot::MutexGuard<'a, ()>;
 
 /// As [`parking_lot::Condvar`](::parking_lot::Condvar), tracked. It takes guards of [`Mutex`](super::Mutex), and records the
@@ -138,7 +138,7 @@ impl Condvar {
         if let Some(limit) = Instant::now().checked_add(timeout) {
             return self.wait_while_until(guard, condition, limit);
         }
-        // That moment can be told by no clock.
+        // The deadline overflows `Instant`, so wait without a timeout.
         self.wait_while(guard, &mut condition);
         in_time()
     }
@@ -150,7 +150,7 @@ impl Condvar {
         wait: impl FnOnce(&::parking_lot::Condvar, &mut OriginalGuard<'_>) -> WaitTimeoutResult,
     ) -> WaitTimeoutResult {
         let mut result = in_time();
-        // SAFETY: the guard shows that the task has the lock, and is borrowed until it has it again.
+        // SAFETY: the guard proves that the task holds the lock, and it stays borrowed until the lock is held again.
         unsafe {
             MutexGuard::mutex(guard).raw().wait(&self.condition, |guard| {
                 result = wait(&self.inner, guard);
@@ -163,7 +163,8 @@ impl Condvar {
 
 crate::forward::debug!(Condvar => inner);
 
-/// The original's answer, which nobody but the original can make: it is asked for a wait that ends at once.
+/// Returns a result that did not time out. The type has no public constructor, so this runs a wait that returns at
+/// once.
 fn in_time() -> WaitTimeoutResult {
     let own = ::parking_lot::Mutex::new(());
     ::parking_lot::Condvar::new().wait_while_for(&mut own.lock(), |()| false, Duration::ZERO)

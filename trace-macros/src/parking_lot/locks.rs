@@ -1,4 +1,7 @@
-//! The tracked locks: those of `lock_api` around the tracked raw ones, with the names of what they protect.
+//! Drop-in replacements for `parking_lot`'s `Mutex`, `FairMutex`, `RwLock` and `ReentrantMutex`.
+//!
+//! Each is a `lock_api` lock around a raw lock that records its operations in the trace. The wrapper adds constructors
+//! that name the lock, by default after the type that it protects.
 
 use std::ops::{Deref, DerefMut};
 use std::time::{Duration, Instant};
@@ -105,7 +108,7 @@ lock!(
     RawMutex
 );
 
-/// What takes a re-entrant mutex, with the line that `lock_api` does not hand on.
+/// These methods pass the caller's line to the raw lock, because `lock_api` does not do so for a re-entrant mutex.
 impl<T: ?Sized> ReentrantMutex<T> {
     /// Same as in the original type.
     #[inline]

@@ -1,4 +1,5 @@
-//! The tracked one-time call.
+//! A drop-in replacement for `parking_lot::Once` that records which thread runs the initializer and which threads wait
+//! for it.
 
 use ::parking_lot::OnceState;
 

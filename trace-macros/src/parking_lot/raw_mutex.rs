@@ -1,4 +1,6 @@
-//! The tracked raw mutex, which `lock_api` makes a mutex and a re-entrant one of.
+//! A raw mutex that wraps `parking_lot`'s, and records waits, acquisitions and releases in the trace.
+//!
+//! `lock_api` builds the tracked `Mutex`, `FairMutex` and `ReentrantMutex` on top of it.
 
 use std::mem::ManuallyDrop;
 use std::time::{Duration, Instant};
@@ -20,7 +22,7 @@ pub type RawFairMutex = TrackedMutex<::parking_lot::RawFairMutex>;
 /// The raw mutex `R`, tracked.
 pub struct TrackedMutex<R> {
     tracked: Tracked,
-    /// Not `R` alone, for a condition variable wants to see a guard.
+    /// A whole mutex rather than `R`, because the original condition variable needs a guard.
     inner: lock_api::Mutex<R, ()>,
 }
 
@@ -31,27 +33,28 @@ impl<R: lock_api::RawMutex> TrackedMutex<R> {
     }
 
     fn raw(&self) -> &R {
-        // SAFETY: what is done with it keeps to the rules of raw locks, as the callers below argue.
+        // SAFETY: every use of it follows the rules of raw locks, as the callers below explain.
         unsafe { self.inner.raw() }
     }
 
-    /// Waits on a condition by `wait`, with a guard of the original, which says whether it timed out.
+    /// Records a wait on `condition`. `wait` gets a guard of the original mutex, and returns whether it timed out.
     ///
     /// # Safety
-    /// The task has the lock.
+    /// The current task must hold the lock.
     #[track_caller]
     pub(super) unsafe fn wait(
         &self,
         condition: &Condition,
         wait: impl FnOnce(&mut lock_api::MutexGuard<'_, R, ()>) -> bool,
     ) {
-        // SAFETY: as the caller says; this guard lets nothing go, and the caller's own does not while this is there.
+        // SAFETY: the caller holds the lock. This guard is never dropped, and the caller's guard does not unlock while
+        // this one exists.
         let mut guard = unsafe { ManuallyDrop::new(self.inner.make_guard_unchecked()) };
         self.tracked.wait(condition, || wait(&mut guard));
     }
 }
 
-// SAFETY: whoever has the lock has the original, which excludes others.
+// SAFETY: holding this lock means holding the original, which provides mutual exclusion.
 unsafe impl<R: lock_api::RawMutex> lock_api::RawMutex for TrackedMutex<R> {
     const INIT: Self = TrackedMutex::new(Name::Given("Mutex"));
     type GuardMarker = lock_api::GuardNoSend;
@@ -75,7 +78,7 @@ unsafe impl<R: lock_api::RawMutex> lock_api::RawMutex for TrackedMutex<R> {
     #[inline]
     unsafe fn unlock(&self) {
         self.tracked.let_go(Mode::Exclusive);
-        // SAFETY: the caller has the lock.
+        // SAFETY: the caller holds the lock.
         unsafe { self.raw().unlock() };
     }
 
@@ -89,13 +92,13 @@ unsafe impl<R: lock_api::RawMutexFair> lock_api::RawMutexFair for TrackedMutex<R
     #[inline]
     unsafe fn unlock_fair(&self) {
         self.tracked.let_go(Mode::Exclusive);
-        // SAFETY: the caller has the lock.
+        // SAFETY: the caller holds the lock.
         unsafe { self.raw().unlock_fair() };
     }
 
     #[track_caller]
     unsafe fn bump(&self) {
-        // SAFETY: the caller has the lock, and has it again afterwards.
+        // SAFETY: the caller holds the lock, and holds it again afterwards.
         unsafe {
             if is_recording() {
                 self.unlock_fair();

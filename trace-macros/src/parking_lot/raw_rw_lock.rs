@@ -1,4 +1,5 @@
-//! The tracked raw read-write lock, which `lock_api` makes a read-write lock of.
+//! A raw read-write lock that wraps `parking_lot`'s, and records waits, acquisitions, upgrades, downgrades and releases
+//! in the trace. `lock_api` builds the tracked `RwLock` on top of it.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +12,7 @@ use crate::recording::recorder::is_recording;
 use crate::tracking::identity::Name;
 use crate::tracking::lock::Mode;
 
-/// As the original documents it: a reader waits behind a writer that waits.
+/// The original's documented policy: a new reader waits if a writer is waiting.
 const POLICY: &str = "fair";
 
 /// As [`parking_lot::RawRwLock`](::parking_lot::RawRwLock), tracked.
@@ -27,7 +28,7 @@ impl RawRwLock {
     }
 }
 
-/// Methods that take the lock in a mode: at once or by waiting for it; at once; or within a time.
+/// Defines the methods that acquire the lock in a mode: blocking, non-blocking, or with a timeout.
 macro_rules! takes {
     ($($mode:ident: $take:ident or $attempt:ident;)*) => { $(
         #[inline]
@@ -55,20 +56,20 @@ macro_rules! takes {
     )* )* };
 }
 
-/// Methods that let the lock go.
+/// Defines the methods that release the lock.
 macro_rules! lets_go {
     ($($mode:ident: $let_go:ident;)*) => { $(
         #[inline]
         unsafe fn $let_go(&self) {
             self.tracked.let_go(Mode::$mode);
-            // SAFETY: the caller has the lock in this mode.
+            // SAFETY: the caller holds the lock in this mode.
             unsafe { self.inner.$let_go() };
         }
     )* };
     ($($bump:ident: $let_go:ident and $take:ident;)*) => { $(
         #[track_caller]
         unsafe fn $bump(&self) {
-            // SAFETY: the caller has the lock, and has it again afterwards.
+            // SAFETY: the caller holds the lock, and holds it again afterwards.
             unsafe {
                 if is_recording() {
                     self.$let_go();
@@ -81,20 +82,20 @@ macro_rules! lets_go {
     )* };
 }
 
-/// Methods that make the hold weaker.
+/// Defines the methods that downgrade the lock.
 macro_rules! downgrades {
     ($($from:ident to $to:ident: $original:ident;)*) => { $(
         #[track_caller]
         unsafe fn $original(&self) {
-            // While nobody else can have the lock in a stronger mode than before.
+            // Record it first, before the downgrade lets other tasks acquire the lock.
             self.tracked.downgrade(Mode::$from, Mode::$to);
-            // SAFETY: the caller has the lock in the mode from which it comes.
+            // SAFETY: the caller holds the lock in the mode that it downgrades from.
             unsafe { self.inner.$original() };
         }
     )* };
 }
 
-// SAFETY: whoever has the lock has the original, which excludes others.
+// SAFETY: holding this lock means holding the original, which provides the exclusion.
 unsafe impl lock_api::RawRwLock for RawRwLock {
     const INIT: Self = RawRwLock::new(Name::Given("RwLock"));
     type GuardMarker = lock_api::GuardNoSend;

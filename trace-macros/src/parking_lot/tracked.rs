@@ -1,7 +1,8 @@
-//! A raw lock's record: who takes it, who waits, who lets it go, and in which mode.
+//! The recording logic that the tracked `parking_lot` raw mutex and raw read-write lock share.
 //!
-//! A raw lock knows no guards, so its holds are kept as [`crate::tracking::lock`] keeps them. What is added here is the line of the
-//! program, which `lock_api` does not always hand on, and the modes that only these locks have.
+//! A raw lock has no guard, so [`crate::tracking::lock`] stores the data about each acquisition in the lock or the
+//! thread. This module adds upgradable holds, which only these locks have. It also recovers the user's source line,
+//! which `lock_api` does not always pass on.
 
 mod lines;
 
@@ -16,27 +17,27 @@ use crate::tracking::identity::Name;
 use crate::tracking::lock::{Lock, Mode};
 use crate::tracking::seen::Seen;
 
-/// What a tracked raw lock has beside the original.
+/// The recording state that a tracked raw lock keeps next to the original.
 #[derive(Debug)]
 pub(super) struct Tracked {
     lock: Lock,
 }
 
 impl Tracked {
-    /// The record of a mutex that the caller makes. What it protects, a raw lock does not know; it is taken to be something.
+    /// Creates the state of a mutex. A raw lock does not know what it protects, so it is assumed to protect data.
     #[track_caller]
     pub(super) const fn mutex(name: Name) -> Self {
         Tracked { lock: Lock::mutex(name).with_data() }
     }
 
-    /// The record of a read-write lock that the caller makes.
+    /// Creates the state of a read-write lock.
     #[track_caller]
     pub(super) const fn read_write(name: Name, policy: &'static str) -> Self {
         Tracked { lock: Lock::read_write(name, policy).with_data() }
     }
 
-    /// Takes the lock: by `attempt`, which does not block, or else by `wait`, which may give it up after a time. Both say
-    /// whether the task now has the lock in this mode.
+    /// Acquires the lock by the non-blocking `attempt`, or else by `wait`, which may time out. Both return whether the
+    /// task now holds the lock in this mode.
     #[inline(always)]
     #[track_caller]
     pub(super) fn take(&self, mode: Mode, attempt: impl FnOnce() -> bool, wait: impl FnOnce() -> bool) -> bool {
@@ -45,14 +46,14 @@ impl Tracked {
         self.lock.take(mode, line, || attempt().then_some(()), || wait().then_some(()).ok_or(()), || false).is_ok()
     }
 
-    /// Takes the lock by `attempt` or not at all.
+    /// Tries to acquire the lock without blocking, by calling `attempt`.
     #[inline]
     #[track_caller]
     pub(super) fn try_take(&self, mode: Mode, attempt: impl FnOnce() -> bool) -> bool {
         self.lock.try_take(self.seen(), mode, || attempt().then_some(()), || false).is_some()
     }
 
-    /// The task lets the lock go: to be said before it is free.
+    /// Records the release. Call it before unlocking.
     #[inline(always)]
     pub(super) fn let_go(&self, mode: Mode) {
         if let Some(line) = self.lock.let_go(mode) {
@@ -71,14 +72,15 @@ impl Tracked {
         self.upgraded(seen, upgraded, "timeout")
     }
 
-    /// Makes the upgradable hold exclusive by `attempt` or not at all.
+    /// Tries to upgrade to an exclusive hold without blocking, by calling `attempt`.
     #[track_caller]
     pub(super) fn try_upgrade(&self, attempt: impl FnOnce() -> bool) -> bool {
         let Some(seen) = self.seen_upgrade() else { return attempt() };
         self.upgraded(seen, attempt(), "busy")
     }
 
-    /// The upgrade that the caller has begun; `None` if the hold was not recorded, which then does not exist for the reader.
+    /// Starts an upgrade at the caller's line. Returns `None` if the hold was not recorded, so that the upgrade is not
+    /// either.
     #[track_caller]
     fn seen_upgrade(&self) -> Option<Seen> {
         self.seen().filter(|_| self.lock.is_kept(Mode::Upgradable))
@@ -94,13 +96,13 @@ impl Tracked {
         upgraded
     }
 
-    /// The hold becomes one of a weaker mode: to be said while the task has the lock in the mode `from`.
+    /// Records a downgrade. Call it while the lock is still held in the mode `from`.
     #[track_caller]
     pub(super) fn downgrade(&self, from: Mode, to: Mode) {
         self.lock.goes_on(self.seen(), (from, to));
     }
 
-    /// Waits on a condition by `wait`, which gives up the lock, takes it again, and says whether it timed out.
+    /// Records a wait on `condition`. `wait` releases the lock, acquires it again, and returns whether it timed out.
     #[track_caller]
     pub(super) fn wait(&self, condition: &Condition, wait: impl FnOnce() -> bool) {
         condition.wait(self.seen(), &self.lock, wait, |timed_out| (*timed_out, false));

@@ -1,4 +1,8 @@
-//! What a peer's state tracker and its transport know about each other.
+//! State that a Raft peer's state tracker, which records changes, shares with its RPC transport.
+//!
+//! The transport learns whether the peer's state is locked and may have unrecorded changes, so that it can delay a
+//! request until those are recorded. The tracker learns which requests have arrived, so that it can recognize a
+//! repeated vote and recheck the log entries that an AppendEntries may have written.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::RangeInclusive;

@@ -1,4 +1,6 @@
-//! Finds Raft's arguments and results in a message by their field names.
+//! Extracts Raft's RPC arguments and results, such as `term` and `prev_log_index`, from a user's own message types.
+//!
+//! It parses the message's `Debug` output and recognizes fields by their names, so the types need no annotations.
 
 use std::fmt::Debug;
 

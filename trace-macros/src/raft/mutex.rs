@@ -1,4 +1,6 @@
-//! Tracked locks that record state changes at unlock. As separate types, they cost other locks nothing.
+//! A `Mutex` and an `RwLock` for a Raft peer's state. At each unlock, they record what has changed in that state.
+//!
+//! They are separate types from the ordinary tracked locks, so that those do not pay for the comparison.
 
 use std::cell::{Cell, RefCell};
 use std::fmt;

@@ -1,4 +1,5 @@
-//! Without the `record` feature, the state's mutex is that of `std`.
+//! The stub of the locks that record changes to a Raft peer's state, for builds without the `record` feature. It
+//! re-exports the locks of `std`, and its functions record nothing.
 
 pub use std::sync::{Mutex, MutexGuard, RwLock, RwLockWriteGuard};
 

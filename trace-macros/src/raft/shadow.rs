@@ -1,4 +1,7 @@
-//! Compares a Raft's state with what is already recorded, and emits the difference.
+//! Turns changes in a Raft peer's state into trace events.
+//!
+//! [`Shadow`] is a copy of the state as it was last recorded. Each update compares the current state with the copy, and
+//! records the differences as term, vote, log, commit and other events.
 
 use std::collections::VecDeque;
 use std::panic::Location;

@@ -1,4 +1,6 @@
-//! Records state changes on request.
+//! [`Tracker`], which records the changes to a Raft peer's state each time that it is called.
+//!
+//! A Raft that runs in an event loop calls it after each step. The locks in `raft` call it at each unlock.
 
 use std::panic::Location;
 #[cfg(feature = "record")]

@@ -1,4 +1,7 @@
-//! Reads a program's Raft state through its declaration.
+//! [`View`], a uniform, read-only view of a user's Raft state: its term, role, vote, log and indexes.
+//!
+//! The `raft_state!` macro implements [`State`] by building a view from the user's own fields, whatever their names and
+//! types. The recorder compares successive views to find changes.
 
 use std::fmt::{self, Debug, Write};
 use std::hash::{DefaultHasher, Hash, Hasher as _};

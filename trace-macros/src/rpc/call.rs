@@ -1,4 +1,7 @@
-//! The caller's end.
+//! Records the caller's side of an RPC.
+//!
+//! Creating a [`Call`] records the request, and finishing or dropping it records the outcome. A call that is abandoned
+//! therefore still ends in the trace.
 
 use std::borrow::Cow;
 use std::panic::Location;
@@ -13,7 +16,7 @@ use crate::{__event, rpc_return, rpc_send};
 pub struct Call<P: InScope> {
     peer: P,
     id: Id,
-    /// Whom and what an unmarked call asked, for its return to say it again.
+    /// The target and method of a call without an id, which its return event must repeat.
     unmarked: Option<(PeerId, Cow<'static, str>)>,
     caller: &'static Location<'static>,
     open: bool,
@@ -50,7 +53,7 @@ fn begin<P: InScope>(
     unmarked: Option<(PeerId, Cow<'static, str>)>,
     send: impl FnOnce(&Called<&P>, Id),
 ) -> Call<P> {
-    // A transport that was called itself knows the program's line.
+    // Prefer a source line that the transport has passed on from its own caller.
     let caller = peer.caller().unwrap_or(caller);
     let call = Call { peer, id: Id::new(), unmarked, caller, open: true };
     send(&Called::new(&call.peer, caller), call.id);

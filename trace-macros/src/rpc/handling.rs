@@ -1,4 +1,5 @@
-//! The handler's end.
+//! Records the handler's side of an RPC. Creating a [`Handling`] records that the request was received, and its methods
+//! record the reply.
 
 use std::borrow::Cow;
 use std::panic::Location;
@@ -13,7 +14,7 @@ use crate::{__event, rpc_recv, rpc_reply};
 pub struct Handling<P: InScope> {
     peer: P,
     id: Id,
-    /// Who and what an unmarked request asked, for its answer to say it again.
+    /// The sender and method of a request without an id, which its reply event must repeat.
     unmarked: Option<(PeerId, Cow<'static, str>)>,
     caller: &'static Location<'static>,
 }

@@ -1,4 +1,6 @@
-//! Ids that no other RPC or message of the run has.
+//! Generates ids for RPCs and messages, by which the analyzer matches a send to its receive.
+//!
+//! An id must be unique across all processes of a run, so it combines a random per-process prefix with a counter.
 
 use std::collections::hash_map::RandomState;
 use std::fmt;
@@ -17,9 +19,9 @@ use crate::recording::globals::RPC_PREFIX;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Id(u64);
 
-/// Ids of one process; after that many they run into another's.
+/// The number of ids per process. Further ids overlap with the next prefix.
 const OF_A_PROCESS: u64 = 1_000_000_000;
-/// Processes draw a number below this, and above 0.
+/// The exclusive upper bound of the random prefix, which is at least 1.
 const PROCESSES: u64 = 1_000_000;
 
 impl Id {
@@ -45,7 +47,7 @@ impl fmt::Display for Id {
     }
 }
 
-/// As it came in a message.
+/// Restores an id that was received in a message.
 impl From<u64> for Id {
     fn from(number: u64) -> Self {
         Id(number)

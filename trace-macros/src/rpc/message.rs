@@ -1,4 +1,5 @@
-//! One-way messages, and what a simulated network does to any.
+//! Functions that record the sending and arrival of one-way messages, and that record when a simulated network drops or
+//! delays a message or an RPC.
 
 use std::panic::Location;
 use std::time::Duration;

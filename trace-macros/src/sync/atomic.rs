@@ -34,7 +34,7 @@ use crate::tracking::identity::{Identity, Name, Sort, short_type_name};
 use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
-/// The call sites of a kind of access to one type, by its ordering; the first access of a variable says its name.
+/// The call sites for reads or writes of one atomic type, indexed by ordering. A variable's first access uses `named`.
 struct Sites {
     plain: [Site; 5],
     named: [Site; 5],
@@ -61,16 +61,16 @@ fn place(order: Ordering) -> usize {
         Ordering::Acquire => 1,
         Ordering::Release => 2,
         Ordering::AcqRel => 3,
-        // There is no other; the original could grow one.
+        // `SeqCst`, and any ordering that `std` may add.
         _ => 4,
     }
 }
 
-/// So many reads does a thread remember; two that fall into one place are told again and again.
+/// The size of a thread's cache of recorded reads. Two reads that collide are recorded repeatedly.
 const REMEMBERED: usize = 16;
 thread_local! {
-    // No destructor, so that it can be used until the thread's very last moment. The variable with the ordering, what it was, and
-    // to which task.
+    // Each entry is the variable and ordering, the value read, and the task. There is no destructor, so the cache can
+    // be used until the thread is gone.
     static READ: [Cell<(u64, u64, u64)>; REMEMBERED] = const { [const { Cell::new((0, 0, 0)) }; REMEMBERED] };
 }
 
@@ -87,7 +87,7 @@ fn access() -> Option<Seen> {
 struct Variable(Identity);
 
 impl Variable {
-    /// A read, unless the task has told of it.
+    /// Records a read, unless it repeats the task's previous one.
     fn reads(&self, seen: Seen, sites: &'static Sites, order: Ordering, value: impl Arg, bits: u64) {
         if self.0.known() == 0 {
             self.record(seen, sites, order, value);
@@ -105,20 +105,21 @@ impl Variable {
         }
     }
 
-    /// Whether the task reads something else than when it last came here, as far as the thread remembers.
+    /// Whether this read differs from the task's previous one, as far as the cache knows. Updates the cache.
     fn is_news(&self, order: Ordering, bits: u64) -> bool {
         let read = (self.0.known() * 8 + place(order) as u64, bits, task::current_id());
         READ.with(|known| known[read.0 as usize % REMEMBERED].replace(read) != read)
     }
 
-    /// The thread has written it: if it then reads what it has read before, another has written that since, whom it follows.
+    /// Clears the cached reads after a write. If the task then reads an earlier value again, another task has written
+    /// it since, and that read must be recorded.
     fn is_written(&self) {
         let first = self.0.known() as usize * 8 % REMEMBERED;
         READ.with(|known| known[first..first + 5].iter().for_each(|read| read.set((0, 0, 0))));
     }
 }
 
-/// What is there after an operation that gave what was there before.
+/// Computes the new value after a `fetch_*` operation, which returns only the old one.
 trait Operand: Copy {
     fn fetch_and(self, other: Self) -> Self;
     fn fetch_nand(self, other: Self) -> Self;
@@ -126,7 +127,7 @@ trait Operand: Copy {
     fn fetch_xor(self, other: Self) -> Self;
 }
 
-/// As [`Operand`], of numbers.
+/// As [`Operand`], for the arithmetic operations.
 trait Number: Operand {
     fn fetch_add(self, other: Self) -> Self;
     fn fetch_sub(self, other: Self) -> Self;
@@ -173,7 +174,7 @@ macro_rules! numbers {
 operands!(bool u8 u16 u32 u64 usize i8 i16 i32 i64 isize);
 numbers!(u8 u16 u32 u64 usize i8 i16 i32 i64 isize);
 
-/// Atomic types, from `AtomicU8 of u8, told as u64 by |value| value as u64, and` what else it can do.
+/// Defines atomic types. Each entry gives the value type, its conversion for recording, and its `fetch_*` operations.
 macro_rules! atomics {
     ($($atomic:ident$(<$T:ident>)? of $value:ty, told as $told:ident by $tell:expr, and $($operation:ident)*;)*) => { $(
         #[doc = concat!("As [`std::sync::atomic::", stringify!($atomic), "`]; see the [module](self) for what is recorded.")]

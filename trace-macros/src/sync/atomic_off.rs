@@ -1,4 +1,7 @@
-//! The atomics of [`std`]. They are recorded only with the `atomic` feature, so using one here gives a warning.
+//! The stub of the tracked atomics for builds that record, but lack the `atomic` feature.
+//!
+//! These are the atomics of [`std`], whose accesses are not recorded. They are marked as deprecated, so that the
+//! compiler warns a user who expects them to appear in the trace.
 
 pub use std::sync::atomic::*;
 

@@ -1,4 +1,4 @@
-//! The tracked barrier.
+//! A drop-in replacement for `std::sync::Barrier` that records each thread's arrival and wait in the trace.
 
 use std::sync::BarrierWaitResult;
 

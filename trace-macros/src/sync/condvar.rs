@@ -1,4 +1,4 @@
-//! The tracked condition variable.
+//! A drop-in replacement for `std::sync::Condvar` that records waits, notifications and wakeups in the trace.
 
 use std::sync::{LockResult, PoisonError, WaitTimeoutResult};
 use std::time::{Duration, Instant};
@@ -146,7 +146,7 @@ impl Condvar {
 
 crate::forward::debug!(Condvar => inner);
 
-/// What the program gets for what the original gives, poisoned or not.
+/// Maps the value in a `LockResult`, whether it is poisoned or not.
 fn result_of<A, B>(result: LockResult<A>, make: impl FnOnce(A) -> B) -> LockResult<B> {
     match result {
         Ok(inner) => Ok(make(inner)),
@@ -154,7 +154,7 @@ fn result_of<A, B>(result: LockResult<A>, make: impl FnOnce(A) -> B) -> LockResu
     }
 }
 
-/// The original's answer, which nobody but the original can make: it is asked for a wait that ends at once.
+/// Creates a `WaitTimeoutResult`. The type has no public constructor, so this runs a wait that returns at once.
 fn timed_out(yes: bool) -> WaitTimeoutResult {
     let (own, nobody) = (std::sync::Mutex::new(()), std::sync::Condvar::new());
     let guard = own.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,4 +1,5 @@
-//! The tracked value that is made on first use.
+//! A drop-in replacement for `std::sync::LazyLock` that records which thread runs the initializer and which threads
+//! wait for it.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -14,7 +15,7 @@ use crate::tracking::seen::Seen;
 pub struct LazyLock<T, F = fn() -> T> {
     initialisation: Initialisation,
     value: OnceLock<T>,
-    /// Taken by whoever makes the value, or fails to.
+    /// Taken by the thread that runs the initializer, even if that panics.
     init: Mutex<Option<F>>,
 }
 

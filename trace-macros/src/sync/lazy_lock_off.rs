@@ -1,4 +1,5 @@
-//! The value that is made on first use, in a build without the feature `record`: the original.
+//! The stub of the tracked `LazyLock` for builds without the `record` feature. It forwards to `std::sync::LazyLock`,
+//! and records nothing.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -12,7 +13,7 @@ impl<T, F: FnOnce() -> T> LazyLock<T, F> {
         LazyLock(std::sync::LazyLock::new(init))
     }
 
-    /// A value with a name that nobody records.
+    /// Creates a value. Without the `record` feature, the name is ignored.
     pub const fn named(_name: &'static str, init: F) -> Self {
         LazyLock::new(init)
     }
@@ -20,7 +21,7 @@ impl<T, F: FnOnce() -> T> LazyLock<T, F> {
     /// As [`std::sync::LazyLock::force`].
     ///
     /// # Panics
-    /// If the value's maker does, or did before.
+    /// If the initializer panics, or panicked earlier.
     #[inline]
     pub fn force(this: &Self) -> &T {
         std::sync::LazyLock::force(&this.0)

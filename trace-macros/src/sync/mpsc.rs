@@ -1,4 +1,5 @@
-//! A drop-in replacement for [`std::sync::mpsc`], with the same error types.
+//! A drop-in replacement for [`std::sync::mpsc`] that records sends, receives and waits in the trace. The error types
+//! are re-exported unchanged.
 //!
 //! A send or receive records one event, or two if it blocks. Each value carries an 8-byte id.
 

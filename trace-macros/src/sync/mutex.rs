@@ -1,4 +1,5 @@
-//! The tracked mutex.
+//! A drop-in replacement for `std::sync::Mutex` that records waits, acquisitions and releases in the trace, with their
+//! source lines.
 
 use std::convert::Infallible;
 use std::ops::DerefMut;
@@ -107,7 +108,7 @@ impl<'a, T: ?Sized> MutexGuard<'a, T> {
         MutexGuard { held: Alone::new(lock), inner }
     }
 
-    /// For whoever gives the lock up while it waits, and says so.
+    /// Splits the guard without recording a release, for a condition variable, which records the release itself.
     pub(super) fn into_parts(self) -> (&'a Lock, std::sync::MutexGuard<'a, T>) {
         (self.held.into_lock(), self.inner)
     }

@@ -1,4 +1,5 @@
-//! The tracked one-time call.
+//! A drop-in replacement for `std::sync::Once` that records which thread runs the initializer and which threads wait
+//! for it.
 
 use std::sync::OnceState;
 

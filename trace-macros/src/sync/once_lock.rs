@@ -1,4 +1,5 @@
-//! The tracked cell that is written once.
+//! A drop-in replacement for `std::sync::OnceLock` that records which thread initializes the value and which threads
+//! wait for it.
 
 use std::fmt;
 
@@ -80,7 +81,7 @@ impl<T> OnceLock<T> {
         let mut is_mine = false;
         let value = self.inner.get_or_init(|| {
             is_mine = true;
-            // It stays as it was if `init` panics; the next one tries again.
+            // If `init` panics, the cell stays empty and the next caller tries again.
             self.initialisation.run(seen, "cancelled", init)
         });
         if !is_mine {

@@ -1,4 +1,5 @@
-//! The tracked read-write lock.
+//! A drop-in replacement for `std::sync::RwLock` that records waits, acquisitions and releases in the trace, with their
+//! modes and source lines.
 
 use std::convert::Infallible;
 use std::ops::DerefMut;
@@ -10,7 +11,7 @@ use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::lock::{Alone, Lock, Mode, Together};
 use crate::tracking::seen::Seen;
 
-/// Whom the original lets in first: on Linux a reader waits behind a writer that waits; elsewhere that is nowhere written.
+/// The original's policy. On Linux, a new reader waits if a writer is waiting. Elsewhere the policy is unspecified.
 const POLICY: &str = if cfg!(target_os = "linux") { "writer-first" } else { "unknown" };
 
 /// As [`std::sync::RwLock`], tracked.

@@ -1,4 +1,6 @@
-//! A shared variable whose reads and writes are events.
+//! [`Shared`], a variable that any thread can read or write without a lock, and that records each access in the trace.
+//!
+//! It lets safe Rust reproduce the data races of languages such as Go, so that the analyzer can detect them.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -31,9 +33,9 @@ pub struct Shared<T> {
 }
 
 struct State<T> {
-    /// What it was made with, until somebody asks.
+    /// The initial value, until the first access.
     initial: Option<T>,
-    /// Shared, so that readers look at it when they have let go.
+    /// In an `Arc`, so that readers can use it after releasing the mutex.
     value: Option<Arc<T>>,
     /// The number of writes.
     version: u64,
@@ -62,7 +64,7 @@ impl<T> Shared<T> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The value as it is now, and the number of the write that made it so.
+    /// Returns the current value and its version.
     fn now(&self) -> (Arc<T>, u64) {
         let mut state = self.state();
         let value = match state.initial.take() {
@@ -131,7 +133,7 @@ impl<T: fmt::Debug> Shared<T> {
         if let (Some(seen), Some(shown)) = (seen, shown) {
             self.record(seen, &WRITE, &NAMED, &shown, version);
         }
-        // Its destructor is the program's code.
+        // Drop the old value last, because its destructor is user code.
         drop(before);
     }
 

@@ -1,5 +1,7 @@
-//! What the wrappers of `std`'s locks have in common. A poisoned lock is held all the same: so only who hands a guard to the
-//! program turns it into an error again.
+//! Helpers that the tracked wrappers of `std`'s `Mutex` and `RwLock` share, for lock poisoning and for guard traits.
+//!
+//! A poisoned lock is still acquired, and must be recorded as such. The wrappers therefore work with a plain guard, and
+//! turn it back into a `PoisonError` only when they return it.
 
 use std::sync::{LockResult, PoisonError, TryLockError, TryLockResult};
 
@@ -19,13 +21,13 @@ pub(super) fn held_at_once<G>(result: TryLockResult<G>) -> Option<G> {
     }
 }
 
-/// What the program gets.
+/// Wraps `guard` in a `PoisonError` if the lock is poisoned.
 #[inline(always)]
 pub(super) fn result<G>(guard: G, is_poisoned: bool) -> LockResult<G> {
     if is_poisoned { Err(PoisonError::new(guard)) } else { Ok(guard) }
 }
 
-/// What a guard is besides: it leads to the value, and is shown as the original.
+/// Implements `Deref`, `Debug` and `Display` for guards, by forwarding to the original guard.
 macro_rules! guard_traits {
     ($($guard:ident),*) => { $(
         impl<T: ?Sized> std::ops::Deref for $guard<'_, T> {

@@ -1,4 +1,5 @@
-//! A wait group, as Go has it.
+//! A wait group like Go's `sync.WaitGroup`: a counter on which threads can wait until it reaches zero. Each change and
+//! each wait is recorded in the trace.
 
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
@@ -31,7 +32,7 @@ pub struct WaitGroup {
 #[derive(Debug)]
 struct Count {
     now: i64,
-    /// How often it has come to zero: who waits passes then, even if it has risen again since.
+    /// The number of times that the count has reached zero. Waiters continue then, even if it has risen again since.
     zeros: u64,
     /// How often it has changed.
     changes: u64,
@@ -71,7 +72,7 @@ impl WaitGroup {
         let now = count.now.checked_add(n).expect("WaitGroup counter overflow");
         count.now = now;
         count.changes += 1;
-        // While nobody can pass or count on: so the events stand in the order of the counts.
+        // Record under the lock, so that the events are in the order of the changes.
         match seen {
             Some(seen) if n < 0 => self.group.done(seen, n.saturating_neg(), now, count.changes),
             Some(seen) => self.group.adds(seen, n, now, count.changes),
@@ -116,7 +117,8 @@ impl WaitGroup {
         }
     }
 
-    /// What is recorded under the lock then allocates nothing, and so runs none of the user's code.
+    /// Records the group's declaration before locking. Events under the lock then allocate nothing, and so run no user
+    /// code.
     fn announce(&self, seen: Option<Seen>) {
         if let Some(seen) = seen {
             self.group.id(seen);

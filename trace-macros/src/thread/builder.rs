@@ -1,4 +1,5 @@
-//! How threads are spawned.
+//! A drop-in replacement for `std::thread::Builder`. The threads that it spawns are recorded as tasks in the trace, and
+//! inherit their parent's peer and test.
 
 use std::io;
 
@@ -11,7 +12,7 @@ use crate::tracking::seen::Seen;
 #[must_use = "must eventually spawn the thread"]
 pub struct Builder {
     inner: std::thread::Builder,
-    /// The original gets it last, since it does not give it back.
+    /// Passed to the original only at the spawn, because the original has no getter for it.
     name: Option<String>,
 }
 

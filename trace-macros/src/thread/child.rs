@@ -1,4 +1,6 @@
-//! A thread that is spawned here, as a task of the trace: announced before it begins, told how it ended.
+//! Records the life of a thread that is spawned through this crate: its spawn, start, end and join.
+//!
+//! [`Child`] stays with the join handle. [`Work`] moves to the new thread and wraps its closure.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -13,27 +15,27 @@ use crate::recording::site::Site;
 use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
-/// A spawned thread; what a handle knows of it.
+/// The recording part of a thread's join handle.
 #[derive(Debug)]
 pub(crate) struct Child {
     /// 0 if nothing was recorded when it was spawned.
     id: u64,
-    /// Where a scope notes who still runs.
+    /// For a scoped thread, its scope's list of threads.
     siblings: Option<Arc<Children>>,
 }
 
 impl Child {
-    /// A thread of which only a handle of `std` is there.
+    /// An untracked thread, for a handle that was converted from `std`'s.
     pub(super) const UNSEEN: Child = Child { id: 0, siblings: None };
 
-    /// Announces a thread that is about to be spawned, and gives what it runs its work by: in the name of this one's peer and
-    /// test, whether something is recorded or not.
+    /// Records the spawn of a thread, before it starts. The returned `Work` runs the thread's closure in the current
+    /// peer and test, even if recording is off.
     pub(crate) fn announce(seen: Option<Seen>, name: Option<&str>, siblings: Option<Arc<Children>>) -> (Child, Work) {
         static SPAWN: Site = Site::primitive(Kind::TaskSpawn, &["child", "name"]);
         let (mut id, inherited) = (0, scope::current());
         if let Some(seen) = seen {
             id = task::allocate();
-            // Recorded first: the child must not speak before it was announced.
+            // Record the spawn first, so that it precedes the child's events.
             seen.record(&SPAWN, &(id, name));
         }
         let siblings = siblings.filter(|_| id != 0);
@@ -43,14 +45,14 @@ impl Child {
         (Child { id, siblings: siblings.clone() }, Work { id, seen, inherited, siblings })
     }
 
-    /// It could not be spawned after all, or was waited for: its scope need not wait for it any more.
+    /// Removes the thread from its scope's list, because it was joined or failed to start.
     pub(crate) fn settle(&self) {
         if let Some(siblings) = &self.siblings {
             siblings.forget(self.id);
         }
     }
 
-    /// Runs `join`, which waits for its end.
+    /// Runs `join`, which waits for the thread to end, and records the wait.
     pub(crate) fn join<T>(self, seen: Option<Seen>, join: impl FnOnce() -> T) -> T {
         let Some(seen) = seen.filter(|_| self.id != 0) else { return join() };
         joins(seen, self.id);
@@ -61,7 +63,7 @@ impl Child {
     }
 }
 
-/// What a spawned thread is there for.
+/// The state that a new thread needs to record its start and end.
 #[derive(Debug)]
 pub(crate) struct Work {
     id: u64,
@@ -71,11 +73,11 @@ pub(crate) struct Work {
 }
 
 impl Work {
-    /// Runs it, on the new thread.
+    /// Runs the thread's closure. Call it on the new thread.
     pub(crate) fn run<T>(self, run: impl FnOnce() -> T) -> T {
         let Work { id, seen, inherited, siblings } = self;
         let Some(seen) = seen else {
-            // The mirror names the peer, and a recorder may start later.
+            // Enter the scope anyway: events mirrored to `tracing` name the peer, and recording may start later.
             let _in = inherited.map(scope::enter);
             return run();
         };
@@ -84,7 +86,7 @@ impl Work {
         begin(seen, std::thread::current().name());
         provoke::delay(Some(seen), Point::Start);
         let result = catch_unwind(AssertUnwindSafe(run));
-        // Asked anew: it may have forked, and be the child by now.
+        // Get the recorder again, because the closure may have forked and this may be the child.
         if let Some(seen) = Seen::at(seen.caller) {
             end(seen, result.as_ref().err());
         }
@@ -95,25 +97,25 @@ impl Work {
     }
 }
 
-/// The task is about to wait for the end of `child`.
+/// Records that the current task is about to wait for `child` to end.
 pub(super) fn joins(seen: Seen, child: u64) {
     static JOIN: Site = Site::primitive(Kind::TaskJoin, &["child", "thread"]);
     seen.record(&JOIN, &(child, task::blocks()));
 }
 
-/// The task has seen that `child` has ended.
+/// Records that the current task has joined `child`.
 pub(super) fn joined(seen: Seen, child: u64) {
     static JOINED: Site = Site::primitive(Kind::TaskJoined, &["child"]);
     seen.record(&JOINED, &(child,));
 }
 
-/// The first word of a thread, at the line that spawned it.
+/// Records the start of a thread, with the line that spawned it.
 fn begin(spawned: Seen, name: Option<&str>) {
     static BEGIN: Site = Site::primitive(Kind::TaskBegin, &["name"]);
     spawned.record(&BEGIN, &(name,));
 }
 
-/// Its last.
+/// Records the end of a thread.
 fn end(spawned: Seen, panic: Option<&Box<dyn Any + Send>>) {
     static END: Site = Site::primitive(Kind::TaskEnd, &["how"]);
     let message = panic.map(|payload| {

@@ -1,5 +1,7 @@
-//! Spawned threads in a build without the feature `record`: nobody tells of them, but they inherit what the mirror into
-//! `tracing` asks for.
+//! The stub of the code that records spawned threads, for builds without the `record` feature.
+//!
+//! No spawn or join is recorded. A new thread still inherits its parent's peer and test, because events that are
+//! forwarded to `tracing` name the peer.
 
 use std::sync::Arc;
 
@@ -7,7 +9,7 @@ use super::children::Children;
 use crate::recording::context::scope::{self, Scope};
 use crate::tracking::seen::Seen;
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Debug)]
 pub(super) struct Child;
 
@@ -26,7 +28,7 @@ impl Child {
     }
 }
 
-/// What a spawned thread is there for.
+/// The scope that a new thread inherits.
 pub(super) struct Work {
     inherited: Option<Arc<Scope>>,
 }

@@ -1,4 +1,7 @@
-//! The threads of a scope, at whose end they are waited for.
+//! Tracks the threads of a `thread::scope`, so that the implicit join at the end of the scope can be recorded.
+//!
+//! `std` waits for those threads internally, where the wait cannot be observed. So the wrapper first waits for them
+//! itself, one at a time, and records each wait.
 
 use std::ops::Deref;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -7,7 +10,7 @@ use super::child::{joined, joins};
 use crate::recording::globals::thread_scopes;
 use crate::tracking::seen::Seen;
 
-/// Recorded threads of one scope that nobody has joined.
+/// The recorded threads of one scope that have not been joined.
 #[derive(Debug, Default)]
 pub(crate) struct Children {
     lists: Mutex<Lists>,
@@ -20,7 +23,7 @@ struct Lists {
     ended: Vec<u64>,
 }
 
-/// A scope among those that are open, until this is dropped.
+/// A guard that keeps a scope in the global list of open scopes.
 #[derive(Debug)]
 pub(super) struct Registered {
     address: usize,
@@ -53,10 +56,10 @@ impl Children {
         lock(&self.lists).running.push(child);
     }
 
-    /// `child` has said its last word.
+    /// Notes that `child` has recorded its end.
     pub(super) fn ended(&self, child: u64) {
         let mut lists = lock(&self.lists);
-        // Who was joined meanwhile is on no list.
+        // A thread that was joined meanwhile is in neither list.
         if let Some(place) = lists.running.iter().position(|other| *other == child) {
             lists.running.remove(place);
             lists.ended.push(child);
@@ -80,7 +83,7 @@ impl Children {
             let ended = std::mem::take(&mut lock(lists).ended);
             ended.into_iter().for_each(|child| joined(seen, child));
             let Some(child) = lock(lists).running.first().copied() else {
-                // The last may have ended since the first look.
+                // The last thread may have ended since the check above.
                 if lock(lists).ended.is_empty() { return } else { continue }
             };
             joins(seen, child);

@@ -1,4 +1,5 @@
-//! What is left of a thread for those who wait for its end.
+//! Drop-in replacements for `std::thread::JoinHandle` and `ScopedJoinHandle`. They record in the trace when a thread
+//! starts to wait for another, and when the join completes.
 
 use std::thread::Result;
 
@@ -44,7 +45,7 @@ impl<T> From<JoinHandle<T>> for std::thread::JoinHandle<T> {
     }
 }
 
-/// For a thread that another library spawned; its join is not recorded, since nobody knows what task it is.
+/// For a thread that another library spawned. Its join is not recorded, because its task id is unknown.
 impl<T> From<std::thread::JoinHandle<T>> for JoinHandle<T> {
     fn from(inner: std::thread::JoinHandle<T>) -> Self {
         JoinHandle { inner, child: Child::UNSEEN }

@@ -1,9 +1,9 @@
-//! Waiting for nothing in particular, until another thread says to go on: `park` and `unpark`.
+//! Drop-in replacements for `std::thread::park` and `Thread::unpark` that record both in the trace.
 //!
-//! In the trace a thread parks on a semaphore of its own, to which each `unpark` gives a permit. Whether one is there already
-//! cannot be seen from outside, so each call of [`park`] is a wait, which may end at once. Nor can it be seen that a permit
-//! which is given while another is there adds nothing, or that the system woke the thread for no reason: so its permits are not
-//! to be counted.
+//! The trace models parking as a wait on a per-thread semaphore, to which each `unpark` adds a permit. `std` does not
+//! reveal whether the park token is already set, so every call of [`park`] is recorded as a wait, which may end at
+//! once. Redundant unparks and spurious wakeups cannot be observed either, so the number of permits in the trace is not
+//! meaningful.
 
 use std::cell::Cell;
 use std::hash::{Hash as _, Hasher};
@@ -34,7 +34,7 @@ impl Thread {
     #[track_caller]
     pub fn unpark(&self) {
         static RELEASE: Site = Site::primitive(Kind::SemRelease, &["sem", "n"]);
-        // Said first: whoever goes on does so after it was told.
+        // Record first, so that the release precedes the woken thread's events.
         if let Some(seen) = Seen::here() {
             seen.record(&RELEASE, &(semaphore(self.0.id()), 1_i64));
         }
@@ -42,7 +42,7 @@ impl Thread {
     }
 
     pub(crate) fn of(original: &std::thread::Thread) -> &Thread {
-        // SAFETY: `Thread` is nothing but the original, and laid out as it is.
+        // SAFETY: `Thread` is a `repr(transparent)` wrapper of the original.
         unsafe { &*std::ptr::from_ref(original).cast::<Thread>() }
     }
 }
@@ -69,10 +69,10 @@ impl From<Thread> for std::thread::Thread {
 
 crate::forward::debug!(Thread => 0);
 
-/// The id of the semaphore on which a thread parks, which anybody can tell who has the thread. Those of the program are
-/// counted from 1.
+/// Returns the id of the semaphore on which a thread parks. It is derived from the `ThreadId`, so any thread can
+/// compute it. The program's own semaphores count from 1, far below these ids.
 fn semaphore(thread: ThreadId) -> u64 {
-    /// Gives back the number that an id hashes.
+    /// A hasher that extracts the number inside a `ThreadId`.
     struct Number(u64);
     impl Hasher for Number {
         fn write(&mut self, bytes: &[u8]) {
@@ -120,7 +120,7 @@ pub fn park_timeout_ms(ms: u32) {
     park_timeout(Duration::from_millis(u64::from(ms)));
 }
 
-/// The thread is about to park, on the semaphore of this id.
+/// Records that the thread is about to park, and returns the id of its semaphore.
 fn begin(seen: Option<Seen>) -> u64 {
     static NEW: Site = Site::primitive(Kind::SemNew, &["sem", "name", "permits"]);
     static WAIT: Site = Site::primitive(Kind::SemWait, &["sem", "n", "alone", "for"]);

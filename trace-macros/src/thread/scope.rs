@@ -1,4 +1,5 @@
-//! Scoped threads: as [`std::thread::scope`], but the wait at a scope's end is recorded.
+//! A drop-in replacement for [`std::thread::scope`]. It records the scoped threads in the trace, including the implicit
+//! wait for them at the end of the scope.
 
 #[cfg(feature = "record")]
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -25,7 +26,7 @@ where
         std::thread::scope(|original| {
             let scope = Scope::of(original);
             let children = Children::register(scope.address());
-            // As the original does: all threads are waited for even then.
+            // Like the original, wait for all threads even if `run` panics.
             let result = catch_unwind(AssertUnwindSafe(|| run(scope)));
             children.join_all(line.seen());
             result.unwrap_or_else(|payload| resume_unwind(payload))
@@ -47,7 +48,7 @@ impl<'scope, 'env> Scope<'scope, 'env> {
     }
 
     fn of(original: &'scope std::thread::Scope<'scope, 'env>) -> &'scope Self {
-        // SAFETY: `Scope` is nothing but the original, and laid out as it is.
+        // SAFETY: `Scope` is a `repr(transparent)` wrapper of the original.
         unsafe { &*std::ptr::from_ref(original).cast::<Scope<'scope, 'env>>() }
     }
 

@@ -1,4 +1,5 @@
-//! Waiting for time: `sleep`.
+//! A drop-in replacement for `std::thread::sleep` that records the start, the requested duration and the end of each
+//! sleep in the trace.
 
 use std::time::Duration;
 

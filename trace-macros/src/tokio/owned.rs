@@ -1,23 +1,29 @@
-//! Guards together with what they borrow from: what the originals' `lock_owned` and the like give.
+//! [`Owned`], a guard stored together with the `Arc` of the lock that it borrows from.
+//!
+//! It implements `lock_owned` and similar methods of the tracked tokio types. Tokio's own versions need an `Arc` of
+//! tokio's type, but the caller has an `Arc` of our wrapper. So an ordinary borrowing guard is used, with its lifetime
+//! extended.
 
 use std::fmt;
 use std::mem::{ManuallyDrop, MaybeUninit};
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-/// What `owner` holds, as long as whoever has the result also has `owner`.
+/// Borrows the contents of `owner` with a `'static` lifetime. The reference is valid only while the caller keeps
+/// `owner`.
 ///
 /// # Safety
-/// The result, and what borrows from it, goes no farther than into an [`Owned`] of the same owner, or ends before `owner`.
+/// The result, and anything that borrows from it, must be stored in an [`Owned`] with the same owner, or be dropped
+/// before `owner`.
 pub(super) unsafe fn borrow_from<O: ?Sized + 'static>(owner: &Arc<O>) -> &'static O {
-    // SAFETY: an `Arc` does not move what it holds, and keeps it as long as the caller has promised.
+    // SAFETY: an `Arc` never moves its contents, and the caller keeps it alive while the reference is used.
     unsafe { &*Arc::as_ptr(owner) }
 }
 
 /// A guard that borrows from what `owner` keeps alive.
 pub(super) struct Owned<G, O: ?Sized> {
-    /// Always there. In a `MaybeUninit` since it holds references that end within the call that drops it, while the compiler
-    /// takes a plain reference in an argument to be good for the whole call.
+    /// Always initialized. It is a `MaybeUninit` because its references become invalid during the call that drops it,
+    /// while the compiler assumes that a plain reference in an argument stays valid for the whole call.
     guard: MaybeUninit<G>,
     owner: ManuallyDrop<Arc<O>>,
 }
@@ -29,7 +35,7 @@ impl<G, O: ?Sized> Owned<G, O> {
     }
 
     pub(super) fn guard(&self) -> &G {
-        // SAFETY: it is there until this is dropped or taken apart.
+        // SAFETY: the guard is initialized until `self` is dropped or taken apart.
         unsafe { self.guard.assume_init_ref() }
     }
 
@@ -42,7 +48,7 @@ impl<G, O: ?Sized> Owned<G, O> {
         &self.owner
     }
 
-    /// Another guard of the same owner in the place of this one; the guard must not leave `change` in another way.
+    /// Replaces the guard with another of the same owner. `change` must not let the guard escape in any other way.
     pub(super) fn map<H>(self, change: impl FnOnce(G) -> H) -> Owned<H, O> {
         let (guard, owner) = self.into_parts();
         Owned::new(change(guard), owner)
@@ -57,17 +63,19 @@ impl<G, O: ?Sized> Owned<G, O> {
         }
     }
 
-    /// The guard, which must go into another `Owned` of the same owner or end before it; and the owner.
+    /// Returns the guard and the owner. The guard must go into another `Owned` of that owner, or be dropped before the
+    /// owner.
     pub(super) fn into_parts(self) -> (G, Arc<O>) {
         let mut whole = ManuallyDrop::new(self);
-        // SAFETY: both are there, and nobody asks `whole` for them again.
+        // SAFETY: both fields are initialized, and `whole` is never used or dropped afterwards.
         unsafe { (whole.guard.assume_init_read(), ManuallyDrop::take(&mut whole.owner)) }
     }
 }
 
 impl<G, O: ?Sized> Drop for Owned<G, O> {
     fn drop(&mut self) {
-        // SAFETY: both are there, and this is the last that is done with them; the guard ends before what it borrows from.
+        // SAFETY: both fields are initialized, and this is their last use. The guard is dropped before what it borrows
+        // from.
         unsafe {
             self.guard.assume_init_drop();
             ManuallyDrop::drop(&mut self.owner);

@@ -1,4 +1,8 @@
-//! Where tokio runs a task.
+//! Records the spawn of a tokio task, together with where the task will run.
+//!
+//! If only one thread can poll the task, as on a current-thread runtime, the event names that thread. For a
+//! `spawn_blocking` closure, it names the thread pool. The analyzer can then see that blocking that thread or pool also
+//! stalls the task.
 
 use std::cell::Cell;
 use std::panic::Location;
@@ -11,21 +15,21 @@ pub(super) use crate::tracking::task::Main;
 
 /// Where a task is to be polled.
 pub(super) enum Home<'a> {
-    /// In the runtime of whoever spawns it.
+    /// On the spawning task's runtime.
     Here,
-    /// In this one.
+    /// On this runtime.
     In(&'a Handle),
     /// On the thread that spawns it, whatever its runtime.
     OnThread,
 }
 
 thread_local! {
-    /// The runtime whose tasks nobody but this thread can poll at the moment.
+    /// The runtime whose tasks only this thread can poll at the moment.
     static DRIVES: Cell<Option<Id>> = const { Cell::new(None) };
 }
 
 impl Home<'_> {
-    /// The thread that alone can poll such a task, if there is only one and it is this one.
+    /// Returns the current thread's id, if it is the only thread that can poll such a task.
     fn only_thread(&self) -> Option<u64> {
         let runtime = match self {
             Home::Here => Handle::try_current().ok()?.id(),
@@ -36,7 +40,8 @@ impl Home<'_> {
     }
 }
 
-/// Runs `run`, during which this thread polls the tasks of `runtime`; alone, if that has no threads of its own.
+/// Runs `run`, during which this thread polls the tasks of `runtime`. Unless the runtime has worker threads, no other
+/// does.
 pub(super) fn driving<R>(runtime: &Handle, run: impl FnOnce() -> R) -> R {
     struct Restore(Option<Id>);
     impl Drop for Restore {
@@ -67,7 +72,7 @@ pub(super) fn announce_job(runtime: Option<&Handle>, caller: &'static Location<'
     Life::announce_job(pool, caller)
 }
 
-/// A closure that is a task, run by whoever has a thread for it.
+/// A `spawn_blocking` closure, which is recorded as a task on whichever pool thread runs it.
 #[derive(Debug)]
 pub(super) struct Blocking<F> {
     run: Option<F>,

@@ -1,10 +1,11 @@
-//! Synchronisation, as in [`tokio::sync`], tracked.
+//! A drop-in replacement for [`tokio::sync`], whose locks, channels and semaphores record their operations and waits in
+//! the trace.
 //!
 //! Other items are re-exported unchanged. Create a lock or semaphore with `named` to give it a name in reports.
 
 pub use ::tokio::sync::*;
 
-/// The words for what is as an item or method of the same name in `original`.
+/// Generates the doc comment that links to the item or method of the same name in `original`.
 macro_rules! as_original {
     ($item:ident) => {
         concat!("As [`", stringify!($item), "`](original::", stringify!($item), ").")

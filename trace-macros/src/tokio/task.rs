@@ -1,4 +1,5 @@
-//! Tasks, as in [`tokio::task`], tracked.
+//! A drop-in replacement for [`tokio::task`]. The tasks that it spawns record their spawn, polls and end in the trace,
+//! and its handles record joins.
 //!
 //! Other items are re-exported unchanged.
 
@@ -44,7 +45,7 @@ where
     JoinHandle::new(::tokio::task::spawn_blocking(|| run.run()), child)
 }
 
-/// A task that the caller spawns at `home`, and what is known of it.
+/// Records the spawn of a task at `home`. Returns the future to spawn, and the recording part of its join handle.
 #[track_caller]
 pub(super) fn announced<F: Future>(future: Pin<Box<F>>, home: &Home<'_>) -> (Tracked<F>, Child) {
     let life = run::announce(home, Location::caller());

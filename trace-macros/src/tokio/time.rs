@@ -1,4 +1,4 @@
-//! Time, as in [`tokio::time`], tracked.
+//! A drop-in replacement for [`tokio::time`] that records sleeps, timeouts and waits for interval ticks in the trace.
 //!
 //! [`Sleep`], [`Timeout`] and [`Interval`] are distinct from tokio's types. Other items are re-exported unchanged.
 

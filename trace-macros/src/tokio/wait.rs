@@ -1,4 +1,7 @@
-//! Futures of the original that are watched: what they wait for, and how that ends.
+//! Wraps one of tokio's futures, such as a lock acquisition or a receive, to record the wait for it.
+//!
+//! The wait begins when the future first returns `Pending`. It ends when the future is ready, or is cancelled if the
+//! future is dropped first. Each tracked type implements [`Wait`] to record its own events.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -11,26 +14,26 @@ use crate::tracking::provoke::{Pause, Point};
 use crate::tracking::seen::Seen;
 pub(super) use crate::tracking::task::awaited_at;
 
-/// Whether a future that was just found pending has not even asked for what it wants: tokio lets a task go on only so
-/// long, then all that it awaits pends once, for others to have their turn.
+/// Whether a `Pending` that was just returned is only a cooperative yield. When a task has used up its budget, tokio's
+/// futures return `Pending` without even attempting their operation, so that other tasks can run.
 pub(super) fn only_yields() -> bool {
     !::tokio::task::coop::has_budget_remaining()
 }
 
-/// What a future may have to wait for.
+/// Records the start and the cancellation of one sort of wait.
 pub(super) trait Wait {
-    /// Where a plan can delay it.
+    /// The point at which `--provoke` can delay the operation.
     const POINT: Option<Point> = None;
 
-    /// The future was found pending for the first time.
+    /// Called when the future first returns `Pending`.
     fn begins(&mut self, seen: Seen);
 
-    /// It was dropped while it waited.
+    /// Called when the future is dropped while it waits.
     fn is_cancelled(&self, seen: Seen);
 }
 
-/// Watches `future`, an operation that began as `seen`. When it is ready, `end` records what came of it and makes the tracked
-/// form of it; whether it had to wait makes no difference to that.
+/// Wraps `future`, an operation that began as `seen`. When it is ready, `end` records the outcome and converts it to
+/// the tracked type, whether or not it had to wait.
 pub(super) fn watch<F, W, E, T>(seen: Option<Seen>, future: F, wait: W, end: E) -> Watched<F, W, E>
 where
     F: Future,
@@ -41,7 +44,7 @@ where
     Watched { begun: Begun::new(seen, wait), pause, end: Some(end), inner: future }
 }
 
-/// A wait, from its begin until its end is known.
+/// The state of a possible wait. Dropping it while it waits records a cancellation.
 #[derive(Debug)]
 pub(super) struct Begun<W: Wait> {
     wait: Option<W>,
@@ -55,8 +58,8 @@ impl<W: Wait> Begun<W> {
         Begun { wait: Some(wait), seen, waits: false }
     }
 
-    /// Its future was polled. If it is ready for the first time: what it waited for, by whom it is recorded, and whether it
-    /// had to wait.
+    /// Call it after each poll. The first time that the future is ready, it returns the `Wait`, the `Seen`, and whether
+    /// the future had to wait.
     #[inline]
     pub(super) fn saw(&mut self, is_ready: bool) -> Option<(W, Option<Seen>, bool)> {
         if is_ready {
@@ -84,7 +87,7 @@ pin_project! {
     /// A watched future.
     #[must_use = "futures do nothing unless you `.await` or poll them"]
     pub(super) struct Watched<F, W: Wait, E> {
-        // First: it says that it gives up before the original leaves the queue in which it stands.
+        // Declared first, so that a cancellation is recorded before the original leaves its wait queue.
         begun: Begun<W>,
         pause: Pause,
         end: Option<E>,

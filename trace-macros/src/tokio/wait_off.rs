@@ -1,4 +1,6 @@
-//! Waiting futures in a build without the feature `record`: nobody asks how long they were pending.
+//! The stub of the wrapper that records waits for tokio's futures, for builds without the `record` feature.
+//!
+//! It records nothing. It only polls the future, and converts its result to this crate's wrapper type.
 
 use std::future::Future;
 use std::marker::PhantomData;
@@ -31,7 +33,7 @@ where
     Watched { end: Some((wait, end)), inner: future }
 }
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Debug)]
 pub(super) struct Begun<W>(PhantomData<fn() -> W>);
 

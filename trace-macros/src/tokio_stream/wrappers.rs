@@ -1,4 +1,5 @@
-//! Streams over tracked types. Other wrappers are re-exported unchanged.
+//! A drop-in replacement for `tokio_stream::wrappers`, which turns this crate's tracked channel receivers, intervals
+//! and join sets into streams. Other wrappers are re-exported unchanged.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};

@@ -1,4 +1,5 @@
-//! Polling interfaces to tracked channels and semaphores.
+//! A drop-in replacement for `tokio_util::sync`. Its `PollSender` and `PollSemaphore` work with this crate's tracked
+//! channels and semaphores. Other items are re-exported unchanged.
 
 use std::fmt;
 use std::pin::Pin;

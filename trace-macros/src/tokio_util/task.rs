@@ -1,4 +1,5 @@
-//! Owners of tracked tasks.
+//! A drop-in replacement for `tokio_util::task`. Its `TaskTracker` spawns tasks that are recorded in the trace, and its
+//! `AbortOnDropHandle` wraps a tracked `JoinHandle`. Other items are re-exported unchanged.
 
 use std::ops::Deref;
 use std::pin::Pin;

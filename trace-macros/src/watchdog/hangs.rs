@@ -1,5 +1,8 @@
-//! Decides which tasks are hung. The emitter cannot link the analyzer, so this is a reduced form of its rule; a shared table of
-//! scenarios in the analyzer's tests keeps the two in agreement.
+//! Decides, for the in-process watchdog, which tasks are hung.
+//!
+//! It starts with all tasks that have waited too long, and repeatedly removes those whose wait another task can still
+//! end. This is a simplified copy of the analyzer's rule, because this crate cannot link the analyzer. A shared table
+//! of scenarios in the analyzer's tests keeps the two in agreement.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;

@@ -1,4 +1,6 @@
-//! Who holds what and waits for what at one moment, as the slots of a trace say it.
+//! A snapshot of what each live task holds and waits for, and the text of the watchdog's hang report.
+//!
+//! It is read from the trace file's task slots, which hold each task's current state, so no events have to be scanned.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -10,7 +12,7 @@ use peerscope_format::value::{Value, ValueRef};
 use peerscope_format::vocabulary::{Body, Common, Kind, Waiting};
 use peerscope_format::wire::{Image, RawRecord};
 
-/// So many tasks are told of; the others are counted.
+/// The maximum number of tasks in a report. The others are only counted.
 const MAX_TOLD: usize = 30;
 
 /// What is known of all live tasks.
@@ -33,7 +35,7 @@ pub(super) struct Task {
     pub(super) has_ended: bool,
     pub(super) is_daemon: bool,
     pub(super) waits: Vec<Wait>,
-    /// Locks by id, since when, and where they were taken.
+    /// The held locks: the id, and the time and source line of the acquisition.
     pub(super) holds: Vec<(String, u64, Option<String>)>,
     /// The request that it handles.
     pub(super) handles: Option<String>,
@@ -56,7 +58,7 @@ pub(super) enum On {
         to: Option<String>,
     },
     Task(String),
-    /// What is named by its kind alone.
+    /// Any other wait, which the report describes only by its kind.
     Other(Kind, Object),
 }
 
@@ -70,7 +72,7 @@ pub(super) fn object(record: &Record<'_>) -> Object {
 }
 
 impl Picture {
-    /// What the slots of `trace` say; `None` if they cannot be read, or nobody knows what time it is.
+    /// Reads the slots of `trace`. Returns `None` if they cannot be read, or if the current time is unknown.
     pub(super) fn of(trace: &mut File) -> Option<Picture> {
         let now = crate::recording::recorder::monotonic_ns()?;
         let (image, _) = Image::read_slots(trace).ok()?;
@@ -94,7 +96,7 @@ impl Picture {
         let record = Record::new(shape, values, &image.tables.strings);
         let since = image.clock().ns(raw.ticks);
         if let Body::LockNew(body) = record.body() {
-            // Its maker may have ended long ago.
+            // The task that created the lock may have ended long ago.
             if let (Some(lock), Some(name)) = (body.lock, body.name) {
                 self.locks.insert(lock.to_string(), harmless(name));
             }
@@ -132,14 +134,14 @@ impl Picture {
         task.waits.extend(on.map(|on| Wait { since, src, on, is_timed }));
     }
 
-    /// Who holds a lock, and since when.
+    /// Returns the tasks that hold a lock, each with the time of its acquisition.
     fn holders<'p>(&'p self, lock: &'p str) -> impl Iterator<Item = (&'p str, u64)> {
         self.tasks.iter().flat_map(move |(id, task)| {
             task.holds.iter().filter(move |(held, ..)| held == lock).map(move |(_, since, _)| (&id[..], *since))
         })
     }
 
-    /// All who wait, of whom `stale` have waited for `after`.
+    /// Formats the report of all waiting tasks. `stale` of them are hung and have waited for `after`.
     pub(super) fn in_words(&self, stale: usize, after: Duration) -> String {
         let (tasks, have) = if stale == 1 { ("task", "has") } else { ("tasks", "have") };
         let mut text =
@@ -148,7 +150,7 @@ impl Picture {
         for (id, task) in waiting().take(MAX_TOLD) {
             let who = self.task(id);
             for wait in &task.waits {
-                // A text takes all.
+                // Writing to a `String` cannot fail.
                 let _ = writeln!(text, "  {who} waits {}", self.wait(&wait.on));
                 let _ = writeln!(text, "      for {}{}", lasting(self.now, wait.since), at(&wait.src));
             }
@@ -220,7 +222,7 @@ fn lasting(now: u64, since: u64) -> String {
     if ms < 1000 { format!("{ms} ms") } else { format!("{}.{} s", ms / 1000, ms / 100 % 10) }
 }
 
-/// `text` without what a terminal would obey.
+/// Escapes the characters in `text` that a terminal would interpret.
 fn harmless(text: &str) -> String {
     peerscope_format::escape::escape(text).into_owned()
 }

@@ -1,4 +1,6 @@
-//! The receiving side.
+//! The `Receiver` of a tracked crossbeam channel. It wraps the original, and records each receive and any wait for it.
+//!
+//! In crossbeam, the timers `after`, `at` and `tick` are receivers too. A wait for one of those is recorded as a sleep.
 
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -144,13 +146,14 @@ impl<T> Receiver<T> {
                     refused(end, seen, outcome);
                 })
             }
-            // It is but a look at a clock.
+            // This only reads a clock, so it is not recorded.
             Source::Timer { inner, .. } => inner.try_recv(),
         }
     }
 }
 
-/// Receives from the original; who is seen tries first, and says by `waits` that he must wait.
+/// Receives from the original channel. When recording, it first tries without blocking, and calls `waits` if it must
+/// block.
 fn receive<I>(
     inner: &crossbeam_channel::Receiver<I>,
     deadline: Option<Instant>,

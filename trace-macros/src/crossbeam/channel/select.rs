@@ -1,4 +1,7 @@
-//! Waiting for several operations at once.
+//! A tracked version of crossbeam's `Select`, which waits for the first of several channel operations.
+//!
+//! A select that blocks records a wait for every case, so that the analyzer knows all the channels that could wake the
+//! task.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -176,7 +179,7 @@ impl<'a> Select<'a> {
         }
     }
 
-    /// The task is about to block: says so of each case, and gives the number of this select.
+    /// Records the start of a wait for each case, and returns the number of this select.
     fn waits(&self, seen: Seen) -> u64 {
         static GIVEN: AtomicU64 = AtomicU64::new(0);
         let number = GIVEN.fetch_add(1, Ordering::Relaxed) + 1;

@@ -1,4 +1,7 @@
-//! `select!` and `select_biased!`: lists of cases, which become a [`Select`](super::Select).
+//! The `select!` and `select_biased!` macros for tracked crossbeam channels.
+//!
+//! They accept crossbeam's syntax, and expand to calls on this crate's [`Select`](super::Select), which records the
+//! wait.
 
 /// As [`crossbeam_channel::select!`]: waits for several operations and runs the first that is ready.
 ///
@@ -17,8 +20,8 @@ macro_rules! __crossbeam_select_biased {
     ($($cases:tt)*) => { $crate::__crossbeam_cases!(@parse new_biased [] [] $($cases)*) };
 }
 
-/// `@parse` makes of each case `{operation handle index (channel) (value) (pattern) (body)}`, with two names of its own; `@bind`
-/// evaluates the channels, `@select` selects one, `@complete` does it.
+/// `@parse` turns each case into `{operation handle index (channel) (value) (pattern) (body)}`, with two fresh
+/// identifiers. `@bind` evaluates the channels, `@select` selects an operation, and `@complete` performs it.
 #[macro_export]
 #[doc(hidden)]
 macro_rules! __crossbeam_cases {
@@ -68,7 +71,7 @@ macro_rules! __crossbeam_cases {
         ))
     };
 
-    // Each round has names of its own for what it adds.
+    // Macro hygiene gives each added case its own `handle` and `index`.
     (@add $new:ident [$($cases:tt)*] $default:tt $case:tt $($rest:tt)*) => {
         $crate::__crossbeam_cases!(@parse $new [$($cases)* $case] $default $($rest)*)
     };

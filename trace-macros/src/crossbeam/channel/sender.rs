@@ -1,4 +1,5 @@
-//! The sending side.
+//! The `Sender` of a tracked crossbeam channel. It wraps the original, tags each value with an id, and records each
+//! send and any wait for capacity.
 
 use std::time::{Duration, Instant};
 

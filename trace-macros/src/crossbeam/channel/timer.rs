@@ -1,4 +1,7 @@
-//! What comes from a clock and not from a sender: `after`, `at`, `tick`.
+//! Records waits on crossbeam's timer channels (`after`, `at` and `tick`), which have no sender.
+//!
+//! A plain receive from one is recorded as a sleep. As a case of a select, it is recorded as a timer that is set and
+//! may fire.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,10 +15,10 @@ use crate::tracking::seen::Seen;
 /// A timer that a task waits for.
 #[derive(Clone, Debug)]
 pub(super) struct Timer {
-    /// Unlike the numbers that programs give their own timers.
+    /// A string, so that it cannot collide with the numeric ids that programs give their own timers.
     id: Arc<str>,
     name: &'static str,
-    /// When it fires, if it fires once and then.
+    /// The time at which it fires, for a one-shot timer.
     when: Option<Instant>,
 }
 
@@ -31,33 +34,33 @@ impl Timer {
         Timer::new("default", timeout)
     }
 
-    /// The task is about to wait for it alone, or until `deadline` if that comes first.
+    /// Records a sleep until the timer fires, or until `deadline` if that is earlier.
     pub(super) fn sleeps(&self, seen: Seen, deadline: Option<Instant>) {
         static SLEEP: Site = Site::primitive(Kind::Sleep, &["for"]);
         let end = self.when.into_iter().chain(deadline).min();
         seen.record(&SLEEP, &(end.map(until),));
     }
 
-    /// The task goes on.
+    /// Records the end of the sleep.
     pub(super) fn woke(seen: Seen) {
         static END: Site = Site::primitive(Kind::SleepEnd, &[]);
         seen.record(&END, &());
     }
 
-    /// The task is about to wait for it in the select of this number.
+    /// Records that the task is about to wait for the timer in the select with this number.
     pub(super) fn waits_in(&self, seen: Seen, select: u64) {
         static SET: Site = Site::primitive(Kind::TimerSet, &["timer", "name", "after", "select"]);
         seen.record(&SET, &(&*self.id, self.name, self.when.map(until), select));
     }
 
-    /// It has ended the select.
+    /// Records that the timer has fired and ended the select.
     pub(super) fn fired_in(&self, seen: Seen, select: u64) {
         static FIRE: Site = Site::primitive(Kind::TimerFire, &["timer", "name", "select"]);
         seen.record(&FIRE, &(&*self.id, self.name, select));
     }
 }
 
-/// In ns.
+/// Returns the time until `when`, in ns.
 fn until(when: Instant) -> u64 {
     let left: Duration = when.saturating_duration_since(Instant::now());
     u64::try_from(left.as_nanos()).unwrap_or(u64::MAX)

@@ -1,4 +1,7 @@
-//! Records sends and receives for both kinds of channel.
+//! The code that the tracked `mpsc` and `oneshot` channels of `futures` share to record sends and receives.
+//!
+//! Each value travels with the RPC reply that its sender was processing, if any. A Raft state change in the receiver
+//! can then be attributed to that reply.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};

@@ -1,4 +1,5 @@
-//! Tracked multi-producer, single-consumer channels, as in [`futures::channel::mpsc`].
+//! A drop-in replacement for [`futures::channel::mpsc`]: multi-producer, single-consumer channels that record sends,
+//! receives and waits in the trace.
 
 use std::fmt::{self, Debug};
 use std::pin::Pin;

@@ -1,4 +1,5 @@
-//! The tracked channel for one value, as in [`futures::channel::oneshot`].
+//! A drop-in replacement for [`futures::channel::oneshot`]: a channel for one value that records the send, the receive
+//! and any wait in the trace.
 
 use std::fmt::Debug;
 use std::panic::Location;

@@ -1,4 +1,5 @@
-//! The bridge from the `log` crate.
+//! [`LogBridge`], a logger for the `log` crate that records messages in the Peerscope trace, and can forward them to a
+//! second logger.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -43,7 +44,7 @@ impl std::fmt::Debug for LogBridge {
 /// Whether there is a bridge.
 static THERE: AtomicBool = AtomicBool::new(false);
 
-/// Whether what is said through `log` arrives here by itself.
+/// Whether a bridge exists, so that `log` messages are already recorded directly.
 #[cfg(feature = "tracing")]
 pub(crate) fn hears_log() -> bool {
     THERE.load(Ordering::Relaxed)

@@ -1,4 +1,4 @@
-//! The drain for `slog`.
+//! [`SlogDrain`], a drain for the `slog` crate that records messages and their key-value pairs in the Peerscope trace.
 
 use std::fmt;
 

@@ -1,4 +1,7 @@
-//! A simulated network that tells by `tracing` events what becomes of its messages: those are messages of the trace.
+//! Converts the `tracing` events of a simulated network, such as turmoil's, into Peerscope's message and fault events.
+//!
+//! The network's events carry no message ids. This module matches each receive to a send by sender, receiver and
+//! content, and assigns the id itself.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::fmt;
@@ -78,14 +81,14 @@ impl SimulatedNetwork {
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
     }
 
-    /// Whether events of this call site may say something of messages or hosts.
+    /// Whether events of this call site may describe messages or hosts.
     pub(super) fn wants(&self, metadata: &Metadata<'_>) -> bool {
         let has = |name| metadata.fields().field(name).is_some();
         self.owns(metadata) && metadata.is_event() && (has(self.from_and_to.0) || has(self.name_and_address.1))
     }
 }
 
-/// What a Layer knows of a simulated network.
+/// The layer's state for a simulated network.
 #[derive(Debug)]
 pub(super) struct Network {
     pub(super) says: SimulatedNetwork,
@@ -94,12 +97,12 @@ pub(super) struct Network {
 
 #[derive(Debug, Default)]
 struct Known {
-    /// By address, without its port.
+    /// Host names, by address without the port.
     names: BTreeMap<String, String>,
-    /// Hosts that no `Peer` speaks for.
+    /// The scopes of hosts for which the program has created no `Peer`.
     hosts: BTreeMap<String, Arc<Scope>>,
-    /// By sender, receiver and content: messages that are on their way, the oldest first. Which of several equal ones arrives does not
-    /// matter: when so many have arrived, at least so many had been sent.
+    /// The messages in flight, oldest first, by sender, receiver and content. It does not matter which of several equal
+    /// messages arrives: when n have arrived, at least n have been sent.
     on_their_way: HashMap<[String; 3], VecDeque<rpc::Id>>,
 }
 
@@ -108,7 +111,8 @@ impl Network {
         Network { says, known: Mutex::default() }
     }
 
-    /// A host is the same as long as the network lives, though nobody else may know it between two of its spans.
+    /// Keeps a host's scope alive as long as the network. Otherwise it could be dropped between two of the host's
+    /// spans.
     pub(super) fn keep(&self, host: &Arc<Scope>) {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(name) = PeerId::of(host) {
@@ -116,7 +120,8 @@ impl Network {
         }
     }
 
-    /// Records what a message or a host met with; whether the event told of such a thing. `here` = the host in whose span it did.
+    /// Records the message or fault that `event` describes, and returns whether it describes one. `here` is the host in
+    /// whose span it occurred.
     pub(super) fn record(&self, recorder: &Recorder, event: &Event<'_>, here: Option<&Scope>) -> bool {
         let mut told = Told::default();
         event.record(&mut Reading { says: &self.says, told: &mut told });
@@ -133,7 +138,7 @@ impl Network {
 }
 
 impl Known {
-    /// What to record of an event, and in whose name.
+    /// Translates a network event into a trace event and the scope that it belongs to.
     fn understand(&mut self, says: &SimulatedNetwork, told: &Told, here: Option<&Scope>) -> Option<(Arc<Scope>, Deed)> {
         let (crash, restart) = says.crash_and_restart;
         if told.message == crash || told.message == restart {
@@ -166,7 +171,7 @@ impl Known {
             let deed = Deed::new(Kind::Fault).with("what", "delay").with("peers", [from.as_str(), to.as_str()]);
             Some((self.scope(&from), deed.with("detail", detail)))
         } else if let Some(why) = told.message.strip_prefix(says.lost) {
-            // What is lost without a reason is lost as it leaves.
+            // A message that is dropped without a reason is dropped as it is sent, so it is the newest.
             let id = if why.is_empty() { waiting.pop_back() } else { waiting.pop_front() };
             let why = why.split_once('(').map(|(_, why)| why.trim_end_matches(')'));
             let (scope, deed) = of(self.scope(&from), Kind::MsgDrop, id)?;
@@ -180,7 +185,7 @@ impl Known {
         found
     }
 
-    /// The host at this address; `here`, if the address is that of any host.
+    /// Returns the name of the host at this address. An unspecified address, such as `0.0.0.0`, means the host `here`.
     fn host(&self, address: &str, here: Option<&Scope>) -> String {
         let address = without_port(address);
         let is_any = address.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified());
@@ -222,7 +227,7 @@ impl Deed {
         self
     }
 
-    /// Records it in the place of the network's own event.
+    /// Records it instead of the network's own event.
     fn record(self, recorder: &Recorder, event: &Event<'_>, scope: &Scope) {
         let Deed { kind, mut fields, values } = self;
         if !recorder.filter().wants(kind.topic(), Level::Debug, scope.peer.as_ref()) {
@@ -236,7 +241,7 @@ impl Deed {
             fields.push(constant("level", Level::Debug.name()));
             Shape { kind: kind.name().into(), fields: std::mem::take(&mut fields).into() }
         };
-        // The call site's own events have the key without the bit.
+        // Set the low bit, because the plain address is the key for the call site's log lines.
         let key = std::ptr::from_ref(metadata) as usize | 1;
         let Some(shape) = recorder.foreign_shape(key, kind as u64, make) else { return recorder.lose() };
         append(recorder, scope, Form { shape, pinning: Pinning::of(kind, &[]) }, values.len(), |out| {
@@ -245,7 +250,7 @@ impl Deed {
     }
 }
 
-/// What an event of the network says.
+/// The fields of a network event.
 #[derive(Default)]
 struct Told {
     message: String,

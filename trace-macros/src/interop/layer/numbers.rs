@@ -1,5 +1,7 @@
-//! Foreign events that have only numbers. For those no code of the user's is run, so that they need not be collected first: they go
-//! straight to their places in the record.
+//! A fast path in the `tracing` layer for events whose fields are all numbers or booleans.
+//!
+//! Other fields are buffered first, because formatting them runs user code. Numbers need no user code, so they are
+//! written straight into the trace record. A call site takes this path if an earlier event of it had only such fields.
 
 use std::cell::Cell;
 use std::fmt;
@@ -12,7 +14,7 @@ use super::values::{Values, signed};
 use crate::recording::arg::Layout;
 use crate::recording::recorder::Reserved;
 
-/// What the last event of a call site had: numbers and nothing else. The next one probably has the same.
+/// A prediction that a call site's next event has the same numeric fields as an earlier one.
 #[derive(Clone, Copy)]
 pub(super) struct Numbers {
     /// The address of its metadata.
@@ -22,7 +24,7 @@ pub(super) struct Numbers {
     count: u32,
 }
 
-/// Call sites that a thread remembers.
+/// The size of a thread's cache of call sites.
 const SITES: usize = 64;
 
 thread_local! {
@@ -32,7 +34,7 @@ thread_local! {
 }
 
 impl Numbers {
-    /// What the call site of this metadata usually has, if that is only numbers.
+    /// Returns the prediction for this call site, if there is one.
     #[inline(always)]
     pub(super) fn usual_at(metadata: &Metadata<'_>) -> Option<Numbers> {
         let site = std::ptr::from_ref(metadata) as usize;
@@ -40,7 +42,7 @@ impl Numbers {
         (known.site == site).then_some(known)
     }
 
-    /// From now on these numbers are expected there, in records of this shape.
+    /// Predicts that this call site's events have numeric fields like `values`, in records of this shape.
     pub(super) fn are_usual_at(metadata: &Metadata<'_>, values: &Values, shape: u32) {
         let site = std::ptr::from_ref(metadata) as usize;
         let numbers = Numbers { site, signature: values.signature, shape, count: values.len() as u32 };
@@ -53,7 +55,7 @@ impl Numbers {
         1 + self.count as usize * varint::MAX_LEN
     }
 
-    /// Writes what [`Values::put`] would; whether the event has what was expected.
+    /// Writes what [`Values::put`] would. Returns whether the event matched the prediction.
     #[inline(always)]
     pub(super) fn put(&self, event: &Event<'_>, out: &mut Reserved) -> bool {
         // No message.
@@ -67,9 +69,9 @@ impl Numbers {
 struct Writer<'o> {
     out: &'o mut Reserved,
     signature: u64,
-    /// There is room for so many more.
+    /// The number of values for which reserved space remains.
     left: u32,
-    /// Something came that was not expected.
+    /// Whether a field did not match the prediction.
     failed: bool,
 }
 

@@ -1,4 +1,6 @@
-//! Whose foreign events are, where a field of a span says it: the peer of the innermost span around them that names one.
+//! Attributes `tracing` events to a peer (a node of the distributed program) by a field of their spans.
+//!
+//! An event belongs to the peer that is named by the innermost enclosing span with that field.
 
 use std::fmt;
 use std::sync::{Arc, Weak};
@@ -13,15 +15,15 @@ use crate::recording::globals::span_peers;
 #[derive(Clone)]
 pub(super) struct SpanPeer(pub(super) Arc<Scope>);
 
-/// The peer that the field called `name` says, if `record` shows such a field.
+/// Returns the peer that the field `name` identifies, if `record` visits such a field.
 pub(super) fn peer_of(name: &'static str, record: impl FnOnce(&mut dyn Visit)) -> Option<SpanPeer> {
     let mut found = Named { name, peer: None };
     record(&mut found);
     found.peer.map(|peer| SpanPeer(scope_of(peer)))
 }
 
-/// The scope of the peer that runs under this id; a peer that only spans speak of has one all the same, so that all that is
-/// said of it is said of one.
+/// Returns the scope of the running peer with this id. A peer that is known only from spans gets one shared scope too,
+/// so that all of its events are attributed to the same peer.
 pub(super) fn scope_of(id: PeerId) -> Arc<Scope> {
     if let Some(peer) = Peer::running(id.clone()) {
         return peer.scope();

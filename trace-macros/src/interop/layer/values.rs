@@ -1,5 +1,7 @@
-//! What the values of foreign events and spans become: collected and encoded before a record is begun, for a field's `Debug` is
-//! the user's code, and may itself log.
+//! Collects and encodes the fields of `tracing` events and spans for the trace.
+//!
+//! This happens in a buffer, before the record begins, because a field's `Debug` implementation is user code and may
+//! itself log.
 
 use std::cell::Cell;
 use std::fmt;
@@ -12,7 +14,7 @@ use tracing::field::{Field, Visit};
 
 use crate::recording::arg::{Arg, Layout, MAX_TEXT};
 
-/// Values beyond this many bytes would not fit into a chunk; their fields say that they were cut.
+/// Values beyond this many bytes would not fit in a chunk, and are replaced by a marker.
 pub(super) const MAX_VALUES: usize = 16 << 10;
 
 /// The values of one event or span.
@@ -21,7 +23,7 @@ pub(super) struct Values {
     pub(super) message: String,
     /// One for each field of an event, in their order.
     values: Vec<Value>,
-    /// What is no number, encoded; of a span everything, with its names.
+    /// The encoded values that are not numbers. For a span, all values, with their names.
     pub(super) encoded: Vec<u8>,
     pub(super) count: u64,
     /// A number that differs for different fields and layouts.
@@ -32,12 +34,12 @@ pub(super) struct Values {
 
 /// A value of an event.
 ///
-/// A number is encoded only when the record is written, straight to its place: bytes that have just been stored one by one, and
-/// are copied on in one piece, would keep the processor waiting.
+/// A number is encoded only when the record is written, directly into it. Storing bytes one by one and then copying
+/// them at once would stall the processor.
 #[derive(Clone, Copy)]
 struct Value {
     layout: Layout,
-    /// A number's bits, as its layout has them; of all else the number of bytes in [`Values::encoded`].
+    /// A number's bits in its layout. For any other value, its length in [`Values::encoded`].
     bits: u64,
 }
 
@@ -58,7 +60,7 @@ pub(super) fn with_values(run: impl FnOnce(&mut Values)) {
     let _ = VALUES.try_with(|place| place.set(Some(values)));
 }
 
-/// The signature of values that had `signature` before this one came.
+/// Updates `signature` with one more field.
 #[inline(always)]
 pub(super) fn signed(signature: u64, field: &Field, layout: Layout) -> u64 {
     // The name identifies the field: `Field::index` needs a recent `tracing`.
@@ -67,7 +69,7 @@ pub(super) fn signed(signature: u64, field: &Field, layout: Layout) -> u64 {
     (signature ^ place).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 
-/// What stands for a text that is too much.
+/// The replacement for a string that does not fit.
 const CUT: &str = "[cut: the event is too large]";
 
 impl Values {
@@ -80,7 +82,7 @@ impl Values {
         self.signature = signed(self.signature, field, layout);
     }
 
-    /// All of it is elsewhere, so that nothing has to be kept over a call where there is room.
+    /// The slow path is a separate function, so that the fast path does not have to save registers around a call.
     #[cold]
     #[inline(never)]
     fn value_with_room(&mut self, field: &Field, layout: Layout, bits: u64) {
@@ -101,7 +103,7 @@ impl Values {
         self.message.is_empty() && self.encoded.is_empty()
     }
 
-    /// How many there are beside the message.
+    /// Returns the number of values, excluding the message.
     pub(super) fn len(&self) -> usize {
         self.values.len()
     }
@@ -131,7 +133,7 @@ impl Values {
     }
 }
 
-/// An event: values alone.
+/// Collects an event's values, without their names.
 impl Visit for Values {
     #[inline]
     fn record_f64(&mut self, field: &Field, value: f64) {
@@ -172,7 +174,7 @@ impl Values {
     }
 }
 
-/// A span: values with their names, since they are kept until the span is entered.
+/// Collects a span's values with their names, because they are stored until the span is entered.
 pub(super) struct Named<'v>(pub(super) &'v mut Values);
 
 impl Named<'_> {
@@ -209,7 +211,7 @@ impl Visit for Named<'_> {
     }
 }
 
-/// What the fields of an event are called and how they are written.
+/// Collects the names and encodings of an event's fields.
 pub(super) struct Described(pub(super) Vec<ShapeField>);
 
 impl Described {
@@ -238,7 +240,7 @@ impl Visit for Described {
     }
 }
 
-/// Stops a `Debug` whose text would be cut anyway.
+/// Discards the output of a `Debug` beyond the length at which it would be truncated anyway.
 struct Limited<'a>(&'a mut String);
 
 impl fmt::Write for Limited<'_> {

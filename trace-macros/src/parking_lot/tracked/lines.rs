@@ -1,12 +1,15 @@
-//! Which line of the program took a lock, where `lock_api` does not hand it on: a re-entrant mutex says none, and what a guard
-//! takes again after having let go for a while is taken by `lock_api` itself.
+//! Recovers the user's source line for a `parking_lot` lock operation when `#[track_caller]` points into `lock_api`.
+//!
+//! That happens in two cases. A re-entrant mutex does not forward its caller, so our wrapper stores the line in a
+//! thread-local. A guard that unlocks temporarily, as in `MutexGuard::unlocked`, is relocked by `lock_api` itself, so
+//! the line of the original acquisition is used.
 
 use std::cell::Cell;
 use std::panic::Location;
 
 use crate::tracking::lock::Lock;
 
-/// So many locks that it let go does a thread remember: the latest.
+/// The number of recently released locks that a thread remembers.
 const REMEMBERED: usize = 8;
 
 type Line = &'static Location<'static>;
@@ -14,19 +17,19 @@ type Line = &'static Location<'static>;
 thread_local! {
     // No destructors, so that they can be used until the thread's very last moment.
     static SAID: Cell<Option<Line>> = const { Cell::new(None) };
-    /// The latest first.
+    /// The released locks with the lines that had acquired them, most recent first.
     static LET_GO: [Cell<(*const Lock, Option<Line>)>; REMEMBERED] =
         const { [const { Cell::new((std::ptr::null(), None)) }; REMEMBERED] };
 }
 
-/// While this is there, what the thread does through `lock_api` is done by the line that made it.
+/// While this guard lives, the thread's operations through `lock_api` are attributed to the line that created it.
 #[derive(Debug)]
 pub(in super::super) struct Said {
     before: Option<Line>,
 }
 
 impl Said {
-    /// The caller says its line.
+    /// Stores the caller's line.
     #[inline]
     #[track_caller]
     pub(in super::super) fn here() -> Self {
@@ -41,7 +44,7 @@ impl Drop for Said {
     }
 }
 
-/// The line of the program behind `line`, which may be one of `lock_api`.
+/// Returns `line`, or the user's line if `line` is inside `lock_api`.
 pub(super) fn of_the_program(line: Line, lock: &Lock) -> Line {
     let file = line.file();
     // The files of `lock_api` that take locks: `mutex.rs`, `remutex.rs`, `rwlock.rs`.
@@ -56,12 +59,12 @@ fn behind(line: Line, lock: &Lock) -> Line {
     SAID.get().or_else(|| let_go()?.1).unwrap_or(line)
 }
 
-/// The thread lets go what `line` took; perhaps only for a while.
+/// Remembers that the thread is releasing `lock`, possibly only temporarily, and that `line` had acquired it.
 #[cold]
 #[inline(never)]
 pub(super) fn remember(lock: &Lock, line: Line) {
     LET_GO.with(|places| {
-        // The others move back, as far as to where this one stood.
+        // Move this lock to the front, and shift the others back as far as its old position.
         let mut latest = (std::ptr::from_ref(lock), Some(line));
         for place in places {
             latest = place.replace(latest);

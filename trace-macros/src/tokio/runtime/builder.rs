@@ -1,4 +1,7 @@
-//! What tracked runtimes are made by.
+//! A drop-in replacement for `tokio::runtime::Builder`, which builds runtimes whose spawned tasks are recorded in the
+//! trace.
+//!
+//! It also marks each of the runtime's threads as a worker, so that an idle one is not mistaken for a hung thread.
 
 use std::io;
 use std::time::Duration;
@@ -11,8 +14,8 @@ use super::{LocalOptions, LocalRuntime, Runtime};
 #[derive(Debug)]
 pub struct Builder(original::Builder);
 
-/// Methods that the original has only with features of its own, for which a program asks and this crate does not. Where it has
-/// them, it is they that are called below, since a type's own methods come before those of traits.
+/// Fallbacks for methods that tokio has only with features that the program may enable, but this crate does not. If
+/// tokio has the real method, the calls below use it, because inherent methods take precedence over trait methods.
 #[allow(dead_code, reason = "none is called if tokio has all those features")]
 trait Missing: Sized {
     #[track_caller]
@@ -38,7 +41,7 @@ trait Missing: Sized {
 
 impl Missing for original::Builder {}
 
-/// Methods that set something: as the originals, which are called `$what`.
+/// Defines setters that forward to tokio's methods of the same names.
 macro_rules! sets {
     ($($what:ident($($value:ident: $type:ty)?);)*) => { $(
         #[doc = concat!("As tokio's `", stringify!($what), "`.")]

@@ -1,4 +1,4 @@
-//! The tracked barrier that is awaited.
+//! A drop-in replacement for `tokio::sync::Barrier` that records each task's arrival and wait in the trace.
 
 use std::future::Future;
 
@@ -34,7 +34,7 @@ impl Barrier {
     pub fn wait(&self) -> impl Future<Output = BarrierWaitResult> {
         let seen = Seen::here();
         async move {
-            // With the first poll, as the original.
+            // As in tokio, the task arrives at the first poll.
             let round = task::awaits(|| self.parties.arrives(seen));
             watch(seen, self.inner.wait(), Coming(&self.parties, round), |coming, seen, result| {
                 coming.0.passes(seen, coming.1);
@@ -45,11 +45,11 @@ impl Barrier {
     }
 }
 
-/// A task that has come, and waits for the others.
+/// A task that has arrived and waits for the others.
 struct Coming<'a>(&'a Parties, Round);
 
 impl Wait for Coming<'_> {
-    // It was said when the task came: whoever comes last must not be told before.
+    // The wait was already recorded on arrival, so that it precedes the last task's arrival.
     fn begins(&mut self, _: Seen) {}
 
     fn is_cancelled(&self, seen: Seen) {

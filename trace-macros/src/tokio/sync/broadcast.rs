@@ -1,4 +1,4 @@
-//! A drop-in replacement for [`tokio::sync::broadcast`].
+//! A drop-in replacement for [`tokio::sync::broadcast`] that records sends, receives and waits in the trace.
 //!
 //! A receive that missed values has the outcome `lagged`. Senders never wait.
 

@@ -1,6 +1,10 @@
-//! What the guards of tokio's locks have in common: they let their holder at what is locked, and can be narrowed to a part of it.
+//! Macros that generate the code shared by the guards of the tracked tokio `Mutex` and `RwLock`.
+//!
+//! They implement `Deref`, `DerefMut`, `Debug` and `Display`, and the `map` and `try_map` functions, which narrow a
+//! guard to a part of the locked value.
 
-/// What guards let their holder do, from `[generics] Guard => Content: how to read it, how to change it`.
+/// Implements the access and formatting traits. Each entry is
+/// `[generics] Guard => Content: read closure, write closure`.
 macro_rules! guards {
     ($($generics:tt $guard:ty => $content:ty: $read:expr $(, $change:expr)?;)*) => { $(
         guards!(@read $generics $guard => $content: $read);
@@ -44,8 +48,8 @@ macro_rules! guards {
 }
 pub(super) use guards;
 
-/// `map` and `try_map` of guards that borrow, from `Guard { its other fields } => Mapped(&mut) <its generics, in the original's
-/// order>`: the mapped guard goes on with the same hold.
+/// Defines `map` and `try_map` for borrowing guards. The mapped guard continues the same recorded hold. Each entry is
+/// `Guard { other fields } => Mapped(&mut) <generics, in tokio's order>`.
 macro_rules! maps {
     ($($guard:ident { $($(#[$on:meta])* $rest:ident)? } => $mapped:ident($($by:tt)+) <$($generic:ident$(: ?$sized:ident)?),*>;)*) => { $(
         impl<'a, T: ?Sized> $guard<'a, T> {
@@ -76,7 +80,7 @@ macro_rules! maps {
 }
 pub(super) use maps;
 
-/// The same of guards that keep the lock alive: from `Guard[its types] of what it leads to, around Borrowing => Mapped(&mut)`.
+/// The same for owned guards. Each entry is `Guard[type parameters] of Content, around BorrowingGuard => Mapped(&mut)`.
 macro_rules! owned_maps {
     ($($guard:ident[$($type:ident)*] of $content:ident, around $borrowing:ident => $mapped:ident($($by:tt)+) <$($generic:ident$(: ?$sized:ident)?),*>;)*) => { $(
         impl<$($type: ?Sized),*> $guard<$($type),*> {

@@ -1,4 +1,7 @@
-//! Waiting for a tracked lock without a thread.
+//! Helpers for acquiring the tracked tokio locks.
+//!
+//! [`Taking`] records an async task's wait for a lock, and its cancellation. The two functions support the `blocking_*`
+//! methods, which are called from ordinary threads.
 
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
@@ -8,7 +11,7 @@ use crate::tracking::lock::{Held, Lock, Mode};
 use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 
-/// A lock that is to be taken.
+/// An acquisition in progress.
 pub(super) struct Taking<'a> {
     lock: &'a Lock,
     mode: Mode,
@@ -19,7 +22,7 @@ impl<'a> Taking<'a> {
         Taking { lock, mode }
     }
 
-    /// It is held.
+    /// Records that the lock was acquired.
     pub(super) fn held(self, seen: Option<Seen>) -> Held<'a> {
         self.lock.acquired(seen, self.mode, None)
     }
@@ -37,8 +40,8 @@ impl Wait for Taking<'_> {
     }
 }
 
-/// Panics as the originals' blocking methods do where a thread must not block, as it runs async tasks. To be asked before a
-/// try, which would not panic.
+/// Panics if this thread runs async tasks, as tokio's blocking methods do. Call it before the non-blocking attempt,
+/// which would not panic.
 #[track_caller]
 pub(super) fn check_may_block() {
     drop(::tokio::sync::Mutex::const_new(()).blocking_lock());

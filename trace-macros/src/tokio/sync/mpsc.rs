@@ -1,4 +1,5 @@
-//! The tracked multi-producer, single-consumer channel, as in [`tokio::sync::mpsc`].
+//! A drop-in replacement for [`tokio::sync::mpsc`]: multi-producer, single-consumer channels that record sends,
+//! receives and waits in the trace.
 //!
 //! A send or receive records one event, or two if it waits. Each value carries an 8-byte id. Waiting to reserve
 //! capacity is recorded as a send without an item; using the permit is a second send. The error types are tokio's.

@@ -1,4 +1,5 @@
-//! The tracked mutex that is awaited.
+//! A drop-in replacement for `tokio::sync::Mutex` and its guards, which records waits, acquisitions and releases in the
+//! trace. A `lock` future that is dropped while it waits is recorded as cancelled.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -69,7 +70,8 @@ impl<T: ?Sized> Mutex<T> {
     {
         let seen = Seen::here();
         async move {
-            // SAFETY: the guard goes into the `Owned` of the same owner; should the future be dropped, the owner goes last.
+            // SAFETY: the guard is stored in an `Owned` with the same owner. If the future is dropped, the owner is
+            // dropped last.
             let mutex = unsafe { borrow_from(&self) };
             let guard = mutex.lock_at(seen).await;
             OwnedMutexGuard(Owned::new(guard, self))
@@ -182,7 +184,7 @@ impl<'a, T: ?Sized> MutexGuard<'a, T> {
         #[cfg(not(feature = "record"))]
         {
             let original = std::ptr::from_ref(original::MutexGuard::mutex(&this.inner));
-            // SAFETY: without the feature a `Mutex` is nothing but the original, and laid out as it is.
+            // SAFETY: without the `record` feature, `Mutex` is a `repr(transparent)` wrapper of the original.
             unsafe { &*(original as *const Mutex<T>) }
         }
     }

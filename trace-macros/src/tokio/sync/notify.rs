@@ -1,4 +1,6 @@
-//! The tracked notify.
+//! A drop-in replacement for `tokio::sync::Notify` that records notifications and waits in the trace.
+//!
+//! The trace models it as a semaphore: a notification releases a permit, and the notified task acquires it.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -22,12 +24,12 @@ use crate::tracking::seen::Seen;
 /// early releases 0 and stores nothing.
 pub struct Notify {
     permits: Permits,
-    /// Tasks that were found waiting and have not gone on.
+    /// The number of tasks that are waiting.
     waiters: Waiters,
     inner: ::tokio::sync::Notify,
 }
 
-/// How many wait; takes no room without the feature `record`.
+/// A count of waiters, which is zero-sized without the `record` feature.
 struct Waiters(#[cfg(feature = "record")] AtomicUsize);
 
 #[cfg(feature = "record")]
@@ -129,7 +131,7 @@ impl Notify {
         self.inner.notify_waiters();
     }
 
-    /// Said first: whoever is notified takes it after it was given.
+    /// Records a release. Call it before notifying, so that it precedes the woken task's acquisition.
     fn gives(&self, seen: Option<Seen>, n: usize) {
         if let Some(seen) = seen {
             self.permits.released(seen, n);
@@ -161,7 +163,7 @@ pin_project! {
     #[derive(Debug)]
     #[must_use = "futures do nothing unless you `.await` or poll them"]
     pub struct Notified<'a> {
-        // First: it says that it gives up before the original leaves the queue.
+        // Declared first, so that a cancellation is recorded before the original leaves the wait queue.
         begun: Begun<Taking<'a>>,
         #[pin]
         inner: ::tokio::sync::futures::Notified<'a>,

@@ -1,4 +1,5 @@
-//! The tracked cell that is initialised once by whoever awaits it first.
+//! A drop-in replacement for `tokio::sync::OnceCell` that records which task runs the async initializer and which tasks
+//! wait for it.
 
 use std::fmt;
 use std::future::Future;
@@ -87,7 +88,8 @@ impl<T> OnceCell<T> {
     pub fn set(&self, value: T) -> Result<(), SetError<T>> {
         let seen = Seen::here();
         self.inner.set(value)?;
-        // Whether it would succeed nobody could know before, and a beginning that was none would be worse than one told late.
+        // Success is known only afterwards. Recording the initialization late is better than recording one that did not
+        // happen.
         self.initialisation.begins(seen, "cancelled").succeeds();
         Ok(())
     }
@@ -155,10 +157,10 @@ impl<T> OnceCell<T> {
     }
 }
 
-/// A task that found it not initialised.
+/// A task that found the cell uninitialized.
 struct Awaiting<'a> {
     initialisation: &'a Initialisation,
-    /// It does it itself, and waits for nobody.
+    /// Whether this task runs the initializer itself, and so waits for no other.
     is_mine: &'a AtomicBool,
 }
 

@@ -1,4 +1,5 @@
-//! The tracked channel for one value, as in [`tokio::sync::oneshot`].
+//! A drop-in replacement for [`tokio::sync::oneshot`]: a channel for one value that records the send, the receive and
+//! any wait in the trace.
 //!
 //! A task that stops awaiting `&mut receiver` appears to wait until the receiver is dropped.
 
@@ -114,7 +115,7 @@ struct Waiting {
 }
 
 impl Waiting {
-    /// Records how it ended. What began as a wait ends at its line.
+    /// Records the outcome. If the receive had to wait, the event has the line where the wait began.
     fn ends<T>(
         &mut self,
         seen: Option<Seen>,

@@ -1,4 +1,5 @@
-//! What semaphores and all else that keeps permits have in common: who they are, and their events.
+//! Records semaphore events (waits, acquisitions and releases of permits) for the tracked tokio `Semaphore`, and for
+//! `Notify`, which the trace models as a semaphore.
 
 use std::panic::Location;
 
@@ -9,16 +10,16 @@ use crate::recording::site::Site;
 use crate::tracking::identity::{Identity, Name, Sort};
 use crate::tracking::seen::Seen;
 
-/// A store of permits in the trace.
+/// The recording state of a semaphore.
 #[derive(Debug)]
 pub(super) struct Permits {
     identity: Identity,
-    /// How many there are when it is made.
+    /// The initial number of permits.
     first: usize,
 }
 
 impl Permits {
-    /// A store that the caller makes.
+    /// Creates the state, with the caller's line as the semaphore's origin.
     #[track_caller]
     pub(super) const fn new(name: Name, first: usize) -> Self {
         Permits { identity: Identity::new(Sort::Semaphore, name), first }
@@ -39,14 +40,14 @@ impl Permits {
         }
     }
 
-    /// The task is about to block on `n` permits.
+    /// Records that the task is about to wait for `n` permits.
     #[cold]
     pub(super) fn waits(&self, seen: Seen, n: usize) {
         static WAIT: Site = Site::primitive(Kind::SemWait, &["sem", "n"]);
         seen.record(&WAIT, &(self.id(seen), n as i64));
     }
 
-    /// It has got them; whether that was recorded, and not left out by a filter.
+    /// Records that the task has acquired `n` permits. Returns whether the filter accepted the event.
     #[inline]
     pub(super) fn acquired(&self, seen: Seen, n: usize) -> bool {
         static ACQUIRE: Site = Site::primitive(Kind::SemAcquire, &["sem", "n"]);
@@ -54,14 +55,14 @@ impl Permits {
         seen.has_told(&ACQUIRE)
     }
 
-    /// It goes on without them: `closed busy cancelled`.
+    /// Records a failed acquisition. `outcome` is `closed`, `busy` or `cancelled`.
     #[cold]
     pub(super) fn refused(&self, seen: Seen, n: usize, outcome: &str) {
         static REFUSED: Site = Site::primitive(Kind::SemAcquire, &["sem", "n", "outcome"]);
         seen.record(&REFUSED, &(self.id(seen), n as i64, outcome));
     }
 
-    /// `n` permits are new.
+    /// Records that `n` new permits are added.
     #[inline]
     pub(super) fn released(&self, seen: Seen, n: usize) {
         seen.record(&RELEASE, &(self.id(seen), n as i64));
@@ -92,7 +93,7 @@ impl Wait for Taking<'_> {
     }
 }
 
-/// The part of a permit that records that it is given back when it is dropped; it must stand before the original's.
+/// The part of a permit that records the release on drop. A wrapper must declare it before the original permit.
 #[derive(Debug)]
 pub(super) struct Taken<'a> {
     permits: &'a Permits,
@@ -122,7 +123,7 @@ impl<'a> Taken<'a> {
         self.n += std::mem::take(&mut other.n);
     }
 
-    /// Parts with `n` of them.
+    /// Splits off `n` of the permits.
     pub(super) fn split(&mut self, n: usize) -> Self {
         self.n -= n;
         Taken { permits: self.permits, n, caller: self.caller }

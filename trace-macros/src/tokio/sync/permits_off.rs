@@ -1,4 +1,5 @@
-//! Permits in a build without the feature `record`: nothing but the original is left of them.
+//! Stubs of the code that records the permits of the tracked tokio `Semaphore` and `Notify`, for builds without the
+//! `record` feature. They record nothing and add no size to those types.
 
 use std::marker::PhantomData;
 
@@ -6,7 +7,7 @@ use super::super::wait::Wait;
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Debug)]
 pub(super) struct Permits;
 
@@ -48,7 +49,7 @@ impl Wait for Taking<'_> {
     }
 }
 
-/// Takes no room.
+/// A zero-sized stub.
 #[derive(Debug)]
 pub(super) struct Taken<'a>(PhantomData<&'a Permits>);
 

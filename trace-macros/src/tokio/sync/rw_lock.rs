@@ -1,4 +1,5 @@
-//! The tracked read-write lock that is awaited.
+//! A drop-in replacement for `tokio::sync::RwLock` that records waits, acquisitions and releases in the trace, with
+//! their modes and source lines.
 
 mod guards;
 mod owned;
@@ -21,7 +22,7 @@ use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::lock::{Lock, Mode};
 use crate::tracking::seen::Seen;
 
-/// As the original documents it: whoever comes first is served first, readers and writers alike.
+/// Tokio's documented policy: first come, first served, for readers and writers alike.
 const POLICY: &str = "fair";
 
 /// As [`tokio::sync::RwLock`](::tokio::sync::RwLock), tracked.
@@ -103,7 +104,8 @@ impl<T: ?Sized> RwLock<T> {
     {
         let seen = Seen::here();
         async move {
-            // SAFETY: the guard goes into the `Owned` of the same owner; should the future be dropped, the owner goes last.
+            // SAFETY: the guard is stored in an `Owned` with the same owner. If the future is dropped, the owner is
+            // dropped last.
             let guard = unsafe { borrow_from(&self) }.read_at(seen).await;
             OwnedRwLockReadGuard(Owned::new(guard, self))
         }

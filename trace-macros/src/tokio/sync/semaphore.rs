@@ -1,4 +1,5 @@
-//! The tracked semaphore.
+//! A drop-in replacement for `tokio::sync::Semaphore` and its permits, which records waits, acquisitions and releases
+//! in the trace.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -64,7 +65,7 @@ impl Semaphore {
     /// If the total would exceed [`Semaphore::MAX_PERMITS`].
     #[track_caller]
     pub fn add_permits(&self, n: usize) {
-        // First, so that whoever takes them takes what was given.
+        // Record first, so that the release precedes any acquisition of these permits.
         if let Some(seen) = Seen::here() {
             self.permits.released(seen, n);
         }
@@ -109,7 +110,8 @@ impl Semaphore {
     ) -> impl Future<Output = Result<OwnedSemaphorePermit, AcquireError>> {
         let seen = Seen::here();
         async move {
-            // SAFETY: the permit goes into the `Owned` of the same owner; should the future be dropped, the owner goes last.
+            // SAFETY: the permit is stored in an `Owned` with the same owner. If the future is dropped, the owner is
+            // dropped last.
             let permit = unsafe { borrow_from(&self) }.acquire_at(seen, n).await?;
             Ok(OwnedSemaphorePermit(Owned::new(permit, self)))
         }
@@ -318,7 +320,7 @@ impl<'a> SemaphorePermit<'a> {
         #[cfg(not(feature = "record"))]
         {
             let original = std::ptr::from_ref(self.inner.semaphore());
-            // SAFETY: without the feature a `Semaphore` is nothing but the original, and laid out as it is.
+            // SAFETY: without the `record` feature, `Semaphore` is a `repr(transparent)` wrapper of the original.
             unsafe { &*original.cast::<Semaphore>() }
         }
     }

@@ -1,5 +1,7 @@
-//! What the senders of tokio's channels have in common: they may wait until nobody receives any more; mostly there may be several,
-//! and weak ones, which keep no channel open.
+//! The code that the senders of the tracked tokio channels share.
+//!
+//! [`watch_closed`] records a sender's wait for all receivers to go away. The `senders!` macro defines a cloneable
+//! sender and its weak counterpart, which does not keep the channel open.
 
 use std::future::Future;
 
@@ -7,7 +9,7 @@ use super::super::wait::{Wait, watch};
 use crate::tracking::channel::{Latch, SendingEnd};
 use crate::tracking::seen::Seen;
 
-/// Watches `closed`, the original's wait for the last receiver to go.
+/// Wraps `closed`, tokio's future that waits for the last receiver to go, and records the wait.
 pub(super) fn watch_closed<'a>(
     seen: Option<Seen>,
     end: &'a SendingEnd,
@@ -20,10 +22,10 @@ pub(super) fn watch_closed<'a>(
     })
 }
 
-/// A sender that waits until nobody receives any more.
+/// A sender's wait for all receivers to go.
 struct Closing<'a> {
     end: &'a SendingEnd,
-    /// While it does.
+    /// The latch that it waits on, once the wait has begun.
     latch: Option<Latch>,
 }
 
@@ -39,7 +41,7 @@ impl Wait for Closing<'_> {
     }
 }
 
-/// Senders and their weak counterparts around the originals of the same names, from `Sender WeakSender`.
+/// Defines wrappers for tokio's senders and weak senders of the same names. Each entry is `Sender WeakSender`.
 macro_rules! senders {
     ($($sender:ident $weak:ident)*) => { $(
         #[doc = as_original!($sender)]
@@ -95,7 +97,7 @@ macro_rules! senders {
         impl<T> $weak<T> {
             #[doc = as_original!($weak::upgrade)]
             pub fn upgrade(&self) -> Option<$sender<T>> {
-                // The original first: so it is not gone before whoever goes last has said so.
+                // Upgrade the original first, so that it stays open until the last sender has recorded the close.
                 let inner = self.inner.upgrade()?;
                 Some($sender { end: self.end.upgrade()?, inner })
             }

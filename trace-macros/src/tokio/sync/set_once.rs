@@ -1,4 +1,5 @@
-//! The tracked cell that is set once and waited for.
+//! A drop-in replacement for `tokio::sync::SetOnce`, a cell that one task sets and others can wait for. It records the
+//! set and the waits in the trace.
 
 use std::fmt;
 use std::future::Future;
@@ -74,7 +75,7 @@ impl<T> SetOnce<T> {
     pub fn set(&self, value: T) -> Result<(), SetOnceError<T>> {
         let seen = Seen::here();
         self.inner.set(value)?;
-        // Of two that try, only the original knows who succeeds.
+        // Record afterwards, because only the original knows which of two racing calls succeeds.
         if let Some(seen) = seen {
             self.latch.done(seen, 1, 0, SET);
         }
@@ -99,7 +100,7 @@ impl<T> SetOnce<T> {
     }
 }
 
-/// The only change that there is.
+/// The sequence number of the latch's only change.
 const SET: u64 = 1;
 
 /// A task that found it not set.

@@ -1,4 +1,4 @@
-//! The tracked channel that keeps the latest value only, as in [`tokio::sync::watch`].
+//! A drop-in replacement for [`tokio::sync::watch`], the channel that keeps only the latest value.
 //!
 //! Sends, waits for a change and each receiver's first read of a value are recorded; sequence numbers show skipped
 //! values. The read-write lock around the value is recorded under the channel's name: a [`Ref`] holds it for reading, and
@@ -191,7 +191,7 @@ impl<T: Default> Default for Sender<T> {
 /// As [`tokio::sync::watch::Receiver`](original::Receiver).
 pub struct Receiver<T> {
     pub(crate) end: ReceivingEnd,
-    /// Which value it last said that it has seen.
+    /// The last version that this receiver was recorded as reading.
     pub(crate) told: Told,
     lock: ValueLock,
     pub(crate) inner: original::Receiver<Item<T>>,
@@ -309,7 +309,7 @@ impl<T> Clone for Receiver<T> {
 
 crate::forward::debug!(Receiver<T> => inner, for T: fmt::Debug);
 
-/// Records a receiver's first look at a value.
+/// Records a receiver's first read of a value.
 fn looked_at<'a, T>(end: &ReceivingEnd, told: &Told, seen: Option<Seen>, found: Ref<'a, T>) -> Ref<'a, T> {
     if let Some(seen) = seen {
         end.looks_at(seen, told, &found.inner);

@@ -1,11 +1,12 @@
-//! A spawned task, as those know it who wait for its end.
+//! Records joins of a spawned tokio task. `JoinHandle` and `JoinSet` keep a [`Child`], which is the task's id in the
+//! trace, for each task that they can wait for.
 
 use peerscope_format::vocabulary::Kind;
 
 use crate::recording::site::Site;
 use crate::tracking::seen::Seen;
 
-/// Who it is in the trace; takes no room without the feature `record`.
+/// A spawned task's id in the trace. It is zero-sized without the `record` feature.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::tokio) struct Child {
     /// 0 if nothing was recorded when it was spawned.
@@ -34,7 +35,7 @@ impl Child {
         self.id() != 0
     }
 
-    /// The current task waits for its end.
+    /// Records that the current task waits for this one to end.
     pub(super) fn joins(self, seen: Seen) {
         static JOIN: Site = Site::primitive(Kind::TaskJoin, &["child"]);
         if self.is_known() {
@@ -42,7 +43,7 @@ impl Child {
         }
     }
 
-    /// It has seen that end.
+    /// Records that the current task has joined this one.
     pub(super) fn has_joined(self, seen: Seen) {
         static JOINED: Site = Site::primitive(Kind::TaskJoined, &["child"]);
         if self.is_known() {

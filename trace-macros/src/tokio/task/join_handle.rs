@@ -1,4 +1,5 @@
-//! Waiting for one task.
+//! A drop-in replacement for `tokio::task::JoinHandle`. Awaiting it records in the trace which task the caller waits
+//! for, and when the join completes.
 
 use std::fmt;
 use std::future::Future;

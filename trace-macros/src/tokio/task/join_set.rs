@@ -1,4 +1,5 @@
-//! Waiting for several tasks, in the order in which they end.
+//! A drop-in replacement for `tokio::task::JoinSet`, a set of tasks that are joined in the order in which they finish.
+//! It records their spawns, and the waits for them, in the trace.
 
 #[cfg(feature = "record")]
 use std::collections::BTreeMap;
@@ -16,8 +17,8 @@ use super::lent_waker::LentWaker;
 use super::{LocalSet, announced, announced_blocking};
 use crate::tracking::seen::Seen;
 
-/// With more tasks than these, the trace does not name those that a wait is for: it is over when any of them ends, so
-/// that each of them would have to be named at each wait.
+/// With more tasks than this, a wait does not name the tasks that it is for. Any of them can end the wait, so each wait
+/// would need one event per task.
 #[cfg(feature = "record")]
 const MOST_NAMED: usize = 8;
 
@@ -27,7 +28,7 @@ const MOST_NAMED: usize = 8;
 pub struct JoinSet<T> {
     inner: ::tokio::task::JoinSet<T>,
     waker: LentWaker,
-    /// Those that were not joined, by tokio's ids. Empty if nothing is recorded.
+    /// The tasks that have not been joined, by tokio's id. It is empty if recording is off.
     #[cfg(feature = "record")]
     children: BTreeMap<Id, Child>,
 }

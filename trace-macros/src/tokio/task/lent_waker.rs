@@ -1,7 +1,9 @@
-//! A waker that tokio keeps for longer than the wait lasts.
+//! A forwarding waker for joins of tokio tasks, which keeps a finished join from looking like an open wait.
 //!
-//! Tokio keeps the waker of a join after the wait is over: an emptied `JoinSet` until a new task ends, a `JoinHandle` until it is dropped
-//! and the task's thread has let go. The trace counts a task's wakers, and would take that one for an untracked wait.
+//! The recorder counts the clones of a task's waker, and an extra clone suggests an untracked wait. But tokio keeps a
+//! join's waker after the wait is over. An emptied `JoinSet` keeps it until a new task ends, and a `JoinHandle` until
+//! it is dropped and the task's thread has released it. So tokio gets this waker instead, whose target can be swapped
+//! for one that is not counted.
 
 #[cfg(feature = "record")]
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,4 +1,5 @@
-//! Tasks that stay on one thread.
+//! Drop-in replacements for tokio's `spawn_local` and `LocalSet`, which run tasks that stay on one thread. The tasks
+//! are recorded in the trace, together with that thread.
 
 use std::future::Future;
 use std::pin::Pin;

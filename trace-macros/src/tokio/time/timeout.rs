@@ -1,4 +1,7 @@
-//! A future that must be ready in time.
+//! Drop-in replacements for `tokio::time::timeout` and `timeout_at`.
+//!
+//! The timeout is recorded as a timer next to the inner future's own waits, so that the analyzer knows that those waits
+//! are bounded.
 
 use std::future::{Future, IntoFuture};
 use std::pin::Pin;
@@ -40,7 +43,7 @@ fn next_id() -> u64 {
     GIVEN.fetch_add(1, Ordering::Relaxed)
 }
 
-/// A time-out that somebody waits with.
+/// The timer of one timeout.
 #[derive(Debug)]
 struct Timer {
     id: u64,
@@ -60,7 +63,7 @@ impl Timer {
 }
 
 impl Wait for Timer {
-    // As a case of a select, since the task waits for it: otherwise a timer is set and waited for by nobody.
+    // Record it as a case of a select, because the task waits for it. A plain `timer.set` starts no wait.
     fn begins(&mut self, seen: Seen) {
         static SET: Site = Site::primitive(Kind::TimerSet, &["timer", "after", "select"]).with(&[("name", "timeout")]);
         seen.record(&SET, &(self.id, nanos(self.after), self.id));

@@ -1,4 +1,6 @@
-//! Room in a channel that a sender has reserved.
+//! The permits of a tracked tokio `mpsc` channel. A permit is capacity that a sender has reserved for a later send.
+//!
+//! A reservation is recorded only if it has to wait or fails. Using the permit is recorded as a send.
 
 use std::borrow::Borrow;
 
@@ -10,10 +12,10 @@ use super::sender::Sending;
 use crate::tracking::channel::{Item, LentEnd, SendingEnd};
 use crate::tracking::seen::Seen;
 
-/// A task that wants room.
+/// A reservation in progress.
 pub(super) struct Reserving<E> {
     sending: Sending<E>,
-    /// It has had to wait for it.
+    /// Whether it has had to wait.
     waits: bool,
 }
 
@@ -22,7 +24,7 @@ impl<E: Borrow<SendingEnd>> Reserving<E> {
         Reserving { sending: Sending { end, item: 0 }, waits: false }
     }
 
-    /// Records how it ended; that there was room at once need not be said.
+    /// Records the outcome, unless the reservation succeeded without waiting.
     pub(super) fn ends(self, seen: Option<Seen>, is_closed: bool) -> E {
         let end = self.sending.end;
         match seen {
@@ -45,7 +47,7 @@ impl<E: Borrow<SendingEnd>> Wait for Reserving<E> {
     }
 }
 
-/// Sends `value` into reserved room, by what the permit's own `send` does.
+/// Sends `value` into reserved capacity by calling `send`, and records it.
 fn fill<T, R>(end: &SendingEnd, seen: Option<Seen>, value: T, send: impl FnOnce(Item<T>) -> R) -> R {
     let item = end.item(seen, value);
     let id = SendingEnd::id_of(&item);
@@ -96,7 +98,7 @@ impl<T> std::iter::FusedIterator for PermitIterator<'_, T> {}
 /// As [`tokio::sync::mpsc::OwnedPermit`](original::OwnedPermit).
 #[must_use = "if unused the reserved capacity is released immediately"]
 pub struct OwnedPermit<T> {
-    // First, as in the sender that it was.
+    // Declared first, as in `Sender`.
     pub(super) end: SendingEnd,
     pub(super) inner: original::OwnedPermit<Item<T>>,
 }

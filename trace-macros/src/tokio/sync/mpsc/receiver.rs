@@ -1,4 +1,7 @@
-//! The receivers. The originals are two types with the same methods, and so are these: one text for both.
+//! The `Receiver` and `UnboundedReceiver` of tracked tokio `mpsc` channels, which record each receive and any wait for
+//! it.
+//!
+//! Tokio's two types have nearly the same methods, so one macro defines both wrappers.
 
 use std::future::{Future, poll_fn};
 use std::task::{Context, Poll};
@@ -17,7 +20,7 @@ use crate::tracking::seen::Seen;
 struct Receiving<'a>(&'a ReceivingEnd);
 
 impl Receiving<'_> {
-    /// Records how it ended: with a value, or with none, since all senders are gone.
+    /// Records the outcome: a value, or `None` because the channel is closed.
     fn ends<T>(self, seen: Option<Seen>, item: Option<Item<T>>) -> Option<T> {
         if let (None, Some(seen)) = (&item, seen) {
             self.0.refused(seen, "closed");
@@ -118,7 +121,7 @@ macro_rules! receivers {
                 Receiving(&self.end).ends_many(seen, items, limit, buffer)
             }
 
-            /// What is there, for a thread that is seen; says that it waits if it must.
+            /// When recording, tries to receive without blocking. If the channel is empty, records the start of a wait.
             #[track_caller]
             fn before_blocking(&mut self, seen: Option<Seen>) -> Option<Item<T>> {
                 let seen = seen?;

@@ -1,4 +1,5 @@
-//! The senders.
+//! The `Sender` and `UnboundedSender` of tracked tokio `mpsc` channels. They wrap tokio's, tag each value with an id,
+//! and record each send and any wait for capacity.
 
 use std::borrow::Borrow;
 use std::future::Future;
@@ -17,10 +18,10 @@ use crate::tracking::seen::Seen;
 
 senders!(Sender WeakSender UnboundedSender WeakUnboundedSender);
 
-/// A task that wants to send, or to have room.
+/// A send or a reservation in progress.
 pub(super) struct Sending<E> {
     pub(super) end: E,
-    /// What: 0 while it wants room alone.
+    /// The id of the value, or 0 for a reservation.
     pub(super) item: u64,
 }
 
@@ -46,7 +47,7 @@ impl Sending<&SendingEnd> {
         }
     }
 
-    /// As [`Sending::ends`], with the error of the program's own value.
+    /// As [`Sending::ends`], and unwraps the program's value in the error.
     fn ends_with<T>(self, seen: Option<Seen>, result: Result<(), SendError<Item<T>>>) -> Result<(), SendError<T>> {
         self.ends(seen, result.is_err().then_some("closed"));
         result.map_err(|SendError(item)| SendError(item.into_value()))

@@ -1,4 +1,5 @@
-//! Its guards that borrow from it.
+//! The read and write guards that borrow a tracked tokio `RwLock`. Each wraps tokio's guard, and records the release in
+//! the trace when it is dropped. Downgrades are recorded too.
 
 use ::tokio::sync as original;
 
@@ -46,7 +47,7 @@ impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
         let mut held = Some(this.held);
         let downgraded = original::RwLockWriteGuard::try_downgrade_map(this.inner, |value| {
             let part = f(value)?;
-            // While it still excludes others.
+            // Record the downgrade while the lock is still exclusive.
             held = held.take().map(|held| held.downgrade(seen));
             Some(part)
         });
@@ -65,7 +66,7 @@ impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
     /// As [`RwLockWriteGuard::downgrade`](original::RwLockWriteGuard::downgrade).
     #[track_caller]
     pub fn downgrade(self) -> RwLockReadGuard<'a, T> {
-        // While it still excludes others.
+        // Record the downgrade while the lock is still exclusive.
         let held = self.held.downgrade(Seen::here());
         RwLockReadGuard { held, inner: self.inner.downgrade() }
     }

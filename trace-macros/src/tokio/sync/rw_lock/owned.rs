@@ -1,4 +1,6 @@
-//! Its guards that keep it alive.
+//! The owned guards of a tracked tokio `RwLock`, as returned by `read_owned` and `write_owned`.
+//!
+//! Each combines a borrowing guard, which records the release in the trace, with an `Arc` that keeps the lock alive.
 
 use std::sync::Arc;
 

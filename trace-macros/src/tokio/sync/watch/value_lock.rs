@@ -1,6 +1,7 @@
 //! Records the read-write lock that tokio keeps around the value of a watch channel.
 //!
-//! That lock cannot be tried, so its users are counted here to decide whether an acquisition may have to wait.
+//! Tokio offers no non-blocking access to that lock. So this module counts its readers and writers, to decide whether
+//! an acquisition may have to wait.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! The lock of a watch channel without the feature `record`: zero-sized.
+//! A stub for builds without the `record` feature. The real module records the read-write lock that tokio keeps around
+//! the value of a `watch` channel. This one is zero-sized and records nothing.
 
 use crate::tracking::identity::Name;
 use crate::tracking::lock::{Held, Lock, Mode};
